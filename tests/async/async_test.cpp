@@ -3,7 +3,7 @@
 #include "support/faults.hpp"
 #include "support/overlap_counter.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -172,19 +172,19 @@ TEST_F(Async, StoppedBeforeTheReplyLeavesNoWaiter) {
 
 // Its connection is closed, but the server reads what was sent over it only later: it must find no request for the lock there.
 TEST_F(Async, StoppedBeforeTheServerReadsItsRequestsTakesNothing) {
-    tcp_gate gate{server.tcp()};
-    const client slow{gate.url()};
+    tcp_proxy proxy{server.tcp()};
+    const client slow{proxy.url()};
     static_cast<void>(mutex{slow, "other"}.acquire());  // its rights are known
     guard theirs = lock.acquire();
-    const auto requests = gate.hold(text_like("CLIENT INFO"));
+    const auto requests = proxy.hold(text_like("CLIENT INFO"));
     outcome one;
     std::stop_source stop;
     acquire(mutex{slow, "thing"}, 60s, one, stop.get_token());
-    ASSERT_TRUE(gate.wait_until_held(10s, requests));
+    ASSERT_TRUE(proxy.wait_until_held(10s, requests));
     stop.request_stop();
     ASSERT_TRUE(completes(one));
     theirs.release();
-    gate.let_go(requests);
+    proxy.let_go(requests);
     EXPECT_TRUE(throughout(100ms, [&] { return raw.exists("lock:thing") == 0; }));
 }
 

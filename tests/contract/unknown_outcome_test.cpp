@@ -1,7 +1,7 @@
 // An attempt whose answer is lost: a guard or an error, never "busy", and nothing is left behind.
 #include "contract/contract.hpp"
 #include "support/faults.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::contract {
 namespace {
@@ -19,9 +19,9 @@ protected:
         ASSERT_TRUE(eventually(10s, [&] {
             return !thrown_by([&] {
                 warm_up(primitive);
-                gate.forget_commands();
+                proxy.forget_commands();
                 const auto held = primitive.try_acquire();
-                commands = gate.commands().size();
+                commands = proxy.commands().size();
             });
         }));
     }
@@ -36,7 +36,7 @@ protected:
             EXPECT_EQ(holders(), 1) << trouble;
             EXPECT_EQ(held.release(), release_result::released) << trouble;
         }
-        gate.pass();
+        proxy.pass();
         EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }))
             << trouble << ": " << ::testing::PrintToString(keys_left());
         EXPECT_TRUE(!failure || failure->in_doubt() || keys_left().empty()) << trouble;
@@ -67,8 +67,8 @@ protected:
 
     [[nodiscard]] command_match granting() const { return nth(of.commands.grant_number, named(of.commands.grant)); }
 
-    testing::tcp_gate gate{server.tcp()};
-    client through{gate.url() + "?command_timeout=200ms&connect_timeout=200ms", events.options()};
+    testing::tcp_proxy proxy{server.tcp()};
+    client through{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms", events.options()};
     acquirable primitive{make_on(through, {.ttl = 60s})};
     std::size_t commands{0};  // of one attempt that succeeds
 };
@@ -76,24 +76,24 @@ protected:
 TEST_P(UnknownOutcome, OfAnyAnswerThatIsLostWithItsConnection) {
     for (const auto how : {ending::reset, ending::close})
         for (std::size_t i = 1; i <= commands; ++i) {
-            gate.swallow_reply(nth(i, any_command()), how);
+            proxy.swallow_reply(nth(i, any_command()), how);
             attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
         }
 }
 
 TEST_P(UnknownOutcome, OfAnyAnswerThatNeverComes) {
     for (std::size_t i = 1; i <= commands; ++i) {
-        gate.swallow_reply(nth(i, any_command()), ending::keep_open);
+        proxy.swallow_reply(nth(i, any_command()), ending::keep_open);
         attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
     }
 }
 
 TEST_P(UnknownOutcome, OfAnyCommandThatIsLostOnItsWay) {
     for (std::size_t i = 1; i <= commands; ++i) {
-        gate.hold(nth(i, any_command()));
+        proxy.hold(nth(i, any_command()));
         const std::jthread cutter{[&] {
-            EXPECT_TRUE(gate.wait_until_held(5s));
-            gate.cut_held();
+            EXPECT_TRUE(proxy.wait_until_held(5s));
+            proxy.cut_held();
         }};
         attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
     }
@@ -101,13 +101,13 @@ TEST_P(UnknownOutcome, OfAnyCommandThatIsLostOnItsWay) {
 
 TEST_P(UnknownOutcome, OfCommandsCutInTheMiddle) {
     for (std::size_t bytes = 1; bytes < 200; bytes += 23) {
-        gate.cut_after(bytes, testing::direction::to_server);
+        proxy.cut_after(bytes, testing::direction::to_server);
         attempt("after " + std::to_string(bytes) + " bytes");
     }
 }
 
 TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
-    gate.hold(granting());
+    proxy.hold(granting());
     guard held;
     const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
     EXPECT_FALSE(held);
@@ -117,8 +117,8 @@ TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
 }
 
 TEST_P(UnknownOutcome, IsInDoubtWhenItsUndoingIsNotAnswered) {
-    gate.swallow_reply(granting(), ending::keep_open);
-    gate.swallow_reply("EVAL|EVALSHA", ending::keep_open);
+    proxy.swallow_reply(granting(), ending::keep_open);
+    proxy.swallow_reply("EVAL|EVALSHA", ending::keep_open);
     const auto failure = thrown_by([&] { static_cast<void>(primitive.try_acquire()); });
     ASSERT_TRUE(failure);
     EXPECT_TRUE(failure->in_doubt());
@@ -163,7 +163,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerEndsWaitsWithoutADeadline) {
 
 // Nothing was asked for yet but whether the account may release: that can have no effect.
 TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
-    const client newcomer{gate.url() + "?command_timeout=200ms&connect_timeout=200ms"};
+    const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     const auto first = make_on(newcomer);
     const auto frozen = testing::frozen(server);
     const auto failure = thrown_by([&] { static_cast<void>(first.try_acquire()); });
@@ -173,7 +173,7 @@ TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
 }
 
 TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsRepeatedByAWait) {
-    const client newcomer{gate.url() + "?command_timeout=200ms&connect_timeout=200ms"};
+    const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     auto frozen = testing::frozen(server);
     const std::jthread thaw{[&] {
         std::this_thread::sleep_for(450ms);  // longer than the time limit
@@ -210,11 +210,11 @@ OVER_EVERY_MODEL(UnknownOutcome);
 class LateGrant : public contract {};
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
-    testing::tcp_gate gate{server.tcp()};
-    const client through{gate.url()};
+    testing::tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
-    gate.delay_replies(200ms, named(of.commands.grant));
+    proxy.delay_replies(200ms, named(of.commands.grant));
     guard held;
     const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
     EXPECT_FALSE(held);
@@ -226,21 +226,21 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
 
 // Whatever comes after the grant (giving an entrance back, for one) takes time off the lease.
 TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
-    testing::tcp_gate gate{server.tcp()};
-    const client through{gate.url()};
+    testing::tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
-    gate.forget_commands();
+    proxy.forget_commands();
     { const auto held = make_on(through, {.ttl = 60s}).acquire(); }
-    const auto commands = gate.commands().size();
+    const auto commands = proxy.commands().size();
     for (std::size_t i = 1; i <= commands; ++i) {
         raw.flush();
-        gate.delay_replies(200ms, nth(i, any_command()));
+        proxy.delay_replies(200ms, nth(i, any_command()));
         guard held;
         static_cast<void>(thrown_by([&] { held = primitive.try_acquire(); }));
         EXPECT_TRUE(held.busy() || held) << "command " << i << " of " << commands;
         held = {};
-        gate.pass();
+        proxy.pass();
     }
 }
 

@@ -13,7 +13,7 @@ namespace tranca::faults_test {
 
 using namespace std::chrono_literals;
 using testing::redis_server;
-using testing::tcp_gate;
+using testing::tcp_proxy;
 
 arena::arena(const arena_settings& settings, std::uint64_t seed)
     : settings_{settings}, random_{seed}, log_{home_ / "nemesis.jsonl"} {
@@ -23,8 +23,8 @@ arena::arena(const arena_settings& settings, std::uint64_t seed)
     if (settings.on_disk) arguments = {"--appendonly", "yes", "--appendfsync", "always"};
     for (std::size_t i = 0; !pair_ && i < settings.servers; ++i) {
         servers_.push_back(std::make_unique<redis_server>(redis_server::options{.arguments = arguments}));
-        gates_.push_back(std::make_unique<tcp_gate>(servers_.back()->tcp()));
-        load.urls.push_back(gates_.back()->url());
+        proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
+        load.urls.push_back(proxies_.back()->url());
     }
     load.resource = home_ / "register.sock";
     resource_.emplace(load.resource, home_ / "register.jsonl", settings.checks);
@@ -49,7 +49,7 @@ redis_server& arena::server() {
     return pair_->master().running() ? pair_->master() : pair_->replica();
 }
 
-tcp_gate& arena::gate() { return pair_ ? pair_->gate() : *gates_[below(gates_.size())]; }
+tcp_proxy& arena::proxy() { return pair_ ? pair_->proxy() : *proxies_[below(proxies_.size())]; }
 
 void arena::start_client(std::size_t number) {
     auto load = settings_.load;

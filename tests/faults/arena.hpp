@@ -19,7 +19,7 @@
 #include "support/process.hpp"
 #include "support/redis_server.hpp"
 #include "support/replica_pair.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace tranca::faults_test {
@@ -53,7 +53,7 @@ public:
     [[nodiscard]] std::size_t below(std::size_t bound) { return random_() % bound; }
     [[nodiscard]] const workload_settings& load() const { return settings_.load; }
     [[nodiscard]] testing::redis_server& server();  // one of them
-    [[nodiscard]] testing::tcp_gate& gate();
+    [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
     void kill_client();  // by kill -9; another one takes its place
     void stop_client(milliseconds time);
@@ -69,7 +69,7 @@ private:
     testing::temporary_directory home_;
     history_writer log_;
     std::vector<std::unique_ptr<testing::redis_server>> servers_;
-    std::vector<std::unique_ptr<testing::tcp_gate>> gates_;
+    std::vector<std::unique_ptr<testing::tcp_proxy>> proxies_;
     std::optional<testing::replica_pair> pair_;
     std::optional<fenced_register> resource_;
     std::vector<testing::process> clients_;

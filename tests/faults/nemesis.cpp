@@ -23,11 +23,11 @@ constexpr const char* requests = "SET|EVAL|EVALSHA";
 
 // Both the requests and what tells that the connection has ended; then it is cut, or delivers them late.
 void lose(arena& in, direction way) {
-    auto& gate = in.gate();
-    gate.black_hole(way);
+    auto& proxy = in.proxy();
+    proxy.black_hole(way);
     sleep_for(in.between(20ms, 150ms));
-    if (in.below(2) == 0) gate.cut();
-    gate.pass();
+    if (in.below(2) == 0) proxy.cut();
+    proxy.pass();
 }
 
 // The last of what it wrote to its disk is lost.
@@ -44,12 +44,12 @@ void cut_power(arena& in) {
 
 // Longer than the wait of a client that sleeps on the server: it must not end that sleep from outside (redis#14164).
 void pause_waiter(arena& in) {
-    auto& gate = in.gate();
-    const auto sleeping = gate.hold(named("BLPOP"));
-    static_cast<void>(gate.wait_until_held(300ms));
+    auto& proxy = in.proxy();
+    const auto sleeping = proxy.hold(named("BLPOP"));
+    static_cast<void>(proxy.wait_until_held(300ms));
     const auto longer = in.load().wait + 100ms;
     const auto paused = testing::paused(in.server(), 2 * longer, testing::paused_commands::writes);
-    gate.let_go(sleeping);
+    proxy.let_go(sleeping);
     sleep_for(longer);
 }
 
@@ -106,29 +106,29 @@ const std::map<std::string, std::function<void(arena&)>> faults{
     {"cut_power", cut_power},
     {"fail_over", fail_over},
     // Connections.
-    {"cut_links", [](arena& in) { in.gate().cut(); }},
+    {"cut_links", [](arena& in) { in.proxy().cut(); }},
     {"delay_links",
      [](arena& in) {
-         auto& gate = in.gate();
-         gate.delay_requests({0ms, 20ms});
-         gate.delay_replies({0ms, 20ms});
+         auto& proxy = in.proxy();
+         proxy.delay_requests({0ms, 20ms});
+         proxy.delay_replies({0ms, 20ms});
          sleep_for(200ms);
-         gate.pass();
+         proxy.pass();
      }},
     {"lose_requests", [](arena& in) { lose(in, direction::to_server); }},
     {"lose_replies", [](arena& in) { lose(in, direction::to_client); }},
     {"swallow_reply",  // of one command that was executed
      [](arena& in) {
-         auto& gate = in.gate();
-         gate.swallow_reply(named(requests));
-         static_cast<void>(gate.wait_until_swallowed(200ms));
+         auto& proxy = in.proxy();
+         proxy.swallow_reply(named(requests));
+         static_cast<void>(proxy.wait_until_swallowed(200ms));
      }},
     {"hold_request",  // it arrives late, when its client may be gone
      [](arena& in) {
-         auto& gate = in.gate();
-         const auto held = gate.hold(named(requests));
+         auto& proxy = in.proxy();
+         const auto held = proxy.hold(named(requests));
          sleep_for(in.between(10ms, 500ms));
-         gate.let_go(held);
+         proxy.let_go(held);
      }}};
 
 }  // namespace

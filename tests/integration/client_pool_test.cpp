@@ -9,7 +9,7 @@
 #include "support/redis_fixture.hpp"
 #include "support/replica_pair.hpp"
 #include "support/socket.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "unit/thrown.hpp"
 
 namespace tranca::testing {
@@ -30,7 +30,7 @@ protected:
         }
     }
 
-    tcp_gate gate{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
 };
 
 TEST_F(ClientPool, ConnectsWhenFirstAskedAndOnlyOnce) {
@@ -135,11 +135,11 @@ TEST_F(ClientPool, RepeatsOnceWhatIsSafeToRepeat) {
                                                               {resend::safe, true, 2, 2},
                                                               {resend::safe, false, 1, 1},
                                                               {resend::unsafe, true, 1, 1}}) {
-        client redis{gate.url()};
+        client redis{proxy.url()};
         if (was_idle) redis.command("PING");
-        gate.forget_commands();
+        proxy.forget_commands();
         for (int i = 0; i < lost_replies; ++i)
-            gate.swallow_reply("INCR");
+            proxy.swallow_reply("INCR");
         const auto increment = [&, again = again] {
             return redis.pool()->with_connection(again, {}, [](connection& one) {
                 return one.command(request{"INCR", "counter"}).integer();
@@ -152,7 +152,7 @@ TEST_F(ClientPool, RepeatsOnceWhatIsSafeToRepeat) {
             EXPECT_EQ(failure.code(), errc::connection_lost);
             EXPECT_TRUE(failure.in_doubt());
         }
-        EXPECT_EQ(gate.commands("INCR"), sent);
+        EXPECT_EQ(proxy.commands("INCR"), sent);
         raw.del("counter");
     }
 }
@@ -222,14 +222,14 @@ TEST_F(ClientPool, FailsNobodyByIdleConnectionsToADemotedServer) {
 
 // A firewall has forgotten them: they lead nowhere, and nobody says so. One caller at most pays for that.
 TEST_F(ClientPool, FailsOneCallerAtMostByConnectionsThatDiedSilently) {
-    const client redis{gate.url() + "?command_timeout=500ms"};
+    const client redis{proxy.url() + "?command_timeout=500ms"};
     const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
     lock.acquire().release();
     const auto forget_connections = [&] {
         open_connections(redis, 8);
-        for (std::size_t i = 1; i <= gate.connections_seen(); ++i) {
-            gate.black_hole(direction::to_server, i);
-            gate.black_hole(direction::to_client, i);
+        for (std::size_t i = 1; i <= proxy.connections_seen(); ++i) {
+            proxy.black_hole(direction::to_server, i);
+            proxy.black_hole(direction::to_client, i);
         }
     };
     forget_connections();
@@ -284,9 +284,9 @@ TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
 }
 
 TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
-    client redis{gate.url() + "?command_timeout=50ms&connect_timeout=200ms"};
+    client redis{proxy.url() + "?command_timeout=50ms&connect_timeout=200ms"};
     const auto is_open = [&](std::size_t count) {
-        return eventually(5s, [&] { return gate.connections_open() == count; });  // the gate has sockets, too
+        return eventually(5s, [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
     };
     const auto is_answered = [&] {  // the limits are short for a busy machine
         return eventually(10s, [&] {
@@ -300,14 +300,14 @@ TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
     EXPECT_TRUE(is_answered() && is_open(1));
     const auto before = open_sockets();
     for (int i = 0; i < 10; ++i) {
-        gate.black_hole(direction::to_client);
+        proxy.black_hole(direction::to_client);
         EXPECT_EQ(thrown_by([&] { return redis.command("PING"); }).code(), errc::timeout);
-        gate.pass();
+        proxy.pass();
         EXPECT_TRUE(is_answered());
-        gate.cut();
+        proxy.cut();
         EXPECT_TRUE(is_answered());
     }
-    gate.cut();
+    proxy.cut();
     EXPECT_TRUE(is_open(0) && is_answered() && is_open(1));
     EXPECT_TRUE(eventually(5s, [&] { return open_sockets() == before; }));
 }

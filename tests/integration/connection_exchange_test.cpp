@@ -4,7 +4,7 @@
 #include "support/deadline.hpp"
 #include "support/fake_server.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "unit/thrown.hpp"
 
 namespace tranca::testing {
@@ -42,13 +42,13 @@ TEST_F(ConnectionExchange, WorksInPiecesOverEveryKindOfSocket) {
     const auto large = bytes(std::size_t{4} << 20U);
     for (const auto kind : {transport::tcp, transport::unix_socket}) {
         raw.flush();
-        tcp_gate gate{server.tcp(), kind};
-        connection through{endpoint::parse(gate.url() + "?command_timeout=20s")};
-        gate.throttle_requests(256U << 10U, 1ms);
+        tcp_proxy proxy{server.tcp(), kind};
+        connection through{endpoint::parse(proxy.url() + "?command_timeout=20s")};
+        proxy.throttle_requests(256U << 10U, 1ms);
         EXPECT_TRUE(through.command(request{"SET", "large", large}).is_ok());
         EXPECT_TRUE(through.command(request{"GET", "large"}).text() == large);
         for (const std::size_t piece : {1U, 2U, 7U, 64U}) {
-            gate.fragment_replies(piece, 20us);
+            proxy.fragment_replies(piece, 20us);
             const auto nested = through.command(request{"EVAL", "return {1, {'two\\r\\n', {}}, false}", 0});
             EXPECT_EQ(nested[1][0].text(), "two\r\n");
             EXPECT_TRUE(nested[2].is_nil());
@@ -65,13 +65,13 @@ TEST_F(ConnectionExchange, WorksInPiecesOverEveryKindOfSocket) {
 
 // Cut off at every byte: never half a reply, and in doubt, though the server cannot have run half a request.
 TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
-    tcp_gate gate{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     for (const auto way : {direction::to_client, direction::to_server})
         for (std::size_t count = 0; count < 11; ++count)
             for (const auto how : {ending::close, ending::reset}) {
-                connection through{endpoint::parse(gate.url())};
+                connection through{endpoint::parse(proxy.url())};
                 static_cast<void>(through.command(request{"PING"}));
-                gate.cut_after(count, way, how);
+                proxy.cut_after(count, way, how);
                 const auto failure = thrown_by([&] { return through.exchange(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());

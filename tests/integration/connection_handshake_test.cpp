@@ -3,7 +3,7 @@
 #include "support/fake_server.hpp"
 #include "support/faults.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "unit/thrown.hpp"
 
 namespace tranca::testing {
@@ -66,15 +66,15 @@ TEST_F(ConnectionHandshake, DoesWithoutANameButNotWithoutItsDatabase) {
 
 TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
     const account worker{server, "worker", {"~*", "+@all"}};
-    tcp_gate gate{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     auto where = endpoint::parse(worker.url() + "/5?client_name=worker&connect_timeout=20s");
-    where.port = gate.where().port;
-    gate.hold_reply("AUTH");
+    where.port = proxy.where().port;
+    proxy.hold_reply("AUTH");
     auto connecting = std::async(std::launch::async, [&] { return connection{where}; });
-    EXPECT_TRUE(gate.wait_until_held(5s));
-    EXPECT_TRUE(gate.wait_for_command(5s, "SELECT"));
-    EXPECT_TRUE(gate.wait_for_command(5s, "CLIENT"));
-    gate.let_go();
+    EXPECT_TRUE(proxy.wait_until_held(5s));
+    EXPECT_TRUE(proxy.wait_for_command(5s, "SELECT"));
+    EXPECT_TRUE(proxy.wait_for_command(5s, "CLIENT"));
+    proxy.let_go();
     EXPECT_EQ(connecting.get().command(request{"PING"}).text(), "PONG");
 }
 

@@ -5,7 +5,7 @@
 #include "support/faults.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/signal_storm.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "unit/thrown.hpp"
 
 namespace tranca::testing {
@@ -73,10 +73,10 @@ TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
 }
 
 TEST_F(ConnectionTimeout, ComesNotBeforeItsTimeThoughSignalsDo) {
-    tcp_gate gate{server.tcp()};
-    gate.throttle_requests(64U << 10U, 2ms);
+    tcp_proxy proxy{server.tcp()};
+    proxy.throttle_requests(64U << 10U, 2ms);
     const signal_storm storm;
-    connection redis{endpoint::parse(gate.url() + "?command_timeout=20s&client_name=stormy")};
+    connection redis{endpoint::parse(proxy.url() + "?command_timeout=20s&client_name=stormy")};
     EXPECT_TRUE(redis.command(request{"SET", "k", std::string(std::size_t{8} << 20U, 'x')}).is_ok());
     EXPECT_EQ(redis.command(request{"GET", "k"}).text().size(), std::size_t{8} << 20U);
     const stopwatch since_start;
@@ -97,10 +97,10 @@ TEST_F(ConnectionTimeout, MayBeInThePastOrTheEndOfTime) {
 // Neither does every byte that comes start the time again, nor every reply of several, nor the end of sending.
 TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
     raw.set("text", std::string(1'000, 'x'));
-    tcp_gate gate{server.tcp()};
-    gate.fragment_replies(1, 20ms);
+    tcp_proxy proxy{server.tcp()};
+    proxy.fragment_replies(1, 20ms);
     expect_in_time(errc::timeout, 200ms, [&] {
-        connection redis{endpoint::parse(gate.url() + "?command_timeout=200ms")};
+        connection redis{endpoint::parse(proxy.url() + "?command_timeout=200ms")};
         return thrown_by([&] { return redis.exchange(request{"GET", "text"}); });
     });
     const fake_server slow{[](const seen_command& command) {
@@ -113,11 +113,11 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
         connection redis{endpoint::parse(slow.url() + "?command_timeout=300ms")};
         return thrown_by([&] { return redis.pipeline(many); });
     });
-    gate.pass();
-    gate.throttle_requests(4U << 20U, 20ms);  // the request takes some 320 ms to leave
+    proxy.pass();
+    proxy.throttle_requests(4U << 20U, 20ms);  // the request takes some 320 ms to leave
     expect_in_time(errc::timeout, 800ms, [&] {
-        connection redis{endpoint::parse(gate.url() + "?command_timeout=800ms")};
-        gate.hold_reply("SET");
+        connection redis{endpoint::parse(proxy.url() + "?command_timeout=800ms")};
+        proxy.hold_reply("SET");
         return thrown_by([&] { return redis.exchange(large); });
     });
 }

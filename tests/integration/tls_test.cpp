@@ -9,7 +9,7 @@
 #include "support/redis_fixture.hpp"
 #include "support/signal_storm.hpp"
 #include "support/socket.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 #include "support/tls_certificates.hpp"
 #include "unit/thrown.hpp"
@@ -143,9 +143,9 @@ TEST_F(Tls, OnAPeerThatIsNoneSaysWhy) {
 
 // One limit for the socket, TLS and the first commands together, and one for each exchange.
 TEST_F(Tls, KeepsItsTimeLimits) {
-    tcp_gate gate{server.tls()};
-    gate.delay_replies(150ms);
-    const auto slow = endpoint::parse(gate.tls_url() + "/5" + trusting + "&connect_timeout=250ms");
+    tcp_proxy proxy{server.tls()};
+    proxy.delay_replies(150ms);
+    const auto slow = endpoint::parse(proxy.tls_url() + "/5" + trusting + "&connect_timeout=250ms");
     EXPECT_TRUE(once_below(450ms, [&] {
         const stopwatch since_start;
         EXPECT_THAT(thrown_by([&] { return connection{slow}; }).reason(), AnyOf(errc::connect_failed, errc::timeout));
@@ -166,13 +166,13 @@ TEST_F(Tls, CarriesLargeArgumentsAndRepliesInPiecesAlsoUnderSignals) {
     std::string large(std::size_t{6} << 20U, '\0');
     for (std::size_t i = 0; i < large.size(); ++i)
         large[i] = static_cast<char>(i * 131 + i / 65'537);
-    tcp_gate gate{server.tls()};
+    tcp_proxy proxy{server.tls()};
     const signal_storm storm;
-    connection redis{endpoint::parse(gate.tls_url() + trusting + "&command_timeout=20s&connect_timeout=20s")};
-    gate.throttle_requests(256U << 10U, 1ms);
+    connection redis{endpoint::parse(proxy.tls_url() + trusting + "&command_timeout=20s&connect_timeout=20s")};
+    proxy.throttle_requests(256U << 10U, 1ms);
     EXPECT_TRUE(redis.command(request{"SET", "large", large}).is_ok());
     EXPECT_TRUE(redis.command(request{"GET", "large"}).text() == large);
-    gate.fragment_replies(3, 10us);
+    proxy.fragment_replies(3, 10us);
     EXPECT_EQ(redis.pipeline(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
 }
 

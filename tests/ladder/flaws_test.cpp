@@ -10,17 +10,17 @@ using namespace ladder;
 
 class Flaw : public ladder_fixture {
 protected:
-    /// Starts an attempt through the gate. Returns when the gate holds one of its commands, or when it is over.
+    /// Starts an attempt through the proxy. Returns when the proxy holds one of its commands, or when it is over.
     template <class Lock>
     [[nodiscard]] std::future<guard> begin_attempt(const Lock& lock) {
         auto attempt = std::async(std::launch::async, [lock] { return lock.try_acquire(); });
         EXPECT_TRUE(eventually(
-            patience, [&] { return attempt.wait_for(0s) == std::future_status::ready || gate.wait_until_held(1ms); }));
+            patience, [&] { return attempt.wait_for(0s) == std::future_status::ready || proxy.wait_until_held(1ms); }));
         return attempt;
     }
 
-    tcp_gate gate{server.tcp()};
-    client slow{gate.url() + "?command_timeout=60s"};
+    tcp_proxy proxy{server.tcp()};
+    client slow{proxy.url() + "?command_timeout=60s"};
 };
 
 TEST_F(Flaw, OfNaiveLockIsThatACrashedHolderKeepsItForEver) {
@@ -50,11 +50,11 @@ TEST(NaiveLock, IsNotReleasedAfterItsClientWhileTheServerIsFrozen) {
 // The first client sends its PEXPIRE late. By then the lock has another owner, whose lease it shortens.
 TEST_F(Flaw, OfTimeoutLockIsThatItsTtlIsSetByASecondCommand) {
     const auto holders = [&]<class Lock>(const Lock& late, const Lock& next) {
-        gate.hold("PEXPIRE");
+        proxy.hold("PEXPIRE");
         auto attempt = begin_attempt(late);
         raw.del("lock:thing");  // a waiter had given it a ttl, which is over
         const auto second = next.try_acquire();
-        gate.let_go();
+        proxy.let_go();
         attempt.wait();
         let_expire(1s);
         const auto third = next.try_acquire();
@@ -95,17 +95,17 @@ TEST_F(Flaw, OfClockSemaphoreIsThatASlowClockTakesAPermitThatIsHeld) {
 
 class Entering : public Flaw {
 protected:
-    /// A client is held by the gate between its number and its rank, and another one comes. How many get the only permit?
+    /// A client is held by the proxy between its number and its rank, and another one comes. How many get the only permit?
     template <class Semaphore, class Options>
     [[nodiscard]] int holders(const Options& options, bool entrance_expires = false) {
         raw.flush();
         const Semaphore late{slow, "thing", 1, options};
         { const auto scripts_and_rights_are_known = late.acquire(); }
-        gate.hold(testing::nth(2, "MULTI"));
+        proxy.hold(testing::nth(2, "MULTI"));
         auto attempt = begin_attempt(late);
         if (entrance_expires) raw.del("lock:thing");
         const auto second = Semaphore{redis, "thing", 1, options}.try_acquire();
-        gate.let_go();
+        proxy.let_go();
         const auto first = attempt.get();
         return int{!!first} + int{!!second};
     }

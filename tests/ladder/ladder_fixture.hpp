@@ -4,14 +4,14 @@
 #include "support/deadline.hpp"
 #include "support/fake_clock.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::ladder_test {
 
 using namespace std::chrono_literals;
 using testing::eventually;
 using testing::fake_clock;
-using testing::tcp_gate;
+using testing::tcp_proxy;
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
 

@@ -72,23 +72,23 @@ TYPED_TEST(Permit, ThatIsExtendedIsNeverGivenToAnother) {
 
 // A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the ttls.
 TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
-    tcp_gate counting{this->server.tcp()};
+    tcp_proxy counting{this->server.tcp()};
     { const auto held = make<TypeParam>(client{counting.url()}, 1).acquire(); }
     const auto steps = counting.commands().size();
     for (std::size_t step = 1; step <= steps + 1; ++step) {
-        tcp_gate gate{this->server.tcp()};
-        gate.hold(nth(step, any_command()));
+        tcp_proxy proxy{this->server.tcp()};
+        proxy.hold(nth(step, any_command()));
         const testing::shared_memory<std::atomic<bool>> over{false};
         testing::child_process doomed{[&] {
-            const client own{gate.url() + "?command_timeout=60s"};
+            const client own{proxy.url() + "?command_timeout=60s"};
             const auto held = make<TypeParam>(own, 1).acquire();
             over->store(true);
             ::pause();
         }};
-        EXPECT_TRUE(eventually(patience, [&] { return over->load() || gate.wait_until_held(1ms); }));
+        EXPECT_TRUE(eventually(patience, [&] { return over->load() || proxy.wait_until_held(1ms); }));
         doomed.kill_hard();
-        gate.cut_held();
-        gate.pass();
+        proxy.cut_held();
+        proxy.pass();
         for (const auto& key : this->raw.keys("lock:*"))
             EXPECT_GE(this->raw.pttl(key), 0) << key << " has no ttl, after command " << step;
         this->let_expire();
@@ -111,10 +111,10 @@ protected:
 };
 
 TEST_F(Entrance, HasATtlAndIsReleasedWhateverComesOfTheAttempt) {
-    tcp_gate gate{server.tcp()};
-    const client through{gate.url()};
+    tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
     const auto held = guarded_semaphore{through, "thing", 1}.acquire();
-    EXPECT_GE(gate.commands(testing::text_like("^SET .* NX PX 1000$")), 1u);
+    EXPECT_GE(proxy.commands(testing::text_like("^SET .* NX PX 1000$")), 1u);
     EXPECT_EQ(raw.exists("lock:thing"), 0);
     EXPECT_TRUE(wait_for(10ms).try_acquire().busy());
     EXPECT_EQ(raw.exists("lock:thing"), 0);
@@ -144,10 +144,10 @@ TEST_F(Entrance, IsWaitedForNoLongerThanItsOptionTheDeadlineAndAStopRequestAllow
 
 // Releasing the entrance takes time off the lease of the permit. A guard with no time left is never handed out.
 TEST_F(Entrance, ThatIsReleasedTooSlowlyCostsThePermit) {
-    tcp_gate gate{server.tcp()};
-    const client slow{gate.url()};
+    tcp_proxy proxy{server.tcp()};
+    const client slow{proxy.url()};
     { const auto connected = guarded_semaphore{slow, "thing", 1}.acquire(); }
-    gate.delay_replies(200ms, testing::text_like("EVALSHA .* lock:thing"));
+    proxy.delay_replies(200ms, testing::text_like("EVALSHA .* lock:thing"));
     try {
         const auto held = guarded_semaphore{slow, "thing", 1, {.lease = {.ttl = 100ms}}}.try_acquire();
         ADD_FAILURE() << "handed out: " << held.busy();

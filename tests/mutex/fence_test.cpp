@@ -4,7 +4,7 @@
 #include "support/faults.hpp"
 #include "support/replica_pair.hpp"
 #include "support/shared_memory.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::mutex_test {
 namespace {
@@ -78,11 +78,11 @@ TEST_F(FencedResource, RefusesEveryHolderButTheNewest) {
 }
 
 TEST_F(FencedResource, ThatCannotBeAskedAgainIsInDoubt) {
-    testing::tcp_gate gate{server.tcp()};
-    const client through{gate.url()};
+    testing::tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
     ASSERT_TRUE(fenced_write(through, "ledger", 1, "one"));
-    gate.swallow_reply("EVALSHA", testing::ending::reset);
-    gate.refuse_connections();
+    proxy.swallow_reply("EVALSHA", testing::ending::reset);
+    proxy.refuse_connections();
     const auto failure = thrown_by([&] { static_cast<void>(fenced_write(through, "ledger", 2, "two")); });
     ASSERT_TRUE(failure);
     EXPECT_EQ(raw.must({"HGET", "ledger", "value"}), "two");

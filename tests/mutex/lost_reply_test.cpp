@@ -1,6 +1,6 @@
 // Replies that are lost to a waiter that sleeps on the server, and to a release. What a single attempt does is in the contract.
 #include "mutex/mutex_fixture.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::mutex_test {
 namespace {
@@ -14,8 +14,8 @@ protected:
         ASSERT_TRUE(eventually(20s, [&] { return !thrown_by([&] { static_cast<void>(lock.try_acquire()); }); }));
     }
 
-    testing::tcp_gate gate{server.tcp()};
-    client through{gate.url() + "?command_timeout=300ms&connect_timeout=300ms"};
+    testing::tcp_proxy proxy{server.tcp()};
+    client through{proxy.url() + "?command_timeout=300ms&connect_timeout=300ms"};
     mutex lock{through, "thing", lasting(60s)};
 };
 
@@ -25,31 +25,31 @@ TEST_F(LostReply, ToAWaiterIsSettledThoughTheNextConnectionBreaks) {
     occupy();
     waiter next{lock};
     ASSERT_TRUE(asleep(1));
-    gate.swallow_reply("BLPOP", ending::keep_open);
-    gate.swallow_reply(kill, ending::reset);
+    proxy.swallow_reply("BLPOP", ending::keep_open);
+    proxy.swallow_reply(kill, ending::reset);
     free_and_wake();
     ASSERT_TRUE(next.granted_within(20s));
-    EXPECT_GE(gate.commands(kill), 2u);
+    EXPECT_GE(proxy.commands(kill), 2u);
     EXPECT_EQ(next.held.release(), release_result::released);
     EXPECT_FALSE(exists());
 }
 
 // However often it is cut off on its way, and whether the server has run it or not.
 TEST_F(LostReply, ToAReleaseIsSettledByAskingAgain) {
-    const client patient{gate.url() + "?command_timeout=20s", counted_by(events)};
+    const client patient{proxy.url() + "?command_timeout=20s", counted_by(events)};
     const mutex mine{patient, "thing", lasting(60s)};
     for (const auto how : {ending::reset, ending::close}) {
         auto held = mine.acquire();
-        gate.swallow_reply(release(), how);
+        proxy.swallow_reply(release(), how);
         EXPECT_EQ(held.release(), release_result::released);
         EXPECT_FALSE(exists());
     }
     auto held = mine.acquire();
-    gate.hold(release());
+    proxy.hold(release());
     const std::jthread cutter{[&] {
-        for (int cut = 0; cut < 3 && gate.wait_until_held(5s); ++cut) {
-            gate.cut_held();
-            if (cut < 2) gate.hold(release());
+        for (int cut = 0; cut < 3 && proxy.wait_until_held(5s); ++cut) {
+            proxy.cut_held();
+            if (cut < 2) proxy.hold(release());
         }
     }};
     EXPECT_EQ(held.release(), release_result::released);
@@ -60,11 +60,11 @@ TEST_F(LostReply, ToAReleaseIsSettledByAskingAgain) {
 // Whether this one or an earlier expiry had ended it cannot be known.
 TEST_F(LostReply, ToAReleaseIsUnknownWhereAnotherOwnerHasCome) {
     auto held = lock.acquire();
-    gate.hold_reply(release());
+    proxy.hold_reply(release());
     const std::jthread other{[&] {
-        ASSERT_TRUE(gate.wait_until_held(5s));
+        ASSERT_TRUE(proxy.wait_until_held(5s));
         raw.set(lock_key, "foreign", 60s);
-        gate.cut_held();
+        proxy.cut_held();
     }};
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_EQ(raw.get(lock_key), "foreign");

@@ -4,17 +4,17 @@
 #include "support/monitor_reader.hpp"
 #include "support/process_usage.hpp"
 #include "support/seed.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::mutex_test {
 namespace {
 
-using testing::tcp_gate;
+using testing::tcp_proxy;
 
 class Renewal : public mutex_fixture {
 protected:
-    tcp_gate gate{server.tcp()};
-    client through{gate.url() + "?command_timeout=300ms", counted_by(events)};
+    tcp_proxy proxy{server.tcp()};
+    client through{proxy.url() + "?command_timeout=300ms", counted_by(events)};
 };
 
 TEST_F(Renewal, ComesEveryThirdOfTheTtlOrAsOftenAsAskedForAndSetsTheTtl) {
@@ -47,10 +47,10 @@ TEST_F(Renewal, StopsAtMaxHold) {
     const auto held = mutex{through, "thing", options}.acquire();
     const loss_watch loss{held};
     const auto end = expires_at();
-    gate.hold(extension());
-    ASSERT_TRUE(gate.wait_until_held(5s));
+    proxy.hold(extension());
+    ASSERT_TRUE(proxy.wait_until_held(5s));
     EXPECT_TRUE(throughout(200ms, [&] { return !!held; }));
-    gate.cut_held();
+    proxy.cut_held();
     ASSERT_TRUE(loss.reported_within(10s));
     EXPECT_LT(loss.at, end);
     EXPECT_TRUE(another()->lock.try_acquire_for(5s));
@@ -58,8 +58,8 @@ TEST_F(Renewal, StopsAtMaxHold) {
 
 TEST_F(Renewal, SurvivesAReplyThatNeverComes) {
     const auto held = mutex{through, "thing", lasting(2s)}.acquire();
-    gate.swallow_reply(extension(), testing::ending::keep_open);
-    ASSERT_TRUE(gate.wait_until_swallowed(5s));
+    proxy.swallow_reply(extension(), testing::ending::keep_open);
+    ASSERT_TRUE(proxy.wait_until_swallowed(5s));
     EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
 }
 
@@ -68,10 +68,10 @@ TEST_F(Renewal, SurvivesALinkThatIsDownForAWhile) {
     for (int round = 0; round < 2; ++round) {  // a later lock of the same name, too
         auto held = lock.acquire();
         ASSERT_TRUE(renewed());
-        gate.refuse_connections();
-        gate.cut();
+        proxy.refuse_connections();
+        proxy.cut();
         EXPECT_TRUE(throughout(600ms, [&] { return exists(); }));
-        gate.accept_connections();
+        proxy.accept_connections();
         EXPECT_TRUE(throughout(1s, [&] { return exists() && !!held; }));
         EXPECT_EQ(held.release(), release_result::released);
     }
@@ -83,15 +83,15 @@ TEST_F(Renewal, GoesOnAfterAnExtensionThatFailed) {
     auto held = mutex{through, "thing", lasting(1500ms)}.acquire();
     ASSERT_TRUE(renewed(2));
     EXPECT_TRUE(throughout(350ms, [&] { return !!held; }));
-    gate.swallow_reply(extension(), testing::ending::keep_open);
+    proxy.swallow_reply(extension(), testing::ending::keep_open);
     EXPECT_TRUE(thrown_by([&] { held.extend(); }));  // 350 to 650 ms after a renewal; the next one is due after 500
     EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
 }
 
 // At any moment of a renewal the lock is released once, and never again by a renewal that finds it gone.
 TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
-    gate.delay_replies({0ms, 3ms});
-    const client patient{gate.url() + "?command_timeout=20s", counted_by(events)};
+    proxy.delay_replies({0ms, 3ms});
+    const client patient{proxy.url() + "?command_timeout=20s", counted_by(events)};
     static_cast<void>(mutex{patient, "rights"}.acquire());  // the first one tries its rights by a release
     testing::monitor_reader monitor{server};
     std::vector<std::jthread> workers;
@@ -120,11 +120,11 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
 
 // They give up sooner, and must not take the connection away from the others.
 TEST_F(Renewal, IsNotCutShortByLeasesInAHurry) {
-    const client slow{gate.url()};
+    const client slow{proxy.url()};
     const auto held = mutex{slow, "thing", lasting(3s)}.acquire();
     std::atomic<bool> done{false};
     std::vector<std::jthread> neighbours;
-    gate.delay_replies(100ms);
+    proxy.delay_replies(100ms);
     for (int i = 0; i < 5; ++i)
         neighbours.emplace_back([&, i] {
             const mutex brief{slow, "brief " + std::to_string(i), lasting(400ms)};

@@ -4,7 +4,7 @@
 #include "support/faults.hpp"
 #include "support/monitor_reader.hpp"
 #include "support/shared_memory.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::mutex_test {
 namespace {
@@ -82,12 +82,12 @@ TEST_F(MutexWaiting, KillsNobodyElsesConnectionOnAnotherServer) {
         bystanders.push_back(next_server.raw());
         numbers.push_back(bystanders.back().id());
     }
-    testing::tcp_gate gate{server.tcp()};
-    const client through{gate.url()};
+    testing::tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
     const waiter next{mutex{through, "thing"}};
     ASSERT_TRUE(asleep(1));
-    gate.redirect(next_server.tcp());
-    gate.cut();
+    proxy.redirect(next_server.tcp());
+    proxy.cut();
     ASSERT_TRUE(next.granted_within(10s));
     for (std::size_t i = 0; i < bystanders.size(); ++i)
         EXPECT_EQ(bystanders[i].id(), numbers[i]) << "its connection had to be made anew";

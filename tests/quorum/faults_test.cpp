@@ -66,9 +66,9 @@ INSTANTIATE_TEST_SUITE_P(That, MinorityOfAQuorum,
 using QuorumFaults = quorum_fixture;
 
 TEST_F(QuorumFaults, OfASlowOrStrangeMasterCostItsVote) {
-    tcp_gate slow{node(0).tcp()};
+    tcp_proxy slow{node(0).tcp()};
     slow.delay_replies(2'000ms);
-    tcp_gate closed{node(0).tcp()};
+    tcp_proxy closed{node(0).tcp()};
     closed.refuse_connections();
     const testing::deaf_listener deaf;
     const testing::fake_server web{testing::always("HTTP/1.1 400 Bad Request\r\n\r\n")};

@@ -72,8 +72,8 @@ TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
 }
 
 TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
-    tcp_gate gate{node(0).tcp()};
-    const voters mine{{gate.url(), node(1).url(), node(2).url()}};
+    tcp_proxy proxy{node(0).tcp()};
+    const voters mine{{proxy.url(), node(1).url(), node(2).url()}};
     struct trouble {
         const char* name;
         std::function<void()> begin;
@@ -81,9 +81,10 @@ TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
     };
     for (const auto& [name, begin, end] : {
              trouble{"frozen", [&] { node(0).freeze(); }, [&] { node(0).resume(); }},
-             trouble{"unreachable", [&] { gate.refuse_connections(), gate.cut(); }, [&] { gate.accept_connections(); }},
-             trouble{"lost on its way", [&] { gate.hold("EVALSHA|EVAL"); },
-                     [&] { EXPECT_TRUE(gate.wait_until_held(patience)), gate.cut_held(); }},
+             trouble{"unreachable", [&] { proxy.refuse_connections(), proxy.cut(); },
+                     [&] { proxy.accept_connections(); }},
+             trouble{"lost on its way", [&] { proxy.hold("EVALSHA|EVAL"); },
+                     [&] { EXPECT_TRUE(proxy.wait_until_held(patience)), proxy.cut_held(); }},
          }) {
         auto held = held_on_all(mine.lock(by_hand(60s)), 3);
         begin();
@@ -138,7 +139,7 @@ TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
 }
 
 TEST_F(QuorumHolder, IsToldOfItsReleaseByAMajorityThoughAnotherMasterFailsFirst) {
-    tcp_gate slow{node(1).tcp()};
+    tcp_proxy slow{node(1).tcp()};
     const voters mine{{node(0).url(), slow.url(), node(2).url()}};
     async::guard held{held_on_all(mine.lock(), 3)};
     const auto busy = testing::busy_script(node(0));

@@ -10,8 +10,8 @@ using IoThread = quorum_fixture;
 
 // While it connects, another thread gives back a connection, which is used at once: also when the new one is there.
 TEST_F(IoThread, KeepsTheConnectionOnWhichItAwaitsReplies) {
-    tcp_gate gate{node(0).tcp()};
-    client redis{gate.url() + "?client_name=me"};
+    tcp_proxy proxy{node(0).tcp()};
+    client redis{proxy.url() + "?client_name=me"};
     const auto ask = [&](const std::string& word) {
         auto answer = std::make_shared<std::promise<std::string>>();
         auto result = answer->get_future();
@@ -23,17 +23,17 @@ TEST_F(IoThread, KeepsTheConnectionOnWhichItAwaitsReplies) {
                  }});
         return result;
     };
-    const auto handshake = gate.hold("CLIENT");
+    const auto handshake = proxy.hold("CLIENT");
     auto first = ask("first");
-    ASSERT_TRUE(gate.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(patience));
     redis.command("PING");
-    const auto reply = gate.hold_reply("ECHO");
+    const auto reply = proxy.hold_reply("ECHO");
     auto second = ask("second");
-    ASSERT_TRUE(gate.wait_until_held(patience, reply));
-    gate.let_go(handshake);
+    ASSERT_TRUE(proxy.wait_until_held(patience, reply));
+    proxy.let_go(handshake);
     ASSERT_TRUE(eventually(patience, [&] { return redis.pool()->take_idle({}); }));  // the new one is for others
     auto third = ask("third");
-    gate.let_go(reply);
+    proxy.let_go(reply);
     EXPECT_EQ(first.get(), "first");
     EXPECT_EQ(second.get(), "second");
     EXPECT_EQ(third.get(), "third");

@@ -8,7 +8,7 @@
 
 #include "support/deadline.hpp"
 #include "support/redis_server.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "thrown_by.hpp"
 
 namespace tranca::quorum_test {
@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 using testing::eventually;
 using testing::redis_server;
 using testing::stopwatch;
-using testing::tcp_gate;
+using testing::tcp_proxy;
 using testing::throughout;
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken

@@ -145,7 +145,7 @@ TEST_F(Replicas, LeaveNothingWhenTheirReplyIsLost) {
     const auto lock = lock_with(one_replica);
     lock.acquire().release();
     for (const auto wait : {0s, 10s}) {
-        pair.gate().swallow_reply(testing::named("WAIT"));
+        pair.proxy().swallow_reply(testing::named("WAIT"));
         const auto held = lock.try_acquire_for(wait);  // undone, and asked for once more
         EXPECT_EQ(held.replicas(), 1);
     }

@@ -2,7 +2,7 @@
 // of them still do, two hold at a time, and their fences say who is the newer one.
 #include "sentinel/sentinel_fixture.hpp"
 #include "support/crowd.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::sentinel_test {
 namespace {
@@ -23,18 +23,18 @@ protected:
         return set.url() +
                "?command_timeout=500ms&connect_timeout=500ms&check_every=" + (is_attentive ? "50ms" : "0ms");
     }
-    [[nodiscard]] testing::tcp_gate& gate() { return set.gate_at(old); }
+    [[nodiscard]] testing::tcp_proxy& proxy() { return set.proxy_at(old); }
     void heal() {
-        gate().pass();
+        proxy().pass();
         EXPECT_TRUE(eventually(60s, [&] { return set.role_of(old) == "slave"; }));
     }
 
-    [[nodiscard]] static sentinel_set& set_behind_gates() {
-        static sentinel_set made{{.through_gates = true}};
+    [[nodiscard]] static sentinel_set& set_behind_proxies() {
+        static sentinel_set made{{.through_proxies = true}};
         return made;
     }
 
-    sentinel_set& set{set_behind_gates()};
+    sentinel_set& set{set_behind_proxies()};
     std::uint16_t old = 0;  // the port of the master to be cut off
 };
 
@@ -51,8 +51,8 @@ TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
     EXPECT_TRUE(all.gets_on());
     all.stay(true);
     EXPECT_TRUE(eventually(10s, [&] { return all.inside() == 1; }));
-    gate().black_hole(testing::direction::to_server);
-    gate().black_hole(testing::direction::to_client);
+    proxy().black_hole(testing::direction::to_server);
+    proxy().black_hole(testing::direction::to_client);
     auto& next = set.wait_for_another_master(old);
     EXPECT_TRUE(
         eventually(30s, [&] { return next.raw().info("blocked_clients") != "0"; }));  // the waits have come there
@@ -78,7 +78,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     const auto numbers = std::make_shared<counters>();
     client here{url_of(false), {.sink = numbers}};
     here.command("PING");
-    gate().black_hole_from(sentinel_set::own_address);
+    proxy().black_hole_from(sentinel_set::own_address);
     auto older = mutex{here, "ledger", lasting}.acquire();
     EXPECT_EQ(thrown_by([&] { static_cast<void>(mutex(here, "other", careful).try_acquire()); })->reason(),
               errc::too_few_replicas);

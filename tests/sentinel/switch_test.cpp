@@ -5,7 +5,7 @@
 #include "sentinel/sentinel_fixture.hpp"
 #include "support/fake_server.hpp"
 #include "support/replica_pair.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::sentinel_test {
 namespace {
@@ -47,7 +47,7 @@ TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
 
 // The old master lives on behind a network that carries nothing any more, and takes itself for the master all the time.
 TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
-    testing::tcp_gate way{pair.master().tcp()};
+    testing::tcp_proxy way{pair.master().tcp()};
     sentinel.answer_with(testing::always(naming(way.where().port)));
     auto where = one_sentinel(sentinel.where().port);
     where.command_timeout = 300ms;

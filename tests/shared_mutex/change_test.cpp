@@ -1,7 +1,7 @@
 // A guard changes sides in one step: a writer becomes a reader, and a reader the writer once the others have left.
 #include "shared_mutex/shared_fixture.hpp"
 #include "support/faults.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::shared_mutex_test {
 namespace {
@@ -188,15 +188,15 @@ protected:
         ASSERT_TRUE(far.downgrade(held));
     }
 
-    testing::tcp_gate gate{server.tcp()};
-    const client through{gate.url() + "?command_timeout=1s"};
+    testing::tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url() + "?command_timeout=1s"};
     const shared_mutex far{through, "thing", lasting(60s)};
     guard held{far.shared().acquire()};
 };
 
 TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
     for (const auto how : {testing::ending::reset, testing::ending::keep_open}) {
-        gate.swallow_reply("EVALSHA", how);
+        proxy.swallow_reply("EVALSHA", how);
         EXPECT_EQ(far.try_upgrade_for(held, patience), upgrade_result::upgraded);
         EXPECT_EQ(mode(), lock_mode::exclusive);
         EXPECT_TRUE(far.downgrade(held));
@@ -205,7 +205,7 @@ TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
 }
 
 TEST_F(UnconfirmedChange, LeavesAReader) {
-    gate.swallow_reply("EVALSHA", testing::ending::keep_open);
+    proxy.swallow_reply("EVALSHA", testing::ending::keep_open);
     EXPECT_EQ(reason_of([&] { static_cast<void>(far.try_upgrade(held)); }), errc::timeout);
     EXPECT_TRUE(held);
     EXPECT_TRUE(eventually(patience, [&] { return mode() == lock_mode::shared; }));
@@ -215,11 +215,11 @@ TEST_F(UnconfirmedChange, LeavesAReader) {
 // A downgrade that is delivered late would make the writer a reader without its knowledge.
 TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
     ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);
-    gate.hold("EVALSHA");
+    proxy.hold("EVALSHA");
     EXPECT_EQ(reason_of([&] { static_cast<void>(far.downgrade(held)); }), errc::timeout);
     EXPECT_EQ(far.try_upgrade(held), upgrade_result::refused);
     EXPECT_EQ(mode(), lock_mode::exclusive);
-    gate.let_go();
+    proxy.let_go();
     EXPECT_TRUE(eventually(patience, [&] { return mode() == lock_mode::shared; }));
     EXPECT_TRUE(far.downgrade(held));
     EXPECT_EQ(held.release(), release_result::released);

@@ -2,7 +2,7 @@
 #include "shared_mutex/shared_fixture.hpp"
 #include "support/child_process.hpp"
 #include "support/seed.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::shared_mutex_test {
 namespace {
@@ -40,15 +40,15 @@ TEST_F(WaitingWriter, ThatGivesUpLeavesTheClaimOfAnother) {
 // A claim would keep readers out for 5 seconds.
 class Claim : public shared_fixture {
 protected:
-    testing::tcp_gate gate{server.tcp()};
-    const shared_mutex far{another(gate.url() + "?command_timeout=10s")};
+    testing::tcp_proxy proxy{server.tcp()};
+    const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
 };
 
 TEST_F(Claim, IsWithdrawnIfTheWaitEndsWithItsFirstQuestions) {
     auto held = far.shared().acquire();
     const auto other = readers.acquire();
     EXPECT_TRUE(far.try_acquire().busy());
-    gate.delay_replies(100ms);
+    proxy.delay_replies(100ms);
     for (const auto wait : {50ms, 150ms, 250ms}) {
         EXPECT_TRUE(far.try_acquire_for(wait).busy());
         EXPECT_TRUE(readers.try_acquire()) << "a writer waited for " << wait.count() << " ms";
@@ -68,9 +68,9 @@ TEST_F(Claim, IsWithdrawnAfterLostConnections) {
         }};
         for (int i = 0; i < 3; ++i) {
             ASSERT_TRUE(asleep(1));
-            const auto seen = gate.connections_seen();
-            gate.cut();
-            ASSERT_TRUE(eventually(patience, [&] { return gate.connections_seen() > seen; }));
+            const auto seen = proxy.connections_seen();
+            proxy.cut();
+            ASSERT_TRUE(eventually(patience, [&] { return proxy.connections_seen() > seen; }));
         }
         ASSERT_TRUE(asleep(1));
         EXPECT_TRUE(readers.try_acquire().busy());

@@ -1,4 +1,4 @@
-# The test support kit: servers, gates, clocks and children for tests. Does not use the library it helps to test.
+# The test support kit: servers, proxies, clocks and children for tests. Does not use the library it helps to test.
 add_library(
   tranca_test_support STATIC
   child_process.cpp
@@ -8,9 +8,9 @@ add_library(
   fake_answers.cpp
   fake_server.cpp
   faults.cpp
-  gate_delivery.cpp
-  gate_intake.cpp
-  gate_machine.cpp
+  proxy_delivery.cpp
+  proxy_intake.cpp
+  proxy_machine.cpp
   poll_thread.cpp
   process.cpp
   raw_client.cpp
@@ -21,7 +21,7 @@ add_library(
   seed.cpp
   sentinel_set.cpp
   socket.cpp
-  tcp_gate.cpp
+  tcp_proxy.cpp
   test_main.cpp
   tls_certificates.cpp)
 target_compile_features(tranca_test_support PUBLIC cxx_std_20)

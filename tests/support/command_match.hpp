@@ -1,7 +1,7 @@
-// command_match: which command of which connection a gate or a fake server means.
+// command_match: which command of which connection a proxy or a fake server means.
 //
-//     gate.hold(named("PEXPIRE"));                        // by name; "PEXPIRE" alone converts
-//     gate.hold(nth(2, named("SET|EVALSHA")));            // the second of them, counted from now on
+//     proxy.hold(named("PEXPIRE"));                        // by name; "PEXPIRE" alone converts
+//     proxy.hold(nth(2, named("SET|EVALSHA")));            // the second of them, counted from now on
 #pragma once
 
 #include <cstddef>
@@ -23,7 +23,7 @@ class command_match {
 public:
     command_match(const char* name);  // NOLINT: named(name)
     command_match(
-        std::function<bool(const seen_command&)> predicate)  // NOLINT: runs in the gate's thread; must not call it
+        std::function<bool(const seen_command&)> predicate)  // NOLINT: runs in the proxy's thread; must not call it
         : predicate_{std::move(predicate)} {}
 
     [[nodiscard]] bool operator()(const seen_command& command) const { return predicate_(command); }

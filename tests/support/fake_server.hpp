@@ -18,7 +18,7 @@
 
 #include "support/command_match.hpp"
 #include "support/socket.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 

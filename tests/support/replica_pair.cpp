@@ -9,7 +9,8 @@ namespace tranca::testing {
 using namespace std::chrono_literals;
 
 replica_pair::replica_pair()
-    : master_{{.arguments = {"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"}}}, gate_{master_.tcp()} {
+    : master_{{.arguments = {"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"}}},
+      proxy_{master_.tcp()} {
     replica_.must({"REPLICAOF", "127.0.0.1", std::to_string(master_.port())});
     wait_in_sync();
 }
@@ -29,7 +30,7 @@ void replica_pair::stop_replication() { replica_.must({"REPLICAOF", "NO", "ONE"}
 void replica_pair::fail_over() {
     master_.kill_hard();
     promote();
-    gate_.cut();
+    proxy_.cut();
 }
 
 void replica_pair::switch_over() {
@@ -39,7 +40,7 @@ void replica_pair::switch_over() {
 
 void replica_pair::promote() {
     replica_.must({"REPLICAOF", "NO", "ONE"});
-    gate_.redirect(replica_.tcp());
+    proxy_.redirect(replica_.tcp());
 }
 
 }  // namespace tranca::testing

@@ -6,13 +6,13 @@
 //     auto held = lock.acquire();
 //     pair.fail_over();                                  // master killed, replica promoted: it knows no such lock
 //
-// The address is a tcp_gate: fail_over() resets its connections and sends new ones to the promoted server.
+// The address is a tcp_proxy: fail_over() resets its connections and sends new ones to the promoted server.
 #pragma once
 
 #include <string>
 
 #include "support/redis_server.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 
@@ -20,10 +20,10 @@ class replica_pair {
 public:
     replica_pair();
 
-    [[nodiscard]] std::string url() const { return gate_.url(); }
+    [[nodiscard]] std::string url() const { return proxy_.url(); }
     [[nodiscard]] redis_server& master() { return master_; }
     [[nodiscard]] redis_server& replica() { return replica_; }
-    [[nodiscard]] tcp_gate& gate() { return gate_; }
+    [[nodiscard]] tcp_proxy& proxy() { return proxy_; }
 
     void wait_in_sync();      // returns when the replica has every write done before the call
     void stop_replication();  // the replica keeps what it has
@@ -35,7 +35,7 @@ private:
 
     redis_server master_;
     redis_server replica_;
-    tcp_gate gate_;
+    tcp_proxy proxy_;
 };
 
 }  // namespace tranca::testing

@@ -43,7 +43,7 @@ std::vector<std::string> sentinel_set::server_arguments() const {
                                    "1",
                                    "--masterauth",
                                    settings_.server_password};
-    if (settings_.through_gates) words.insert(words.end(), {"--bind-source-addr", own_address});
+    if (settings_.through_proxies) words.insert(words.end(), {"--bind-source-addr", own_address});
     if (settings_.tls != nullptr) words.insert(words.end(), {"--tls-replication", "yes"});
     return words;
 }
@@ -53,21 +53,21 @@ void sentinel_set::start_servers() {
         .arguments = server_arguments(), .password = settings_.server_password, .tls = settings_.tls};
     for (auto& each : servers_)
         each = std::make_unique<redis_server>(each_of_them);
-    if (settings_.through_gates) put_behind_gates();
+    if (settings_.through_proxies) put_behind_proxies();
     for (std::size_t i = 1; i < size; ++i)
         servers_[i]->must({"REPLICAOF", "127.0.0.1", std::to_string(port(0))});
 }
 
-void sentinel_set::put_behind_gates() {
+void sentinel_set::put_behind_proxies() {
     for (std::size_t i = 0; i < size; ++i) {
-        gates_[i] = std::make_unique<tcp_gate>(servers_[i]->tcp());
+        proxies_[i] = std::make_unique<tcp_proxy>(servers_[i]->tcp());
         servers_[i]->must({"CONFIG", "SET", "replica-announce-ip", "127.0.0.1"});
         servers_[i]->must({"CONFIG", "SET", "replica-announce-port", std::to_string(port(i))});
     }
 }
 
 std::uint16_t sentinel_set::port(std::size_t index) const {
-    if (gates_.at(index)) return gates_[index]->where().port;
+    if (proxies_.at(index)) return proxies_[index]->where().port;
     return settings_.tls != nullptr ? servers_.at(index)->tls().port : servers_.at(index)->port();
 }
 
@@ -83,7 +83,7 @@ std::string sentinel_set::settings_of(std::size_t index) const {
     if (!settings_.sentinel_password.empty())
         text << "requirepass " << settings_.sentinel_password << "\nsentinel sentinel-pass "
              << settings_.sentinel_password << '\n';
-    if (settings_.through_gates) text << "bind-source-addr " << own_address << "\nsentinel announce-ip 127.0.0.1\n";
+    if (settings_.through_proxies) text << "bind-source-addr " << own_address << "\nsentinel announce-ip 127.0.0.1\n";
     if (settings_.tls != nullptr) text << tls_settings(index);
     for (std::size_t i = 1; i < size; ++i)
         text << "sentinel known-replica " << of << on_loopback(port(i)) << '\n';

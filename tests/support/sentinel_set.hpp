@@ -6,10 +6,10 @@
 //     set.wait_for_another_master(old_port);             // until the sentinels name another one, and it says it is
 //
 // The sentinels know one another from the start and take a server for dead after 300 ms without an answer. With
-// `through_gates` everybody reaches a server by its gate only: what is named, announced and asked for is the gate's port.
-// Servers and sentinels then come from an address of their own, so that a gate can tell them from the clients:
+// `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's port.
+// Servers and sentinels then come from an address of their own, so that a proxy can tell them from the clients:
 //
-//     set.gate_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // only clients still reach the master
+//     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // only clients still reach the master
 #pragma once
 
 #include <array>
@@ -23,7 +23,7 @@
 #include "support/process.hpp"
 #include "support/raw_client.hpp"
 #include "support/redis_server.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace tranca::testing {
@@ -31,7 +31,7 @@ namespace tranca::testing {
 struct sentinel_set_options {
     std::string server_password{};
     std::string sentinel_password{};
-    bool through_gates{false};
+    bool through_proxies{false};
     const tls_certificates* tls{nullptr};  // all speak it with one another and with clients; must outlive the set
 };
 
@@ -49,10 +49,10 @@ public:
     [[nodiscard]] std::string tls_url() const;  // rediss-sentinel://
     [[nodiscard]] std::uint16_t sentinel_port(std::size_t index) const { return sentinels_.at(index).port; }
     [[nodiscard]] redis_server& server(std::size_t index) { return *servers_.at(index); }
-    // The port by which it is known: its gate's where it has one, that of TLS where they speak it.
+    // The port by which it is known: its proxy's where it has one, that of TLS where they speak it.
     [[nodiscard]] std::uint16_t port(std::size_t index) const;
     [[nodiscard]] redis_server& server_at(std::uint16_t port) { return *servers_.at(index_of(port)); }
-    [[nodiscard]] tcp_gate& gate_at(std::uint16_t port) { return *gates_.at(index_of(port)); }
+    [[nodiscard]] tcp_proxy& proxy_at(std::uint16_t port) { return *proxies_.at(index_of(port)); }
 
     // The server that most sentinels name.
     [[nodiscard]] std::uint16_t master_port();
@@ -86,7 +86,7 @@ private:
     };
 
     void start_servers();
-    void put_behind_gates();
+    void put_behind_proxies();
     [[nodiscard]] std::vector<std::string> server_arguments() const;
     [[nodiscard]] std::string tls_settings(std::size_t index) const;
     [[nodiscard]] std::size_t index_of(std::uint16_t port) const;
@@ -99,7 +99,7 @@ private:
     options settings_;
     temporary_directory home_;
     std::array<std::unique_ptr<redis_server>, size> servers_;
-    std::array<std::unique_ptr<tcp_gate>, size> gates_;
+    std::array<std::unique_ptr<tcp_proxy>, size> proxies_;
     std::array<sentinel, size> sentinels_;
     std::uint16_t replacing_ = 0;  // by fail_over(); 0: none
 };

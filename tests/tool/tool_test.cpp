@@ -4,7 +4,7 @@
 #include "support/deadline.hpp"
 #include "support/process.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/tcp_gate.hpp"
+#include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace tranca::testing {
@@ -144,13 +144,13 @@ protected:
 };
 
 TEST_F(ToolLoss, OfTheWayToRedisEndsTheCommandBeforeTheNextOneStarts) {
-    tcp_gate gate{server.tcp()};
-    expect_no_overlap(gate.url(), [&](std::vector<process>& holders) {
-        gate.black_hole(direction::to_server);
-        gate.black_hole(direction::to_client);
+    tcp_proxy proxy{server.tcp()};
+    expect_no_overlap(proxy.url(), [&](std::vector<process>& holders) {
+        proxy.black_hole(direction::to_server);
+        proxy.black_hole(direction::to_client);
         for (auto& each : holders)
             EXPECT_EQ(each.wait(60s), ended_with(76));
-        gate.pass();
+        proxy.pass();
     });
 }
 

@@ -1,8 +1,8 @@
-// tcp_gate: a proxy in front of a server that fails on demand.
+// tcp_proxy: a proxy in front of a server that fails on demand.
 //
-//     tcp_gate gate{server.tcp()};
-//     client redis{gate.url()};
-//     gate.swallow_reply("SET");                          // the server runs it, the client gets a reset instead
+//     tcp_proxy proxy{server.tcp()};
+//     client redis{proxy.url()};
+//     proxy.swallow_reply("SET");                          // the server runs it, the client gets a reset instead
 //
 // Passes everything until told otherwise. A call returns when it is in force; what an earlier fault has begun (a delay
 // that runs) is not taken back. Connections count from 1 in the order of their arrival. Knows RESP, so that it tells
@@ -31,16 +31,16 @@ struct delay_span {
     delay_span(std::chrono::milliseconds from, std::chrono::milliseconds to) : least{from}, most{to} {}
 };
 
-class tcp_gate {
+class tcp_proxy {
 public:
     using hold_id = std::size_t;
     static constexpr std::size_t every_connection = 0;
     static constexpr hold_id every_hold = 0;
 
-    explicit tcp_gate(address upstream, transport listen = transport::tcp);
-    ~tcp_gate();
-    tcp_gate(const tcp_gate&) = delete;
-    tcp_gate& operator=(const tcp_gate&) = delete;
+    explicit tcp_proxy(address upstream, transport listen = transport::tcp);
+    ~tcp_proxy();
+    tcp_proxy(const tcp_proxy&) = delete;
+    tcp_proxy& operator=(const tcp_proxy&) = delete;
 
     [[nodiscard]] std::string url() const;      // redis://127.0.0.1:PORT or unix://PATH
     [[nodiscard]] std::string tls_url() const;  // rediss://127.0.0.1:PORT

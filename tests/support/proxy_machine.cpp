@@ -1,4 +1,4 @@
-#include "support/gate_machine.hpp"
+#include "support/proxy_machine.hpp"
 
 #include <sys/socket.h>
 
@@ -15,7 +15,7 @@ constexpr auto both_ways = {direction::to_server, direction::to_client};
 constexpr auto never = steady::time_point::max();
 
 address address_for(transport listen, const temporary_directory& home) {
-    return listen == transport::tcp ? address::tcp(free_port()) : address::unix_socket(home / "gate.sock");
+    return listen == transport::tcp ? address::tcp(free_port()) : address::unix_socket(home / "proxy.sock");
 }
 
 void watch(std::vector<pollfd>& watched, const unique_fd& fd, bool to_read, bool to_write) {
@@ -25,14 +25,14 @@ void watch(std::vector<pollfd>& watched, const unique_fd& fd, bool to_read, bool
 
 }  // namespace
 
-tcp_gate::machine::machine(address to, transport listen)
+tcp_proxy::machine::machine(address to, transport listen)
     : upstream_{std::move(to)},
       where_{address_for(listen, home_)},
       listener_{listen_on(where_)},
-      chance_{seed("tcp_gate")},
+      chance_{seed("tcp_proxy")},
       thread_{[this](auto& watched) { return prepare(watched); }, [this](const auto& watched) { handle(watched); }} {}
 
-steady::time_point tcp_gate::machine::prepare(std::vector<pollfd>& watched) {
+steady::time_point tcp_proxy::machine::prepare(std::vector<pollfd>& watched) {
     if (listener_) watch(watched, listener_, true, false);
     auto wake = never;
     for (auto& connection : connections_) {
@@ -45,13 +45,13 @@ steady::time_point tcp_gate::machine::prepare(std::vector<pollfd>& watched) {
     return wake;
 }
 
-bool tcp_gate::machine::may_read(const gate_lane& lane, direction way) const {
+bool tcp_proxy::machine::may_read(const proxy_lane& lane, direction way) const {
     if (lane.ended) return false;
     return way == direction::to_client || !throttle || lane.next_read <= steady::now();
 }
 
-steady::time_point tcp_gate::machine::due(gate_connection& connection, direction way) const {
-    const gate_lane& lane = connection.lane(way);
+steady::time_point tcp_proxy::machine::due(proxy_connection& connection, direction way) const {
+    const proxy_lane& lane = connection.lane(way);
     auto wake = never;
     if (way == direction::to_server && throttle && !lane.ended) wake = std::min(wake, lane.next_read);
     if (black(connection, way) || lane.full) return wake;
@@ -61,7 +61,7 @@ steady::time_point tcp_gate::machine::due(gate_connection& connection, direction
     return wake;
 }
 
-void tcp_gate::machine::handle(const std::vector<pollfd>& watched) {
+void tcp_proxy::machine::handle(const std::vector<pollfd>& watched) {
     const auto happened = [&watched](const unique_fd& fd) {
         const auto entry = std::ranges::find(watched, fd.get(), &pollfd::fd);
         return entry == watched.end() ? 0 : entry->revents;
@@ -82,7 +82,7 @@ void tcp_gate::machine::handle(const std::vector<pollfd>& watched) {
 
 // --- what the test orders ---
 
-void tcp_gate::machine::let_go(hold_id which) {
+void tcp_proxy::machine::let_go(hold_id which) {
     std::erase_if(holds, [which](const auto& rule) { return which == every_hold || rule.id == which; });
     for (auto& connection : connections_) {
         for (const auto way : both_ways) {
@@ -94,14 +94,14 @@ void tcp_gate::machine::let_go(hold_id which) {
     drop_ended();
 }
 
-void tcp_gate::machine::cut_held(hold_id which) {
+void tcp_proxy::machine::cut_held(hold_id which) {
     const auto rules = holds;
     for (const auto& rule : rules)
         if (rule.connection != 0 && (which == every_hold || rule.id == which)) cut(rule.connection);
     std::erase_if(holds, [which](const auto& rule) { return which == every_hold || rule.id == which; });
 }
 
-void tcp_gate::machine::cut(std::size_t number) {
+void tcp_proxy::machine::cut(std::size_t number) {
     if (listener_) {
         accept_all();
     }  // those that stand in the queue believe they are connected
@@ -110,24 +110,24 @@ void tcp_gate::machine::cut(std::size_t number) {
     drop_ended();
 }
 
-void tcp_gate::machine::begin_throttle(gate_pace pace) {
+void tcp_proxy::machine::begin_throttle(proxy_pace pace) {
     throttle = pace;
     for (const auto& connection : connections_)
-        gate_shrink_window(connection.client, pace.size);
+        proxy_shrink_window(connection.client, pace.size);
 }
 
-void tcp_gate::machine::refuse() {
+void tcp_proxy::machine::refuse() {
     if (!listener_) return;
     accept_all();
     close_orderly(listener_);
 }
 
-void tcp_gate::machine::redirect(address to) {
+void tcp_proxy::machine::redirect(address to) {
     if (listener_) accept_all();
     upstream_ = std::move(to);
 }
 
-void tcp_gate::machine::accept_again() {
+void tcp_proxy::machine::accept_again() {
     if (!listener_) listener_ = listen_on(where_);
 }
 

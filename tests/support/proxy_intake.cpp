@@ -1,4 +1,4 @@
-// The half of gate_machine that takes in what comes.
+// The half of proxy_machine that takes in what comes.
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -6,24 +6,24 @@
 #include <system_error>
 #include <utility>
 
-#include "support/gate_machine.hpp"
+#include "support/proxy_machine.hpp"
 #include "support/resp.hpp"
 
 namespace tranca::testing {
 
-void gate_shrink_window(const unique_fd& fd, std::size_t size) {
+void proxy_shrink_window(const unique_fd& fd, std::size_t size) {
     const int window = static_cast<int>(size);
     ::setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUF, &window, sizeof window);
 }
 
-void tcp_gate::machine::accept_all() {
+void tcp_proxy::machine::accept_all() {
     while (unique_fd client = accept_from(listener_)) {
         ++connections_seen;
         try {
             unique_fd server = connect_to(upstream_);
             set_nonblocking(client);
             set_nonblocking(server);
-            if (throttle) gate_shrink_window(client, throttle->size);
+            if (throttle) proxy_shrink_window(client, throttle->size);
             auto from = peer_host(client);
             connections_.push_back({connections_seen, std::move(client), std::move(server), {}, {}, std::move(from)});
         } catch (const std::system_error&) {
@@ -32,8 +32,8 @@ void tcp_gate::machine::accept_all() {
     }
 }
 
-void tcp_gate::machine::receive(gate_connection& connection, direction way) {
-    gate_lane& lane = connection.lane(way);
+void tcp_proxy::machine::receive(proxy_connection& connection, direction way) {
+    proxy_lane& lane = connection.lane(way);
     if (!connection.client || !may_read(lane, way)) return;
     const bool slow = throttle && way == direction::to_server;
     std::string buffer(slow ? throttle->size : std::size_t{65'536}, '\0');
@@ -49,8 +49,8 @@ void tcp_gate::machine::receive(gate_connection& connection, direction way) {
     cut_into_messages(connection, way);
 }
 
-void tcp_gate::machine::cut_into_messages(gate_connection& connection, direction way) {
-    gate_lane& lane = connection.lane(way);
+void tcp_proxy::machine::cut_into_messages(proxy_connection& connection, direction way) {
+    proxy_lane& lane = connection.lane(way);
     std::string rest = std::exchange(lane.unframed, {});
     std::string_view bytes = rest;
     while (!bytes.empty() && connection.client) {
@@ -67,7 +67,7 @@ void tcp_gate::machine::cut_into_messages(gate_connection& connection, direction
 }
 
 // False: the connection is over.
-bool tcp_gate::machine::take_message(gate_connection& connection, direction way, std::string_view bytes) {
+bool tcp_proxy::machine::take_message(proxy_connection& connection, direction way, std::string_view bytes) {
     seen_command command{connection.number, {}};
     if (way == direction::to_server) {
         command.arguments = command_words(bytes);
@@ -86,7 +86,7 @@ bool tcp_gate::machine::take_message(gate_connection& connection, direction way,
     return true;
 }
 
-bool tcp_gate::machine::swallow(gate_connection& connection, const seen_command& command) {
+bool tcp_proxy::machine::swallow(proxy_connection& connection, const seen_command& command) {
     const auto rule = std::ranges::find_if(swallows, [&](const auto& each) { return each.match(command); });
     if (rule == swallows.end()) return false;
     const ending how = rule->how;
@@ -96,9 +96,9 @@ bool tcp_gate::machine::swallow(gate_connection& connection, const seen_command&
     return true;
 }
 
-void tcp_gate::machine::enqueue(gate_connection& connection, direction way, std::string_view bytes,
-                                const seen_command& command) {
-    gate_lane& lane = connection.lane(way);
+void tcp_proxy::machine::enqueue(proxy_connection& connection, direction way, std::string_view bytes,
+                                 const seen_command& command) {
+    proxy_lane& lane = connection.lane(way);
     auto due = steady::now();
     for (const auto& rule : delays) {
         if (rule.way != way || !rule.match(command)) continue;
