@@ -15,6 +15,13 @@ using namespace std::string_literals;
 using ::testing::AnyOf;
 using ::testing::HasSubstr;
 
+std::string repeated(std::string_view piece, std::size_t count) {
+    std::string all;
+    for (std::size_t i = 0; i < count; ++i)
+        all += piece;
+    return all;
+}
+
 /// What a command to such a server ends with.
 void expect_error(const answering& answer, errc reason) {
     const fake_server server{answer};
@@ -35,13 +42,13 @@ TEST(BadServer, ThatSendsNoReplyIsAnError) {
         "*100000000\r\n"s, "*2147483647\r\n"s, "*9223372036854775807\r\n"s, "*1\r\n*1000000000\r\n"s};
     for (const auto& bytes : garbage)
         expect_error(always(bytes), errc::protocol);
-    expect_error(nested_arrays(1'000'000), errc::protocol);
+    expect_error(always(repeated("*1\r\n", 1'000'000) + ":1\r\n"), errc::protocol);  // nested too deeply
 }
 
 TEST(BadServer, ThatDoesNotEndItsReplyIsAnError) {
     for (const auto how : {ending::close, ending::reset}) {
         expect_error(closing(how), errc::connection_lost);
-        expect_error(truncated_reply(how), errc::connection_lost);
+        expect_error(always("$10\r\nhalf", how), errc::connection_lost);
         expect_error(always("*3\r\n:1\r\n:2\r\n", how), errc::connection_lost);
     }
     for (const std::string bytes : {"", "*2\r\n+OK\r\n", "+OK", "$", "$536870912\r\n", "$9223372036854775807\r\n"})
@@ -79,22 +86,22 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
 }
 
 TEST(BadServer, ThatSendsALargeReplyIsNone) {
-    const fake_server strings{huge_bulk(std::size_t{64} << 20U)};
+    const fake_server strings{always("$67108864\r\n" + std::string(std::size_t{64} << 20U, 'x') + "\r\n")};
     connection redis{endpoint::parse(strings.url() + "?command_timeout=30s")};
     EXPECT_EQ(redis.exchange(request{"GET", "a"}).text().size(), std::size_t{64} << 20U);
-    const fake_server arrays{huge_array(500'000)};
+    const fake_server arrays{always("*500000\r\n" + repeated(":7\r\n", 500'000))};
     EXPECT_EQ(connection{endpoint::parse(arrays.url() + "?command_timeout=30s")}.exchange(request{"GET", "a"}).size(),
               500'000U);
 }
 
 TEST(BadServer, ThatHangsUpOnEveryCallerIsCalledOnceForEachCommand) {
     for (const auto how : {ending::close, ending::reset}) {
-        const auto server = fake_server::closing_after_accept(how);
-        client redis{server->url()};
+        const auto server = fake_server::greeting({.then = how});
+        client redis{server.url()};
         for (int i = 0; i < 5; ++i)
             EXPECT_THAT(thrown_by([&] { return redis.command("PING"); }).reason(),
                         AnyOf(errc::connection_lost, errc::connect_failed));
-        EXPECT_LE(server->connections_seen(), 5U);
+        EXPECT_LE(server.connections_seen(), 5U);
     }
 }
 
@@ -103,9 +110,9 @@ TEST(BadServer, ThatRefusesWithAReasonBeforeItHangsUpIsQuoted) {
     const auto guarded =
         fake_server::greeting({.bytes = "-DENIED Redis is running in protected mode\r\n", .then = ending::close});
     for (int i = 0; i < 20; ++i) {
-        EXPECT_EQ(thrown_by([&] { return client{full->url()}.command("PING"); }).code(), errc::max_clients);
-        EXPECT_EQ(thrown_by([&] { return client{guarded->url()}.command("PING"); }).code(), errc::authentication);
-        EXPECT_EQ(thrown_by([&] { return connection{endpoint::parse(full->url() + "/5")}; }).code(), errc::max_clients);
+        EXPECT_EQ(thrown_by([&] { return client{full.url()}.command("PING"); }).code(), errc::max_clients);
+        EXPECT_EQ(thrown_by([&] { return client{guarded.url()}.command("PING"); }).code(), errc::authentication);
+        EXPECT_EQ(thrown_by([&] { return connection{endpoint::parse(full.url() + "/5")}; }).code(), errc::max_clients);
     }
 }
 

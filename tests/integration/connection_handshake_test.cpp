@@ -72,8 +72,8 @@ TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
     proxy.hold_reply("AUTH");
     auto connecting = std::async(std::launch::async, [&] { return connection{where}; });
     EXPECT_TRUE(proxy.wait_until_held(5s));
-    EXPECT_TRUE(proxy.wait_for_command(5s, "SELECT"));
-    EXPECT_TRUE(proxy.wait_for_command(5s, "CLIENT"));
+    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands("SELECT") >= 1; }));
+    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands("CLIENT") >= 1; }));
     proxy.let_go();
     EXPECT_EQ(connecting.get().command(request{"PING"}).text(), "PONG");
 }

@@ -5,12 +5,7 @@ add_library(
   cluster_set.cpp
   command_match.cpp
   deaf_listener.cpp
-  fake_answers.cpp
-  fake_server.cpp
   faults.cpp
-  proxy_delivery.cpp
-  proxy_intake.cpp
-  proxy_machine.cpp
   poll_thread.cpp
   process.cpp
   raw_client.cpp
@@ -28,8 +23,8 @@ target_compile_features(tranca_test_support PUBLIC cxx_std_20)
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads PRIVATE Hiredis::hiredis)
 set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${TRANCA_UNITY})
-# main() is for those who have none; of fake_server GCC takes a member's own type for one that others see.
-set_source_files_properties(test_main.cpp fake_server.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# main() is linked only into programs that have none.
+set_source_files_properties(test_main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 tranca_test_flags(tranca_test_support)
 if(COMMAND tranca_warnings)
   tranca_warnings(tranca_test_support)

@@ -7,66 +7,53 @@
 // The answering function runs in the server's thread, one command at a time.
 #pragma once
 
-#include <chrono>
-#include <cstddef>
-#include <functional>
-#include <memory>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "support/command_match.hpp"
-#include "support/socket.hpp"
 #include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 
-struct fake_answer {
-    std::string bytes{};  // sent as they are; empty: nothing is sent
-    ending then{ending::keep_open};
-    std::chrono::milliseconds after{0};  // how long it takes to answer
-};
-
-using answering = std::function<fake_answer(const seen_command&)>;
-
-class fake_server {
+class fake_server : private tcp_proxy {
 public:
-    explicit fake_server(answering answer, transport listen = transport::tcp);
-    ~fake_server();
-    fake_server(const fake_server&) = delete;
-    fake_server& operator=(const fake_server&) = delete;
+    explicit fake_server(answering reply, transport listen = transport::tcp, fake_answer first = {})
+        : tcp_proxy{{}, listen} {
+        answer_with(std::move(reply), std::move(first));
+    }
 
-    [[nodiscard]] static std::unique_ptr<fake_server> closing_after_accept(ending how = ending::close);
-    [[nodiscard]] static std::unique_ptr<fake_server> greeting(fake_answer first);  // speaks before it is asked
+    // Sends `first` to every new connection, and never replies.
+    [[nodiscard]] static fake_server greeting(fake_answer first) {
+        return fake_server{[](const seen_command&) { return fake_answer{}; }, transport::tcp, std::move(first)};
+    }
 
-    void answer_with(answering answer);  // from the next command on
-    [[nodiscard]] std::string url() const;
-    [[nodiscard]] std::string tls_url() const;  // a server that cannot speak TLS
-    [[nodiscard]] address where() const;
-    [[nodiscard]] std::size_t connections_seen() const;
-    [[nodiscard]] std::size_t connections_open() const;
-    [[nodiscard]] std::vector<seen_command> commands() const;
-    [[nodiscard]] std::size_t commands(const command_match& match) const;
-
-private:
-    class machine;
-    explicit fake_server(std::unique_ptr<machine> made);
-
-    std::unique_ptr<machine> machine_;
+    using tcp_proxy::answer_with;
+    using tcp_proxy::commands;
+    using tcp_proxy::connections_seen;
+    using tcp_proxy::tls_url;  // of a server that cannot speak TLS
+    using tcp_proxy::url;
+    using tcp_proxy::where;
 };
 
-// Ways to answer.
-[[nodiscard]] answering always(std::string bytes, ending then = ending::keep_open);
-[[nodiscard]] answering always_error(std::string_view text);  // always_error("OOM command not allowed")
-[[nodiscard]] answering never_answering();
-[[nodiscard]] answering garbage();                                     // bytes that are no RESP
-[[nodiscard]] answering truncated_reply(ending then = ending::close);  // half a bulk string, then the end
-[[nodiscard]] answering closing(ending how);               // reads the command, answers by ending the connection
-[[nodiscard]] answering nested_arrays(std::size_t depth);  // arrays in arrays, deeper than a client may follow
-[[nodiscard]] answering huge_array(std::size_t items);     // an array of that many integers
-[[nodiscard]] answering huge_bulk(std::size_t bytes);      // one string of that many bytes
-// +OK to HELLO, AUTH, SELECT, CLIENT and READONLY, +PONG to PING; everything else goes to `rest`.
-[[nodiscard]] answering after_handshake(answering rest);
+[[nodiscard]] inline answering always(std::string bytes, ending then = ending::keep_open) {
+    return [bytes = std::move(bytes), then](const seen_command&) { return fake_answer{.bytes = bytes, .then = then}; };
+}
+
+[[nodiscard]] inline answering always_error(const std::string& text) { return always("-" + text + "\r\n"); }
+[[nodiscard]] inline answering never_answering() { return always(""); }
+[[nodiscard]] inline answering closing(ending how) { return always("", how); }  // after it has read a command
+
+// Bytes that are not RESP.
+[[nodiscard]] inline answering garbage() {
+    using namespace std::string_literals;
+    return always("\x01\xff\x80 this is not Redis\r\n\0\r\n"s);
+}
+
+// Replies to the handshake and to PING. Everything else goes to `rest`.
+[[nodiscard]] inline answering after_handshake(answering rest) {
+    return [rest = std::move(rest)](const seen_command& command) -> fake_answer {
+        static const command_match greeting = named("HELLO|AUTH|SELECT|CLIENT|READONLY");
+        static const command_match ping = named("PING");
+        if (greeting(command)) return {.bytes = "+OK\r\n"};
+        if (ping(command)) return {.bytes = "+PONG\r\n"};
+        return rest(command);
+    };
+}
 
 }  // namespace tranca::testing

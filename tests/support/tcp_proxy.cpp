@@ -5,139 +5,409 @@
 #include <algorithm>
 #include <utility>
 
-#include "support/deadline.hpp"
-#include "support/proxy_machine.hpp"
+#include "support/resp.hpp"
 
 namespace tranca::testing {
+namespace {
+
+constexpr auto both_directions = {direction::to_server, direction::to_client};
+constexpr auto never = steady::time_point::max();
+
+void watch(std::vector<pollfd>& watched, const unique_fd& fd, bool to_read, bool to_write) {
+    const int events = (to_read ? POLLIN : 0) | (to_write ? POLLOUT : 0);
+    if (events != 0) watched.push_back({.fd = fd.get(), .events = static_cast<short>(events), .revents = 0});
+}
+
+// What a throttled client writes has to wait in its own buffer.
+void shrink_window(const unique_fd& fd, std::size_t size) {
+    const int window = static_cast<int>(size);
+    ::setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUF, &window, sizeof window);
+}
+
+}  // namespace
+
+// One direction of one connection.
+struct tcp_proxy::stream {
+    struct message {
+        std::string bytes;
+        steady::time_point due;
+        hold_id held;  // every_hold: not held
+    };
+
+    std::string unframed;
+    std::deque<message> waiting;  // only the first one can leave, so none overtakes another
+    std::string outgoing;
+    steady::time_point next_send{};
+    steady::time_point next_read{};
+    bool opaque{false};  // not RESP: passes in the pieces that come
+    bool ended{false};   // the sender has closed
+    bool broken{false};  // ... by a reset
+    bool shut{false};    // nothing more can be sent to the receiver
+    bool full{false};    // the receiver's window is full
+
+    [[nodiscard]] bool empty() const { return unframed.empty() && waiting.empty() && outgoing.empty(); }
+};
+
+struct tcp_proxy::link {
+    std::size_t number;
+    unique_fd client;  // empty: the connection has ended
+    unique_fd server;  // empty in a fake_server
+    std::string from{peer_host(client)};
+    stream to_server{};
+    stream to_client{};
+    std::deque<seen_command> pending{};  // without a reply so far
+
+    [[nodiscard]] stream& lane(direction way) { return way == direction::to_server ? to_server : to_client; }
+    [[nodiscard]] const unique_fd& source(direction way) const { return way == direction::to_server ? client : server; }
+    [[nodiscard]] const unique_fd& target(direction way) const { return way == direction::to_server ? server : client; }
+
+    void reply(fake_answer what) {
+        if (to_client.ended) return;
+        to_client.waiting.push_back({std::move(what.bytes), steady::now() + what.after, every_hold});
+        to_client.ended = what.then != ending::keep_open;
+        to_client.broken = what.then == ending::reset;
+    }
+
+    void end(ending how) {
+        if (how == ending::keep_open || !client) return;
+        const auto close = how == ending::reset ? close_by_reset : close_orderly;
+        close(client);
+        if (server) close(server);
+    }
+};
 
 tcp_proxy::tcp_proxy(address upstream, transport listen)
-    : machine_{std::make_unique<machine>(std::move(upstream), listen)} {}
+    : upstream_{std::move(upstream)},
+      where_{listen == transport::tcp ? address::tcp(free_port()) : address::unix_socket(home_ / "proxy.sock")},
+      thread_{[this](auto& watched) { return prepare(watched); }, [this](const auto& watched) { handle(watched); }} {}
 tcp_proxy::~tcp_proxy() = default;
 
-std::string tcp_proxy::url() const { return machine_->where().url(); }
-std::string tcp_proxy::tls_url() const { return "rediss://" + machine_->where().text(); }
-address tcp_proxy::where() const { return machine_->where(); }
+void tcp_proxy::answer_with(answering reply, fake_answer greeting) {
+    thread_.run([&] {
+        responder_ = std::move(reply);
+        greeting_ = std::move(greeting);
+    });
+}
 
 void tcp_proxy::pass() {
-    machine_->run([this] {
-        machine_->delays.clear();
-        machine_->swallows.clear();
-        machine_->limits.clear();
-        machine_->black_holes.clear();
-        machine_->fragments.reset();
-        machine_->throttle.reset();
-        machine_->accept_again();
-        machine_->let_go(every_hold);
+    thread_.run([this] {
+        faults_ = {};
+        release_held(every_hold);
     });
+    accept_connections();
 }
 
 void tcp_proxy::delay_requests(delay_span delay, command_match match) {
-    machine_->run([&] { machine_->delays.push_back({direction::to_server, delay, std::move(match)}); });
+    thread_.run([&] { faults_.delays.push_back({direction::to_server, delay, std::move(match)}); });
 }
 
 void tcp_proxy::delay_replies(delay_span delay, command_match match) {
-    machine_->run([&] { machine_->delays.push_back({direction::to_client, delay, std::move(match)}); });
+    thread_.run([&] { faults_.delays.push_back({direction::to_client, delay, std::move(match)}); });
 }
 
 void tcp_proxy::black_hole(direction way, std::size_t connection) {
-    machine_->run([&] { machine_->black_holes.push_back({way, connection, {}}); });
+    const auto hole = [=](const link& one, direction of) {
+        return of == way && (connection == every_connection || connection == one.number);
+    };
+    thread_.run([&] { faults_.black_holes.emplace_back(hole); });
 }
 
 void tcp_proxy::black_hole_from(const std::string& host) {
-    machine_->run([&] {
-        for (const auto way : {direction::to_server, direction::to_client})
-            machine_->black_holes.push_back({way, every_connection, host});
+    const auto hole = [host](const link& one, direction) { return one.from == host; };
+    thread_.run([&] { faults_.black_holes.emplace_back(hole); });
+}
+
+void tcp_proxy::cut() {
+    thread_.run([&] {
+        accept_all();  // connect() has already succeeded for clients in the backlog
+        for (auto& connection : connections_)
+            connection.end(ending::reset);
     });
 }
 
-void tcp_proxy::cut(std::size_t connection) {
-    machine_->run([&] { machine_->cut(connection); });
-}
-
-void tcp_proxy::cut_after(std::size_t bytes, direction way, ending how, std::size_t connection) {
-    machine_->run([&] { machine_->limits.push_back({way, connection, bytes, how}); });
+void tcp_proxy::cut_after(std::size_t bytes, direction way, ending how) {
+    thread_.run([&] { faults_.limits.push_back({way, bytes, how}); });
 }
 
 void tcp_proxy::swallow_reply(command_match match, ending how) {
-    machine_->run([&] { machine_->swallows.push_back({std::move(match), how}); });
+    thread_.run([&] { faults_.swallows.push_back({std::move(match), how}); });
 }
 
-bool tcp_proxy::wait_until_swallowed(std::chrono::milliseconds limit) {
-    return eventually(limit, [this] { return machine_->run([this] { return machine_->swallows.empty(); }); });
+bool tcp_proxy::wait_until_swallowed(milliseconds limit) {
+    return eventually(limit, [this] { return thread_.run([this] { return faults_.swallows.empty(); }); });
 }
 
-tcp_proxy::hold_id tcp_proxy::hold(command_match match) {
-    return machine_->run([&] {
-        machine_->holds.push_back({++machine_->last_hold, direction::to_server, std::move(match)});
-        return machine_->last_hold;
+tcp_proxy::hold_id tcp_proxy::hold(command_match match, direction way) {
+    return thread_.run([&] {
+        faults_.holds.push_back({++last_hold_, way, std::move(match)});
+        return last_hold_;
     });
 }
 
-tcp_proxy::hold_id tcp_proxy::hold_reply(command_match match) {
-    return machine_->run([&] {
-        machine_->holds.push_back({++machine_->last_hold, direction::to_client, std::move(match)});
-        return machine_->last_hold;
-    });
-}
-
-bool tcp_proxy::wait_until_held(std::chrono::milliseconds limit, hold_id which) {
-    const auto met = [which](const proxy_hold& hold) {
+bool tcp_proxy::wait_until_held(milliseconds limit, hold_id which) {
+    const auto met = [which](const hold_rule& hold) {
         return hold.connection != 0 && (which == every_hold || hold.id == which);
     };
-    return eventually(limit, [&] { return machine_->run([&] { return std::ranges::any_of(machine_->holds, met); }); });
+    return eventually(limit, [&] { return thread_.run([&] { return std::ranges::any_of(faults_.holds, met); }); });
 }
 
 void tcp_proxy::let_go(hold_id which) {
-    machine_->run([&] { machine_->let_go(which); });
+    thread_.run([&] { release_held(which); });
 }
 
-void tcp_proxy::cut_held(hold_id which) {
-    machine_->run([&] { machine_->cut_held(which); });
+void tcp_proxy::cut_held() {
+    thread_.run([&] {
+        for (auto& connection : connections_)
+            if (std::ranges::count(faults_.holds, connection.number, &hold_rule::connection) > 0)
+                connection.end(ending::reset);
+        faults_.holds.clear();
+    });
 }
 
 void tcp_proxy::fragment_replies(std::size_t size, std::chrono::microseconds pause) {
-    machine_->run([&] { machine_->fragments = {size, pause}; });
+    thread_.run([&] { faults_.fragments = {size, pause}; });
 }
 
 void tcp_proxy::throttle_requests(std::size_t size, std::chrono::microseconds pause) {
-    machine_->run([&] { machine_->begin_throttle({size, pause}); });
+    thread_.run([&] {
+        faults_.throttle = {size, pause};
+        for (const auto& connection : connections_)
+            shrink_window(connection.client, size);
+    });
 }
 
 void tcp_proxy::refuse_connections() {
-    machine_->run([this] { machine_->refuse(); });
+    thread_.run([this] {
+        accept_all();
+        if (listener_) close_orderly(listener_);
+    });
 }
 
 void tcp_proxy::accept_connections() {
-    machine_->run([this] { machine_->accept_again(); });
+    thread_.run([this] {
+        if (!listener_) listener_ = listen_on(where_);
+    });
 }
 
 void tcp_proxy::redirect(address upstream) {
-    machine_->run([&] { machine_->redirect(std::move(upstream)); });
+    thread_.run([&] {
+        accept_all();
+        upstream_ = std::move(upstream);
+    });
 }
 
 std::size_t tcp_proxy::connections_seen() const {
-    return machine_->run([this] { return machine_->connections_seen; });
+    return thread_.run([this] { return connections_seen_; });
 }
 
 std::size_t tcp_proxy::connections_open() const {
-    return machine_->run([this] { return machine_->connections_open(); });
+    const auto is_open = [](const link& one) { return static_cast<bool>(one.client); };
+    return thread_.run([&] { return static_cast<std::size_t>(std::ranges::count_if(connections_, is_open)); });
 }
 
 std::vector<seen_command> tcp_proxy::commands() const {
-    return machine_->run([this] { return machine_->commands; });
+    return thread_.run([this] { return commands_; });
 }
 
 std::size_t tcp_proxy::commands(const command_match& match) const {
-    return machine_->run(
-        [&] { return static_cast<std::size_t>(std::ranges::count_if(machine_->commands, std::cref(match))); });
-}
-
-bool tcp_proxy::wait_for_command(std::chrono::milliseconds limit, const command_match& match, std::size_t count) {
-    return eventually(limit, [&] { return commands(match) >= count; });
+    return thread_.run([&] { return static_cast<std::size_t>(std::ranges::count_if(commands_, std::cref(match))); });
 }
 
 void tcp_proxy::forget_commands() {
-    machine_->run([this] { machine_->commands.clear(); });
+    thread_.run([this] { commands_.clear(); });
+}
+
+steady::time_point tcp_proxy::prepare(std::vector<pollfd>& watched) {
+    connections_.remove_if([](const link& connection) { return !connection.client; });
+    if (listener_) watch(watched, listener_, true, false);
+    auto wake = never;
+    for (auto& connection : connections_) {
+        const auto& [in, out] = std::tie(connection.to_server, connection.to_client);
+        watch(watched, connection.client, may_read(in, direction::to_server), out.full);
+        watch(watched, connection.server, may_read(out, direction::to_client), in.full);
+        for (const auto way : both_directions)
+            wake = std::min(wake, due(connection, way));
+    }
+    return wake;
+}
+
+bool tcp_proxy::may_read(const stream& lane, direction way) const {
+    if (lane.ended) return false;
+    return way == direction::to_client || !faults_.throttle || lane.next_read <= steady::now();
+}
+
+steady::time_point tcp_proxy::due(link& connection, direction way) const {
+    const stream& lane = connection.lane(way);
+    auto wake = never;
+    if (way == direction::to_server && faults_.throttle && !lane.ended) wake = std::min(wake, lane.next_read);
+    if (is_black_holed(connection, way) || lane.full) return wake;
+    if (!lane.outgoing.empty()) wake = std::min(wake, lane.next_send);
+    if (!lane.waiting.empty() && lane.waiting.front().held == every_hold)
+        wake = std::min(wake, lane.waiting.front().due);
+    return wake;
+}
+
+void tcp_proxy::handle(const std::vector<pollfd>& watched) {
+    const auto happened = [&watched](const unique_fd& fd) {
+        const auto entry = std::ranges::find(watched, fd.get(), &pollfd::fd);
+        return entry == watched.end() ? 0 : entry->revents;
+    };
+    for (auto& connection : connections_) {
+        for (const auto way : both_directions) {
+            const int in = happened(connection.source(way));
+            if ((in & (POLLIN | POLLHUP | POLLERR)) != 0) receive(connection, way);
+        }
+        for (const auto way : both_directions) {
+            connection.lane(way).full = false;
+            pump(connection, way);
+        }
+    }
+    if (listener_ && happened(listener_) != 0) accept_all();
+}
+
+void tcp_proxy::accept_all() {
+    if (!listener_) return;
+    while (unique_fd client = accept_from(listener_)) {
+        ++connections_seen_;
+        try {
+            unique_fd server = responder_ ? unique_fd{} : connect_to(upstream_);
+            set_nonblocking(client);
+            if (server) set_nonblocking(server);
+            if (faults_.throttle) shrink_window(client, faults_.throttle->size);
+            connections_.push_back({connections_seen_, std::move(client), std::move(server)});
+            connections_.back().reply(greeting_);
+            pump(connections_.back(), direction::to_client);
+        } catch (const std::system_error&) {
+            close_by_reset(client);
+        }
+    }
+}
+
+void tcp_proxy::receive(link& connection, direction way) {
+    stream& lane = connection.lane(way);
+    if (!connection.client || !may_read(lane, way)) return;
+    const bool slow = faults_.throttle && way == direction::to_server;
+    std::string buffer(slow ? faults_.throttle->size : std::size_t{65'536}, '\0');
+    const ssize_t got = ::recv(connection.source(way).get(), buffer.data(), buffer.size(), 0);
+    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    if (slow) lane.next_read = steady::now() + faults_.throttle->pause;
+    if (got <= 0) {
+        lane.ended = true;
+        lane.broken = got < 0;
+    } else if (!lane.shut) {
+        lane.unframed.append(buffer, 0, static_cast<std::size_t>(got));
+    }
+    split_messages(connection, way);
+}
+
+void tcp_proxy::split_messages(link& connection, direction way) {
+    stream& lane = connection.lane(way);
+    std::string rest = std::exchange(lane.unframed, {});
+    std::string_view bytes = rest;
+    while (!bytes.empty() && connection.client) {
+        std::size_t length = way == direction::to_server ? request_length(bytes) : frame_length(bytes);
+        if (responder_ && length == no_resp) length = bytes.size();  // a TLS hello counts as one command
+        lane.opaque |= length == no_resp;
+        const bool as_it_is = lane.opaque || (length == incomplete && lane.ended);
+        if (length == incomplete && !as_it_is) break;
+        const std::size_t taken = as_it_is ? bytes.size() : length;
+        if (as_it_is) enqueue(connection, way, bytes, {connection.number, {}});
+        else if (way == direction::to_server) take_request(connection, bytes.substr(0, taken));
+        else take_reply(connection, bytes.substr(0, taken));
+        bytes.remove_prefix(taken);
+    }
+    lane.unframed = bytes;
+}
+
+void tcp_proxy::take_request(link& connection, std::string_view bytes) {
+    seen_command command{connection.number, command_words(bytes)};
+    if (!command.arguments.empty()) commands_.push_back(command);
+    if (responder_) return connection.reply(responder_(command));
+    enqueue(connection, direction::to_server, bytes, command);
+    if (!command.arguments.empty()) connection.pending.push_back(std::move(command));
+}
+
+void tcp_proxy::take_reply(link& connection, std::string_view bytes) {
+    seen_command command{connection.number, {}};
+    if (!connection.pending.empty() && bytes.front() != '>') {
+        command = std::move(connection.pending.front());
+        connection.pending.pop_front();
+    }
+    const auto rule = std::ranges::find_if(faults_.swallows, [&](const auto& each) { return each.first(command); });
+    if (rule == faults_.swallows.end()) return enqueue(connection, direction::to_client, bytes, command);
+    connection.end(rule->second);
+    faults_.swallows.erase(rule);
+}
+
+void tcp_proxy::enqueue(link& connection, direction way, std::string_view bytes, const seen_command& command) {
+    stream& lane = connection.lane(way);
+    auto due = steady::now();
+    for (const auto& rule : faults_.delays) {
+        if (rule.way != way || !rule.match(command)) continue;
+        std::uniform_int_distribution<std::int64_t> span{rule.span.least.count(), rule.span.most.count()};
+        due = steady::now() + milliseconds{span(random_)};  // the rule made last decides
+    }
+    hold_id held = every_hold;
+    for (auto& rule : faults_.holds) {
+        if (rule.connection != 0 || rule.way != way || held != every_hold || !rule.match(command)) continue;
+        rule.connection = connection.number;
+        held = rule.id;
+    }
+    lane.waiting.push_back({std::string{bytes}, due, held});
+}
+
+void tcp_proxy::release_held(hold_id which) {
+    std::erase_if(faults_.holds, [which](const auto& rule) { return which == every_hold || rule.id == which; });
+    for (auto& connection : connections_) {
+        for (const auto way : both_directions) {
+            for (auto& message : connection.lane(way).waiting)
+                if (which == every_hold || message.held == which) message.held = every_hold;
+            pump(connection, way);
+        }
+    }
+}
+
+void tcp_proxy::pump(link& connection, direction way) {
+    stream& lane = connection.lane(way);
+    if (!connection.client || is_black_holed(connection, way)) return;
+    const auto now = steady::now();
+    while (!lane.waiting.empty() && lane.waiting.front().held == every_hold && lane.waiting.front().due <= now) {
+        lane.outgoing += lane.waiting.front().bytes;
+        lane.waiting.pop_front();
+    }
+    if (lane.shut) lane.outgoing.clear();
+    if (!lane.outgoing.empty() && lane.next_send <= now) send(connection, way);
+    if (!connection.client || !lane.ended || !lane.empty()) return;
+    // A server that closed ends the connection. A client that closed may still have a request in flight.
+    if (way == direction::to_client || responder_) connection.end(lane.broken ? ending::reset : ending::close);
+    else if (!std::exchange(lane.shut, true)) ::shutdown(connection.server.get(), SHUT_WR);
+}
+
+void tcp_proxy::send(link& connection, direction way) {
+    stream& lane = connection.lane(way);
+    const auto limit = std::ranges::find(faults_.limits, way, &byte_limit::way);
+    std::size_t size =
+        limit == faults_.limits.end() ? lane.outgoing.size() : std::min(lane.outgoing.size(), limit->left);
+    if (faults_.fragments && way == direction::to_client) {
+        size = std::min(size, faults_.fragments->size);
+        lane.next_send = steady::now() + faults_.fragments->pause;
+    }
+    const ssize_t sent = ::send(connection.target(way).get(), lane.outgoing.data(), size, MSG_NOSIGNAL);
+    if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+        lane.shut = true;  // the receiver has gone
+        lane.outgoing.clear();
+        return;
+    }
+    const std::size_t gone = sent > 0 ? static_cast<std::size_t>(sent) : 0;
+    lane.full = gone < size;
+    lane.outgoing.erase(0, gone);
+    if (limit == faults_.limits.end() || (limit->left -= gone) > 0) return;
+    connection.end(limit->how);
+    faults_.limits.erase(limit);
+}
+
+bool tcp_proxy::is_black_holed(const link& connection, direction way) const {
+    return std::ranges::any_of(faults_.black_holes, [&](const auto& hole) { return hole(connection, way); });
 }
 
 }  // namespace tranca::testing

@@ -11,12 +11,15 @@
 
 #include <chrono>
 #include <cstddef>
-#include <memory>
-#include <string>
-#include <vector>
+#include <deque>
+#include <list>
+#include <optional>
+#include <random>
 
 #include "support/command_match.hpp"
-#include "support/socket.hpp"
+#include "support/poll_thread.hpp"
+#include "support/seed.hpp"
+#include "support/temporary_directory.hpp"
 
 namespace tranca::testing {
 
@@ -24,12 +27,20 @@ enum class direction { to_server, to_client };
 enum class ending { reset, close, keep_open };  // reset: RST by SO_LINGER 0;  close: FIN
 
 struct delay_span {
-    std::chrono::milliseconds least;
-    std::chrono::milliseconds most;
+    milliseconds least;
+    milliseconds most;
 
-    delay_span(std::chrono::milliseconds fixed) : least{fixed}, most{fixed} {}  // NOLINT: 5ms is a span
-    delay_span(std::chrono::milliseconds from, std::chrono::milliseconds to) : least{from}, most{to} {}
+    delay_span(milliseconds fixed) : least{fixed}, most{fixed} {}  // NOLINT: 5ms is a span
+    delay_span(milliseconds from, milliseconds to) : least{from}, most{to} {}
 };
+
+// What a fake_server sends.
+struct fake_answer {
+    std::string bytes{};  // sent as they are; empty: nothing is sent
+    ending then{ending::keep_open};
+    milliseconds after{0};  // how long the reply takes
+};
+using answering = std::function<fake_answer(const seen_command&)>;
 
 class tcp_proxy {
 public:
@@ -39,12 +50,10 @@ public:
 
     explicit tcp_proxy(address upstream, transport listen = transport::tcp);
     ~tcp_proxy();
-    tcp_proxy(const tcp_proxy&) = delete;
-    tcp_proxy& operator=(const tcp_proxy&) = delete;
 
-    [[nodiscard]] std::string url() const;      // redis://127.0.0.1:PORT or unix://PATH
-    [[nodiscard]] std::string tls_url() const;  // rediss://127.0.0.1:PORT
-    [[nodiscard]] address where() const;
+    [[nodiscard]] std::string url() const { return where_.url(); }
+    [[nodiscard]] std::string tls_url() const { return "rediss://" + where_.text(); }
+    [[nodiscard]] address where() const { return where_; }
 
     // Ends every fault: what was kept flows, what was held goes, new connections are welcome.
     void pass();
@@ -61,22 +70,21 @@ public:
     void black_hole_from(const std::string& host);
 
     // Resets open connections on both sides; what was under way is lost.
-    void cut(std::size_t connection = every_connection);
+    void cut();
     // Forwards `bytes` more that way, then ends the connection that sent the last of them. One shot.
-    void cut_after(std::size_t bytes, direction way, ending how = ending::reset,
-                   std::size_t connection = every_connection);
+    void cut_after(std::size_t bytes, direction way, ending how = ending::reset);
 
     // Takes away the reply to the next such command, which the server has run. One shot; wait_until_swallowed() waits.
     void swallow_reply(command_match match = any_command(), ending how = ending::reset);
-    [[nodiscard]] bool wait_until_swallowed(std::chrono::milliseconds limit);
+    [[nodiscard]] bool wait_until_swallowed(milliseconds limit);
 
     // Holds back the next such request (or reply) and what follows it on that connection. A held request goes to the
     // server on let_go() even when its client is gone meanwhile. One shot for each call.
-    hold_id hold(command_match match = any_command());
-    hold_id hold_reply(command_match match = any_command());
-    [[nodiscard]] bool wait_until_held(std::chrono::milliseconds limit, hold_id which = every_hold);
-    void let_go(hold_id which = every_hold);    // also disarms a hold that met nothing yet
-    void cut_held(hold_id which = every_hold);  // resets the connection; a held request never reaches the server
+    hold_id hold(command_match match, direction way = direction::to_server);
+    hold_id hold_reply(command_match match) { return hold(std::move(match), direction::to_client); }
+    [[nodiscard]] bool wait_until_held(milliseconds limit, hold_id which = every_hold);
+    void let_go(hold_id which = every_hold);  // also disarms a hold that met nothing yet
+    void cut_held();                          // resets the connection; a held request never reaches the server
 
     // Replies arrive in pieces of `size` bytes, so that the client reads partially.
     void fragment_replies(std::size_t size = 1, std::chrono::microseconds pause = std::chrono::microseconds{200});
@@ -91,14 +99,74 @@ public:
     [[nodiscard]] std::size_t connections_open() const;
     [[nodiscard]] std::vector<seen_command> commands() const;              // in the order of their arrival
     [[nodiscard]] std::size_t commands(const command_match& match) const;  // how many
-    [[nodiscard]] bool wait_for_command(std::chrono::milliseconds limit, const command_match& match,
-                                        std::size_t count = 1);
     void forget_commands();
 
-private:
-    class machine;
+protected:
+    // From the next command on, `reply` replaces the server. New connections receive `greeting` first.
+    void answer_with(answering reply, fake_answer greeting = {});
 
-    std::unique_ptr<machine> machine_;
+private:
+    struct stream;
+    struct link;
+    struct delay_rule {
+        direction way;
+        delay_span span;
+        command_match match;
+    };
+    struct hold_rule {
+        hold_id id;
+        direction way;
+        command_match match;
+        std::size_t connection{0};  // that met it; 0: none yet
+    };
+    struct byte_limit {
+        direction way;
+        std::size_t left;
+        ending how;
+    };
+    struct pace {
+        std::size_t size;
+        std::chrono::microseconds pause;
+    };
+    struct fault_set {
+        std::vector<delay_rule> delays;
+        std::vector<hold_rule> holds;
+        std::vector<std::pair<command_match, ending>> swallows;
+        std::vector<std::function<bool(const link&, direction)>> black_holes;
+        std::deque<byte_limit> limits;  // the first one of each direction is in force
+        std::optional<pace> fragments;
+        std::optional<pace> throttle;
+    };
+
+    // Only the proxy's thread calls these functions and changes the members.
+    steady::time_point prepare(std::vector<pollfd>& watched);
+    void handle(const std::vector<pollfd>& watched);
+    void accept_all();
+    void receive(link& connection, direction way);
+    void split_messages(link& connection, direction way);
+    void take_request(link& connection, std::string_view bytes);
+    void take_reply(link& connection, std::string_view bytes);
+    void enqueue(link& connection, direction way, std::string_view bytes, const seen_command& command);
+    void pump(link& connection, direction way);
+    void send(link& connection, direction way);
+    void release_held(hold_id which);
+    [[nodiscard]] bool is_black_holed(const link& connection, direction way) const;
+    [[nodiscard]] steady::time_point due(link& connection, direction way) const;
+    [[nodiscard]] bool may_read(const stream& lane, direction way) const;
+
+    address upstream_;
+    answering responder_;
+    fake_answer greeting_;
+    temporary_directory home_;  // of the Unix socket
+    const address where_;
+    unique_fd listener_{listen_on(where_)};
+    std::list<link> connections_;
+    fault_set faults_;
+    std::vector<seen_command> commands_;
+    std::size_t connections_seen_{0};
+    hold_id last_hold_{0};
+    std::mt19937_64 random_{seed("tcp_proxy")};
+    mutable poll_thread thread_;  // the last member: it uses all the others
 };
 
 }  // namespace tranca::testing
