@@ -33,7 +33,7 @@ protected:
 };
 
 TEST_P(Rights, WithoutScriptsAreToldAtOnceAndTakeNothing) {
-    const auto user = testing::without_scripting(server);
+    const auto user = testing::without(server, {"@scripting"});
     const client limited{user.url()};
     const auto failure = thrown_by([&] { static_cast<void>(make_on(limited).acquire()); });
     ASSERT_TRUE(failure);
@@ -79,8 +79,8 @@ TEST_P(Rights, ToGiveBackAndToRenewAreTriedWhileAnotherHoldsToo) {
 }
 
 TEST_P(Rights, WithoutClientCommandsOrChannelsAreEnough) {
-    for (const auto& user :
-         {testing::without(server, {"client", "info", "hello"}), testing::without_channels(server)}) {
+    for (const auto& user : {testing::without(server, {"client", "info", "hello"}),
+                             testing::rights(server, {"~*", "resetchannels", "+@all"})}) {
         const client limited{user.url()};
         auto held = make_on(limited).acquire();
         EXPECT_EQ(held.release(), release_result::released);
@@ -88,8 +88,8 @@ TEST_P(Rights, WithoutClientCommandsOrChannelsAreEnough) {
 }
 
 TEST_P(Rights, ToTheMainKeyAloneAreEnoughOrToldAtOnce) {
-    works_or_fails_early(testing::only_keys(server, of.key_of(name)), "other keys");
-    works_or_fails_early(testing::only_keys(server, "elsewhere:*"), "its key");
+    works_or_fails_early(testing::rights(server, {"~" + of.key_of(name), "&*", "+@all"}), "other keys");
+    works_or_fails_early(testing::rights(server, {"~elsewhere:*", "&*", "+@all"}), "its key");
 }
 
 // Every command a primitive needs is one it sends: an account with these and no other gets all done.
@@ -135,7 +135,7 @@ TEST(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
     auto& server = testing::fresh();
     auto raw = server.raw();
     client redis{server.url()};
-    testing::make_without_ttl(server, "lock:thing");
+    raw.set("lock:thing", "foreign");
     EXPECT_TRUE(ladder::naive_lock(redis, "thing").try_acquire_for(20ms).busy());
     EXPECT_TRUE(ladder::px_lock(redis, "thing").try_acquire_for(20ms).busy());
     EXPECT_EQ(raw.get("lock:thing"), "foreign");

@@ -128,7 +128,7 @@ TEST_P(ServerState, WithTooManyClientsPasses) {
 TEST_P(ServerState, RestartedMeanwhileIsNoticed) {
     const auto primitive = make();
     auto held = primitive.acquire();
-    testing::restart_without_persistence(server);
+    server.restart();
     EXPECT_FALSE(held.extend());
     EXPECT_EQ(held.release(), release_result::expired);
     EXPECT_TRUE(primitive.try_acquire());

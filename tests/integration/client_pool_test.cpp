@@ -112,9 +112,8 @@ TEST_F(ClientPool, MovesWithItsClient) {
 
 TEST_F(ClientPool, ReplacesConnectionsThatTheServerHasClosed) {
     client redis{server.url()};
-    for (const auto& close : std::vector<std::function<void()>>{[&] { close_idle_connections(server); },
-                                                                [&] { restart_without_persistence(server); },
-                                                                [&] { kill_connections(server); }}) {
+    for (const auto& close : std::vector<std::function<void()>>{
+             [&] { close_idle_connections(server); }, [&] { server.restart(); }, [&] { kill_connections(server); }}) {
         open_connections(redis, 3);
         close();
         for (int i = 0; i < 3; ++i)

@@ -15,7 +15,7 @@ using ErrorText = ::testing::Test;
 TEST_F(ErrorText, ContainsNoSecretThatTheServerRepeats) {
     const auto mine = token::generate();
     const std::string password = "pass-that-nobody-may-see";
-    client redis{shared_server().url()};
+    client redis{fresh().url()};
     for (const auto& command : {request{"NONSENSE", "lock:a", mine, password},
                                 request{"CLIENT", "NONSENSE", password, mine}, request{"EVAL", "no Lua", 0, mine}}) {
         const std::string said = thrown_by([&] { return redis.run(command); }).what();

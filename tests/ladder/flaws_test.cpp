@@ -77,11 +77,10 @@ TEST_F(Flaw, OfPxLockIsThatAResourceCannotTellALateHolderFromTheNext) {
 }
 
 TEST_F(Flaw, OfClockSemaphoreIsThatASlowClockTakesAPermitThatIsHeld) {
-    const fake_clock wall;
     const auto holders = [&]<class Semaphore>(std::in_place_type_t<Semaphore>, std::chrono::milliseconds skew) {
         raw.flush();
-        const auto first = Semaphore{redis, "thing", 1, {.now = wall}}.acquire();
-        const auto second = Semaphore{redis, "thing", 1, {.now = wall.skewed(skew)}}.try_acquire();
+        const auto first = Semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();
+        const auto second = Semaphore{redis, "thing", 1, {.now = clock_at(skew)}}.try_acquire();
         return int{!!first} + int{!!second};
     };
     constexpr std::in_place_type_t<clock_semaphore> clocked;

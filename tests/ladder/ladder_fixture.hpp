@@ -2,7 +2,6 @@
 #pragma once
 
 #include "support/deadline.hpp"
-#include "support/fake_clock.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/tcp_proxy.hpp"
 
@@ -10,7 +9,6 @@ namespace tranca::ladder_test {
 
 using namespace std::chrono_literals;
 using testing::eventually;
-using testing::fake_clock;
 using testing::tcp_proxy;
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
@@ -25,6 +23,12 @@ protected:
         }
     }
 
+    /// The clock of a machine that is `skew` ahead of `wall`.
+    [[nodiscard]] ladder::wall_clock clock_at(milliseconds skew) const {
+        return [this, skew] { return wall + skew; };
+    }
+
+    std::chrono::system_clock::time_point wall = std::chrono::system_clock::now();  // only the test moves it
     client redis{server.url()};
 };
 

@@ -11,7 +11,6 @@ using ladder::fair_semaphore;
 using ladder::guarded_semaphore;
 using testing::any_command;
 using testing::nth;
-using testing::skewed_wall_clock;
 using testing::stopwatch;
 
 constexpr milliseconds permit_ttl = 10s;
@@ -49,10 +48,8 @@ TEST_F(Counter, ThatCannotGoOnIsAnErrorThatLeavesNothing) {
 template <class Semaphore>
 class Permit : public ladder_fixture {
 protected:
-    [[nodiscard]] Semaphore of(std::int64_t limit) const { return make<Semaphore>(redis, limit, wall); }
+    [[nodiscard]] Semaphore of(std::int64_t limit) const { return make<Semaphore>(redis, limit, clock_at(0ms)); }
     [[nodiscard]] std::int64_t members() { return raw.must({"ZCARD", "thing"}).integer; }
-
-    fake_clock wall;
 };
 using semaphores = ::testing::Types<clock_semaphore, fair_semaphore, guarded_semaphore>;
 TYPED_TEST_SUITE(Permit, semaphores);
@@ -61,10 +58,10 @@ TYPED_TEST(Permit, ThatIsExtendedIsNeverGivenToAnother) {
     auto first = this->of(2).acquire();
     auto second = this->of(2).acquire();
     for (int step = 0; step < 10; ++step) {
-        this->wall.advance(permit_ttl * 2 / 5);
+        this->wall += permit_ttl * 2 / 5;
         ASSERT_TRUE(first.extend());
         ASSERT_TRUE(second.extend());
-        this->wall.advance(1us);  // who comes next comes later
+        this->wall += 1us;  // who comes next comes later
         ASSERT_TRUE(this->of(2).try_acquire().busy());
     }
     EXPECT_EQ(this->members(), 2);
@@ -92,7 +89,8 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
         for (const auto& key : this->raw.keys("lock:*"))
             EXPECT_GE(this->raw.pttl(key), 0) << key << " has no ttl, after command " << step;
         this->let_expire();
-        const auto later = make<TypeParam>(this->redis, 1, skewed_wall_clock(permit_ttl));
+        const auto ahead = [] { return std::chrono::system_clock::now() + permit_ttl; };
+        const auto later = make<TypeParam>(this->redis, 1, ahead);
         const auto held = later.try_acquire();
         EXPECT_TRUE(held) << "after command " << step;
         EXPECT_TRUE(later.try_acquire().busy());

@@ -28,7 +28,7 @@ TEST_F(Fence, GrowsWhenTheServerHasForgottenEverything) {
     ASSERT_TRUE(throughout(2ms, [] { return true; }));  // a fence is the server's time, in milliseconds
     const auto second = next(lock_with());
     EXPECT_GT(second, first);
-    testing::restart_without_persistence(server);
+    server.restart();
     EXPECT_GT(next(another()->lock), second);
 }
 

@@ -52,7 +52,7 @@ TEST_F(LockState, OfAnotherTypeIsAnErrorThatNamesTheKey) {
 // Of another program, or set by hand. Nobody repairs, shortens or takes it, whatever times its value names.
 TEST_F(LockState, OfALockWithoutTtlLastsForEver) {
     for (const std::string value : {"foreign", "1000|1000|1000"}) {
-        testing::make_without_ttl(server, lock_key, value);
+        raw.set(lock_key, value);
         const auto seen = lock_with().inspect();
         EXPECT_TRUE(seen.never_expires());
         EXPECT_EQ(seen.label(), "");

@@ -19,7 +19,7 @@ TEST_F(MutexWaiting, IsNoPollingAndLeavesNothingButTheFence) {
     other->lock.acquire().release();  // its rights are known
     for (const bool never_expires : {false, true}) {
         occupy(60s);
-        if (never_expires) testing::make_without_ttl(server, lock_key);
+        if (never_expires) raw.set(lock_key, "foreign");
         testing::monitor_reader monitor{server};
         const auto mark = monitor.mark();
         waiter next{other->lock};
@@ -43,7 +43,7 @@ TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
     ASSERT_TRUE(asleep(8));
     EXPECT_GE(testing::kill_connections(server), 8);
     ASSERT_TRUE(asleep(8));
-    testing::restart_without_persistence(server);
+    server.restart();
     const auto is_served = [](const auto& each) { return each->is_done(); };
     while (!waiters.empty()) {
         ASSERT_TRUE(eventually(10s, [&] { return std::ranges::any_of(waiters, is_served); }));

@@ -7,9 +7,9 @@
 // Everything here reads the steady clock.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
-#include <utility>
 
 namespace tranca::testing {
 
@@ -20,7 +20,6 @@ class stopwatch {
 public:
     [[nodiscard]] steady::duration elapsed() const { return steady::now() - start_; }
     [[nodiscard]] milliseconds elapsed_ms() const { return std::chrono::duration_cast<milliseconds>(elapsed()); }
-    void restart() { start_ = steady::now(); }
 
 private:
     steady::time_point start_{steady::now()};
@@ -30,13 +29,9 @@ class deadline {
 public:
     explicit deadline(steady::duration limit) : end_{steady::now() + limit} {}
 
-    [[nodiscard]] steady::time_point time() const { return end_; }
     [[nodiscard]] bool expired() const { return steady::now() >= end_; }
 
-    [[nodiscard]] steady::duration left() const {
-        const auto rest = end_ - steady::now();
-        return rest < steady::duration::zero() ? steady::duration::zero() : rest;
-    }
+    [[nodiscard]] steady::duration left() const { return std::max(end_ - steady::now(), steady::duration::zero()); }
 
 private:
     steady::time_point end_;

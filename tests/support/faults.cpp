@@ -62,24 +62,6 @@ std::string field(const std::string& line, const std::string& name) {
     return text.substr(start, text.find(' ', start) - start);
 }
 
-template <typename Chosen>
-std::int64_t kill_clients(redis_server& server, Chosen&& chosen) {
-    std::int64_t count = 0;
-    for (const auto& line : lines(server.must({"CLIENT", "LIST"}).text))
-        if (chosen(field(line, "name"))) count += server.must({"CLIENT", "KILL", "ID", field(line, "id")}).integer;
-    return count;
-}
-
-void fill_memory(redis_server& server) {
-    server.must({"SETRANGE", filler, std::to_string(3'000'000), "x"});
-    configure(server, "maxmemory", "1500000");
-}
-
-void free_memory(redis_server& server) {
-    configure(server, "maxmemory", "0");
-    server.must({"DEL", filler});
-}
-
 std::int64_t keys_with_ttl(redis_server& server) {
     std::int64_t sum = 0;
     for (const auto& line : lines(server.must({"INFO", "KEYSPACE"}).text)) {  // db0:keys=3,expires=1,avg_ttl=0
@@ -124,8 +106,6 @@ fault unreachable(redis_server& server) {
     return fault{[&server] { server.start_again(); }};
 }
 
-void restart_without_persistence(redis_server& server) { server.restart(); }
-
 fault loading(redis_server& server) {
     many_keys(server, "SET");
     configure(server, "rdbcompression", "no");
@@ -160,8 +140,8 @@ fault demoted(redis_server& server) {
 }
 
 fault no_replicas(redis_server& server) {
-    return configured(server, "min-replicas-to-write", "99");
-}  // no test has so many
+    return configured(server, "min-replicas-to-write", "99");  // no test has so many
+}
 
 fault out_of_memory(redis_server& server) {
     auto policy = std::make_shared<fault>(configured(server, "maxmemory-policy", "noeviction"));
@@ -175,8 +155,9 @@ fault out_of_memory(redis_server& server) {
 std::int64_t evict_keys_with_ttl(redis_server& server) {
     const fault policy = configured(server, "maxmemory-policy", "volatile-ttl");
     const std::int64_t before = keys_with_ttl(server);
-    fill_memory(server);
-    const fault memory{[&server] { free_memory(server); }};
+    server.must({"SETRANGE", filler, std::to_string(3'000'000), "x"});
+    const fault filled{[&server] { server.must({"DEL", filler}); }};
+    const fault memory = configured(server, "maxmemory", "1500000");
     demand(eventually(10s,
                       [&] {
                           server.command({"APPEND", filler, "x"});  // whatever it says, it makes room first
@@ -230,21 +211,17 @@ void close_idle_connections(redis_server& server) {
     demand(eventually(10s, all_gone), "idle connections closed");
 }
 
-std::int64_t kill_connections(redis_server& server) {
-    return kill_clients(server, [](const std::string& name) { return name != raw_options{}.name; });
-}
-
 std::int64_t kill_connections(redis_server& server, std::string_view name) {
-    return kill_clients(server, [name](const std::string& other) { return other == name; });
+    std::int64_t count = 0;
+    for (const auto& line : lines(server.must({"CLIENT", "LIST"}).text))
+        if (name.empty() ? field(line, "name") != raw_options{}.name : field(line, "name") == name)
+            count += server.must({"CLIENT", "KILL", "ID", field(line, "id")}).integer;
+    return count;
 }
 
 void make_wrong_type(redis_server& server, const std::string& key) {
     server.must({"DEL", key});
     server.must({"LPUSH", key, "x"});
-}
-
-void make_without_ttl(redis_server& server, const std::string& key, const std::string& value) {
-    server.must({"SET", key, value});
 }
 
 fault password_required(redis_server& server, const std::string& password) {
@@ -264,20 +241,10 @@ account::account(redis_server& server, std::string name, const std::vector<std::
 
 std::string account::url() const { return server_->url_as(name_, password_); }
 
-raw_client account::raw() const { return raw_client{server_->tcp(), {.user = name_, .password = password_}}; }
-
 account rights(redis_server& server, const std::vector<std::string>& rules) {
     static std::atomic<int> count{0};
     return account{server, "account-" + std::to_string(++count), rules};
 }
-
-account without_scripting(redis_server& server) { return rights(server, {"~*", "&*", "+@all", "-@scripting"}); }
-
-account only_keys(redis_server& server, const std::string& pattern) {
-    return rights(server, {"~" + pattern, "&*", "+@all"});
-}
-
-account without_channels(redis_server& server) { return rights(server, {"~*", "resetchannels", "+@all"}); }
 
 account without(redis_server& server, const std::vector<std::string>& commands) {
     std::vector<std::string> rules{"~*", "&*", "+@all"};

@@ -40,11 +40,10 @@ private:
 };
 
 // The process.
-fault frozen(redis_server& server);                      // SIGSTOP: accepts connections, answers nothing
-fault unreachable(redis_server& server);                 // SIGKILL: refuses connections; undo starts it again, empty
-void restart_without_persistence(redis_server& server);  // SIGKILL and start: every key is gone
-fault loading(redis_server& server);                     // restarts with its keys, answers -LOADING to everything
-fault busy_script(redis_server& server);                 // -BUSY to everything; undo is SCRIPT KILL
+fault frozen(redis_server& server);       // SIGSTOP: accepts connections, answers nothing
+fault unreachable(redis_server& server);  // SIGKILL: refuses connections; undo starts it again, empty
+fault loading(redis_server& server);      // restarts with its keys, answers -LOADING to everything
+fault busy_script(redis_server& server);  // -BUSY to everything; undo is SCRIPT KILL
 
 // The role.
 fault demoted(redis_server& server);      // a replica of nobody: writes get -READONLY
@@ -62,13 +61,12 @@ void flush_scripts(redis_server& server);  // the next EVALSHA gets -NOSCRIPT
 enum class paused_commands { writes, all };
 fault too_many_clients(redis_server& server);  // lets in none beyond those that are open
 fault paused(redis_server& server, std::chrono::milliseconds span, paused_commands which = paused_commands::writes);
-void close_idle_connections(redis_server& server);    // by `timeout 1`, takes up to 3 s; blocked ones stay
-std::int64_t kill_connections(redis_server& server);  // CLIENT KILL of all that are not the kit's; returns how many
-std::int64_t kill_connections(redis_server& server, std::string_view name);  // those of that client name
+void close_idle_connections(redis_server& server);  // by `timeout 1`, takes up to 3 s; blocked ones stay
+// CLIENT KILL of the connections with this name, or of all but raw_clients. Returns how many.
+std::int64_t kill_connections(redis_server& server, std::string_view name = {});
 
 // Keys.
 void make_wrong_type(redis_server& server, const std::string& key);  // a list stands where the lock was
-void make_without_ttl(redis_server& server, const std::string& key, const std::string& value = "foreign");
 
 // Rights.
 fault password_required(redis_server& server,
@@ -81,7 +79,6 @@ public:
     account(redis_server& server, std::string name, const std::vector<std::string>& rules);
 
     [[nodiscard]] std::string url() const;  // logs in as this user
-    [[nodiscard]] raw_client raw() const;
     [[nodiscard]] const std::string& name() const { return name_; }
     [[nodiscard]] const std::string& password() const { return password_; }
 
@@ -92,9 +89,6 @@ private:
     fault deletion_;
 };
 
-account without_scripting(redis_server& server);  // all but @scripting: can take a lock, cannot give it back
-account only_keys(redis_server& server, const std::string& pattern);  // all commands, keys like "app:*" only
-account without_channels(redis_server& server);                       // all commands and keys, no PUBLISH or SUBSCRIBE
 account without(redis_server& server, const std::vector<std::string>& commands);  // {"client", "info", "hello"}
 account rights(redis_server& server, const std::vector<std::string>& rules);      // any: {"~*", "+set", "+get"}
 

@@ -77,9 +77,7 @@ void poll_thread::wait(std::vector<pollfd>& watched, steady::time_point until) c
         for (auto& entry : watched)
             entry.revents = 0;
     std::uint64_t ignored = 0;
-    if (::read(wakeup_.get(), &ignored, sizeof ignored) < 0) {
-        return;
-    }  // nobody called
+    if (::read(wakeup_.get(), &ignored, sizeof ignored) < 0) return;  // nobody called
 }
 
 void poll_thread::do_jobs() {

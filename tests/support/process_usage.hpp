@@ -20,8 +20,8 @@ namespace tranca::testing {
 }
 
 [[nodiscard]] inline std::size_t open_descriptors() {
-    return entries_of("/proc/self/fd") - 1;
-}  // without the one that reads
+    return entries_of("/proc/self/fd") - 1;  // without the one that reads
+}
 [[nodiscard]] inline std::size_t threads() { return entries_of("/proc/self/task"); }
 
 [[nodiscard]] inline std::size_t resident_bytes() {

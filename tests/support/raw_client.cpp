@@ -1,15 +1,10 @@
 #include "support/raw_client.hpp"
 
-#include <arpa/inet.h>
 #include <hiredis/hiredis.h>
-#include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <cstring>
 #include <sstream>
 
 #include "support/signals.hpp"
@@ -87,10 +82,6 @@ raw_client::raw_client(address server, options settings) : server_{std::move(ser
     reconnect();
 }
 
-raw_client::raw_client(raw_client&&) noexcept = default;
-raw_client& raw_client::operator=(raw_client&&) noexcept = default;
-raw_client::~raw_client() = default;
-
 void raw_client::reconnect() {
     const signals_blocked quiet;
     const timeval limit = to_timeval(settings_.timeout);
@@ -101,21 +92,13 @@ void raw_client::reconnect() {
         throw raw_error{"connect " + server_.text() + ": " + (context_ ? context_->errstr : "no memory")};
     ::redisSetTimeout(context_.get(), limit);
     awaited_ = 0;
-    introduce();
-}
-
-void raw_client::introduce() {
-    const auto demand = [this](const command_text& words) {
-        transmit(words);
-        if (const auto answer = receive(); answer.is_error()) throw raw_error{words.at(0) + ": " + answer.text};
-    };
-    if (!settings_.user.empty()) demand({"AUTH", settings_.user, settings_.password});
-    else if (!settings_.password.empty()) demand({"AUTH", settings_.password});
-    if (settings_.database != 0) demand({"SELECT", std::to_string(settings_.database)});
-    if (!settings_.name.empty()) {
-        transmit({"CLIENT", "SETNAME", settings_.name});
-        receive();  // an account without the right to do this goes unnamed
+    if (!settings_.password.empty()) {
+        transmit({"AUTH", settings_.password});
+        if (const auto reply = receive(); reply.is_error()) throw raw_error{"AUTH: " + reply.text};
     }
+    if (settings_.name.empty()) return;
+    transmit({"CLIENT", "SETNAME", settings_.name});
+    receive();  // an account without the right to do this goes unnamed
 }
 
 bool raw_client::stale() const {

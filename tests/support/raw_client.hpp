@@ -34,9 +34,7 @@ public:
 };
 
 struct raw_options {
-    std::string user{};
     std::string password{};
-    int database{0};
     std::chrono::milliseconds timeout{10'000};
     std::string name{"tranca-test"};  // empty: sends no CLIENT SETNAME
 };
@@ -46,9 +44,6 @@ public:
     using options = raw_options;
 
     explicit raw_client(address server, options settings = {});
-    raw_client(raw_client&&) noexcept;
-    raw_client& operator=(raw_client&&) noexcept;
-    ~raw_client();
 
     redis_value command(const command_text& words);  // one round trip
     redis_value must(const command_text& words);     // the same; an error reply throws raw_error
@@ -81,7 +76,6 @@ private:
         void operator()(redisContext* context) const noexcept;
     };
 
-    void introduce();
     void transmit(const command_text& words);
     [[nodiscard]] bool stale() const;
 

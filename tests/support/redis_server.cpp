@@ -62,7 +62,8 @@ std::string greeting(const address& where) {
 
 redis_server::redis_server(options settings) : settings_{std::move(settings)} {
     for (int attempt = 0; attempt < 20; ++attempt) {
-        take_ports();
+        port_ = free_port();
+        if (settings_.tls != nullptr) tls_port_ = free_port();
         if (launch({}, readiness::serves)) return;
         std::filesystem::remove(home_ / "redis.log");
     }
@@ -72,11 +73,6 @@ redis_server::redis_server(options settings) : settings_{std::move(settings)} {
 redis_server::~redis_server() {
     process_ = {};  // what it might still have to save goes with its directory
     keep_log();
-}
-
-void redis_server::take_ports() {
-    port_ = free_port();
-    tls_port_ = settings_.tls == nullptr ? std::uint16_t{0} : free_port();
 }
 
 std::vector<std::string> redis_server::command_line(const std::vector<std::string>& more) const {
@@ -100,7 +96,7 @@ std::vector<std::string> redis_server::command_line(const std::vector<std::strin
 
 bool redis_server::launch(const std::vector<std::string>& more, readiness until) {
     process_ = process::start(command_line(more), {.output = home_ / "redis.log", .directory = home_.path()});
-    const bool settled = eventually(settings_.start_limit, [&] { return ready(until) || !process_.running(); });
+    const bool settled = eventually(std::chrono::seconds{10}, [&] { return ready(until) || !process_.running(); });
     if (settled && process_.running()) return true;
     const std::string said = log();
     process_.kill_hard();
@@ -112,8 +108,6 @@ bool redis_server::ready(readiness until) const {
     const auto said = greeting(unix_socket());
     return !said.empty() && (until == readiness::answers || !said.starts_with("-LOADING"));
 }
-
-void redis_server::kill_hard() { process_.kill_hard(); }
 
 void redis_server::start_again(const std::vector<std::string>& more, readiness until) {
     process_.kill_hard();
@@ -132,9 +126,7 @@ std::string redis_server::url_as(std::string_view user, std::string_view passwor
     return "redis://" + percent_encoded(user) + ":" + percent_encoded(password) + "@" + tcp().text();
 }
 
-std::string redis_server::unix_url(int database) const {
-    return "unix://" + authority() + unix_socket().path + (database == 0 ? "" : "?db=" + std::to_string(database));
-}
+std::string redis_server::unix_url() const { return "unix://" + authority() + unix_socket().path; }
 
 std::string redis_server::tls_url() const {
     if (settings_.tls == nullptr) throw std::logic_error{"this redis_server has no TLS port"};
@@ -214,14 +206,10 @@ void redis_server::keep_log() const noexcept {
     }
 }
 
-redis_server& shared_server() {
-    static redis_server server;
-    return server;
-}
-
 redis_server& fresh() {
-    shared_server().clear();
-    return shared_server();
+    static redis_server server;
+    server.clear();
+    return server;
 }
 
 }  // namespace tranca::testing

@@ -32,7 +32,6 @@ struct redis_server_options {
     std::string password{};                // --requirepass
     const tls_certificates* tls{nullptr};  // opens a TLS port too; must outlive the server
     bool tls_client_certificate{false};    // that port insists on a client certificate
-    std::chrono::milliseconds start_limit{10'000};
 };
 
 enum class readiness { serves, answers };  // answers: -LOADING will do
@@ -49,24 +48,22 @@ public:
     // Where it is. A password set at the start is part of the URLs.
     [[nodiscard]] std::string url(int database = 0) const;  // redis://127.0.0.1:PORT[/DB]
     [[nodiscard]] std::string url_as(std::string_view user, std::string_view password) const;
-    [[nodiscard]] std::string unix_url(int database = 0) const;  // unix:///.../redis.sock[?db=DB]
-    [[nodiscard]] std::string tls_url() const;                   // rediss://127.0.0.1:PORT
-    [[nodiscard]] std::string ipv6_url() const;                  // redis://[::1]:PORT
+    [[nodiscard]] std::string unix_url() const;  // unix:///.../redis.sock
+    [[nodiscard]] std::string tls_url() const;   // rediss://127.0.0.1:PORT
+    [[nodiscard]] std::string ipv6_url() const;  // redis://[::1]:PORT
     [[nodiscard]] address tcp() const { return address::tcp(port_); }
     [[nodiscard]] address unix_socket() const;
     [[nodiscard]] address tls() const { return address::tcp(tls_port_); }
     [[nodiscard]] std::uint16_t port() const { return port_; }
-    [[nodiscard]] const std::string& password() const { return settings_.password; }
     [[nodiscard]] bool has_ipv6() const;  // this machine may have none
 
     // The process. start_again() takes the same port and directory; `more` arguments count for this run only.
     void freeze() { process_.freeze(); }
     void resume() { process_.resume(); }
-    void kill_hard();
+    void kill_hard() { process_.kill_hard(); }
     void start_again(const std::vector<std::string>& more = {}, readiness until = readiness::serves);
     void restart() { kill_hard(), start_again(); }
     [[nodiscard]] bool running() { return process_.running(); }
-    [[nodiscard]] pid_t pid() const { return process_.pid(); }
     [[nodiscard]] std::filesystem::path directory() const { return home_.path(); }
     [[nodiscard]] std::string log() const;
 
@@ -79,7 +76,6 @@ public:
     void clear();                                    // no keys, no scripts, counters at zero, running, not paused
 
 private:
-    void take_ports();
     bool launch(const std::vector<std::string>& more, readiness until);  // false: a port is taken
     [[nodiscard]] std::vector<std::string> command_line(const std::vector<std::string>& more) const;
     [[nodiscard]] bool ready(readiness until) const;
@@ -95,10 +91,7 @@ private:
     std::optional<raw_client> control_;
 };
 
-// One server for the whole test binary, started at its first use.
-redis_server& shared_server();
-
-// The same, emptied: no keys, no scripts, counters at zero, running.
+// The one server of the test binary, emptied: no keys, no scripts, counters at zero, running.
 redis_server& fresh();
 
 }  // namespace tranca::testing

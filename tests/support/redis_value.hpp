@@ -4,7 +4,7 @@
 //     EXPECT_EQ(value, "text");                  // string or status with these bytes
 //     EXPECT_TRUE(value.is_error("WRONGTYPE"));  // error whose first word is this
 //
-// Compares with integers, texts and nullptr (nil); prints itself in GoogleTest messages.
+// Compares with integers and texts; prints itself in GoogleTest messages.
 #pragma once
 
 #include <cstddef>
@@ -31,12 +31,10 @@ struct redis_value {
         const std::string_view all{text};
         return is_error() && all.substr(0, all.find(' ')) == first_word;
     }
-    [[nodiscard]] bool is_ok() const { return kind == type::status && text == "OK"; }
 
     [[nodiscard]] std::size_t size() const { return items.size(); }
     [[nodiscard]] const redis_value& operator[](std::size_t index) const { return items.at(index); }
 
-    friend bool operator==(const redis_value&, const redis_value&) = default;
     friend bool operator==(const redis_value& value, std::int64_t number) {
         return value.kind == type::integer && value.integer == number;
     }
@@ -45,7 +43,6 @@ struct redis_value {
         return value.is_text() && value.text == bytes;
     }
     friend bool operator==(const redis_value& value, const char* bytes) { return value == std::string_view{bytes}; }
-    friend bool operator==(const redis_value& value, std::nullptr_t) { return value.is_nil(); }
     friend std::ostream& operator<<(std::ostream& out, const redis_value& value);
 };
 

@@ -74,9 +74,7 @@ std::size_t request_length(std::string_view bytes) {
     if (bytes.empty()) return incomplete;
     if (bytes.front() == '*') return frame_length(bytes);
     const auto first = static_cast<unsigned char>(bytes.front());
-    if (first < 0x20 && first != '\r' && first != '\n') {
-        return no_resp;
-    }  // a TLS record, for one
+    if (first < 0x20 && first != '\r' && first != '\n') return no_resp;  // a TLS record, for one
     const auto end = bytes.find('\n');
     return end == std::string_view::npos ? incomplete : end + 1;
 }
@@ -97,13 +95,6 @@ std::vector<std::string> command_words(std::string_view request) {
         place = end + 2 * line_end.size() + static_cast<std::size_t>(size);
     }
     return words;
-}
-
-std::string encode_command(const std::vector<std::string>& words) {
-    std::string bytes = "*" + std::to_string(words.size()) + "\r\n";
-    for (const auto& word : words)
-        ((bytes += "$" + std::to_string(word.size()) + "\r\n") += word) += "\r\n";
-    return bytes;
 }
 
 }  // namespace tranca::testing

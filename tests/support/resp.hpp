@@ -20,6 +20,5 @@ inline constexpr std::size_t no_resp = static_cast<std::size_t>(-1);
 [[nodiscard]] std::size_t frame_length(std::string_view bytes);    // of a reply or a command in an array
 [[nodiscard]] std::size_t request_length(std::string_view bytes);  // the same, and inline commands
 [[nodiscard]] std::vector<std::string> command_words(std::string_view request);
-[[nodiscard]] std::string encode_command(const std::vector<std::string>& words);
 
 }  // namespace tranca::testing

@@ -148,9 +148,7 @@ unique_fd connect_to(const address& where) {
     const auto name = name_of(where);
     unique_fd fd = new_socket(name.bytes.ss_family);
     while (::connect(fd.get(), name.get(), name.size) != 0) {
-        if (errno == EISCONN) {
-            break;
-        }  // an interrupted call goes on by itself
+        if (errno == EISCONN) break;  // an interrupted call goes on by itself
         if (errno != EINTR && errno != EALREADY) fail_by_errno("connect " + where.text());
     }
     if (where.kind == transport::tcp) set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);

@@ -14,25 +14,16 @@
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <utility>
 
 namespace tranca::testing {
 
 class temporary_directory {
 public:
     temporary_directory() : path_{make()}, owner_{::getpid()} {}
-    temporary_directory(temporary_directory&& other) noexcept
-        : path_{std::exchange(other.path_, {})}, owner_{other.owner_} {}
-    temporary_directory& operator=(temporary_directory&& other) noexcept {
-        std::swap(path_, other.path_);
-        std::swap(owner_, other.owner_);
-        return *this;
-    }
+    temporary_directory(temporary_directory&&) = delete;
     ~temporary_directory() {
-        if (!path_.empty() && owner_ == ::getpid()) {
-            std::error_code ignored;
-            std::filesystem::remove_all(path_, ignored);
-        }
+        std::error_code ignored;
+        if (owner_ == ::getpid()) std::filesystem::remove_all(path_, ignored);
     }
 
     [[nodiscard]] const std::filesystem::path& path() const { return path_; }
