@@ -33,16 +33,15 @@ std::vector<std::string> node_settings(milliseconds node_timeout, const tls_cert
     return words;
 }
 
+// The port of the slot's owner, as this node sees it. 0: it has none.
+std::int64_t owner_port(redis_server& node, unsigned slot) {
+    for (const auto& range : node.must({"CLUSTER", "SLOTS"}).items)
+        if (range[0].integer <= slot && slot <= range[1].integer) return range[2][1].integer;
+    return 0;
+}
+
 // By which the other nodes know it.
 std::uint16_t own_port(const redis_server& node) { return node.tls().port != 0 ? node.tls().port : node.port(); }
-
-std::string field_in(const std::string& text, std::string_view name) {
-    const auto label = std::string{name} + ":";
-    const auto found = text.find(label);
-    if (found == std::string::npos) return {};
-    const auto start = found + label.size();
-    return text.substr(start, text.find_first_of("\r\n", start) - start);
-}
 
 }  // namespace
 
@@ -63,10 +62,10 @@ void cluster_set::join() {
         server(0).must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(own_port(server(i)))});
     const auto all_known = [&] {
         return std::ranges::all_of(servers_, [](const auto& each) {
-            return field_in(each->must({"CLUSTER", "INFO"}).text, "cluster_known_nodes") == std::to_string(size);
+            return each->must({"CLUSTER", "INFO"}).field("cluster_known_nodes") == std::to_string(size);
         });
     };
-    if (!eventually(30s, all_known)) throw std::runtime_error{"the nodes of a Cluster did not come together"};
+    wait_or_throw(30s, "the nodes of a Cluster did not come together", all_known);
 }
 
 void cluster_set::share_out() {
@@ -81,10 +80,9 @@ void cluster_set::share_out() {
 void cluster_set::follow_masters() {
     for (std::size_t i = masters; i < size; ++i) {
         const auto master = id_of(server(i - masters));
-        const bool follows = eventually(10s, [&] {
+        wait_or_throw(10s, "a replica does not know its master", [&] {
             return !server(i).command({"CLUSTER", "REPLICATE", master}).is_error();
         });
-        if (!follows) throw std::runtime_error{"a replica does not know its master"};
     }
 }
 
@@ -110,16 +108,10 @@ std::size_t cluster_set::index_of(const redis_server& server) const {
 }
 
 redis_server& cluster_set::owner_of(unsigned slot) {
-    for (auto& each : servers_) {
-        if (!each->running()) continue;
-        const auto ranges = each->must({"CLUSTER", "SLOTS"});
-        for (const auto& range : ranges.items) {
-            if (range[0].integer > slot || range[1].integer < slot) continue;
-            for (auto& owner : servers_)
-                if (range[2][1] == owner->port()) return *owner;
-        }
-        break;
-    }
+    const auto live = std::ranges::find_if(servers_, [](const auto& each) { return each->running(); });
+    const auto port = live == servers_.end() ? 0 : owner_port(**live, slot);
+    for (auto& owner : servers_)
+        if (owner->port() == port) return *owner;
     throw std::runtime_error{"nobody owns slot " + std::to_string(slot)};
 }
 
@@ -147,11 +139,10 @@ void cluster_set::end_move(unsigned slot, redis_server& from, redis_server& to) 
     const auto number = std::to_string(slot);
     const auto owner = id_of(to);
     // What is left must have gone before anybody hears of the new owner: the old one then deletes what it has.
-    const bool left = eventually(10s, [&] {
+    wait_or_throw(10s, "a slot does not become empty", [&] {
         move_keys(slot, from, to);
         return from.must({"CLUSTER", "COUNTKEYSINSLOT", number}) == 0;
     });
-    if (!left) throw std::runtime_error{"a slot does not become empty"};
     to.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
     from.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
     for (auto& each : servers_)  // a replica refuses, and hears of it
@@ -171,15 +162,15 @@ bool cluster_set::is_whole() {
         std::size_t replicas = 0;
         for (auto& each : servers_) {
             if (!each->running()) continue;
-            const auto info = each->must({"CLUSTER", "INFO"}).text;
-            if (field_in(info, "cluster_state") != "ok" || field_in(info, "cluster_size") != std::to_string(masters))
+            const auto info = each->must({"CLUSTER", "INFO"});
+            if (info.field("cluster_state") != "ok" || info.field("cluster_size") != std::to_string(masters))
                 return false;
             const auto nodes = each->must({"CLUSTER", "NODES"}).text;
             if (nodes.find("fail") != std::string::npos || nodes.find("disconnected") != std::string::npos ||
                 nodes.find("handshake") != std::string::npos)
                 return false;
-            auto line = each->raw();
-            if (line.info("role") == "slave") replicas += line.info("master_link_status") == "up" ? 1U : 0U;
+            auto raw = each->raw();
+            if (raw.info("role") == "slave") replicas += raw.info("master_link_status") == "up" ? 1U : 0U;
         }
         const auto owners = master_indices();
         for (const auto owner : owners)
@@ -191,43 +182,32 @@ bool cluster_set::is_whole() {
 }
 
 void cluster_set::wait_until_whole() {
-    if (!eventually(60s, [&] { return is_whole(); })) throw std::runtime_error{"the Cluster does not become whole"};
+    wait_or_throw(60s, "the Cluster does not become whole", [&] { return is_whole(); });
     wait_in_sync();
 }
 
 void cluster_set::wait_in_sync() {
     for (auto& each : servers_) {
-        auto line = each->raw();
-        if (line.info("role") != "slave") continue;
-        const auto port = line.info("master_port");
+        auto raw = each->raw();
+        if (raw.info("role") != "slave") continue;
+        const auto port = raw.info("master_port");
         const auto master =
             std::ranges::find_if(servers_, [&](const auto& one) { return std::to_string(own_port(*one)) == port; });
         const auto written = std::stoll("0" + (*master)->raw().info("master_repl_offset"));
-        if (!eventually(15s, [&] { return std::stoll("0" + line.info("slave_repl_offset")) >= written; }))
-            throw std::runtime_error{"a replica does not follow its master"};
+        wait_or_throw(15s, "a replica does not follow its master",
+                      [&] { return std::stoll("0" + raw.info("slave_repl_offset")) >= written; });
     }
 }
 
-redis_server& cluster_set::wait_for_heir(const redis_server& dead, unsigned slot) {
-    const bool found = eventually(40s, [&] {
+void cluster_set::wait_for_heir(const redis_server& dead, unsigned slot) {
+    wait_or_throw(40s, "no replica takes the place of a master", [&] {
         for (auto& each : servers_) {
             if (each.get() == &dead) continue;
-            const auto ranges = each->must({"CLUSTER", "SLOTS"});
-            for (const auto& range : ranges.items)
-                if (range[0].integer <= slot && slot <= range[1].integer && range[2][1] == dead.port()) return false;
-            if (field_in(each->must({"CLUSTER", "INFO"}).text, "cluster_state") != "ok") return false;
+            if (const auto port = owner_port(*each, slot); port == 0 || port == dead.port()) return false;
+            if (each->must({"CLUSTER", "INFO"}).field("cluster_state") != "ok") return false;
         }
         return true;
     });
-    if (!found) throw std::runtime_error{"no replica takes the place of a master"};
-    for (auto& each : servers_) {
-        if (each.get() == &dead) continue;
-        const auto ranges = each->must({"CLUSTER", "SLOTS"});
-        for (const auto& range : ranges.items)
-            for (auto& owner : servers_)
-                if (range[0].integer <= slot && slot <= range[1].integer && range[2][1] == owner->port()) return *owner;
-    }
-    throw std::runtime_error{"nobody owns slot " + std::to_string(slot)};
 }
 
 // Those that a test left half-way: "[866->-id]" in the line of the node itself.
@@ -267,7 +247,7 @@ std::int64_t cluster_set::errors_said(std::string_view word) {
     std::int64_t all = 0;
     for (auto& each : servers_) {
         if (!each->running()) continue;
-        const auto count = field_in(each->must({"INFO", "ERRORSTATS"}).text, "errorstat_" + std::string{word});
+        const auto count = each->must({"INFO", "ERRORSTATS"}).field("errorstat_" + std::string{word});
         if (!count.empty()) all += std::stoll(count.substr(count.find('=') + 1));
     }
     return all;
@@ -283,11 +263,9 @@ std::int64_t cluster_set::calls(std::string_view command) {
 std::int64_t cluster_set::clients_named(std::string_view name) {
     const auto wanted = " name=" + std::string{name} + " ";
     std::int64_t count = 0;
-    for (auto& each : servers_) {
-        std::istringstream lines{each->must({"CLIENT", "LIST"}).text};
-        for (std::string line; std::getline(lines, line);)
+    for (auto& each : servers_)
+        for (const auto& line : each->must({"CLIENT", "LIST"}).lines())
             count += line.find(wanted) != std::string::npos ? 1 : 0;
-    }
     return count;
 }
 

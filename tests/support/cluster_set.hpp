@@ -52,7 +52,7 @@ public:
     // Returns when each replica has what its master has now.
     void wait_in_sync();
     // Returns when another server owns what `dead` had owned, and all live nodes know.
-    redis_server& wait_for_heir(const redis_server& dead, unsigned slot);
+    void wait_for_heir(const redis_server& dead, unsigned slot);
     // Whole again, empty, every slot stable, all running.
     void clear();
 

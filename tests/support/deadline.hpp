@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <stdexcept>
 #include <thread>
 
 namespace tranca::testing {
@@ -49,6 +50,12 @@ template <typename Predicate>
         if (last_try) return false;
         std::this_thread::sleep_for(milliseconds{since_start.elapsed() < milliseconds{100} ? 1 : 5});
     }
+}
+
+// The same for the setup of a test: throws `failure` when the time is over.
+template <typename Predicate>
+void wait_or_throw(steady::duration limit, const char* failure, Predicate&& predicate) {
+    if (!eventually(limit, predicate)) throw std::runtime_error{failure};
 }
 
 // The opposite: true if `predicate` never failed during the whole of `span`. Costs that span; keep it short.

@@ -7,7 +7,6 @@
 #include <exception>
 #include <filesystem>
 #include <memory>
-#include <sstream>
 #include <stdexcept>
 #include <utility>
 
@@ -19,10 +18,6 @@ namespace {
 using namespace std::chrono_literals;
 
 const std::string filler = "filler-of-the-test-kit";
-
-void demand(bool reached, const char* what) {
-    if (!reached) throw std::runtime_error{std::string{"the server does not come to this state: "} + what};
-}
 
 std::string config(redis_server& server, const std::string& name) {
     return server.must({"CONFIG", "GET", name})[1].text;
@@ -39,22 +34,6 @@ fault configured(redis_server& server, const std::string& name, const std::strin
     return fault{[&server, name, before] { configure(server, name, before); }};
 }
 
-std::string info(redis_server& server, const std::string& field) {
-    const std::string all = "\n" + server.must({"INFO", "ALL"}).text;
-    const auto place = all.find("\n" + field + ":");
-    if (place == std::string::npos) return {};
-    const auto start = place + field.size() + 2;
-    return all.substr(start, all.find('\r', start) - start);
-}
-
-std::vector<std::string> lines(const std::string& text) {
-    std::vector<std::string> result;
-    std::istringstream stream{text};
-    for (std::string line; std::getline(stream, line);)
-        result.push_back(line);
-    return result;
-}
-
 // One field of a line of CLIENT LIST: "id=3 addr=... name=... flags=N".
 std::string field(const std::string& line, const std::string& name) {
     const std::string text = " " + line + " ";
@@ -64,7 +43,7 @@ std::string field(const std::string& line, const std::string& name) {
 
 std::int64_t keys_with_ttl(redis_server& server) {
     std::int64_t sum = 0;
-    for (const auto& line : lines(server.must({"INFO", "KEYSPACE"}).text)) {  // db0:keys=3,expires=1,avg_ttl=0
+    for (const auto& line : server.must({"INFO", "KEYSPACE"}).lines()) {  // db0:keys=3,expires=1,avg_ttl=0
         const auto place = line.find("expires=");
         if (place != std::string::npos) sum += std::stoll(line.substr(place + 8));
     }
@@ -112,10 +91,10 @@ fault loading(redis_server& server) {
     server.must({"SAVE"});
     server.start_again({"--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024"},
                        readiness::answers);
-    demand(answers(server, "LOADING"), "loading");
+    if (!answers(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
     return fault{[&server] {
         configure(server, "key-load-delay", "0");
-        demand(eventually(10s, [&] { return is_well(server); }), "loaded");
+        wait_or_throw(10s, "not reached: loaded", [&] { return is_well(server); });
         many_keys(server, "DEL");
         std::filesystem::remove(server.directory() / "dump.rdb");  // so that the next restart forgets again
     }};
@@ -125,11 +104,11 @@ fault busy_script(redis_server& server) {
     auto threshold = std::make_shared<fault>(configured(server, "lua-time-limit", "10"));
     auto runner = std::make_shared<raw_client>(server.raw());
     runner->send({"EVAL", "while true do end", "0"});
-    demand(eventually(10s, [&] { return answers(server, "BUSY"); }), "busy");
+    wait_or_throw(10s, "not reached: busy", [&] { return answers(server, "BUSY"); });
     return fault{[&server, threshold, runner] {
         server.must({"SCRIPT", "KILL"});
         runner->receive();
-        demand(eventually(10s, [&] { return is_well(server); }), "no longer busy");
+        wait_or_throw(10s, "not reached: no longer busy", [&] { return is_well(server); });
         threshold->end();
     }};
 }
@@ -158,12 +137,10 @@ std::int64_t evict_keys_with_ttl(redis_server& server) {
     server.must({"SETRANGE", filler, std::to_string(3'000'000), "x"});
     const fault filled{[&server] { server.must({"DEL", filler}); }};
     const fault memory = configured(server, "maxmemory", "1500000");
-    demand(eventually(10s,
-                      [&] {
-                          server.command({"APPEND", filler, "x"});  // whatever it says, it makes room first
-                          return keys_with_ttl(server) == 0;
-                      }),
-           "keys with a TTL evicted");
+    wait_or_throw(10s, "not reached: keys with a TTL evicted", [&] {
+        server.command({"APPEND", filler, "x"});  // whatever it says, it makes room first
+        return keys_with_ttl(server) == 0;
+    });
     return before;
 }
 
@@ -174,7 +151,8 @@ fault disk_error(redis_server& server) {
     std::filesystem::remove(dump);
     std::filesystem::create_directory(dump);
     server.must({"BGSAVE"});
-    demand(eventually(10s, [&] { return info(server, "rdb_last_bgsave_status") == "err"; }), "disk error");
+    wait_or_throw(10s, "not reached: disk error",
+                  [&] { return server.must({"INFO"}).field("rdb_last_bgsave_status") == "err"; });
     return fault{[&server, dump, points] {
         std::filesystem::remove(dump);
         server.must({"SAVE"});
@@ -186,7 +164,7 @@ fault disk_error(redis_server& server) {
 void flush_scripts(redis_server& server) { server.must({"SCRIPT", "FLUSH", "SYNC"}); }
 
 fault too_many_clients(redis_server& server) {
-    const std::size_t open = lines(server.must({"CLIENT", "LIST"}).text).size();
+    const std::size_t open = server.must({"CLIENT", "LIST"}).lines().size();
     return configured(server, "maxclients", std::to_string(open));
 }
 
@@ -207,13 +185,13 @@ void close_idle_connections(redis_server& server) {
         const bool busy = since_start.elapsed() > 2100ms && field(line, "idle") == "0";
         return there && !exempt && !busy && field(line, "id") != own;
     };
-    const auto all_gone = [&] { return std::ranges::none_of(lines(server.must({"CLIENT", "LIST"}).text), must_go); };
-    demand(eventually(10s, all_gone), "idle connections closed");
+    const auto all_gone = [&] { return std::ranges::none_of(server.must({"CLIENT", "LIST"}).lines(), must_go); };
+    wait_or_throw(10s, "not reached: idle connections closed", all_gone);
 }
 
 std::int64_t kill_connections(redis_server& server, std::string_view name) {
     std::int64_t count = 0;
-    for (const auto& line : lines(server.must({"CLIENT", "LIST"}).text))
+    for (const auto& line : server.must({"CLIENT", "LIST"}).lines())
         if (name.empty() ? field(line, "name") != raw_options{}.name : field(line, "name") == name)
             count += server.must({"CLIENT", "KILL", "ID", field(line, "id")}).integer;
     return count;

@@ -4,7 +4,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <charconv>
 #include <sstream>
 
 #include "support/signals.hpp"
@@ -42,33 +41,9 @@ redis_value convert(const redisReply& reply) {
     return value;
 }
 
-std::string lower(std::string_view text) {
-    std::string result{text};
-    std::ranges::transform(result, result.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-    return result;
-}
-
-// Calls visit(name, value) for each "name:value" line of INFO.
-template <typename Visitor>
-void each_field(const std::string& info, Visitor&& visit) {
-    std::istringstream lines{info};
-    for (std::string line; std::getline(lines, line);) {
-        const auto colon = line.find(':');
-        if (colon == std::string::npos) continue;
-        if (line.back() == '\r') line.pop_back();
-        visit(std::string_view{line}.substr(0, colon), std::string_view{line}.substr(colon + 1));
-    }
-}
-
-std::int64_t number(std::string_view text) {
-    std::int64_t value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
-}
-
-std::int64_t calls_of(std::string_view statistics) {  // "calls=3,usec=..."
-    constexpr std::string_view label = "calls=";
-    return statistics.starts_with(label) ? number(statistics.substr(label.size())) : 0;
+std::int64_t calls_of(const std::string& statistics) {  // "calls=3,usec=..."
+    const auto first = statistics.find('=');
+    return first == std::string::npos ? 0 : std::stoll(statistics.substr(first + 1));
 }
 
 }  // namespace
@@ -188,24 +163,18 @@ std::vector<std::string> raw_client::keys(std::string_view pattern) {
     return result;
 }
 
-std::string raw_client::info(std::string_view field) {
-    std::string result;
-    each_field(must({"INFO", "ALL"}).text, [&](std::string_view name, std::string_view value) {
-        if (name == field) result = value;
-    });
-    return result;
-}
+std::string raw_client::info(std::string_view field) { return must({"INFO", "ALL"}).field(field); }
 
-std::int64_t raw_client::calls(std::string_view command) { return calls_of(info("cmdstat_" + lower(command))); }
+std::int64_t raw_client::calls(std::string_view command) { return calls_of(info("cmdstat_" + std::string{command})); }
 
 std::int64_t raw_client::calls() {
     std::int64_t sum = 0;
-    each_field(must({"INFO", "COMMANDSTATS"}).text,
-               [&](std::string_view, std::string_view value) { sum += calls_of(value); });
+    for (const auto& line : must({"INFO", "COMMANDSTATS"}).lines())
+        sum += calls_of(line);
     return sum;
 }
 
-std::int64_t raw_client::connections_received() { return number(info("total_connections_received")); }
+std::int64_t raw_client::connections_received() { return std::stoll(info("total_connections_received")); }
 void raw_client::reset_stats() { must({"CONFIG", "RESETSTAT"}); }
 
 }  // namespace tranca::testing

@@ -62,10 +62,9 @@ public:
     std::int64_t dbsize();
     void flush();  // FLUSHALL
 
-    std::string info(std::string_view field);  // of any section, empty when absent: info("role")
-    std::int64_t calls(
-        std::string_view command);  // of commandstats: calls("set"), calls("client|unblock"); 0 when never
-    std::int64_t calls();           // of all commands together, the kit's own included
+    std::string info(std::string_view field);      // of any section, empty when absent: info("role")
+    std::int64_t calls(std::string_view command);  // of commandstats, in lower case: "set", "client|unblock"
+    std::int64_t calls();                          // of all commands together, the kit's own included
     std::int64_t connections_received();
     void reset_stats();
 

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <fstream>
@@ -165,11 +166,8 @@ redis_value redis_server::must(const command_text& words) {
 raw_client redis_server::raw() const { return raw_client{tcp(), {.password = settings_.password}}; }
 
 std::int64_t redis_server::foreign_connections() {
-    std::istringstream lines{must({"CLIENT", "LIST"}).text};
-    std::int64_t count = 0;
-    for (std::string line; std::getline(lines, line);)
-        count += line.find(" name=tranca-test ") == std::string::npos ? 1 : 0;
-    return count;
+    const auto is_foreign = [](const std::string& line) { return line.find(" name=tranca-test ") == line.npos; };
+    return std::ranges::count_if(must({"CLIENT", "LIST"}).lines(), is_foreign);
 }
 
 void redis_server::set_password(const std::string& password) {

@@ -1,5 +1,7 @@
 #include "support/redis_value.hpp"
 
+#include <sstream>
+
 namespace tranca::testing {
 
 std::ostream& operator<<(std::ostream& out, const redis_value& value) {
@@ -15,6 +17,21 @@ std::ostream& operator<<(std::ostream& out, const redis_value& value) {
     for (std::size_t i = 0; i < value.items.size(); ++i)
         out << (i == 0 ? "" : ", ") << value.items[i];
     return out << ']';
+}
+
+std::vector<std::string> redis_value::lines() const {
+    std::vector<std::string> result;
+    std::istringstream stream{text};
+    for (std::string line; std::getline(stream, line);)
+        result.push_back(line.substr(0, line.find('\r')));
+    return result;
+}
+
+std::string redis_value::field(std::string_view name) const {
+    const auto label = ("\n" + text).find("\n" + std::string{name} + ":");
+    if (label == std::string::npos) return {};
+    const auto start = label + name.size() + 1;
+    return text.substr(start, text.find_first_of("\r\n", start) - start);
 }
 
 }  // namespace tranca::testing

@@ -32,6 +32,10 @@ struct redis_value {
         return is_error() && all.substr(0, all.find(' ')) == first_word;
     }
 
+    // For the text of INFO, CLUSTER INFO and CLIENT LIST.
+    [[nodiscard]] std::vector<std::string> lines() const;
+    [[nodiscard]] std::string field(std::string_view name) const;  // of the line "name:value"; empty when absent
+
     [[nodiscard]] std::size_t size() const { return items.size(); }
     [[nodiscard]] const redis_value& operator[](std::size_t index) const { return items.at(index); }
 

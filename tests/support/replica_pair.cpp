@@ -19,10 +19,9 @@ void replica_pair::wait_in_sync() {
     auto master = master_.raw();
     auto replica = replica_.raw();
     const auto written = std::stoll(master.info("master_repl_offset"));
-    const bool reached = eventually(15s, [&] {
+    wait_or_throw(15s, "the replica does not follow its master", [&] {
         return replica.info("master_link_status") == "up" && std::stoll(replica.info("slave_repl_offset")) >= written;
     });
-    if (!reached) throw std::runtime_error{"the replica does not follow its master"};
 }
 
 void replica_pair::stop_replication() { replica_.must({"REPLICAOF", "NO", "ONE"}); }

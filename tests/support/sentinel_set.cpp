@@ -111,7 +111,7 @@ void sentinel_set::start_sentinel(std::size_t index) {
     mine.running =
         process::start({program, file.native(), "--sentinel"},
                        {.output = home_ / ("sentinel-" + std::to_string(index) + ".log"), .directory = home_.path()});
-    if (!eventually(10s, [&] { return named_by(index) != 0; })) throw std::runtime_error{"a sentinel did not start"};
+    wait_or_throw(10s, "a sentinel did not start", [&] { return named_by(index) != 0; });
     // Faster at what it does once in some seconds; where it is not known, it only takes longer.
     ask(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "200"});
 }
@@ -137,9 +137,9 @@ std::string sentinel_set::tls_url() const {
 }
 
 redis_value sentinel_set::ask(std::size_t index, const command_text& words) {
-    raw_client line{address::tcp(sentinels_.at(index).port),
-                    {.password = settings_.sentinel_password, .timeout = 1s, .name = {}}};
-    return line.command(words);
+    raw_client raw{address::tcp(sentinels_.at(index).port),
+                   {.password = settings_.sentinel_password, .timeout = 1s, .name = {}}};
+    return raw.command(words);
 }
 
 std::uint16_t sentinel_set::named_by(std::size_t index) {
@@ -209,8 +209,7 @@ bool sentinel_set::is_whole() {
 }
 
 void sentinel_set::wait_until_whole() {
-    if (!eventually(60s, [&] { return is_whole(); }))
-        throw std::runtime_error{"the replicas and sentinels did not come together"};
+    wait_or_throw(60s, "the replicas and sentinels did not come together", [&] { return is_whole(); });
     wait_in_sync();
 }
 
@@ -228,15 +227,14 @@ void sentinel_set::wait_in_sync() {
             return false;  // one that changes its role closes its connections; no sentinel may know a master
         }
     };
-    if (!eventually(60s, in_sync)) throw std::runtime_error{"a replica does not follow its master"};
+    wait_or_throw(60s, "a replica does not follow its master", in_sync);
 }
 
 void sentinel_set::fail_over() {
     const auto old = master_port();
-    const bool begun = eventually(20s, [&] {
+    wait_or_throw(20s, "the sentinel will not fail over", [&] {
         return !ask(0, {"SENTINEL", "FAILOVER", std::string{name}}).is_error() || named_by(0) != old;
     });
-    if (!begun) throw std::runtime_error{"the sentinel will not fail over"};
     replacing_ = old;
 }
 
