@@ -1,8 +1,8 @@
 // Every primitive, with names that live at every node.
 #include "cluster/cluster_fixture.hpp"
 #include "contract/models.hpp"
-#include "support/child_process.hpp"
 #include "support/faults.hpp"
+#include "support/process.hpp"
 
 namespace tranca::cluster_test {
 namespace {

@@ -1,18 +1,13 @@
 // TLS to every node of a Cluster, also to those that were learnt from others.
 #include "cluster/cluster_fixture.hpp"
-#include "support/child_process.hpp"
+#include "support/process.hpp"
 #include "support/tls_certificates.hpp"
 
 namespace tranca::cluster_test {
 namespace {
 
-const testing::tls_certificates& certificates() {
-    static const testing::tls_certificates made;
-    return made;
-}
-
 cluster_set& set_with_tls() {
-    static cluster_set made{6s, &certificates()};
+    static cluster_set made{6s, &testing::certificates()};
     return made;
 }
 
@@ -25,7 +20,7 @@ protected:
         return where.kind == endpoint::transport::tls && where.port == owner_of(name).tls().port;
     }
 
-    const std::string trusting = "?ca_file=" + certificates().ca().native();
+    const std::string trusting = "?ca_file=" + testing::certificates().ca().native();
     client redis{set.tls_url() + trusting};
 };
 
@@ -49,7 +44,7 @@ TEST_F(ClusterTls, IsSpokenWithEveryNodeAndWhereASlotMoves) {
 }
 
 TEST_F(ClusterTls, RefusesNodesItHasNoReasonToTrust) {
-    const client stranger{set.tls_url() + "?ca_file=" + certificates().unrelated_ca().native()};
+    const client stranger{set.tls_url() + "?ca_file=" + testing::certificates().unrelated_ca().native()};
     const auto failure = thrown_by([&] { static_cast<void>(mutex(stranger, name_at(0)).try_acquire()); });
     ASSERT_TRUE(failure);
     EXPECT_EQ(failure->reason(), errc::tls_failed) << failure->what();

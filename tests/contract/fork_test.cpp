@@ -1,7 +1,7 @@
 // A child after fork() owns nothing of its parent's: it sends nothing for it, and hangs on nothing.
 #include "contract/contract.hpp"
-#include "support/child_process.hpp"
 #include "support/monitor_reader.hpp"
+#include "support/process.hpp"
 
 namespace tranca::contract {
 namespace {

@@ -1,8 +1,8 @@
 // Every way a release can go, told apart, and none of them twice.
 #include "contract/contract.hpp"
-#include "support/child_process.hpp"
 #include "support/faults.hpp"
 #include "support/monitor_reader.hpp"
+#include "support/process.hpp"
 
 namespace tranca::contract {
 namespace {

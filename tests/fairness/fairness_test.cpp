@@ -1,6 +1,6 @@
 // What fairness::on promises: the order of arrival, and that nobody holds up the others for long.
-#include "support/child_process.hpp"
 #include "support/deadline.hpp"
+#include "support/process.hpp"
 #include "support/redis_fixture.hpp"
 
 namespace tranca::fairness_test {

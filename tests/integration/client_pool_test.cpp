@@ -2,10 +2,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "integration/descriptors.hpp"
-#include "support/child_process.hpp"
 #include "support/deadline.hpp"
 #include "support/faults.hpp"
+#include "support/process.hpp"
+#include "support/process_usage.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/replica_pair.hpp"
 #include "support/socket.hpp"

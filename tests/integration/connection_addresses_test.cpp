@@ -4,7 +4,6 @@
 #include <netinet/in.h>
 
 #include "support/deadline.hpp"
-#include "support/deaf_listener.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/socket.hpp"
 #include "unit/thrown.hpp"

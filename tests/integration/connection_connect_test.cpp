@@ -4,13 +4,12 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include "integration/descriptors.hpp"
-#include "support/child_process.hpp"
 #include "support/deadline.hpp"
-#include "support/deaf_listener.hpp"
 #include "support/faults.hpp"
+#include "support/process.hpp"
+#include "support/process_usage.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/signal_storm.hpp"
+#include "support/signals.hpp"
 #include "support/socket.hpp"
 #include "support/temporary_directory.hpp"
 #include "unit/thrown.hpp"

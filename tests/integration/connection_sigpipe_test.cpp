@@ -1,9 +1,9 @@
 // Writing to a connection that the server has closed is an error, never a SIGPIPE.
 #include <signal.h>
 
-#include "support/child_process.hpp"
 #include "support/deadline.hpp"
 #include "support/faults.hpp"
+#include "support/process.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/tls_certificates.hpp"
 #include "unit/thrown.hpp"
@@ -62,9 +62,8 @@ TEST_F(Sigpipe, ReachesNoProcessThatWritesToAClosedConnection) {
 }
 
 TEST_F(Sigpipe, ReachesNoProcessThatWritesToAClosedTlsConnection) {
-    const tls_certificates certificates;
-    redis_server secure{{.tls = &certificates}};
-    const auto url = secure.tls_url() + "?ca_file=" + certificates.ca().native();
+    redis_server secure{{.tls = &testing::certificates()}};
+    const auto url = secure.tls_url() + "?ca_file=" + testing::certificates().ca().native();
     expect_no_signal(secure, {url});
 }
 

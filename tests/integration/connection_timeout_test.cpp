@@ -1,10 +1,10 @@
 // Time limits, also under a thousand signals a second; and that a connection which missed one is never used again.
 #include "support/deadline.hpp"
-#include "support/deaf_listener.hpp"
 #include "support/fake_server.hpp"
 #include "support/faults.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/signal_storm.hpp"
+#include "support/signals.hpp"
+#include "support/socket.hpp"
 #include "support/tcp_proxy.hpp"
 #include "unit/thrown.hpp"
 

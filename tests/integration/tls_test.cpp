@@ -1,13 +1,13 @@
 // TLS against a real server, with certificates made on the spot.
 #include <sys/socket.h>
 
-#include "integration/descriptors.hpp"
 #include "support/deadline.hpp"
 #include "support/fake_server.hpp"
 #include "support/faults.hpp"
 #include "support/process.hpp"
+#include "support/process_usage.hpp"
 #include "support/redis_fixture.hpp"
-#include "support/signal_storm.hpp"
+#include "support/signals.hpp"
 #include "support/socket.hpp"
 #include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
@@ -22,11 +22,6 @@ using namespace std::string_literals;
 using ::testing::AnyOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
-
-const tls_certificates& certificates() {
-    static const tls_certificates made;
-    return made;
-}
 
 class Tls : public ::testing::Test {
 protected:

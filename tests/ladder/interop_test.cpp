@@ -1,6 +1,6 @@
 // Mixed use: the ladder and other clients of the same locks exclude each other.
 #include "ladder/ladder_fixture.hpp"
-#include "support/child_process.hpp"
+#include "support/process.hpp"
 
 namespace tranca::ladder_test {
 namespace {

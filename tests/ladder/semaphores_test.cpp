@@ -1,6 +1,6 @@
 // The semaphores of the ladder: their counter, crashes, and the lock at the entrance of a guarded_semaphore.
 #include "ladder/ladder_fixture.hpp"
-#include "support/child_process.hpp"
+#include "support/process.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::ladder_test {

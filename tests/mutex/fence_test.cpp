@@ -1,7 +1,7 @@
 // Fences grow with every grant, whatever the server forgets; and a resource that checks them.
 #include "mutex/mutex_fixture.hpp"
-#include "support/child_process.hpp"
 #include "support/faults.hpp"
+#include "support/process.hpp"
 #include "support/replica_pair.hpp"
 #include "support/shared_memory.hpp"
 #include "support/tcp_proxy.hpp"

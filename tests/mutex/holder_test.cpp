@@ -1,7 +1,7 @@
 // Holders that are killed, that stand still for longer than their lease, and that leave the lock taken.
 #include "mutex/mutex_fixture.hpp"
-#include "support/child_process.hpp"
 #include "support/faults.hpp"
+#include "support/process.hpp"
 #include "support/seed.hpp"
 #include "support/shared_memory.hpp"
 

@@ -3,9 +3,9 @@
 #include <list>
 
 #include "mutex/mutex_fixture.hpp"
-#include "support/child_process.hpp"
 #include "support/faults.hpp"
 #include "support/monitor_reader.hpp"
+#include "support/process.hpp"
 
 namespace tranca::mutex_test {
 namespace {

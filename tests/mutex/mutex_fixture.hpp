@@ -11,9 +11,9 @@
 #include <tranca/detail/mutex_protocol.hpp>
 
 #include "mutex/sleeping_thread.hpp"
-#include "support/command_match.hpp"
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
+#include "support/resp.hpp"
 #include "thrown_by.hpp"
 
 namespace tranca::mutex_test {

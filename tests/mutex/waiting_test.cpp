@@ -1,8 +1,8 @@
 // A wait asks the server little, and goes on whatever happens to the holder, to other waiters and to the server.
 #include "mutex/mutex_fixture.hpp"
-#include "support/child_process.hpp"
 #include "support/faults.hpp"
 #include "support/monitor_reader.hpp"
+#include "support/process.hpp"
 #include "support/shared_memory.hpp"
 #include "support/tcp_proxy.hpp"
 

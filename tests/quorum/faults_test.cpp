@@ -1,8 +1,8 @@
 // Masters that are dead, silent, slow or refuse: a minority costs its votes and nothing else, a majority is an error in time.
 #include "support/faults.hpp"
 #include "quorum/quorum_fixture.hpp"
-#include "support/deaf_listener.hpp"
 #include "support/fake_server.hpp"
+#include "support/socket.hpp"
 
 namespace tranca::quorum_test {
 namespace {

@@ -1,9 +1,8 @@
 // Who is asked for the master, in which order, for how long, and what is reported when there is none.
 #include "contract/models.hpp"
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/child_process.hpp"
-#include "support/deaf_listener.hpp"
 #include "support/fake_server.hpp"
+#include "support/process.hpp"
 #include "support/socket.hpp"
 
 namespace tranca::sentinel_test {

@@ -7,9 +7,8 @@ namespace {
 
 class SentinelTls : public ::testing::Test {
 protected:
-    const testing::tls_certificates certificates;
-    sentinel_set set{{.tls = &certificates}};
-    const std::string trusting = "?command_timeout=500ms&ca_file=" + certificates.ca().native();
+    sentinel_set set{{.tls = &testing::certificates()}};
+    const std::string trusting = "?command_timeout=500ms&ca_file=" + testing::certificates().ca().native();
 };
 
 TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
@@ -30,7 +29,7 @@ TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
 }
 
 TEST_F(SentinelTls, RefusesSentinelsItHasNoReasonToTrust) {
-    client stranger{set.tls_url() + "?ca_file=" + certificates.unrelated_ca().native()};
+    client stranger{set.tls_url() + "?ca_file=" + testing::certificates().unrelated_ca().native()};
     const auto failure = thrown_by([&] { stranger.command("PING"); });
     ASSERT_TRUE(failure);
     EXPECT_THAT(failure->what(), ::testing::HasSubstr("certificate"));

@@ -1,6 +1,6 @@
 // Who waits is woken. A writer that waits keeps new readers out; one that gives up does not, and one that died not for long.
 #include "shared_mutex/shared_fixture.hpp"
-#include "support/child_process.hpp"
+#include "support/process.hpp"
 #include "support/seed.hpp"
 #include "support/tcp_proxy.hpp"
 

@@ -1,24 +1,17 @@
 # The test support kit: servers, proxies, clocks and children for tests. Does not use the library it helps to test.
 add_library(
   tranca_test_support STATIC
-  child_process.cpp
   cluster_set.cpp
-  command_match.cpp
-  deaf_listener.cpp
   faults.cpp
   poll_thread.cpp
   process.cpp
   raw_client.cpp
   redis_server.cpp
-  redis_value.cpp
-  replica_pair.cpp
   resp.cpp
-  seed.cpp
   sentinel_set.cpp
   socket.cpp
   tcp_proxy.cpp
-  test_main.cpp
-  tls_certificates.cpp)
+  test_main.cpp)
 target_compile_features(tranca_test_support PUBLIC cxx_std_20)
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads PRIVATE Hiredis::hiredis)

@@ -5,8 +5,7 @@
 //     const account reader = rights(server, {"~*", "&*", "+@read"});      // an ACL user, for client{reader.url()}
 //
 // For one server; the network's faults are in tcp_proxy.hpp, a wholly invented server is fake_server.hpp, a dying client is
-// child_process.hpp. Two faults on one server at a time are fine
-// unless both set the same thing (memory and eviction).
+// in process.hpp. Two faults on one server at a time are fine unless both set the same thing (memory and eviction).
 #pragma once
 
 #include <chrono>

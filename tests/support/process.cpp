@@ -1,6 +1,8 @@
 #include "support/process.hpp"
 
 #include <fcntl.h>
+#include <gtest/gtest.h>
+#include <pthread.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -8,7 +10,10 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
+#include <exception>
 #include <fstream>
+#include <iostream>
 #include <mutex>
 #include <system_error>
 #include <utility>
@@ -97,6 +102,51 @@ pid_t on_lasting_thread(const std::function<pid_t()>& job) {
     return on_main_thread() ? job() : lasting_thread().run([&job] { return job(); });
 }
 
+bool expectation_failed() {
+    const auto* const result = ::testing::UnitTest::GetInstance()->current_test_info();
+    return result != nullptr && result->result()->Failed();
+}
+
+#if defined(__SANITIZE_THREAD__)
+constexpr bool thread_sanitizer = true;
+#elif defined(__has_feature)
+constexpr bool thread_sanitizer = __has_feature(thread_sanitizer);
+#else
+constexpr bool thread_sanitizer = false;
+#endif
+
+// In the child. The thread sanitizer believes that the parent's threads live on here, and refuses a thread of the child
+// that gets the stack of one of them; larger stacks are always new ones.
+void use_new_stacks() {
+    pthread_attr_t attributes;
+    std::size_t size = 0;
+    if (!thread_sanitizer || ::pthread_getattr_default_np(&attributes) != 0) return;
+    ::pthread_attr_getstacksize(&attributes, &size);
+    ::pthread_attr_setstacksize(&attributes, size + 1'048'576);
+    ::pthread_setattr_default_np(&attributes);
+    ::pthread_attr_destroy(&attributes);
+}
+
+// In the child.
+int run(const std::function<int()>& body) noexcept {
+    int status = 0;
+    const bool failed_before = expectation_failed();
+    use_new_stacks();
+    try {
+        status = body();
+        if (!failed_before && expectation_failed()) status = child_process::failed;
+    } catch (const std::exception& error) {
+        std::cerr << "a child process threw: " << error.what() << '\n';
+        status = child_process::threw;
+    } catch (...) {
+        std::cerr << "a child process threw something\n";
+        status = child_process::threw;
+    }
+    std::cout.flush();
+    std::fflush(nullptr);
+    return status;
+}
+
 }  // namespace
 
 std::ostream& operator<<(std::ostream& out, const exit_status& status) {
@@ -149,12 +199,14 @@ process process::start(const std::vector<std::string>& words, const options& set
 }
 
 process process::fork(const std::function<int()>& body) {
+    std::cout.flush();  // else the child would print it once more
+    std::fflush(nullptr);
     const pid_t parent = ::getpid();
     const pid_t child = on_lasting_thread([&body, parent] {
         const pid_t pid = ::fork();
         if (pid == 0) {
             die_with(parent);
-            ::_exit(body());
+            ::_exit(run(body));
         }
         return pid;
     });

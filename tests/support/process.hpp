@@ -16,6 +16,8 @@
 #include <optional>
 #include <ostream>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 namespace tranca::testing {
@@ -67,5 +69,35 @@ private:
     bool frozen_{false};
     std::optional<exit_status> status_;
 };
+
+// Runs a function in a forked process.
+//
+//     child_process holder{[&] { client redis{url}; auto held = px_lock{redis, "a"}.acquire(); barrier.wait(); }};
+//     holder.kill_hard();
+//     EXPECT_EQ(holder.wait(2s), exited(0));
+//
+// The function may return a status. An exception ends the child with status 101 and its text on stderr, a failed EXPECT
+// with 102. The child ends by _exit, so that it destroys nothing it inherited; it is killed when its parent dies. Start
+// children before threads where you can: only the calling thread lives on in the child.
+class child_process : public process {
+public:
+    static constexpr int threw = 101;
+    static constexpr int failed = 102;
+
+    template <typename Body>
+    explicit child_process(Body body)
+        : process{fork([&body] {
+              if constexpr (std::is_void_v<std::invoke_result_t<Body&>>) {
+                  body();
+                  return 0;
+              } else {
+                  return static_cast<int>(body());
+              }
+          })} {}
+};
+
+[[nodiscard]] inline std::optional<exit_status> exited(int code) {
+    return exit_status{.by_signal = false, .code = code};
+}
 
 }  // namespace tranca::testing

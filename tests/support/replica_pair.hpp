@@ -11,6 +11,7 @@
 
 #include <string>
 
+#include "support/deadline.hpp"
 #include "support/redis_server.hpp"
 #include "support/tcp_proxy.hpp"
 
@@ -18,20 +19,50 @@ namespace tranca::testing {
 
 class replica_pair {
 public:
-    replica_pair();
+    replica_pair()
+        : master_{{.arguments = {"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"}}},
+          proxy_{master_.tcp()} {
+        replica_.must({"REPLICAOF", "127.0.0.1", std::to_string(master_.port())});
+        wait_in_sync();
+    }
 
     [[nodiscard]] std::string url() const { return proxy_.url(); }
     [[nodiscard]] redis_server& master() { return master_; }
     [[nodiscard]] redis_server& replica() { return replica_; }
     [[nodiscard]] tcp_proxy& proxy() { return proxy_; }
 
-    void wait_in_sync();      // returns when the replica has every write done before the call
-    void stop_replication();  // the replica keeps what it has
-    void fail_over();         // kills the master, promotes the replica
-    void switch_over();       // the old master becomes the replica: -READONLY to connections that stay with it
+    // Returns when the replica has every write done before the call.
+    void wait_in_sync() {
+        auto master = master_.raw();
+        auto replica = replica_.raw();
+        const auto written = std::stoll(master.info("master_repl_offset"));
+        wait_or_throw(std::chrono::seconds{15}, "the replica does not follow its master", [&] {
+            return replica.info("master_link_status") == "up" &&
+                   std::stoll(replica.info("slave_repl_offset")) >= written;
+        });
+    }
+
+    // The replica keeps what it has.
+    void stop_replication() { replica_.must({"REPLICAOF", "NO", "ONE"}); }
+
+    // Kills the master, promotes the replica.
+    void fail_over() {
+        master_.kill_hard();
+        promote();
+        proxy_.cut();
+    }
+
+    // The old master becomes the replica: -READONLY to connections that stay with it.
+    void switch_over() {
+        promote();
+        master_.must({"REPLICAOF", "127.0.0.1", std::to_string(replica_.port())});
+    }
 
 private:
-    void promote();
+    void promote() {
+        replica_.must({"REPLICAOF", "NO", "ONE"});
+        proxy_.redirect(replica_.tcp());
+    }
 
     redis_server master_;
     redis_server replica_;

@@ -71,4 +71,21 @@ void set_nonblocking(const unique_fd& fd);
 void close_orderly(unique_fd& fd);   // FIN
 void close_by_reset(unique_fd& fd);  // RST, what was not sent is lost; Unix sockets know no RST and are closed
 
+// An address where connect() neither succeeds nor fails.
+//
+//     const deaf_listener nobody;
+//     EXPECT_THROW(connection{endpoint::parse(nobody.url() + "?connect_timeout=100ms")}, error);
+//
+// A listener whose queue is full and who never accepts: the kernel drops what else wants to connect.
+class deaf_listener {
+public:
+    [[nodiscard]] std::string url() const { return where_.url(); }
+    [[nodiscard]] address where() const { return where_; }
+
+private:
+    address where_{address::tcp(free_port())};
+    unique_fd listener_{listen_on(where_, 0)};
+    unique_fd queued_{connect_to(where_)};  // a queue of length 0 holds one; the next SYN is dropped
+};
+
 }  // namespace tranca::testing

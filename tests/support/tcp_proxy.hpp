@@ -16,8 +16,8 @@
 #include <optional>
 #include <random>
 
-#include "support/command_match.hpp"
 #include "support/poll_thread.hpp"
+#include "support/resp.hpp"
 #include "support/seed.hpp"
 #include "support/temporary_directory.hpp"
 

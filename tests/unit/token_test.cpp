@@ -1,6 +1,6 @@
 // Owner tokens: what they look like, and that no two are alike.
-#include "support/child_process.hpp"
 #include "support/deadline.hpp"
+#include "support/process.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
