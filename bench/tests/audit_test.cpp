@@ -15,7 +15,7 @@
 namespace tranca::bench {
 namespace {
 
-class Audit : public testing::Test {
+class Audit : public ::testing::Test {
 protected:
     static void SetUpTestSuite() { server = std::make_unique<private_server>(); }
     static void TearDownTestSuite() { server.reset(); }

@@ -10,7 +10,7 @@
 namespace tranca::bench {
 namespace {
 
-class Cell : public testing::TestWithParam<mode> {};
+class Cell : public ::testing::TestWithParam<mode> {};
 
 TEST_P(Cell, TradesAndLeavesASoundMarketAndNoKey) {
     const private_server server;
@@ -34,7 +34,7 @@ TEST_P(Cell, TradesAndLeavesASoundMarketAndNoKey) {
     EXPECT_EQ(spy.ask("DBSIZE").integer(), 1) << "only what was there before may be left";
 }
 
-INSTANTIATE_TEST_SUITE_P(AllModes, Cell, testing::ValuesIn(all_modes),
+INSTANTIATE_TEST_SUITE_P(AllModes, Cell, ::testing::ValuesIn(all_modes),
                          [](const auto& one) { return std::string(name_of(one.param)); });
 
 TEST(Cell, FailsWhenTheServerDies) {

@@ -17,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using steady = std::chrono::steady_clock;
 
-class DelayingProxy : public testing::Test {
+class DelayingProxy : public ::testing::Test {
 protected:
     static steady::duration time_of(wire& redis) {
         const auto begin = steady::now();

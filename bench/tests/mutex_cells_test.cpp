@@ -43,7 +43,7 @@ TEST(RoundTrip, IsTimed) {
     EXPECT_GT(taken.quantile(0), 1e3);
 }
 
-class Contest : public testing::TestWithParam<contest> {};
+class Contest : public ::testing::TestWithParam<contest> {};
 
 TEST_P(Contest, GrantsToEverybodyAndLeavesNoKey) {
     const auto redis = target::choose();
@@ -58,9 +58,9 @@ TEST_P(Contest, GrantsToEverybodyAndLeavesNoKey) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Kinds, Contest,
-                         testing::Values(contest{"mutex", 3, worker_kind::process},
-                                         contest{"mutex", 3, worker_kind::thread},
-                                         contest{"raw", 3, worker_kind::thread}),
+                         ::testing::Values(contest{"mutex", 3, worker_kind::process},
+                                           contest{"mutex", 3, worker_kind::thread},
+                                           contest{"raw", 3, worker_kind::thread}),
                          [](const auto& one) { return one.param.primitive + std::string(name_of(one.param.kind)); });
 
 // A lock that nobody else wants takes one command to acquire and one to release, by hand and with the library.

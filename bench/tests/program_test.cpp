@@ -26,7 +26,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class Program : public testing::Test {
+class Program : public ::testing::Test {
 protected:
     Program() {
         auto name = (std::filesystem::temp_directory_path() / "tranca-bench-test-XXXXXX").string();

@@ -29,7 +29,7 @@ std::string without_what_varies(std::string line) {
     return std::regex_replace(line, std::regex(R"x((:owner" )"[0-9]+" TOKEN)x"), "$1COUNTER TOKEN");
 }
 
-class SameCommands : public testing::TestWithParam<rung> {
+class SameCommands : public ::testing::TestWithParam<rung> {
 protected:
     // What the server receives and runs, also inside scripts, while `one` runs.
     std::vector<std::string> commands_of(const cycle& one) {
@@ -64,7 +64,7 @@ TEST_P(SameCommands, AsByHand) {
     EXPECT_GE(expected.size(), 2U);
 }
 
-INSTANTIATE_TEST_SUITE_P(Rungs, SameCommands, testing::ValuesIn(ladder_rungs()),
+INSTANTIATE_TEST_SUITE_P(Rungs, SameCommands, ::testing::ValuesIn(ladder_rungs()),
                          [](const auto& one) { return std::string(one.param.name); });
 
 }  // namespace

@@ -6,12 +6,13 @@
 
 #include "support/cluster_set.hpp"
 #include "support/deadline.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::cluster_test {
 
 using testing::cluster_set;
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::redis_server;
 using testing::stopwatch;
 using testing::thrown_by;

@@ -78,7 +78,7 @@ TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
         for (std::size_t i = 0; i < cluster_set::size; ++i)
             silence.push_back(testing::frozen(set.server(i)));
         const stopwatch since_start;
-        const auto failure = thrown_by([&] { static_cast<void>(lock.try_acquire_for(700ms)); });
+        const auto failure = thrown_by([&] { return lock.try_acquire_for(700ms); });
         EXPECT_TRUE(failure && failure->in_doubt());
         EXPECT_GE(since_start.elapsed(), 700ms);
         EXPECT_LT(since_start.elapsed(), 4s);

@@ -86,7 +86,7 @@ TEST_F(ClusterRouting, FollowsASlotOnItsWay) {
     EXPECT_FALSE(fenced_write(redis, gone + "too", 4, "four"));  // the next node is sent the script, too
     // No command sees keys that are apart, until they are together.
     const stopwatch since;
-    EXPECT_EQ(thrown_by([&] { redis.command("MGET", here, gone); })->reason(), errc::try_again);
+    EXPECT_TRUE(fails_with(errc::try_again, [&] { redis.command("MGET", here, gone); }));
     EXPECT_GT(since.elapsed(), 900ms);  // for as long as command_timeout
     const auto said = set.errors_said("TRYAGAIN");
     std::jthread asker{[&] { EXPECT_EQ(redis.command("MGET", here, gone)[1].text(), "gone"); }};
@@ -107,7 +107,7 @@ TEST_F(ClusterRouting, TriesTheRightsOfAnAccountAtEachNode) {
     const mutex lock{narrow, name, {.lease = renewed_often}};
     EXPECT_TRUE(mutex(narrow, name_at(1)).try_acquire());
     from->must({"ACL", "SETUSER", "worker", "-del"});
-    EXPECT_EQ(thrown_by([&] { static_cast<void>(lock.try_acquire()); }).value().reason(), errc::no_permission);
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return lock.try_acquire(); }));
     EXPECT_EQ(from->raw().exists("lock:" + name), 0);
     from->must({"ACL", "SETUSER", "worker", "+del"});
     auto held = lock.acquire();
@@ -116,21 +116,19 @@ TEST_F(ClusterRouting, TriesTheRightsOfAnAccountAtEachNode) {
     EXPECT_TRUE(is_renewed(held));
     set.end_move(slot, *from, *to);
     EXPECT_EQ(held.release(), release_result::released);
-    const auto wrong = thrown_by([&] { client{set.url("worker:wrong@")}.command("GET", "a"); });
-    ASSERT_TRUE(wrong);
-    EXPECT_EQ(wrong->reason(), errc::authentication);
-    EXPECT_THAT(wrong->text(), ::testing::Not(HasSubstr("wrong@")));
+    const auto wrong = error_of([&] { client{set.url("worker:wrong@")}.command("GET", "a"); });
+    EXPECT_EQ(wrong.reason(), errc::authentication);
+    EXPECT_THAT(wrong.text(), ::testing::Not(HasSubstr("wrong@")));
 }
 
 TEST(ClusterRefusal, OfAServerWithoutClusterIsFinal) {
     redis_server alone;
     const client redis{"redis-cluster://" + alone.tcp().text()};
     const stopwatch since;
-    const auto failure = thrown_by([&] { static_cast<void>(mutex{redis, "a"}.try_acquire_for(60s)); });
+    const auto failure = error_of([&] { return mutex{redis, "a"}.try_acquire_for(60s); });
     EXPECT_LT(since.elapsed(), 20s);
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::server);
-    EXPECT_THAT(failure->text(), HasSubstr("no node of a Cluster"));
+    EXPECT_EQ(failure.reason(), errc::server);
+    EXPECT_THAT(failure.text(), HasSubstr("no node of a Cluster"));
 }
 
 TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
@@ -142,7 +140,7 @@ TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
     }
     const client redis{where};
     const stopwatch since;
-    EXPECT_TRUE(thrown_by([&] { static_cast<void>(mutex{redis, "a"}.try_acquire_for(100ms)); }));
+    EXPECT_TRUE(thrown_by([&] { return mutex{redis, "a"}.try_acquire_for(100ms); }));
     EXPECT_LT(since.elapsed(), 3s);  // six times a second otherwise
 }
 

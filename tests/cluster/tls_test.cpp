@@ -45,10 +45,7 @@ TEST_F(ClusterTls, IsSpokenWithEveryNodeAndWhereASlotMoves) {
 
 TEST_F(ClusterTls, RefusesNodesItHasNoReasonToTrust) {
     const client stranger{set.tls_url() + "?ca_file=" + testing::certificates().unrelated_ca().native()};
-    const auto failure = thrown_by([&] { static_cast<void>(mutex(stranger, name_at(0)).try_acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::tls_failed) << failure->what();
-    EXPECT_THAT(failure->what(), ::testing::HasSubstr("certificate"));
+    EXPECT_TRUE(fails_with(errc::tls_failed, "certificate", [&] { return mutex(stranger, name_at(0)).try_acquire(); }));
 }
 
 }  // namespace

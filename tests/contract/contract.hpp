@@ -10,11 +10,12 @@
 #include "contract/models.hpp"
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::contract {
 
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::stopwatch;
 using testing::throughout;
 using testing::thrown_by;
@@ -64,14 +65,6 @@ private:
     // The last call may come when the client and its guards are gone; see client_options.
     std::shared_ptr<record> all_{std::make_shared<record>()};
 };
-
-/// Did `body` fail for this reason?
-[[nodiscard]] inline ::testing::AssertionResult fails_with(errc reason, const std::function<void()>& body) {
-    const auto failure = thrown_by(body);
-    if (!failure) return ::testing::AssertionFailure() << "nothing was thrown";
-    if (failure->reason() == reason) return ::testing::AssertionSuccess();
-    return ::testing::AssertionFailure() << "threw instead: " << failure->what();
-}
 
 class contract : public testing::redis_fixture, public ::testing::WithParamInterface<model> {
 protected:

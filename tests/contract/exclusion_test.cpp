@@ -86,7 +86,7 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
          {std::int64_t{1} << 31, std::int64_t{1} << 53, std::numeric_limits<std::int64_t>::max()}) {
         raw.flush();
         if (limit <= largest) EXPECT_TRUE(make({.limit = limit}).try_acquire()) << limit;
-        else EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { static_cast<void>(make({.limit = limit})); }));
+        else EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return make({.limit = limit}); }));
     }
 }
 

@@ -60,9 +60,8 @@ TEST_P(Names, WithAProperHashTagAreTaken) {
 TEST_P(Names, StandInErrorsShortAndReadable) {
     const std::string odd = "a\r\nb\0c\x1b[31m"s + std::string(5'000, 'z');
     const auto orphan = make_on(another_client(), {.name = odd});  // its client is gone
-    const auto failure = thrown_by([&] { static_cast<void>(orphan.acquire()); });
-    ASSERT_TRUE(failure);
-    const std::string text = failure->what();
+    const auto failure = error_of([&] { return orphan.acquire(); });
+    const std::string text = failure.what();
     EXPECT_LT(text.size(), 600u);
     EXPECT_THAT(text, ::testing::HasSubstr("a\\x0d\\x0ab\\x00c\\x1b[31mzzz"));
 }

@@ -35,10 +35,7 @@ protected:
 TEST_P(Rights, WithoutScriptsAreToldAtOnceAndTakeNothing) {
     const auto user = testing::without(server, {"@scripting"});
     const client limited{user.url()};
-    const auto failure = thrown_by([&] { static_cast<void>(make_on(limited).acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::no_permission);
-    EXPECT_THAT(failure->what(), HasSubstr("NOPERM"));
+    EXPECT_TRUE(fails_with(errc::no_permission, "NOPERM", [&] { return make_on(limited).acquire(); }));
     EXPECT_THAT(keys_left(), ::testing::IsEmpty());
 }
 

@@ -26,10 +26,9 @@ protected:
         warm_up(primitive);
         auto state = begin(server);
         // It may also be silent for a moment.
+        EXPECT_TRUE(eventually(10s, [&] { return fails_with(reason, [&] { return primitive.try_acquire(); }); }));
         EXPECT_TRUE(
-            eventually(10s, [&] { return fails_with(reason, [&] { static_cast<void>(primitive.try_acquire()); }); }));
-        EXPECT_TRUE(eventually(
-            10s, [&] { return fails_with(reason, [&] { static_cast<void>(primitive.try_acquire_for(20ms)); }); }));
+            eventually(10s, [&] { return fails_with(reason, [&] { return primitive.try_acquire_for(20ms); }); }));
         {
             const auto ending = ends_soon(state);
             auto held = primitive.try_acquire_for(20s);
@@ -120,7 +119,7 @@ TEST_P(ServerState, WithTooManyClientsPasses) {
     const client newcomer = another_client();
     const auto primitive = make_on(newcomer);
     auto full = testing::too_many_clients(server);
-    EXPECT_TRUE(fails_with(errc::max_clients, [&] { static_cast<void>(primitive.try_acquire()); }));
+    EXPECT_TRUE(fails_with(errc::max_clients, [&] { return primitive.try_acquire(); }));
     const auto ending = ends_soon(full);
     EXPECT_TRUE(primitive.try_acquire_for(20s));
 }
@@ -137,7 +136,7 @@ TEST_P(ServerState, RestartedMeanwhileIsNoticed) {
 TEST_P(ServerState, ThatNeverKeepsAScriptIsAnErrorAndNoLoop) {
     testing::fake_server forgetful{testing::after_handshake(testing::always("-NOSCRIPT No matching script.\r\n"))};
     const client newcomer{forgetful.url()};
-    EXPECT_TRUE(fails_with(errc::no_script, [&] { static_cast<void>(make_on(newcomer).try_acquire_for(10s)); }));
+    EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomer).try_acquire_for(10s); }));
     EXPECT_LE(forgetful.commands("EVAL|EVALSHA|SCRIPT"), 12u);
 }
 
@@ -192,11 +191,10 @@ TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
 TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServerAndIsTold) {
     const client hasty = another_client("?command_timeout=200ms&connect_timeout=200ms");
     const auto gone = testing::unreachable(server);
-    const auto failure = thrown_by([&] { static_cast<void>(make_on(hasty).acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::connect_failed);
-    EXPECT_FALSE(failure->in_doubt());
-    EXPECT_THAT(failure->what(), ::testing::HasSubstr(std::to_string(server.port())));
+    const auto failure = error_of([&] { return make_on(hasty).acquire(); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_FALSE(failure.in_doubt());
+    EXPECT_THAT(failure.what(), ::testing::HasSubstr(std::to_string(server.port())));
 }
 
 OVER_EVERY_MODEL(DeathOfTheServer);

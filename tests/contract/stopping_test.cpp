@@ -32,7 +32,7 @@ TEST_P(Stopping, BeforehandSendsNothing) {
     stop.request_stop();
     monitor_reader monitor{server};
     const auto mark = monitor.mark();
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { static_cast<void>(primitive.acquire(stop.get_token())); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
     EXPECT_TRUE(primitive.try_acquire_for(10s, stop.get_token()).busy());
     EXPECT_TRUE(primitive.try_acquire_until(clock::now() + 10s, stop.get_token()).busy());
     EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
@@ -43,7 +43,7 @@ TEST_P(Stopping, EndsAWaitWithoutLimitByAnError) {
     raw.reset_stats();
     const auto primitive = make({.poll = 1h});
     const auto other = stop_after_a_refusal();
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { static_cast<void>(primitive.acquire(stop.get_token())); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
     EXPECT_LT(lateness(), 500ms);
     EXPECT_TRUE(is_foreign());
 }
@@ -96,8 +96,8 @@ TEST_P(ClosingClient, EndsEveryWait) {
         closing.reset();
     }};
     const stopwatch since_start;
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { static_cast<void>(primitive.acquire()); }));
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { static_cast<void>(primitive.try_acquire_for(1h)); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.try_acquire_for(1h); }));
     other.join();
     EXPECT_LT(since_start.elapsed(), 5s);
     EXPECT_TRUE(is_foreign());
@@ -127,7 +127,7 @@ TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(primitive.try_acquire_for(0ms));
     second = client{server.url()};  // ends what the old one had
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { static_cast<void>(primitive.try_acquire_for(0ms)); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.try_acquire_for(0ms); }));
 }
 
 OVER_EVERY_MODEL(ClosingClient);

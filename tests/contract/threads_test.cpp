@@ -47,7 +47,7 @@ TEST_P(SharedByThreads, AClientMayGoAtAnyMomentOfTheirWaits) {
         std::vector<std::jthread> waiters;
         for (std::size_t i = 0; i < thread_count; ++i)
             waiters.emplace_back([&] {
-                if (fails_with(errc::stopped, [&] { static_cast<void>(primitive.acquire()); })) ++stopped;
+                if (fails_with(errc::stopped, [&] { return primitive.acquire(); })) ++stopped;
             });
         std::this_thread::sleep_for(std::chrono::microseconds{random() % 3'000});
         closing.reset();

@@ -108,20 +108,16 @@ TEST_P(UnknownOutcome, OfCommandsCutInTheMiddle) {
 
 TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
     proxy.hold(granting());
-    guard held;
-    const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
-    EXPECT_FALSE(held);
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::timeout);
-    EXPECT_TRUE(failure->in_doubt());
+    const auto failure = error_of([&] { return primitive.try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_TRUE(failure.in_doubt());
 }
 
 TEST_P(UnknownOutcome, IsInDoubtWhenItsUndoingIsNotAnswered) {
     proxy.swallow_reply(granting(), ending::keep_open);
     proxy.swallow_reply("EVAL|EVALSHA", ending::keep_open);
-    const auto failure = thrown_by([&] { static_cast<void>(primitive.try_acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_TRUE(failure->in_doubt());
+    const auto failure = error_of([&] { return primitive.try_acquire(); });
+    EXPECT_TRUE(failure.in_doubt());
     EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }));
 }
 
@@ -129,13 +125,10 @@ TEST_P(UnknownOutcome, OnAFrozenServerIsAnErrorAndUndoneWhenItGoesOn) {
     {
         const auto frozen = testing::frozen(server);
         const stopwatch since_start;
-        guard held;
-        const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
+        const auto failure = error_of([&] { return primitive.try_acquire(); });
         EXPECT_LT(since_start.elapsed(), 2s);
-        EXPECT_FALSE(held);
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::timeout);
-        EXPECT_TRUE(failure->in_doubt());
+        EXPECT_EQ(failure.reason(), errc::timeout);
+        EXPECT_TRUE(failure.in_doubt());
     }
     EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }));
     EXPECT_TRUE(primitive.try_acquire_for(5s));
@@ -144,7 +137,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerIsAnErrorAndUndoneWhenItGoesOn) {
 TEST_P(UnknownOutcome, OnAFrozenServerOfAWaitEndsInTime) {
     const auto frozen = testing::frozen(server);
     const stopwatch since_start;
-    EXPECT_TRUE(thrown_by([&] { static_cast<void>(primitive.try_acquire_for(300ms)); }));
+    EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire_for(300ms); }));
     EXPECT_LT(since_start.elapsed(), 2s);
 }
 
@@ -155,8 +148,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerEndsWaitsWithoutADeadline) {
     {
         std::vector<std::jthread> threads;
         for (int i = 0; i < 8; ++i)
-            threads.emplace_back(
-                [&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { static_cast<void>(primitive.acquire()); })); });
+            threads.emplace_back([&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { return primitive.acquire(); })); });
     }
     EXPECT_LT(since_start.elapsed(), 3s);
 }
@@ -166,10 +158,9 @@ TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     const auto first = make_on(newcomer);
     const auto frozen = testing::frozen(server);
-    const auto failure = thrown_by([&] { static_cast<void>(first.try_acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::timeout);
-    EXPECT_FALSE(failure->in_doubt());
+    const auto failure = error_of([&] { return first.try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_FALSE(failure.in_doubt());
 }
 
 TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsRepeatedByAWait) {
@@ -199,7 +190,7 @@ TEST_P(UnknownOutcome, LeavesNoAnswerForTheNextCommand) {
     of.occupy(raw, "other");
     const auto other = make_on(through, {.name = "other"});
     auto frozen = testing::frozen(server);
-    EXPECT_TRUE(thrown_by([&] { static_cast<void>(primitive.try_acquire()); }));
+    EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire(); }));
     frozen.end();
     EXPECT_TRUE(other.try_acquire_for(0ms).busy());
     EXPECT_EQ(of.owner(raw, "other"), "foreign");
@@ -215,12 +206,9 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
     proxy.delay_replies(200ms, named(of.commands.grant));
-    guard held;
-    const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
-    EXPECT_FALSE(held);
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::timeout);
-    EXPECT_FALSE(failure->in_doubt());
+    const auto failure = error_of([&] { return primitive.try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_FALSE(failure.in_doubt());
     EXPECT_THAT(keys_left(), ::testing::IsEmpty());
 }
 

@@ -61,11 +61,11 @@ TEST_P(Waiting, ForANegativeTimeIsRefusedBeforeAnythingIsSent) {
     monitor_reader monitor{server};
     const auto mark = monitor.mark();
     for (const milliseconds wait : {-1ms, milliseconds{-24h}, milliseconds::min()})
-        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { static_cast<void>(primitive.try_acquire_for(wait)); }));
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return primitive.try_acquire_for(wait); }));
     using limits = std::numeric_limits<double>;
     for (const double wait : {limits::quiet_NaN(), -limits::infinity(), -1e300, -0.5})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] {
-            static_cast<void>(primitive.try_acquire_for(std::chrono::duration<double>{wait}));
+            return primitive.try_acquire_for(std::chrono::duration<double>{wait});
         })) << wait;
     EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
 }

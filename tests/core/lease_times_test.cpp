@@ -1,8 +1,6 @@
 // The arithmetic of a lease, over a grid of options.
 #include <tranca/detail/acquisition.hpp>
 
-#include "unit/thrown.hpp"
-
 namespace tranca::testing {
 namespace {
 
@@ -90,7 +88,7 @@ struct bad_lease {
 
 void expect_refused(const std::vector<bad_lease>& leases) {
     for (const auto& bad : leases) {
-        const auto failure = thrown_by([&] { return lease_times{bad.options}; });
+        const auto failure = error_of([&] { return lease_times{bad.options}; });
         EXPECT_EQ(failure.code(), errc::invalid_argument);
         for (const auto& part : bad.said)
             EXPECT_THAT(failure.text(), HasSubstr(part));

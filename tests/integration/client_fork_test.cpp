@@ -9,7 +9,6 @@
 #include "support/redis_fixture.hpp"
 #include "support/socket.hpp"
 #include "support/tls_certificates.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -48,10 +47,10 @@ TEST_F(ClientFork, LetsNobodyUseAnInheritedConnection) {
     in_child([&] {
         EXPECT_FALSE(redis.usable());
         EXPECT_TRUE(redis.stale());
-        EXPECT_EQ(thrown_by([&] { return redis.exchange(request{"PING"}); }).code(), errc::forked);
-        EXPECT_EQ(thrown_by([&] { return redis.pipeline(request{"PING"}); }).code(), errc::forked);
-        EXPECT_EQ(thrown_by([&] { redis.send(request{"PING"}); }).code(), errc::forked);
-        EXPECT_EQ(thrown_by([&] { return redis.receive(); }).code(), errc::forked);
+        EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::forked);
+        EXPECT_EQ(error_of([&] { return redis.pipeline(request{"PING"}); }).code(), errc::forked);
+        EXPECT_EQ(error_of([&] { redis.send(request{"PING"}); }).code(), errc::forked);
+        EXPECT_EQ(error_of([&] { return redis.receive(); }).code(), errc::forked);
     });
     EXPECT_EQ(redis.receive().text(), "of the parent");
 }
@@ -111,7 +110,7 @@ TEST_F(ClientFork, ClosesTheSocketOfAConnectUnderWayToo) {
     const deaf_listener nobody;
     const auto before = open_sockets();
     const std::jthread caller{[&] {
-        EXPECT_EQ(thrown_by([&] { return connection{endpoint::parse(nobody.url() + "?connect_timeout=2s")}; }).code(),
+        EXPECT_EQ(error_of([&] { return connection{endpoint::parse(nobody.url() + "?connect_timeout=2s")}; }).code(),
                   errc::connect_failed);
     }};
     ASSERT_TRUE(eventually(1s, [&] { return open_sockets() == before + 1; }));

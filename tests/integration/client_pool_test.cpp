@@ -10,7 +10,6 @@
 #include "support/replica_pair.hpp"
 #include "support/socket.hpp"
 #include "support/tcp_proxy.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -147,7 +146,7 @@ TEST_F(ClientPool, RepeatsOnceWhatIsSafeToRepeat) {
         if (sent > static_cast<std::size_t>(lost_replies)) {
             EXPECT_EQ(increment(), 2);
         } else {
-            const auto failure = thrown_by(increment);
+            const auto failure = error_of(increment);
             EXPECT_EQ(failure.code(), errc::connection_lost);
             EXPECT_TRUE(failure.in_doubt());
         }
@@ -171,7 +170,7 @@ TEST_F(ClientPool, LeavesNoStateOfACommandBehind) {
     const auto id = id_of(redis);
     redis.command("SET", "SELECT", "MULTI");
     redis.command("CLIENT", "LIST");
-    EXPECT_EQ(thrown_by([&] { return redis.command("LPUSH", "SELECT", "y"); }).code(), errc::wrong_type);
+    EXPECT_EQ(error_of([&] { return redis.command("LPUSH", "SELECT", "y"); }).code(), errc::wrong_type);
     EXPECT_EQ(id_of(redis), id) << "none of these leaves a state";
 }
 
@@ -181,14 +180,14 @@ TEST_F(ClientPool, SaysThatTheServerHasTooManyClientsAndRecovers) {
         const fault full = too_many_clients(server);
         for (const auto& url : {server.url(), server.url(5) + "?client_name=worker"}) {
             client redis{url};
-            const auto failure = thrown_by([&] { return redis.command("PING"); });
+            const auto failure = error_of([&] { return redis.command("PING"); });
             EXPECT_EQ(failure.code(), errc::max_clients);
             EXPECT_FALSE(failure.in_doubt());
         }
         // The reason lies in the socket although nothing can be sent on it any more.
         connection redis{endpoint::parse(server.unix_url())};
         ASSERT_TRUE(eventually(5s, [&] { return redis.stale(); }));
-        EXPECT_EQ(thrown_by([&] { redis.send(request{"PING"}); }).code(), errc::max_clients);
+        EXPECT_EQ(error_of([&] { redis.send(request{"PING"}); }).code(), errc::max_clients);
     }
     EXPECT_EQ(open_sockets(), before);
     EXPECT_EQ(client{server.url()}.command("PING").text(), "PONG");
@@ -200,7 +199,7 @@ TEST_F(ClientPool, DropsAConnectionToADemotedServer) {
         const auto id = id_of(redis);
         {
             const fault replica = demoted(server);
-            EXPECT_EQ(thrown_by([&] { return redis.run(write); }).code(), errc::read_only);
+            EXPECT_EQ(error_of([&] { return redis.run(write); }).code(), errc::read_only);
         }
         EXPECT_NE(id_of(redis), id);
     }
@@ -234,11 +233,7 @@ TEST_F(ClientPool, FailsOneCallerAtMostByConnectionsThatDiedSilently) {
     forget_connections();
     int failures = 0;
     for (int i = 0; i < 8; ++i)
-        try {
-            EXPECT_TRUE(lock.try_acquire());
-        } catch (const error&) {
-            ++failures;
-        }
+        if (thrown_by([&] { EXPECT_TRUE(lock.try_acquire()); })) ++failures;
     EXPECT_LE(failures, 1);
     forget_connections();
     auto held = lock.acquire();  // it has time
@@ -271,9 +266,9 @@ TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
             std::this_thread::sleep_for(100ms);
             stop.request_stop();
         }};
-        EXPECT_EQ(thrown_by([&] { return lock.acquire(stop.get_token()); }).code(), errc::stopped);
+        EXPECT_EQ(error_of([&] { return lock.acquire(stop.get_token()); }).code(), errc::stopped);
         const auto borrowed = redis.pool()->borrow();
-        const auto failure = thrown_by([&] { return redis.command("PING"); });
+        const auto failure = error_of([&] { return redis.command("PING"); });
         EXPECT_EQ(failure.code(), errc::no_resources);
         EXPECT_THAT(failure.text(), ::testing::HasSubstr("Too many open files"));
         taken.clear();
@@ -288,19 +283,13 @@ TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
         return eventually(5s, [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
     };
     const auto is_answered = [&] {  // the limits are short for a busy machine
-        return eventually(10s, [&] {
-            try {
-                return redis.command("PING").text() == "PONG";
-            } catch (const error&) {
-                return false;
-            }
-        });
+        return eventually(10s, [&] { return !thrown_by([&] { EXPECT_EQ(redis.command("PING").text(), "PONG"); }); });
     };
     EXPECT_TRUE(is_answered() && is_open(1));
     const auto before = open_sockets();
     for (int i = 0; i < 10; ++i) {
         proxy.black_hole(direction::to_client);
-        EXPECT_EQ(thrown_by([&] { return redis.command("PING"); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return redis.command("PING"); }).code(), errc::timeout);
         proxy.pass();
         EXPECT_TRUE(is_answered());
         proxy.cut();

@@ -6,7 +6,6 @@
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/socket.hpp"
-#include "unit/thrown.hpp"
 
 namespace {
 
@@ -73,13 +72,9 @@ TEST_F(ConnectionAddresses, ShareAShortTime) {
     const deaf_listener nobody;
     const deaf_listener nobody_either;
     ports() = {nobody.where().port, nobody_either.where().port, static_cast<std::uint16_t>(server.port())};
-    EXPECT_TRUE(eventually(10s, [&] {
-        try {
-            return connection{endpoint::parse("redis://short.example?connect_timeout=150ms")}.usable();
-        } catch (const error&) {
-            return false;  // a busy machine
-        }
-    }));
+    const auto where = endpoint::parse("redis://short.example?connect_timeout=150ms");
+    // A busy machine may need several attempts.
+    EXPECT_TRUE(eventually(10s, [&] { return !thrown_by([&] { EXPECT_TRUE(connection{where}.usable()); }); }));
 }
 
 TEST_F(ConnectionAddresses, AreTriedAtOnceAfterARefusal) {
@@ -93,7 +88,7 @@ TEST_F(ConnectionAddresses, ThatAllFailEndInTime) {
     const auto where = endpoint::parse("redis://dead.example?connect_timeout=200ms");
     EXPECT_TRUE(once_below(400ms, [&] {
         const stopwatch since_start;
-        EXPECT_EQ(thrown_by([&] { return connection{where}; }).code(), errc::connect_failed);
+        EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed);
         EXPECT_GE(since_start.elapsed(), 200ms);
         return since_start.elapsed();
     }));

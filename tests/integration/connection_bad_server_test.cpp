@@ -5,7 +5,6 @@
 #include "support/fake_server.hpp"
 #include "support/process_usage.hpp"
 #include "support/socket.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -27,7 +26,7 @@ void expect_error(const answering& answer, errc reason) {
     const fake_server server{answer};
     const auto* const limit = reason == errc::timeout ? "150ms" : "20s";
     connection redis{endpoint::parse(server.url() + "?command_timeout=" + limit)};
-    const auto failure = thrown_by([&] { return redis.exchange(request{"GET", "lock:a"}); });
+    const auto failure = error_of([&] { return redis.exchange(request{"GET", "lock:a"}); });
     EXPECT_EQ(failure.code(), make_error_code(reason)) << failure.what();
     EXPECT_TRUE(failure.in_doubt());
     EXPECT_FALSE(redis.usable());
@@ -79,7 +78,7 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
         const auto before = resident_bytes();
         connection redis{endpoint::parse(where.url() + "?command_timeout=200ms")};
         const stopwatch since_start;
-        EXPECT_EQ(thrown_by([&] { return redis.exchange(request{"GET", "a"}); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return redis.exchange(request{"GET", "a"}); }).code(), errc::timeout);
         EXPECT_LT(since_start.elapsed(), 5s);
         EXPECT_LT(resident_bytes(), before + (std::size_t{2} << 30U));
     }
@@ -99,7 +98,7 @@ TEST(BadServer, ThatHangsUpOnEveryCallerIsCalledOnceForEachCommand) {
         const auto server = fake_server::greeting({.then = how});
         client redis{server.url()};
         for (int i = 0; i < 5; ++i)
-            EXPECT_THAT(thrown_by([&] { return redis.command("PING"); }).reason(),
+            EXPECT_THAT(error_of([&] { return redis.command("PING"); }).reason(),
                         AnyOf(errc::connection_lost, errc::connect_failed));
         EXPECT_LE(server.connections_seen(), 5U);
     }
@@ -110,9 +109,9 @@ TEST(BadServer, ThatRefusesWithAReasonBeforeItHangsUpIsQuoted) {
     const auto guarded =
         fake_server::greeting({.bytes = "-DENIED Redis is running in protected mode\r\n", .then = ending::close});
     for (int i = 0; i < 20; ++i) {
-        EXPECT_EQ(thrown_by([&] { return client{full.url()}.command("PING"); }).code(), errc::max_clients);
-        EXPECT_EQ(thrown_by([&] { return client{guarded.url()}.command("PING"); }).code(), errc::authentication);
-        EXPECT_EQ(thrown_by([&] { return connection{endpoint::parse(full.url() + "/5")}; }).code(), errc::max_clients);
+        EXPECT_EQ(error_of([&] { return client{full.url()}.command("PING"); }).code(), errc::max_clients);
+        EXPECT_EQ(error_of([&] { return client{guarded.url()}.command("PING"); }).code(), errc::authentication);
+        EXPECT_EQ(error_of([&] { return connection{endpoint::parse(full.url() + "/5")}; }).code(), errc::max_clients);
     }
 }
 

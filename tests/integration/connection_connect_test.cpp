@@ -12,7 +12,6 @@
 #include "support/signals.hpp"
 #include "support/socket.hpp"
 #include "support/temporary_directory.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -25,7 +24,7 @@ protected:
     static void expect_failure(const std::string& url, milliseconds least, milliseconds most) {
         EXPECT_TRUE(once_below(most, [&] {
             const stopwatch since_start;
-            const auto failure = thrown_by([&] { return connection{endpoint::parse(url)}; });
+            const auto failure = error_of([&] { return connection{endpoint::parse(url)}; });
             const auto took = since_start.elapsed();
             EXPECT_EQ(failure.code(), errc::connect_failed) << failure.what();
             EXPECT_FALSE(failure.in_doubt());
@@ -86,13 +85,13 @@ TEST_F(ConnectionConnect, WaitsForAHandshakeNoLongerThanItsOwnLimitOrTheCallers)
     const fault ice = frozen(server);
     EXPECT_TRUE(once_below(400ms, [&] {
         const stopwatch since_start;
-        EXPECT_EQ(thrown_by([&] { return connection{where}; }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::timeout);
         EXPECT_GE(since_start.elapsed(), 200ms);
         return since_start.elapsed();
     }));
     EXPECT_TRUE(once_below(500ms, [&] {
         const stopwatch since_start;
-        EXPECT_EQ(thrown_by([&] { return connection{patient, deadline_after(100ms)}; }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return connection{patient, deadline_after(100ms)}; }).code(), errc::timeout);
         return since_start.elapsed();
     }));
 }
@@ -105,7 +104,7 @@ TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
     for (int i = 0; i < 10; ++i) {
         expect_failure(nobody.url() + "?connect_timeout=1ms", 0ms, 500ms);
         expect_failure("unix:///nowhere/redis.sock", 0ms, 500ms);
-        EXPECT_EQ(thrown_by([&] { return connection{endpoint::parse(wrong)}; }).code(), errc::authentication);
+        EXPECT_EQ(error_of([&] { return connection{endpoint::parse(wrong)}; }).code(), errc::authentication);
     }
     {
         connection first{endpoint::parse(server.url())};
@@ -113,9 +112,9 @@ TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
         first = std::move(second);
         EXPECT_EQ(open_sockets(), before + 1);
         EXPECT_FALSE(second.usable());  // NOLINT: that is the question
-        EXPECT_EQ(thrown_by([&] { return second.exchange(request{"PING"}); }).code(), errc::connection_lost);
+        EXPECT_EQ(error_of([&] { return second.exchange(request{"PING"}); }).code(), errc::connection_lost);
         first.retire();
-        EXPECT_EQ(thrown_by([&] { return first.exchange(request{"PING"}); }).code(), errc::connection_lost);
+        EXPECT_EQ(error_of([&] { return first.exchange(request{"PING"}); }).code(), errc::connection_lost);
     }
     EXPECT_EQ(open_sockets(), before);
 }

@@ -5,7 +5,6 @@
 #include "support/fake_server.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/tcp_proxy.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -32,7 +31,7 @@ TEST_F(ConnectionExchange, OfMoreThanTheServerTakesIsAnError) {
     const request large{"SET", "large", bytes(std::size_t{32} << 20U)};
     for (int i = 0; i < 5; ++i) {
         connection one{endpoint::parse(narrow.url())};
-        const auto failure = thrown_by([&] { return one.command(large); });
+        const auto failure = error_of([&] { return one.command(large); });
         EXPECT_THAT(failure.reason(), ::testing::AnyOf(errc::server, errc::connection_lost)) << failure.what();
         EXPECT_FALSE(one.usable() && !one.stale());
     }
@@ -72,7 +71,7 @@ TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
                 connection through{endpoint::parse(proxy.url())};
                 static_cast<void>(through.command(request{"PING"}));
                 proxy.cut_after(count, way, how);
-                const auto failure = thrown_by([&] { return through.exchange(request{"ECHO", "hello"}); });
+                const auto failure = error_of([&] { return through.exchange(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());
                 EXPECT_FALSE(through.usable());
@@ -93,8 +92,8 @@ TEST_F(ConnectionExchange, OfSeveralCommandsReturnsErrorsInTheirPlaces) {
 TEST_F(ConnectionExchange, OfSeveralCommandsIsRefusedWhereOneIsExpected) {
     client pool{server.url()};
     for (const auto& wrong : {request{"SET", "a", "1"}.add("GET", "a"), request{}}) {
-        EXPECT_EQ(thrown_by([&] { return redis.exchange(wrong); }).code(), errc::invalid_argument);
-        EXPECT_EQ(thrown_by([&] { return pool.run(wrong); }).code(), errc::invalid_argument);
+        EXPECT_EQ(error_of([&] { return redis.exchange(wrong); }).code(), errc::invalid_argument);
+        EXPECT_EQ(error_of([&] { return pool.run(wrong); }).code(), errc::invalid_argument);
     }
     EXPECT_EQ(raw.exists("a"), 0);
     EXPECT_EQ(redis.command(request{"PING"}).text(), "PONG");
@@ -111,11 +110,11 @@ TEST_F(ConnectionExchange, OfATransactionReturnsWhatExecReplies) {
 
 TEST_F(ConnectionExchange, OfATransactionNamesTheCommandThatFailed) {
     raw.set("text", "x");
-    const auto queued = thrown_by([&] { return redis.transaction(request{"SET", "a", "1"}.add("NONSENSE", "b")); });
+    const auto queued = error_of([&] { return redis.transaction(request{"SET", "a", "1"}.add("NONSENSE", "b")); });
     EXPECT_EQ(queued.code(), errc::server);
     EXPECT_THAT(queued.text(), HasSubstr("NONSENSE \"b\""));
     EXPECT_EQ(raw.exists("a"), 0);
-    const auto run = thrown_by([&] { return redis.transaction(request{"SET", "a", "1"}.add("LPUSH", "text", "y")); });
+    const auto run = error_of([&] { return redis.transaction(request{"SET", "a", "1"}.add("LPUSH", "text", "y")); });
     EXPECT_EQ(run.code(), errc::wrong_type);
     EXPECT_THAT(run.text(), HasSubstr("LPUSH \"text\""));
     EXPECT_EQ(raw.get("a"), "1");
@@ -125,8 +124,8 @@ TEST_F(ConnectionExchange, MayLeaveTheRepliesForLater) {
     redis.send(request{"SET", "a", "1"}.add("GET", "a"));
     redis.send(request{"BLPOP", "list", 0});
     EXPECT_EQ(redis.awaited(), 3U);
-    EXPECT_EQ(thrown_by([&] { return redis.exchange(request{"PING"}); }).code(), errc::invalid_argument);
-    EXPECT_EQ(thrown_by([&] { return redis.pipeline(request{"PING"}); }).code(), errc::invalid_argument);
+    EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::invalid_argument);
+    EXPECT_EQ(error_of([&] { return redis.pipeline(request{"PING"}); }).code(), errc::invalid_argument);
     EXPECT_TRUE(redis.receive().is_ok());
     EXPECT_EQ(redis.receive().text(), "1");
     EXPECT_TRUE(redis.stale()) << "it is of no use to anybody else";
@@ -153,7 +152,7 @@ TEST_F(ConnectionExchange, ThatCannotBeSentDoesNotFailByAnEarlierReply) {
         pollfd closed{one.descriptor(), 0, 0};
         return ::poll(&closed, 1, 0) > 0;
     }));
-    EXPECT_EQ(thrown_by([&] { one.send(request{"PING"}); }).code(), errc::connection_lost);
+    EXPECT_EQ(error_of([&] { one.send(request{"PING"}); }).code(), errc::connection_lost);
 }
 
 #ifdef TRANCA_TEST_RESP3
@@ -179,7 +178,7 @@ TEST_F(ConnectionExchange, InResp3IsTheSameAndNoMessageIsTakenForAReply) {
 #else
 
 TEST_F(ConnectionExchange, InResp3IsAProtocolErrorForAHiredisThatDoesNotKnowIt) {
-    EXPECT_EQ(thrown_by([&] { return redis.command(request{"HELLO", 3}); }).code(), errc::protocol);
+    EXPECT_EQ(error_of([&] { return redis.command(request{"HELLO", 3}); }).code(), errc::protocol);
     EXPECT_FALSE(redis.usable());
 }
 

@@ -4,7 +4,6 @@
 #include "support/faults.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/tcp_proxy.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -17,7 +16,7 @@ using ::testing::Not;
 class ConnectionHandshake : public redis_fixture {
 protected:
     [[nodiscard]] static error refusal(const endpoint& where) {
-        return thrown_by([&] { return connection{where}; });
+        return error_of([&] { return connection{where}; });
     }
 };
 
@@ -35,7 +34,7 @@ TEST_F(ConnectionHandshake, WithAWrongPasswordIsAnErrorWithoutIt) {
         EXPECT_THAT(failure.what(), Not(HasSubstr("the-wrong-one")));
     }
     connection without_password{endpoint::parse(server.tcp().url())};
-    EXPECT_EQ(thrown_by([&] { return without_password.command(request{"GET", "a"}); }).code(), errc::authentication);
+    EXPECT_EQ(error_of([&] { return without_password.command(request{"GET", "a"}); }).code(), errc::authentication);
 }
 
 TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
@@ -83,7 +82,7 @@ TEST(ConnectionHandshakeTimeout, IsNotInDoubt) {
     const fake_server frozen{never_answering()};
     auto where = endpoint::parse(frozen.url() + "/5?connect_timeout=100ms");
     client redis{where};
-    for (const auto& failure : {thrown_by([&] { return redis.command("INCR", "x"); }), thrown_by([&] {
+    for (const auto& failure : {error_of([&] { return redis.command("INCR", "x"); }), error_of([&] {
                                     where.database = 0;
                                     return connection{where, clock::time_point::max(), server_role::master};
                                 })}) {

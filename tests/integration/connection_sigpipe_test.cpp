@@ -6,7 +6,6 @@
 #include "support/process.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/tls_certificates.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -26,7 +25,7 @@ protected:
             connection redis{endpoint::parse(url + (url.find('?') == url.npos ? "?" : "&") + "client_name=victim")};
             kill_connections(to, "victim");
             EXPECT_TRUE(eventually(5s, [&] { return redis.stale(); }));
-            const auto failure = thrown_by([&] {
+            const auto failure = error_of([&] {
                 redis.send(request{"PING"});
                 redis.send(large);
                 redis.send(large);

@@ -6,7 +6,6 @@
 #include "support/signals.hpp"
 #include "support/socket.hpp"
 #include "support/tcp_proxy.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -52,23 +51,23 @@ TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
     const signal_storm storm;
     expect_in_time(errc::timeout, 300ms, [&] {
         auto redis = next();
-        const auto failure = thrown_by([&] { return redis.exchange(request{"SET", "lock:a", "v"}); });
+        const auto failure = error_of([&] { return redis.exchange(request{"SET", "lock:a", "v"}); });
         EXPECT_TRUE(failure.in_doubt());
         EXPECT_THAT(failure.text(), HasSubstr("SET \"lock:a\" on redis://" + server.tcp().text()));
         return failure;
     });
     expect_in_time(errc::timeout, 300ms, [&] {
-        const auto failure = thrown_by([&] { return next_for_sending().exchange(large); });
+        const auto failure = error_of([&] { return next_for_sending().exchange(large); });
         EXPECT_FALSE(failure.in_doubt()) << "a command that did not leave whole cannot have been run";
         return failure;
     });
     expect_in_time(errc::timeout, 100ms, [&] {
-        return thrown_by([&] { return next_patient().exchange(request{"PING"}, deadline_after(100ms)); });
+        return error_of([&] { return next_patient().exchange(request{"PING"}, deadline_after(100ms)); });
     });
     const auto handshake = endpoint::parse(server.url(3) + "?connect_timeout=300ms");
-    expect_in_time(errc::timeout, 300ms, [&] { return thrown_by([&] { return connection{handshake}; }); });
+    expect_in_time(errc::timeout, 300ms, [&] { return error_of([&] { return connection{handshake}; }); });
     const auto deaf = endpoint::parse(nobody.url() + "?connect_timeout=300ms");
-    expect_in_time(errc::connect_failed, 300ms, [&] { return thrown_by([&] { return connection{deaf}; }); });
+    expect_in_time(errc::connect_failed, 300ms, [&] { return error_of([&] { return connection{deaf}; }); });
     EXPECT_GT(storm.count(), 200);
 }
 
@@ -91,7 +90,7 @@ TEST_F(ConnectionTimeout, MayBeInThePastOrTheEndOfTime) {
     const auto next = connections(server.url() + "?command_timeout=20s");
     const fault ice = frozen(server);
     for (const auto past : {clock::now() - 1h, clock::time_point{}})
-        EXPECT_EQ(thrown_by([&] { return next().exchange(request{"PING"}, past); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return next().exchange(request{"PING"}, past); }).code(), errc::timeout);
 }
 
 // Neither does every byte that comes start the time again, nor every reply of several, nor the end of sending.
@@ -101,7 +100,7 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
     proxy.fragment_replies(1, 20ms);
     expect_in_time(errc::timeout, 200ms, [&] {
         connection redis{endpoint::parse(proxy.url() + "?command_timeout=200ms")};
-        return thrown_by([&] { return redis.exchange(request{"GET", "text"}); });
+        return error_of([&] { return redis.exchange(request{"GET", "text"}); });
     });
     const fake_server slow{[](const seen_command& command) {
         return fake_answer{.bytes = "+OK\r\n", .after = 120ms * std::stoi(command.arguments.at(1))};
@@ -111,14 +110,14 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
         many.add("PING", i);
     expect_in_time(errc::timeout, 300ms, [&] {
         connection redis{endpoint::parse(slow.url() + "?command_timeout=300ms")};
-        return thrown_by([&] { return redis.pipeline(many); });
+        return error_of([&] { return redis.pipeline(many); });
     });
     proxy.pass();
     proxy.throttle_requests(4U << 20U, 20ms);  // the request takes some 320 ms to leave
     expect_in_time(errc::timeout, 800ms, [&] {
         connection redis{endpoint::parse(proxy.url() + "?command_timeout=800ms")};
         proxy.hold_reply("SET");
-        return thrown_by([&] { return redis.exchange(large); });
+        return error_of([&] { return redis.exchange(large); });
     });
 }
 
@@ -126,7 +125,7 @@ TEST_F(ConnectionTimeout, EndsTheConnectionForGood) {
     connection redis{endpoint::parse(server.url() + "?command_timeout=100ms")};
     {
         const fault ice = frozen(server);
-        EXPECT_EQ(thrown_by([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
     }
     EXPECT_TRUE(eventually(5s, [&] { return raw.calls("echo") == 1; }));  // the late reply is under way now
     EXPECT_FALSE(redis.usable());
@@ -136,7 +135,7 @@ TEST_F(ConnectionTimeout, EndsTheConnectionForGood) {
              [&] { static_cast<void>(redis.exchange(next)); }, [&] { static_cast<void>(redis.pipeline(next)); },
              [&] { static_cast<void>(redis.transaction(next)); }, [&] { redis.send(next); },
              [&] { static_cast<void>(redis.receive()); }}) {
-        const auto failure = thrown_by([&] { return use(), 0; });
+        const auto failure = error_of([&] { return use(), 0; });
         EXPECT_EQ(failure.code(), errc::connection_lost);
         EXPECT_FALSE(failure.in_doubt()) << "nothing was sent";
     }

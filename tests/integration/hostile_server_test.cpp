@@ -1,7 +1,6 @@
 // A server that replies nonsense to a lock. Which replies are nonsense: unit/protocol_test.cpp. What a connection makes of bytes that are no
 // reply: connection_bad_server_test.cpp.
 #include "support/fake_server.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -20,11 +19,11 @@ TEST(HostileServer, IsNotBelieved) {
     const auto until = held.safe_until();
     EXPECT_TRUE(held.extend());
     lies = true;
-    EXPECT_EQ(thrown_by([&] { return held.extend(); }).code(), errc::protocol);
+    EXPECT_EQ(error_of([&] { return held.extend(); }).code(), errc::protocol);
     EXPECT_GE(held.safe_until(), until);
     EXPECT_EQ(held.release(), release_result::unknown);
     const auto scripts = server.commands("EVALSHA");
-    EXPECT_EQ(thrown_by([&] { return lock.try_acquire(); }).code(), errc::protocol);
+    EXPECT_EQ(error_of([&] { return lock.try_acquire(); }).code(), errc::protocol);
     EXPECT_GT(server.commands("EVALSHA"), scripts) << "what may have been granted was not released";
 }
 

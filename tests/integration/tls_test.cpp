@@ -12,7 +12,6 @@
 #include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 #include "support/tls_certificates.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -34,7 +33,7 @@ protected:
 
     /// Why no connection is made.
     [[nodiscard]] static std::string refusal(const std::string& url, errc code = errc::tls_failed) {
-        const auto failure = thrown_by([&] { return connection{endpoint::parse(url)}; });
+        const auto failure = error_of([&] { return connection{endpoint::parse(url)}; });
         EXPECT_EQ(failure.code(), code) << failure.what();
         EXPECT_FALSE(failure.in_doubt());
         EXPECT_THAT(failure.text(), HasSubstr("starting TLS with rediss://"));
@@ -76,7 +75,7 @@ TEST_F(Tls, ShowsItsCertificateWhereTheServerAsksForOne) {
     EXPECT_THAT(refusal(strict.tls_url() + "?ca_file=/nowhere/ca.pem"), HasSubstr("ca_file"));
     // With TLS 1.3 the server says no after the client's part of the handshake is over.
     const auto failure =
-        thrown_by([&] { return connection{endpoint::parse(strict.tls_url() + trusting)}.command(request{"PING"}); });
+        error_of([&] { return connection{endpoint::parse(strict.tls_url() + trusting)}.command(request{"PING"}); });
     EXPECT_THAT(failure.reason(), AnyOf(errc::tls_failed, errc::connection_lost)) << failure.what();
     EXPECT_THAT(failure.text(), ::testing::ContainsRegex("certificate|closed|reset|peer")) << failure.what();
 }
@@ -132,7 +131,7 @@ TEST_F(Tls, OnAPeerThatIsNoneSaysWhy) {
     static_cast<void>(
         refusal("rediss://" + server.tcp().text() + "?connect_timeout=500ms&verify=no", errc::connect_failed));
     const auto plain = endpoint::parse("redis://" + server.tls().text() + "?command_timeout=500ms");
-    EXPECT_THAT(thrown_by([&] { return connection{plain}.command(request{"PING"}); }).reason(),
+    EXPECT_THAT(error_of([&] { return connection{plain}.command(request{"PING"}); }).reason(),
                 AnyOf(errc::connection_lost, errc::protocol, errc::timeout));
 }
 
@@ -143,14 +142,14 @@ TEST_F(Tls, KeepsItsTimeLimits) {
     const auto slow = endpoint::parse(proxy.tls_url() + "/5" + trusting + "&connect_timeout=250ms");
     EXPECT_TRUE(once_below(450ms, [&] {
         const stopwatch since_start;
-        EXPECT_THAT(thrown_by([&] { return connection{slow}; }).reason(), AnyOf(errc::connect_failed, errc::timeout));
+        EXPECT_THAT(error_of([&] { return connection{slow}; }).reason(), AnyOf(errc::connect_failed, errc::timeout));
         return since_start.elapsed();
     }));
     EXPECT_TRUE(once_below(300ms, [&] {
         connection redis{endpoint::parse(server.tls_url() + trusting + "&command_timeout=100ms")};
         const fault ice = frozen(server);
         const stopwatch since_start;
-        EXPECT_EQ(thrown_by([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
         EXPECT_GE(since_start.elapsed(), 100ms);
         EXPECT_FALSE(redis.usable());
         return since_start.elapsed();
@@ -184,7 +183,7 @@ TEST_F(Tls, ConnectionsAreUsedAgainReplacedWhenKilledAndClosed) {
         }
         connection victim{endpoint::parse(server.tls_url() + trusting)};
         kill_connections(server);
-        const auto failure = thrown_by([&] { return victim.exchange(request{"GET", "a"}); });
+        const auto failure = error_of([&] { return victim.exchange(request{"GET", "a"}); });
         EXPECT_EQ(failure.code(), errc::connection_lost);
         EXPECT_THAT(failure.text(), ::testing::MatchesRegex("GET \"a\" on rediss://[0-9.:]+: .+"));
         static_cast<void>(refusal(server.tls_url()));

@@ -67,8 +67,7 @@ protected:
 };
 
 [[nodiscard]] bool is_refused(const acquirable& lock) {
-    const auto failure = thrown_by([&] { static_cast<void>(lock.try_acquire()); });
-    return failure && failure->reason() == errc::wrong_type;
+    return fails_with(errc::wrong_type, [&] { return lock.try_acquire(); });
 }
 
 TEST_F(Upgrade, MutexesOfBothVersionsExcludeEachOther) {

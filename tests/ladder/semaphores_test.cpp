@@ -146,13 +146,10 @@ TEST_F(Entrance, ThatIsReleasedTooSlowlyCostsThePermit) {
     const client slow{proxy.url()};
     { const auto connected = guarded_semaphore{slow, "thing", 1}.acquire(); }
     proxy.delay_replies(200ms, testing::text_like("EVALSHA .* lock:thing"));
-    try {
-        const auto held = guarded_semaphore{slow, "thing", 1, {.lease = {.ttl = 100ms}}}.try_acquire();
-        ADD_FAILURE() << "handed out: " << held.busy();
-    } catch (const error& failure) {
-        EXPECT_EQ(failure.reason(), errc::timeout);
-        EXPECT_FALSE(failure.in_doubt());
-    }
+    const guarded_semaphore brief{slow, "thing", 1, {.lease = {.ttl = 100ms}}};
+    const auto failure = testing::error_of([&] { return brief.try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_FALSE(failure.in_doubt());
     EXPECT_EQ(raw.keys(), std::vector<std::string>{"thing:counter"});
 }
 

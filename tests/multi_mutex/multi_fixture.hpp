@@ -6,11 +6,12 @@
 
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::multi_test {
 
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::thrown_by;
 using namespace std::chrono_literals;
 using names = std::vector<std::string>;

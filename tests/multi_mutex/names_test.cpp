@@ -73,9 +73,7 @@ TEST_F(MultiMutex, TakesUpToAHundredNames) {
     EXPECT_THAT(raw.keys("lock:*"), IsEmpty());
     all.push_back("n100");
     for (const names& bad : {all, {}, {"a", ""}, {"a", "b{"}}) {
-        const auto failure = thrown_by([&] { multi_mutex{redis, bad}; });
-        ASSERT_TRUE(failure) << bad.size();
-        EXPECT_EQ(failure->reason(), errc::invalid_argument);
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { multi_mutex{redis, bad}; })) << bad.size();
     }
 }
 
@@ -129,9 +127,7 @@ TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
 TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     for (const std::string key : {"lock:b", "{lock:b}:fences"}) {
         testing::make_wrong_type(server, key);
-        const auto failure = thrown_by([&] { static_cast<void>(both().try_acquire_for(20ms)); });
-        ASSERT_TRUE(failure) << key;
-        EXPECT_EQ(failure->reason(), errc::wrong_type);
+        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(20ms); })) << key;
         EXPECT_EQ(raw.exists("lock:a"), 0);
         EXPECT_EQ(raw.must({"LLEN", key}).integer, 1);
         raw.del(key);

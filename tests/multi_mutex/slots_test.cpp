@@ -90,7 +90,7 @@ TEST_F(Slots, OfASilentNodeKeepNoOtherAndAreReleasedInTheEnd) {
         auto& silent = owner_of(wanted[1]);
         silent.freeze();
         if (is_held) EXPECT_EQ(held.release(), release_result::unknown);
-        else EXPECT_TRUE(thrown_by([&] { static_cast<void>(all().try_acquire()); }));
+        else EXPECT_TRUE(thrown_by([&] { return all().try_acquire(); }));
         EXPECT_TRUE(are_free(without(wanted[1])));
         silent.resume();
         EXPECT_TRUE(are_free(wanted));

@@ -46,9 +46,7 @@ TEST_F(Fence, GrowsAfterTheClockWasSetBack) {
 TEST_F(Fence, ThatCannotBeMadeLeavesNoLock) {
     testing::make_wrong_type(server, fence_key);
     for (const auto wait : {0ms, 500ms}) {
-        const auto failure = thrown_by([&] { static_cast<void>(lock_with().try_acquire_for(wait)); });
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::wrong_type);
+        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return lock_with().try_acquire_for(wait); }));
         EXPECT_FALSE(exists());
     }
 }
@@ -83,21 +81,15 @@ TEST_F(FencedResource, ThatCannotBeAskedAgainIsInDoubt) {
     ASSERT_TRUE(fenced_write(through, "ledger", 1, "one"));
     proxy.swallow_reply("EVALSHA", testing::ending::reset);
     proxy.refuse_connections();
-    const auto failure = thrown_by([&] { static_cast<void>(fenced_write(through, "ledger", 2, "two")); });
-    ASSERT_TRUE(failure);
+    const auto failure = error_of([&] { return fenced_write(through, "ledger", 2, "two"); });
     EXPECT_EQ(raw.must({"HGET", "ledger", "value"}), "two");
-    EXPECT_TRUE(failure->in_doubt()) << failure->what();
+    EXPECT_TRUE(failure.in_doubt()) << failure.what();
 }
 
 TEST_F(FencedResource, OfAnotherTypeIsAnErrorThatNamesIt) {
     testing::make_wrong_type(server, "ledger");
-    for (const auto& use : {std::function<void()>{[&] { static_cast<void>(fenced_write(redis, "ledger", 1, "x")); }},
-                            std::function<void()>{[&] { static_cast<void>(fenced_read(redis, "ledger", 1)); }}}) {
-        const auto failure = thrown_by(use);
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::wrong_type);
-        EXPECT_THAT(failure->what(), ::testing::HasSubstr("ledger"));
-    }
+    EXPECT_TRUE(fails_with(errc::wrong_type, "ledger", [&] { return fenced_write(redis, "ledger", 1, "x"); }));
+    EXPECT_TRUE(fails_with(errc::wrong_type, "ledger", [&] { return fenced_read(redis, "ledger", 1); }));
 }
 
 }  // namespace

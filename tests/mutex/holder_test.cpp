@@ -47,7 +47,7 @@ TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItsLeaseIsOver) {
 
     const ladder::naive_lock endless{redis, "endless"};
     auto holder = endless.acquire();
-    EXPECT_EQ(thrown_by([&] { holder.release_after(60s); })->reason(), errc::invalid_argument);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { holder.release_after(60s); }));
     EXPECT_TRUE(holder);
 }
 

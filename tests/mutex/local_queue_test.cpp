@@ -43,7 +43,7 @@ protected:
                     ++ready;
                     while (ready < 8)
                         std::this_thread::yield();
-                    if (thrown_by([&] { static_cast<void>(lock.try_acquire_for(wait)); })) ++failed;
+                    if (thrown_by([&] { return lock.try_acquire_for(wait); })) ++failed;
                 });
         }
         return failed;

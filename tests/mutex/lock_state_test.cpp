@@ -43,10 +43,7 @@ TEST_F(LockState, NamesTheHolderTheTimeLeftAndWhetherSomebodyWaits) {
 
 TEST_F(LockState, OfAnotherTypeIsAnErrorThatNamesTheKey) {
     testing::make_wrong_type(server, lock_key);
-    const auto failure = thrown_by([&] { static_cast<void>(lock_with().inspect()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::wrong_type);
-    EXPECT_THAT(failure->what(), ::testing::HasSubstr(lock_key));
+    EXPECT_TRUE(fails_with(errc::wrong_type, lock_key, [&] { return lock_with().inspect(); }));
 }
 
 // Of another program, or set by hand. Nobody repairs, shortens or takes it, whatever times its value names.

@@ -11,7 +11,7 @@ class LostReply : public mutex_fixture {
 protected:
     void SetUp() override {
         // The scripts are known then, and the rights. The limits are short for a busy machine.
-        ASSERT_TRUE(eventually(20s, [&] { return !thrown_by([&] { static_cast<void>(lock.try_acquire()); }); }));
+        ASSERT_TRUE(eventually(20s, [&] { return !thrown_by([&] { return lock.try_acquire(); }); }));
     }
 
     testing::tcp_proxy proxy{server.tcp()};

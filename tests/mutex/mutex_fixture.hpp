@@ -14,11 +14,12 @@
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/resp.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::mutex_test {
 
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::stopwatch;
 using testing::throughout;
 using testing::thrown_by;

@@ -135,10 +135,7 @@ TEST_F(Scarcity, NothingIsAcquiredWithoutAThreadToRenewIt) {
     {
         const scarce no_threads{refuses_threads, true};
         EXPECT_TRUE(lock_with(lasting(10s, 0ms)).try_acquire()) << "it needs no renewal";
-        const auto failure = thrown_by([&] { static_cast<void>(lock_with().acquire()); });
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::no_resources);
-        EXPECT_THAT(failure->what(), ::testing::HasSubstr(lock_key));
+        EXPECT_TRUE(fails_with(errc::no_resources, lock_key, [&] { return lock_with().acquire(); }));
         EXPECT_FALSE(exists());
     }
     EXPECT_TRUE(lock_with().acquire());
@@ -148,18 +145,15 @@ TEST_F(Scarcity, NothingIsAcquiredWithoutADescriptorForTheThreadThatRenewsIt) {
     redis.command("PING");  // leaves an idle connection
     {
         const no_descriptors none;
-        const auto failure = thrown_by([&] { static_cast<void>(lock_with().acquire()); });
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::no_resources);
+        EXPECT_TRUE(fails_with(errc::no_resources, [&] { return lock_with().acquire(); }));
     }
     EXPECT_EQ(raw.exists(lock_key), 0);
 }
 
 TEST_F(Scarcity, AnAsynchronousAcquireWithoutADescriptorFailsWithAReason) {
     const no_descriptors none;
-    const auto failure = thrown_by([&] { async::acquire(lock_with(), 5s, async::executor{}, async::completion{}); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::no_resources);
+    EXPECT_TRUE(fails_with(errc::no_resources,
+                           [&] { async::acquire(lock_with(), 5s, async::executor{}, async::completion{}); }));
 }
 
 TEST_F(Scarcity, LostNeedsNoMemoryAndAReleaseWithoutItIsUnknown) {

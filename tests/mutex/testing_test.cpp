@@ -50,13 +50,9 @@ TEST(FakeLock, IsTakenOrInDoubtWhenATestWantsIt) {
     lock.set(state::taken);
     EXPECT_TRUE(lock.try_acquire_for(5ms).busy());
     lock.set(state::silent);
-    try {
-        static_cast<void>(lock.try_acquire());
-        FAIL();
-    } catch (const error& failure) {
-        EXPECT_EQ(failure.reason(), errc::timeout);
-        EXPECT_TRUE(failure.in_doubt());
-    }
+    const auto failure = error_of([&] { return lock.try_acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_TRUE(failure.in_doubt());
 }
 
 TEST(FakeLock, ServesAnEventLoopToo) {

@@ -58,9 +58,7 @@ TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
 TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
     const auto frozen = testing::frozen(server);
     const client fresh{server.url() + "?connect_timeout=200ms&command_timeout=200ms"};
-    const auto failure = thrown_by([&] { static_cast<void>(mutex{fresh, "thing"}.acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::timeout);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return mutex{fresh, "thing"}.acquire(); }));
 }
 
 TEST_F(MutexWaiting, OfANewClientOutlastsAServerWithoutRoom) {

@@ -90,13 +90,12 @@ TEST_F(QuorumFaults, OfADeadMajorityAreAnErrorThatNamesIt) {
     const voters mine{urls(3)};
     node(0).kill_hard();
     node(1).kill_hard();
-    const auto failure = thrown_by([&] { static_cast<void>(mine.lock().try_acquire_for(500ms)); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::connect_failed);
-    EXPECT_FALSE(failure->in_doubt());
-    EXPECT_THAT(failure->text(),
+    const auto failure = error_of([&] { return mine.lock().try_acquire_for(500ms); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_FALSE(failure.in_doubt());
+    EXPECT_THAT(failure.text(),
                 ::testing::ContainsRegex(std::to_string(node(0).port()) + "|" + std::to_string(node(1).port())));
-    EXPECT_THAT(failure->text(), ::testing::HasSubstr("of 3 servers replied"));
+    EXPECT_THAT(failure.text(), ::testing::HasSubstr("of 3 servers replied"));
     EXPECT_TRUE(eventually(patience, [&] { return !exists(2); }));
 }
 
@@ -106,11 +105,10 @@ TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
     {
         const std::array silence{testing::frozen(node(0)), testing::frozen(node(1))};
         const stopwatch since_start;
-        const auto failure = thrown_by([&] { static_cast<void>(mine.lock(by_hand(30s, 200ms)).try_acquire()); });
+        const auto failure = error_of([&] { return mine.lock(by_hand(30s, 200ms)).try_acquire(); });
         EXPECT_LT(since_start.elapsed(), 2s);
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::timeout);
-        EXPECT_TRUE(failure->in_doubt());
+        EXPECT_EQ(failure.reason(), errc::timeout);
+        EXPECT_TRUE(failure.in_doubt());
     }
     EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));  // it was released behind the question
 }
@@ -132,10 +130,8 @@ TEST_F(QuorumFaults, OfAMajorityThatRefusesScriptsAreAnErrorAtOnce) {
     const std::array refusals{without_scripts(node(0)), without_scripts(node(1))};
     const voters mine{urls(3)};
     const stopwatch since_start;
-    const auto failure = thrown_by([&] { static_cast<void>(mine.lock().try_acquire_for(60s)); });
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return mine.lock().try_acquire_for(60s); }));
     EXPECT_LT(since_start.elapsed(), 10s);
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::no_permission) << failure->what();
     EXPECT_EQ(holding(3), 0u);
 }
 

@@ -9,10 +9,11 @@
 #include "support/deadline.hpp"
 #include "support/redis_server.hpp"
 #include "support/tcp_proxy.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::quorum_test {
 
+using testing::error_of;
+using testing::fails_with;
 using testing::thrown_by;
 using namespace std::chrono_literals;
 using testing::eventually;

@@ -27,7 +27,7 @@ TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
         std::this_thread::sleep_for(100ms);
         mine.reset();
     }};
-    EXPECT_EQ(thrown_by([&] { static_cast<void>(lock.acquire()); })->reason(), errc::stopped);
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return lock.acquire(); }));
     EXPECT_LT(since_start.elapsed(), 5s);
 }
 

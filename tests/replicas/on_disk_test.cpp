@@ -1,11 +1,12 @@
 // A grant that has to be on a disk: what each answer of WAITAOF means, and that nothing stays held where a server cannot say.
 #include "support/fake_server.hpp"
 #include "support/replica_pair.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::replicas_test {
 namespace {
 
+using testing::error_of;
+using testing::fails_with;
 using ::testing::HasSubstr;
 using testing::named;
 using testing::replica_pair;
@@ -57,11 +58,10 @@ TEST(OnDisk, IsRefusedByAServerThatCannotSay) {
     const client redis{pair.url()};
     const auto lock = on_disk(redis, 1);
     for (const auto wait : {0s, 10s}) {
-        const auto failure = thrown_by([&] { static_cast<void>(lock.try_acquire_for(wait)); });
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::server) << failure->what();
-        EXPECT_THAT(failure->what(), HasSubstr("WAITAOF"));
-        EXPECT_FALSE(failure->in_doubt());
+        const auto failure = error_of([&] { return lock.try_acquire_for(wait); });
+        EXPECT_EQ(failure.reason(), errc::server) << failure.what();
+        EXPECT_THAT(failure.what(), HasSubstr("WAITAOF"));
+        EXPECT_FALSE(failure.in_doubt());
         EXPECT_EQ(pair.master().raw().exists("lock:thing"), 0);
     }
 }

@@ -2,13 +2,14 @@
 #include "mutex/sleeping_thread.hpp"
 #include "support/deadline.hpp"
 #include "support/replica_pair.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::replicas_test {
 namespace {
 
 using mutex_test::sleeping_thread;
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::thrown_by;
 using namespace std::chrono_literals;
 
@@ -58,11 +59,10 @@ protected:
     }
 
     static void expect_too_few(const std::function<void()>& body) {
-        const auto failure = thrown_by(body);
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::too_few_replicas) << failure->what();
-        EXPECT_FALSE(failure->in_doubt());
-        EXPECT_THAT(failure->what(), ::testing::HasSubstr("0 of 1"));
+        const auto failure = error_of(body);
+        EXPECT_EQ(failure.reason(), errc::too_few_replicas) << failure.what();
+        EXPECT_FALSE(failure.in_doubt());
+        EXPECT_THAT(failure.what(), ::testing::HasSubstr("0 of 1"));
     }
 
     [[nodiscard]] bool is_one_blocked() {
@@ -186,9 +186,8 @@ TEST_F(Replicas, AreRefusedInNonsense) {
                                          {.count = 1, .within = 30s}};
     for (const auto& [title, make] : primitives)
         for (const auto& bad : nonsense) {
-            const auto failure = thrown_by([&, &make = make] { make(redis, bad); });
-            ASSERT_TRUE(failure) << title << bad.count;
-            EXPECT_EQ(failure->reason(), errc::invalid_argument);
+            EXPECT_TRUE(fails_with(errc::invalid_argument, [&, &make = make] { make(redis, bad); }))
+                << title << bad.count;
         }
 }
 

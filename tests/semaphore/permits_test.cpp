@@ -7,14 +7,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-class Permits : public semaphore_fixture {
-protected:
-    [[nodiscard]] static ::testing::AssertionResult is_refused(errc reason, const std::function<void()>& body) {
-        const auto failure = thrown_by(body);
-        if (failure && failure->reason() == reason) return ::testing::AssertionSuccess();
-        return ::testing::AssertionFailure() << (failure ? failure->what() : "nothing was thrown");
-    }
-};
+using Permits = semaphore_fixture;
 
 TEST_F(Permits, AreCountedWithoutTheExpired) {
     const auto calls = limited_to(3);
@@ -67,7 +60,7 @@ TEST_F(Permits, AreAllOrNothing) {
 
 TEST_F(Permits, AreRefusedForBadInputBeforeAnythingIsSent) {
     raw.reset_stats();
-    const auto is_bad = [](const std::function<void()>& body) { return is_refused(errc::invalid_argument, body); };
+    const auto is_bad = [](const std::function<void()>& body) { return fails_with(errc::invalid_argument, body); };
     for (const std::int64_t limit : {std::int64_t{0}, std::int64_t{-1}, (std::int64_t{1} << 31) + 1})
         EXPECT_TRUE(is_bad([&] { static_cast<void>(limited_to(limit)); })) << limit;
     const auto calls = limited_to(3);
@@ -179,9 +172,8 @@ TEST_F(Limit, ThatDiffersIsRefusedAtOnceAndWhenWaiting) {
     const auto held = limited_to(2).acquire();
     for (const auto wait : {0ms, 1'000ms})
         for (const auto limit : {1, 3})
-            EXPECT_TRUE(
-                is_refused(errc::limit_differs, [&] { static_cast<void>(limited_to(limit).try_acquire_for(wait)); }));
-    EXPECT_TRUE(is_refused(errc::limit_differs, [&] { static_cast<void>(numbered(1).acquire()); }));
+            EXPECT_TRUE(fails_with(errc::limit_differs, [&] { return limited_to(limit).try_acquire_for(wait); }));
+    EXPECT_TRUE(fails_with(errc::limit_differs, [&] { return numbered(1).acquire(); }));
     EXPECT_TRUE(limited_to(2).try_acquire());
 }
 

@@ -6,12 +6,13 @@
 
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::semaphore_test {
 
 using namespace std::chrono_literals;
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::stopwatch;
 using testing::thrown_by;
 

@@ -49,8 +49,7 @@ TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatAnsweredFirst) {
     where.command_timeout = 300ms;
     client redis{where};
     redis.command("PING");
-    EXPECT_EQ(thrown_by([&] { redis.command("BLPOP", "nothing", "1"); })->reason(),
-              errc::timeout);  // reason to ask again
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // reason to ask again
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     EXPECT_GE(answers.commands().size(), 2u);
     EXPECT_EQ(silent.connections_seen(), 1u);
@@ -63,10 +62,9 @@ TEST_F(SentinelSearch, PassesOverASentinelThatIsBehind) {
     fake_server knows{testing::always(naming(master))};
     client redis{asking({behind.where().port, knows.where().port})};
     EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
-    const auto failure = thrown_by([&] { client{asking({behind.where().port})}.command("PING"); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::connect_failed);
-    EXPECT_THAT(failure->what(), AllOf(HasSubstr(std::to_string(replica)), HasSubstr("slave")));
+    const auto failure = error_of([&] { client{asking({behind.where().port})}.command("PING"); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_THAT(failure.what(), AllOf(HasSubstr(std::to_string(replica)), HasSubstr("slave")));
 }
 
 TEST_F(SentinelSearch, TakesNonsenseForNoAnswer) {
@@ -85,11 +83,8 @@ TEST_F(SentinelSearch, OfAnUnknownNameFailsForGood) {
     where.master_name = "nobody";
     const client redis{where};
     const stopwatch since_start;
-    const auto failure = thrown_by([&] { static_cast<void>(mutex(redis, "thing").try_acquire_for(60s)); });
+    EXPECT_TRUE(fails_with(errc::unknown_master, "nobody", [&] { return mutex(redis, "thing").try_acquire_for(60s); }));
     EXPECT_LT(since_start.elapsed(), 20s);
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::unknown_master);
-    EXPECT_THAT(failure->what(), HasSubstr("nobody"));
 }
 
 TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
@@ -99,12 +94,11 @@ TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
     where.sentinel_password = "hunter2";
     where.password = "hunter3";
     const client redis{where};
-    const auto failure = thrown_by([&] { static_cast<void>(mutex(redis, "thing").acquire()); });
-    ASSERT_TRUE(failure);
-    EXPECT_EQ(failure->reason(), errc::connect_failed);
-    EXPECT_FALSE(failure->in_doubt());
-    EXPECT_THAT(failure->what(), AllOf(HasSubstr(std::to_string(one)), HasSubstr(std::to_string(two)),
-                                       HasSubstr(std::string{sentinel_set::name}), Not(HasSubstr("hunter"))));
+    const auto failure = error_of([&] { return mutex(redis, "thing").acquire(); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_FALSE(failure.in_doubt());
+    EXPECT_THAT(failure.what(), AllOf(HasSubstr(std::to_string(one)), HasSubstr(std::to_string(two)),
+                                      HasSubstr(std::string{sentinel_set::name}), Not(HasSubstr("hunter"))));
 }
 
 TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
@@ -116,7 +110,7 @@ TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
     where.sentinel_timeout = 100ms;
     where.connect_timeout = 200ms;
     const stopwatch since_start;
-    EXPECT_EQ(thrown_by([&] { client{where}.command("PING"); })->reason(), errc::connect_failed);
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { client{where}.command("PING"); }));
     EXPECT_LT(since_start.elapsed(), 2s);
     EXPECT_EQ(frozen.connections_seen(), 1u);  // the same address is not tried twice
 }
@@ -131,7 +125,7 @@ TEST_F(SentinelSearch, IsDoneByOneThreadForAllAndNotInAHurry) {
         threads.emplace_back([&, i] {
             redis.command("PING");
             const mutex lock{lost, "thing" + std::to_string(i)};
-            EXPECT_EQ(thrown_by([&] { static_cast<void>(lock.try_acquire_for(1s)); })->reason(), errc::connect_failed);
+            EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return lock.try_acquire_for(1s); }));
         });
     threads.clear();
     EXPECT_LE(sentinel.connections_seen(), 3u);  // one, and a check every second
@@ -186,10 +180,9 @@ TEST(SentinelPasswords, AreGivenToWhomTheyAreFor) {
     EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
     for (const auto& url :
          {guarded.url(":server-secret@"), guarded.url(":wrong@") + "?sentinel_password=sentinel-secret"}) {
-        const auto failure = thrown_by([&] { client{url}.command("PING"); });
-        ASSERT_TRUE(failure);
-        EXPECT_EQ(failure->reason(), errc::authentication);
-        EXPECT_THAT(failure->what(), Not(HasSubstr("secret")));
+        const auto failure = error_of([&] { client{url}.command("PING"); });
+        EXPECT_EQ(failure.reason(), errc::authentication);
+        EXPECT_THAT(failure.what(), Not(HasSubstr("secret")));
     }
 }
 

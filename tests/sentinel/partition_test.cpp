@@ -80,8 +80,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     here.command("PING");
     proxy().black_hole_from(sentinel_set::own_address);
     auto older = mutex{here, "ledger", lasting}.acquire();
-    EXPECT_EQ(thrown_by([&] { static_cast<void>(mutex(here, "other", careful).try_acquire()); })->reason(),
-              errc::too_few_replicas);
+    EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return mutex(here, "other", careful).try_acquire(); }));
     set.wait_for_another_master(old);
     all.stay(true);
     // One here and one there, of whom neither is on its way out.

@@ -6,11 +6,12 @@
 
 #include "support/deadline.hpp"
 #include "support/sentinel_set.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::sentinel_test {
 
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::sentinel_set;
 using testing::stopwatch;
 using testing::thrown_by;

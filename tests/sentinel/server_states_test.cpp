@@ -27,7 +27,7 @@ TEST_F(SentinelStates, OfAMasterThatRefusesAreWaitedOut) {
     auto& master = set.master();
     for (auto* const begin : {testing::no_replicas, testing::out_of_memory, testing::loading}) {
         auto state = begin(master);
-        EXPECT_TRUE(thrown_by([&] { static_cast<void>(lock.try_acquire()); }).value().temporary());
+        EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }).value().temporary());
         const std::jthread ending{[&] {
             std::this_thread::sleep_for(100ms);  // how long it lasts; right whatever the other side does meanwhile
             state.end();

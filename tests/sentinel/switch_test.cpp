@@ -83,7 +83,7 @@ TEST_F(SentinelSwitch, IsNoticedByTheFirstReadonly) {
     pair.wait_in_sync();
     pair.switch_over();
     name_master(pair.replica());
-    EXPECT_EQ(thrown_by([&] { redis.command("SET", "probe", "1"); })->reason(), errc::read_only);
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { redis.command("SET", "probe", "1"); }));
     for (int i = 0; i < 8; ++i)
         EXPECT_EQ(redis.command("SET", "probe", "2").text(), "OK");
     EXPECT_TRUE(held.extend());
@@ -125,7 +125,7 @@ TEST_F(SentinelSwitch, LeadsToAMasterWhoseRightsAreTriedAnew) {
               }),
               errc::no_permission);
     name_master(pair.master());
-    EXPECT_TRUE(eventually(10s, [&] { return !thrown_by([&] { static_cast<void>(lock.try_acquire()); }); }));
+    EXPECT_TRUE(eventually(10s, [&] { return !thrown_by([&] { return lock.try_acquire(); }); }));
     // In the middle of a wait.
     const auto foreign = mutex{client{pair.master().url()}, "thing", {.lease = {.ttl = 60s}}}.acquire();
     const std::jthread switching{[&] {
@@ -148,7 +148,7 @@ TEST_F(SentinelSwitch, KeepsTheRightsAtBothMastersApart) {
         return redis.server().port == next.port();
     }));
     require_rights(*old, *redis.pool(), *lock.impl()->context().commands, clock::now() + 10s);
-    const auto failure = thrown_by([&] { static_cast<void>(lock.try_acquire()); });
+    const auto failure = thrown_by([&] { return lock.try_acquire(); });
     EXPECT_EQ(failure.value().reason(), errc::no_permission);
     EXPECT_EQ(next.must({"EXISTS", std::string{lock_key}}).integer, 0);
 }

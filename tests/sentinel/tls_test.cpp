@@ -30,9 +30,8 @@ TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
 
 TEST_F(SentinelTls, RefusesSentinelsItHasNoReasonToTrust) {
     client stranger{set.tls_url() + "?ca_file=" + testing::certificates().unrelated_ca().native()};
-    const auto failure = thrown_by([&] { stranger.command("PING"); });
-    ASSERT_TRUE(failure);
-    EXPECT_THAT(failure->what(), ::testing::HasSubstr("certificate"));
+    const auto failure = error_of([&] { stranger.command("PING"); });
+    EXPECT_THAT(failure.what(), ::testing::HasSubstr("certificate"));
 }
 
 }  // namespace

@@ -8,10 +8,6 @@ namespace {
 
 class Change : public shared_fixture {
 protected:
-    [[nodiscard]] static std::optional<errc> reason_of(const std::function<void()>& body) {
-        const auto failure = thrown_by(body);
-        return failure ? std::optional{failure->reason()} : std::nullopt;
-    }
     [[nodiscard]] lock_mode mode() { return lock.holders().at(0).mode; }
 };
 
@@ -38,8 +34,8 @@ TEST_F(Change, IsRefusedForTheGuardOfAnotherLock) {
     others.push_back(mutex{redis, "a mutex"}.acquire());
     others.push_back(shared_mutex{second, "thing"}.shared().acquire());
     for (auto& held : others) {
-        EXPECT_EQ(reason_of([&] { static_cast<void>(lock.downgrade(held)); }), errc::invalid_argument);
-        EXPECT_EQ(reason_of([&] { static_cast<void>(lock.try_upgrade(held)); }), errc::invalid_argument);
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.downgrade(held); }));
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.try_upgrade(held); }));
         EXPECT_TRUE(held);
     }
     guard empty;
@@ -109,7 +105,7 @@ TEST_F(Change, EndsWithItsClient) {
         EXPECT_TRUE(asleep(1));
         own.reset();
     }};
-    EXPECT_EQ(reason_of([&] { static_cast<void>(its.try_upgrade_for(held, patience)); }), errc::stopped);
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return its.try_upgrade_for(held, patience); }));
     EXPECT_TRUE(held);
 }
 
@@ -206,7 +202,7 @@ TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
 
 TEST_F(UnconfirmedChange, LeavesAReader) {
     proxy.swallow_reply("EVALSHA", testing::ending::keep_open);
-    EXPECT_EQ(reason_of([&] { static_cast<void>(far.try_upgrade(held)); }), errc::timeout);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.try_upgrade(held); }));
     EXPECT_TRUE(held);
     EXPECT_TRUE(eventually(patience, [&] { return mode() == lock_mode::shared; }));
     EXPECT_TRUE(readers.try_acquire());
@@ -216,7 +212,7 @@ TEST_F(UnconfirmedChange, LeavesAReader) {
 TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
     ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);
     proxy.hold("EVALSHA");
-    EXPECT_EQ(reason_of([&] { static_cast<void>(far.downgrade(held)); }), errc::timeout);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.downgrade(held); }));
     EXPECT_EQ(far.try_upgrade(held), upgrade_result::refused);
     EXPECT_EQ(mode(), lock_mode::exclusive);
     proxy.let_go();

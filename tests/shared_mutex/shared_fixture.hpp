@@ -8,12 +8,13 @@
 
 #include "support/deadline.hpp"
 #include "support/redis_fixture.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::shared_mutex_test {
 
 using namespace std::chrono_literals;
+using testing::error_of;
 using testing::eventually;
+using testing::fails_with;
 using testing::stopwatch;
 using testing::throughout;
 using testing::thrown_by;

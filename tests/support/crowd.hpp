@@ -11,7 +11,6 @@
 #pragma once
 
 #include "support/deadline.hpp"
-#include "thrown_by.hpp"
 
 namespace tranca::testing {
 

@@ -42,6 +42,8 @@
 
 #include <tranca/detail/connection_pool.hpp>
 
+#include "support/errors.hpp"
+
 namespace tranca {
 using namespace detail;
 }

@@ -1,8 +1,6 @@
 // What the counting sink says of events, to people and to Prometheus.
 #include <regex>
 
-#include "unit/thrown.hpp"
-
 namespace tranca::testing {
 namespace {
 
@@ -150,7 +148,7 @@ TEST(Counters, TellGroupsOfKeysApart) {
     EXPECT_EQ(samples.at("tranca_events_total{group=\"other\",kind=\"asked\"}"), 1);
     EXPECT_EQ(numbers.waiting(), 4U);
     for (const auto& names : std::vector<std::vector<std::string>>{{"a\"b"}, {"other"}, {"a", "a"}})
-        EXPECT_EQ(thrown_by([&] { return std::make_unique<counters>(names); }).code(), errc::invalid_argument);
+        EXPECT_EQ(error_of([&] { return std::make_unique<counters>(names); }).code(), errc::invalid_argument);
 }
 
 TEST(Counters, LoseNothingAndNeverGoDownWhileThreadsTell) {
@@ -217,7 +215,7 @@ TEST(CountersPrometheus, HasCumulativeBucketsThatEndWithAll) {
 TEST(CountersPrometheus, TakesAnotherPrefixIfItIsAMetricName) {
     EXPECT_TRUE(samples_of(counters{}, "my_app2").contains("my_app2_events_total{kind=\"acquired\"}"));
     for (const std::string_view prefix : {"", "2fast", "my-app", "my app", "a{b", "a\nb", "rule:a", "\xc3\xa9"}) {
-        const auto failure = thrown_by([&] { return counters{}.prometheus(prefix); });
+        const auto failure = error_of([&] { return counters{}.prometheus(prefix); });
         EXPECT_EQ(failure.code(), errc::invalid_argument);
         EXPECT_THAT(failure.text(), HasSubstr(prefix));
     }

@@ -1,5 +1,4 @@
 // URLs: what is read from them, what is refused, what is shown.
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -166,7 +165,7 @@ TEST(Endpoint, ShowsEverythingButThePassword) {
 }
 
 void expect_refused(const std::string& url, std::string_view reason) {
-    const auto failure = thrown_by([&] { return read_url(url); });
+    const auto failure = error_of([&] { return read_url(url); });
     EXPECT_TRUE(failure.code() == errc::invalid_url || failure.code() == errc::invalid_argument) << url;
     EXPECT_THAT(failure.text(), HasSubstr(reason)) << url;
 }
@@ -269,7 +268,7 @@ TEST(EndpointRefusal, NeverShowsThePassword) {
         for (const auto* scheme : {"redis", "rediss", "http", "unix"})
             urls.push_back(scheme + "://user:Geheim@"s + rest);
     for (const auto& url : urls) {
-        const auto failure = thrown_by([&] { return read_url(url); });
+        const auto failure = error_of([&] { return read_url(url); });
         EXPECT_THAT(failure.what(), Not(HasSubstr("Ge"))) << url;
         EXPECT_THAT(failure.what(), Not(HasSubstr("heim"))) << url;
     }
@@ -297,7 +296,7 @@ TEST(EndpointRefusal, OfMembersNamesTheMember) {
     for (const auto& [make, reason] : all) {
         endpoint where;
         make(where);
-        const auto failure = thrown_by([&] { return client{where}; });
+        const auto failure = error_of([&] { return client{where}; });
         EXPECT_EQ(failure.code(), errc::invalid_argument) << reason;
         EXPECT_THAT(failure.text(), HasSubstr(reason));
     }
@@ -314,7 +313,7 @@ TEST(EndpointRefusal, OfMembersIsMadeForSentinelsAndClustersToo) {
              {.servers = cluster, .seeds = {{"n1", 0}}},
              {.database = 3, .servers = cluster, .seeds = {{"n1", 1}}},
              {.kind = transport::unix_socket, .path = "/s", .servers = cluster, .seeds = {{"n1", 1}}}})
-        EXPECT_EQ(thrown_by([&] { return client{where}; }).code(), errc::invalid_argument) << where.printable();
+        EXPECT_EQ(error_of([&] { return client{where}; }).code(), errc::invalid_argument) << where.printable();
     EXPECT_EQ(endpoint({.kind = transport::unix_socket, .servers = sentinel}).printable(), "invalid://");
     EXPECT_NO_THROW(client(endpoint{.servers = sentinel, .seeds = {{"s1", 26379}, {"s2", 7000}}, .master_name = "m"}));
     EXPECT_NO_THROW(client(endpoint{.servers = cluster, .seeds = {{"n1", 6379}, {"n2", 7000}}}));

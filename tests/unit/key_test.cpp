@@ -1,7 +1,5 @@
 // Names in Redis: what is accepted, how they are shown, which part a Cluster hashes, and the names of helper keys.
 
-#include "unit/thrown.hpp"
-
 namespace tranca::testing {
 namespace {
 
@@ -24,13 +22,13 @@ TEST(Key, KeepsEveryByte) {
 
 TEST(Key, HasOneByteToOneMebibyte) {
     EXPECT_EQ(prefixed_key("lock:", std::string(key::max_size - 5, 'x')).bytes().size(), 1'048'576U);
-    const auto failure = thrown_by([] { return prefixed_key("lock:", std::string(key::max_size - 4, 'x')); });
+    const auto failure = error_of([] { return prefixed_key("lock:", std::string(key::max_size - 4, 'x')); });
     EXPECT_EQ(failure.code(), errc::invalid_argument);
     EXPECT_THAT(failure.text(), HasSubstr("1048577"));
     EXPECT_THAT(failure.text(), HasSubstr("1048576"));
     EXPECT_LT(failure.text().size(), 300U) << "the text must not hold the whole name";
-    EXPECT_EQ(thrown_by([] { return key{""}; }).code(), errc::invalid_argument);
-    EXPECT_EQ(thrown_by([] { return prefixed_key("lock:", ""); }).code(), errc::invalid_argument);
+    EXPECT_EQ(error_of([] { return key{""}; }).code(), errc::invalid_argument);
+    EXPECT_EQ(error_of([] { return prefixed_key("lock:", ""); }).code(), errc::invalid_argument);
 }
 
 TEST(Printable, EscapesAllButPrintableAscii) {
@@ -107,7 +105,7 @@ TEST(MainKey, WithBracesThatFormNoTagIsRefused) {
             EXPECT_EQ(main_key_for("lock:", name).bytes(), "lock:" + name);
             continue;
         }
-        const auto failure = thrown_by([&] { return main_key_for("lock:", name); });
+        const auto failure = error_of([&] { return main_key_for("lock:", name); });
         EXPECT_EQ(failure.code(), errc::invalid_argument) << name;
         EXPECT_THAT(failure.text(), HasSubstr(name));
     }

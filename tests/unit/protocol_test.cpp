@@ -2,8 +2,6 @@
 // What an acquisition then does: core/acquisition_test.cpp.
 #include <tranca/detail/lock.hpp>
 
-#include "unit/thrown.hpp"
-
 namespace tranca::testing {
 namespace {
 
@@ -74,7 +72,7 @@ TEST(Protocol, ReadsTheResultOfAReleaseOrAnExtension) {
     EXPECT_EQ(read(":-1\r\n"), -1);
     EXPECT_EQ(read("*2\r\n:1\r\n:0\r\n"), 0);
     for (const std::string bytes : {":2\r\n", ":-2\r\n", "+OK\r\n", "$1\r\n1\r\n", "$-1\r\n", "*0\r\n", "*1\r\n*0\r\n"})
-        EXPECT_EQ(thrown_by([&] { return read(bytes); }).code(), errc::protocol) << bytes;
+        EXPECT_EQ(error_of([&] { return read(bytes); }).code(), errc::protocol) << bytes;
 }
 
 }  // namespace

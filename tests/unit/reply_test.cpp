@@ -1,5 +1,4 @@
 // Replies of every kind, asked for rightly and wrongly, and bytes that are none.
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -122,7 +121,7 @@ TEST(Reply, RefusesWhatIsNotExactlyOne) {
         all.emplace_back(bytes);
 #endif
     for (const auto& bytes : all)
-        EXPECT_EQ(thrown_by([&] { return reply::parse(bytes); }).code(), errc::protocol) << bytes.substr(0, 100);
+        EXPECT_EQ(error_of([&] { return reply::parse(bytes); }).code(), errc::protocol) << bytes.substr(0, 100);
 }
 
 }  // namespace

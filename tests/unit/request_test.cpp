@@ -1,6 +1,5 @@
 // Commands as counted arguments, and how they are described.
 #include "support/resp.hpp"
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -62,7 +61,7 @@ TEST(Request, BecomesAPipelineByAdding) {
 // An array of no arguments is a command the server never answers.
 TEST(Request, RefusesACommandOfNothing) {
     request nothing;
-    EXPECT_EQ(thrown_by([&] { nothing.add_all({}); }).code(), errc::invalid_argument);
+    EXPECT_EQ(error_of([&] { nothing.add_all({}); }).code(), errc::invalid_argument);
     EXPECT_EQ(nothing.size(), 0U);
     EXPECT_EQ(nothing.bytes(), "");
 }

@@ -1,5 +1,4 @@
 // Which node of a Cluster has a slot: what CLUSTER SLOTS, MOVED and ASK tell, and what makes no sense.
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -77,9 +76,9 @@ TEST(SlotMap, RefusesWhatMakesNoSense) {
           range_told("0", "1", node_told(bulk("a"), "65536")), range_told("0", "1", node_told(bulk("a"), "-7000")),
           range_told("0", "1", "*0\r\n"), range_told("0", "1", "*1\r\n" + bulk("a")), range_told("0", "1", bulk("a")),
           range_told("0", "1", "*2\r\n:1\r\n:2\r\n"), range_told("0", "1", "*2\r\n" + bulk("a") + bulk("7"))})
-        EXPECT_EQ(thrown_by([&] { return map_in("*1\r\n" + range); }).code(), errc::protocol) << range;
+        EXPECT_EQ(error_of([&] { return map_in("*1\r\n" + range); }).code(), errc::protocol) << range;
     for (const auto* answer : {"+OK\r\n", "$-1\r\n"})
-        EXPECT_EQ(thrown_by([&] { return map_in(answer); }).code(), errc::protocol) << answer;
+        EXPECT_EQ(error_of([&] { return map_in(answer); }).code(), errc::protocol) << answer;
 }
 
 TEST(Redirection, IsReadFromMovedAndAskAndNothingElse) {

@@ -1,5 +1,4 @@
 // Durations as the server gets them, and deadlines.
-#include "unit/thrown.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -48,7 +47,7 @@ TEST(CeilMilliseconds, IsTheSmallestThatIsNotLess) {
     };
     for (const auto& [rounded, expected] : all)
         EXPECT_EQ(rounded, expected);
-    EXPECT_EQ(thrown_by([] { return ceil_milliseconds(float_seconds{limits::quiet_NaN()}); }).code(),
+    EXPECT_EQ(error_of([] { return ceil_milliseconds(float_seconds{limits::quiet_NaN()}); }).code(),
               errc::invalid_argument);
 }
 
@@ -57,11 +56,11 @@ TEST(RequirePositive, TakesOneMillisecondToOneHundredYears) {
     EXPECT_NO_THROW(require_positive(longest_duration, "ttl"));
     EXPECT_NO_THROW(require_not_negative(0ms, "ttl"));
     for (const auto value : {0ms, -1ms, milliseconds::min(), longest_duration + 1ms, milliseconds::max()}) {
-        const auto failure = thrown_by([&] { require_positive(value, "ttl"); });
+        const auto failure = error_of([&] { require_positive(value, "ttl"); });
         EXPECT_EQ(failure.code(), errc::invalid_argument);
         EXPECT_THAT(failure.text(), HasSubstr("ttl (" + std::to_string(value.count()) + " ms)"));
     }
-    EXPECT_THAT(thrown_by([] { require_not_negative(-1ms, "wait"); }).text(), HasSubstr("wait (-1 ms)"));
+    EXPECT_THAT(error_of([] { require_not_negative(-1ms, "wait"); }).text(), HasSubstr("wait (-1 ms)"));
 }
 
 TEST(DeadlineAfter, IsTheSumOrTheEndOfTime) {
