@@ -3,14 +3,9 @@
 
 #include <asio/experimental/awaitable_operators.hpp>
 
-#include "support/deadline.hpp"
-#include "support/faults.hpp"
-#include "support/redis_fixture.hpp"
-
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
 using namespace asio::experimental::awaitable_operators;
 using asio::awaitable;
 using asio::use_awaitable;

@@ -1,14 +1,8 @@
 // Locks for an event loop: what completes where, what a stop request leaves behind, and what the end of a guard costs.
 #include "async/event_loop.hpp"
-#include "support/faults.hpp"
-#include "support/overlap_counter.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 class Async : public redis_fixture {
 protected:

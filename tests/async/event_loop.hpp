@@ -1,7 +1,5 @@
 #pragma once
 
-#include "support/deadline.hpp"
-
 namespace tranca::testing {
 
 /// The event loop of a test: runs completions on the thread of the test.

@@ -1,12 +1,8 @@
 // Many waits at the same time: what they cost the process and the server.
 #include "async/event_loop.hpp"
-#include "support/process_usage.hpp"
-#include "support/redis_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 using AsyncLoad = redis_fixture;
 
@@ -17,7 +13,7 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
     const auto name = [](int i) { return "thing-" + std::to_string(i); };
     for (int i = 0; i < count; ++i)
         raw.must({"SET", "lock:" + name(i), "theirs", "PX", "600000"});
-    const auto before_waits = threads();
+    const auto before_waits = thread_count();
     std::vector<async::guard> held;
     for (int i = 0; i < count; ++i)
         async::acquire(mutex{redis, name(i)}, 600s, events.executor(),
@@ -26,7 +22,8 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
                            held.push_back(std::move(mine));
                        });
     ASSERT_TRUE(asleep(count));
-    EXPECT_TRUE(eventually(5s, [&] { return threads() <= before_waits + 2; })) << "I/O, and who tells of a lost lease";
+    EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; }))
+        << "I/O, and who tells of a lost lease";
 
     // At rest: a long wait asks less often.
     const auto sent = [&] { return raw.calls("blpop") + raw.calls("evalsha"); };

@@ -5,18 +5,8 @@
 #pragma once
 
 #include "support/cluster_set.hpp"
-#include "support/deadline.hpp"
 
-namespace tranca::cluster_test {
-
-using testing::cluster_set;
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::redis_server;
-using testing::stopwatch;
-using testing::thrown_by;
-using namespace std::chrono_literals;
+namespace tranca::testing {
 
 /// Renewed soon, and not lost to a busy machine.
 inline constexpr lease_options renewed_often{.ttl = 10s, .renew_every = 150ms};
@@ -68,4 +58,4 @@ private:
     }
 };
 
-}  // namespace tranca::cluster_test
+}  // namespace tranca::testing

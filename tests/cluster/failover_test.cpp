@@ -1,9 +1,8 @@
 // A master dies or falls silent, and a replica takes its place: waits go on, what was replicated is renewed there, and where
 // asynchronous replication lets two in, their fences tell them apart.
 #include "cluster/cluster_fixture.hpp"
-#include "support/crowd.hpp"
 
-namespace tranca::cluster_test {
+namespace tranca::testing {
 namespace {
 
 struct loss {
@@ -15,7 +14,7 @@ struct loss {
 /// silently when they need more than five seconds: the operator asks again.
 void replace(redis_server& master) {
     const auto replica = master.must({"ROLE"})[2][0][1].text;
-    testing::raw_client redis{testing::address::tcp(static_cast<std::uint16_t>(std::stoi(replica)))};
+    raw_client redis{address::tcp(static_cast<std::uint16_t>(std::stoi(replica)))};
     const bool replaced = eventually(60s, [&] {
         EXPECT_FALSE(redis.command({"CLUSTER", "FAILOVER"}).is_error());
         return eventually(6s, [&] { return redis.info("role") == "master"; });
@@ -99,4 +98,4 @@ TEST_F(ClusterFailover, WithoutTheLastWritesIsToldByTheFences) {
 }
 
 }  // namespace
-}  // namespace tranca::cluster_test
+}  // namespace tranca::testing

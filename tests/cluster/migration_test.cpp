@@ -2,7 +2,7 @@
 #include "cluster/cluster_fixture.hpp"
 #include "support/crowd.hpp"
 
-namespace tranca::cluster_test {
+namespace tranca::testing {
 namespace {
 
 class ClusterMigration : public cluster_fixture {
@@ -111,17 +111,16 @@ TEST_F(ClusterMigration, LeavesAReleaseUnknownThatCanBeRepeatedAfterwards) {
 }
 
 TEST_F(ClusterMigration, ToAndFroLetsNobodyInTwice) {
-    for (const testing::crowd::taking& take :
-         {testing::crowd::taking{[&](const client& own) {
-              return mutex{own, name}.try_acquire_for(60s);
-          }},
-          testing::crowd::taking{[&](const client& own) {
-              return mutex{own, name, {.fencing = fencing::off}}.try_acquire_for(60s);
-          }},
-          testing::crowd::taking{[&](const client& own) {
-              return semaphore{own, name, 1, {.numbered = true}}.try_acquire_for(60s);
-          }}}) {
-        testing::crowd all{take, {url}};
+    for (const crowd::taking& take : {crowd::taking{[&](const client& own) {
+                                          return mutex{own, name}.try_acquire_for(60s);
+                                      }},
+                                      crowd::taking{[&](const client& own) {
+                                          return mutex{own, name, {.fencing = fencing::off}}.try_acquire_for(60s);
+                                      }},
+                                      crowd::taking{[&](const client& own) {
+                                          return semaphore{own, name, 1, {.numbered = true}}.try_acquire_for(60s);
+                                      }}}) {
+        crowd all{take, {url}};
         for (int i = 0; i < 6; ++i) {
             EXPECT_TRUE(all.gets_on());
             move_slowly();
@@ -133,4 +132,4 @@ TEST_F(ClusterMigration, ToAndFroLetsNobodyInTwice) {
 }
 
 }  // namespace
-}  // namespace tranca::cluster_test
+}  // namespace tranca::testing

@@ -1,10 +1,8 @@
 // Every primitive, with names that live at every node.
 #include "cluster/cluster_fixture.hpp"
 #include "contract/models.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
 
-namespace tranca::cluster_test {
+namespace tranca::testing {
 namespace {
 
 class ClusterPrimitives : public cluster_fixture {
@@ -15,7 +13,7 @@ protected:
 
 TEST_F(ClusterPrimitives, WorkAtEveryNode) {
     for (std::size_t node = 0; node < cluster_set::masters; ++node)
-        for (const auto& each : contract::models()) {
+        for (const auto& each : models()) {
             if (each.title.ends_with("quorum")) continue;
             const auto name = name_at(node) + each.title;
             SCOPED_TRACE(name);
@@ -61,7 +59,7 @@ TEST_F(ClusterPrimitives, AreRenewedThoughOneNodeIsSilent) {
     for (std::size_t node = 0; node < cluster_set::masters; ++node)
         held.push_back(mutex{patient, name_at(node), {.lease = renewed_often}}.acquire());
     {
-        const auto silence = testing::frozen(owner_of(name_at(0)));
+        const auto silence = frozen(owner_of(name_at(0)));
         EXPECT_TRUE(is_renewed(held[1]));
         EXPECT_TRUE(is_renewed(held[2]));
     }
@@ -74,9 +72,9 @@ TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
     const mutex lock{hasty, name_at(0), {.lease = {.ttl = 60s}}};
     EXPECT_TRUE(lock.try_acquire());
     {
-        std::vector<testing::fault> silence;
+        std::vector<fault> silence;
         for (std::size_t i = 0; i < cluster_set::size; ++i)
-            silence.push_back(testing::frozen(set.server(i)));
+            silence.push_back(frozen(set.server(i)));
         const stopwatch since_start;
         const auto failure = thrown_by([&] { return lock.try_acquire_for(700ms); });
         EXPECT_TRUE(failure && failure->in_doubt());
@@ -107,7 +105,7 @@ TEST_F(ClusterPrimitives, AreAChildsOwnWhateverItsParentDoes) {
         busy_with([&] { static_cast<void>(redis.pool()->masters()); });
         busy_with([&] { static_cast<void>(mutex(redis, names[0] + "parent").try_acquire()); });
         for (int i = 0; i < 10; ++i) {
-            testing::child_process child{[&] {
+            child_process child{[&] {
                 EXPECT_TRUE(redis.server("lock:" + names[0]).host.empty());  // it has no map yet
                 held.clear();
                 for (const auto& name : names) {
@@ -115,7 +113,7 @@ TEST_F(ClusterPrimitives, AreAChildsOwnWhateverItsParentDoes) {
                     EXPECT_TRUE(mutex(redis, name + "child").try_acquire());
                 }
             }};
-            ASSERT_EQ(child.wait(20s), testing::exited(0));
+            ASSERT_EQ(child.wait(20s), exited(0));
         }
     }
     for (auto& each : held) {
@@ -125,4 +123,4 @@ TEST_F(ClusterPrimitives, AreAChildsOwnWhateverItsParentDoes) {
 }
 
 }  // namespace
-}  // namespace tranca::cluster_test
+}  // namespace tranca::testing

@@ -1,12 +1,8 @@
 // Where commands go: to the node of their key, also if that changes, and with few words about it.
 #include "cluster/cluster_fixture.hpp"
-#include "support/fake_server.hpp"
-#include "support/socket.hpp"
 
-namespace tranca::cluster_test {
+namespace tranca::testing {
 namespace {
-
-using ::testing::HasSubstr;
 
 class ClusterRouting : public cluster_fixture {
 protected:
@@ -46,8 +42,7 @@ TEST_F(ClusterRouting, LeadsToTheNodeOfAKeyOverConnectionsThatAreKept) {
 
 TEST_F(ClusterRouting, StartsFromAnySeed) {
     for (std::size_t seed = 0; seed < cluster_set::size; ++seed) {
-        client narrow{"redis-cluster://127.0.0.1:" + std::to_string(testing::free_port()) + "," +
-                      set.server(seed).tcp().text()};
+        client narrow{"redis-cluster://127.0.0.1:" + std::to_string(free_port()) + "," + set.server(seed).tcp().text()};
         for (std::size_t node = 0; node < cluster_set::masters; ++node)
             EXPECT_EQ(narrow.command("SET", name_at(node), "1").text(), "OK") << seed << " " << node;
     }
@@ -118,7 +113,7 @@ TEST_F(ClusterRouting, TriesTheRightsOfAnAccountAtEachNode) {
     EXPECT_EQ(held.release(), release_result::released);
     const auto wrong = error_of([&] { client{set.url("worker:wrong@")}.command("GET", "a"); });
     EXPECT_EQ(wrong.reason(), errc::authentication);
-    EXPECT_THAT(wrong.text(), ::testing::Not(HasSubstr("wrong@")));
+    EXPECT_THAT(wrong.text(), Not(HasSubstr("wrong@")));
 }
 
 TEST(ClusterRefusal, OfAServerWithoutClusterIsFinal) {
@@ -132,10 +127,10 @@ TEST(ClusterRefusal, OfAServerWithoutClusterIsFinal) {
 }
 
 TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
-    std::vector<std::unique_ptr<testing::fake_server>> frozen;
+    std::vector<std::unique_ptr<fake_server>> frozen;
     endpoint where{.connect_timeout = 2s, .servers = endpoint::deployment::cluster};
     for (int i = 0; i < 6; ++i) {
-        frozen.push_back(std::make_unique<testing::fake_server>(testing::never_answering()));
+        frozen.push_back(std::make_unique<fake_server>(never_answering()));
         where.seeds.push_back({"127.0.0.1", frozen.back()->where().port});
     }
     const client redis{where};
@@ -149,19 +144,18 @@ class ClusterNonsense : public ::testing::Test {
 protected:
     void answer(const std::string& word, std::uint16_t owner) {
         const auto map = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:" + std::to_string(owner) + "\r\n";
-        server.answer_with(testing::after_handshake([=](const testing::seen_command& seen) {
-            return testing::fake_answer{testing::named("CLUSTER")(seen) ? map : word};
-        }));
+        server.answer_with(after_handshake(
+            [=](const seen_command& seen) { return fake_answer{named("CLUSTER")(seen) ? map : word}; }));
     }
     /// Of a new client: how often it was sent.
     [[nodiscard]] std::size_t gets() {
         client redis{url};
-        const auto before = server.commands(testing::named("GET"));
+        const auto before = server.commands(named("GET"));
         EXPECT_TRUE(thrown_by([&] { redis.command("GET", "a"); }));
-        return server.commands(testing::named("GET")) - before;
+        return server.commands(named("GET")) - before;
     }
 
-    testing::fake_server server{testing::never_answering()};
+    fake_server server{never_answering()};
     const std::uint16_t port = server.where().port;
     const std::string url = "redis-cluster://127.0.0.1:" + std::to_string(port);
 };
@@ -178,22 +172,21 @@ TEST_F(ClusterNonsense, IsNotFollowed) {
     }
     for (const auto* const map :
          {"*0\r\n", "*1\r\n*0\r\n", "+OK\r\n", "$-1\r\n", "*1\r\n*3\r\n:0\r\n:99999\r\n:1\r\n"}) {
-        server.answer_with(testing::after_handshake(testing::always(map)));
+        server.answer_with(after_handshake(always(map)));
         EXPECT_EQ(gets(), 0u) << map;
     }
 }
 
 TEST_F(ClusterNonsense, IsNotAskedForInAHurry) {
-    answer("", testing::free_port());  // its map leads nowhere
+    answer("", free_port());  // its map leads nowhere
     client redis{url};
     const stopwatch since;
     EXPECT_TRUE(eventually(20s, [&] {
         EXPECT_TRUE(thrown_by([&] { redis.command("GET", "a"); }));
-        return since.elapsed() > 300ms && server.commands(testing::named("CLUSTER")) >= 3;
+        return since.elapsed() > 300ms && server.commands(named("CLUSTER")) >= 3;
     }));
-    EXPECT_LE(server.commands(testing::named("CLUSTER")),
-              static_cast<std::size_t>(since.elapsed_ms().count()) / 50 + 2);
+    EXPECT_LE(server.commands(named("CLUSTER")), static_cast<std::size_t>(since.elapsed_ms().count()) / 50 + 2);
 }
 
 }  // namespace
-}  // namespace tranca::cluster_test
+}  // namespace tranca::testing

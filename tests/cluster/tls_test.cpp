@@ -1,13 +1,11 @@
 // TLS to every node of a Cluster, also to those that were learnt from others.
 #include "cluster/cluster_fixture.hpp"
-#include "support/process.hpp"
-#include "support/tls_certificates.hpp"
 
-namespace tranca::cluster_test {
+namespace tranca::testing {
 namespace {
 
 cluster_set& set_with_tls() {
-    static cluster_set made{6s, &testing::certificates()};
+    static cluster_set made{6s, &certificates()};
     return made;
 }
 
@@ -20,7 +18,7 @@ protected:
         return where.kind == endpoint::transport::tls && where.port == owner_of(name).tls().port;
     }
 
-    const std::string trusting = "?ca_file=" + testing::certificates().ca().native();
+    const std::string trusting = "?ca_file=" + certificates().ca().native();
     client redis{set.tls_url() + trusting};
 };
 
@@ -44,9 +42,9 @@ TEST_F(ClusterTls, IsSpokenWithEveryNodeAndWhereASlotMoves) {
 }
 
 TEST_F(ClusterTls, RefusesNodesItHasNoReasonToTrust) {
-    const client stranger{set.tls_url() + "?ca_file=" + testing::certificates().unrelated_ca().native()};
+    const client stranger{set.tls_url() + "?ca_file=" + certificates().unrelated_ca().native()};
     EXPECT_TRUE(fails_with(errc::tls_failed, "certificate", [&] { return mutex(stranger, name_at(0)).try_acquire(); }));
 }
 
 }  // namespace
-}  // namespace tranca::cluster_test
+}  // namespace tranca::testing

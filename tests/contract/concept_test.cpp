@@ -1,7 +1,7 @@
 // Every primitive is acquirable; what each has besides.
 #include "contract/contract.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 template <class... Primitives>
@@ -15,7 +15,7 @@ static_assert(all_acquirable<mutex, semaphore, multi_mutex, shared_mutex, shared
 static_assert(!std::is_constructible_v<bool, guard> && !std::is_constructible_v<bool, const guard>);
 static_assert(std::is_constructible_v<bool, guard&> && std::is_constructible_v<bool, const guard&>);
 
-class Concept : public testing::redis_fixture {
+class Concept : public redis_fixture {
 protected:
     client redis{server.url()};
 };
@@ -42,4 +42,4 @@ TEST_F(Concept, OfTheLadderHasNoRenewal) {
 }
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

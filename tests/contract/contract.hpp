@@ -8,18 +8,8 @@
 #pragma once
 
 #include "contract/models.hpp"
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
 
-namespace tranca::contract {
-
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::stopwatch;
-using testing::throughout;
-using testing::thrown_by;
-using namespace std::chrono_literals;
+namespace tranca::testing {
 
 /// The events a client told of.
 class event_log {
@@ -66,7 +56,7 @@ private:
     std::shared_ptr<record> all_{std::make_shared<record>()};
 };
 
-class contract : public testing::redis_fixture, public ::testing::WithParamInterface<model> {
+class contract : public redis_fixture, public ::testing::WithParamInterface<model> {
 protected:
     [[nodiscard]] acquirable make(const wish& how = {}) const { return of.make(redis, how); }
     [[nodiscard]] acquirable make_on(const client& other, const wish& how = {}) const { return of.make(other, how); }
@@ -132,8 +122,8 @@ protected:
 // "Expiry.FreesWhatADeadHolderHeld/px_lock" and so on.
 #define OVER_MODELS(suite, chosen) \
     INSTANTIATE_TEST_SUITE_P(, suite, ::testing::ValuesIn(chosen), [](const auto& shown) { return shown.param.title; })
-#define OVER_EVERY_MODEL(suite) OVER_MODELS(suite, tranca::contract::models())
+#define OVER_EVERY_MODEL(suite) OVER_MODELS(suite, tranca::testing::models())
 #define OVER_MODELS_WHERE(condition, suite) \
-    OVER_MODELS(suite, tranca::contract::models_where([](const model& of) { return condition; }))
+    OVER_MODELS(suite, tranca::testing::models_where([](const model& of) { return condition; }))
 
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -1,7 +1,7 @@
 // Never more holders than allowed, and losers who change nothing.
 #include "contract/contract.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 class Exclusion : public contract {};
@@ -76,7 +76,7 @@ TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
         held.pop_back();
         EXPECT_TRUE(primitive.try_acquire()) << limit;
         held.clear();
-        EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+        EXPECT_THAT(keys_left(), IsEmpty());
     }
 }
 
@@ -136,7 +136,7 @@ TEST_P(Expiry, IsOverForItsHolderBeforeAnotherGetsIn) {
     const auto other = another_client();
     const auto mine = make({.ttl = 3ms, .margin = 0ms});
     const auto rivals = rival_on(other, {.ttl = 3ms, .margin = 0ms});
-    const testing::deadline end{100ms};
+    const deadline end{100ms};
     while (!end.expired()) {
         guard held;
         guard next;
@@ -163,8 +163,7 @@ TEST_P(Expiry, IsToldExactlyForLongTtls) {
         const auto held = make({.ttl = ttl}).try_acquire();
         ASSERT_TRUE(held);
         EXPECT_TRUE(held);
-        EXPECT_THAT(milliseconds_left(ttl),
-                    ::testing::AllOf(::testing::Gt(ttl.count() - 1'000), ::testing::Le(ttl.count())));
+        EXPECT_THAT(milliseconds_left(ttl), AllOf(::testing::Gt(ttl.count() - 1'000), ::testing::Le(ttl.count())));
         EXPECT_TRUE(rival({.ttl = ttl}).try_acquire().busy());
     }
 }
@@ -172,4 +171,4 @@ TEST_P(Expiry, IsToldExactlyForLongTtls) {
 OVER_MODELS_WHERE(of.has_ttl, Expiry);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

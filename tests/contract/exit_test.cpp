@@ -2,21 +2,17 @@
 #include <signal.h>
 
 #include "contract/contract.hpp"
-#include "support/process.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
-using testing::exit_status;
-using testing::process;
-
-class Exit : public testing::redis_fixture {
+class Exit : public redis_fixture {
 protected:
     /// How a process ended that held a lock and ended this way.
     [[nodiscard]] std::optional<exit_status> end_by(const std::string& way) { return end_by(way, server); }
-    [[nodiscard]] static std::optional<exit_status> end_by(const std::string& way, const testing::redis_server& at) {
-        const testing::temporary_directory home;
-        const testing::process_options quiet{.output = home / "output", .directory = home.path()};
+    [[nodiscard]] static std::optional<exit_status> end_by(const std::string& way, const redis_server& at) {
+        const temporary_directory home;
+        const process_options quiet{.output = home / "output", .directory = home.path()};
         return process::start({TRANCA_EXIT_PROGRAM, at.unix_url(), way}, quiet).wait(30s);
     }
 };
@@ -41,7 +37,7 @@ TEST_F(Exit, WhileAnotherThreadUsesAStaticLockIsInOrder) {
 }
 
 TEST_F(Exit, AfterAnErrorAndWithoutItsServerIsInOrder) {
-    const testing::redis_server own;
+    const redis_server own;
     EXPECT_EQ(end_by("alone", own), in_order);
 }
 
@@ -60,4 +56,4 @@ TEST_F(Exit, ByAnUncaughtExceptionLeavesTheLockToItsTtl) {
 }
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

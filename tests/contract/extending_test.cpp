@@ -1,8 +1,7 @@
 // Extending sets the time left; it never adds, never creates, and a refusal is for good.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 class Extending : public contract {};
@@ -36,7 +35,7 @@ TEST_P(Extending, NeverBringsBackWhatIsGone) {
     { const auto between = make_on(other).acquire(); }
     EXPECT_EQ(losses, 0);
     EXPECT_FALSE(held.extend());
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_TRUE(eventually(5s, [&] { return losses == 1; }));
     EXPECT_FALSE(held.extend());
     EXPECT_EQ(losses, 1);
@@ -49,7 +48,7 @@ TEST_P(Extending, AfterAReleaseAnswersFalseAndTellsOfNoLoss) {
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(lost.stop_requested());
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
@@ -58,7 +57,7 @@ TEST_P(Extending, ThatGetsNoAnswerThrowsAndChangesNothing) {
     auto held = make_on(hasty, {.ttl = 30s}).acquire();
     const auto until = held.safe_until();
     {
-        const auto frozen = testing::frozen(server);
+        const auto freeze = frozen(server);
         EXPECT_TRUE(fails_with(errc::timeout, [&] { held.extend(); }));
         EXPECT_TRUE(held);
         EXPECT_EQ(held.safe_until(), until);
@@ -76,7 +75,7 @@ TEST_P(Extending, ThatGetsNoAnswerThrowsAndChangesNothing) {
 
 TEST_P(Extending, OfWhatHasAnotherTypeIsLost) {
     auto held = make().acquire();
-    testing::make_wrong_type(server, of.key_of(name));
+    make_wrong_type(server, of.key_of(name));
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(held);
     EXPECT_TRUE(held.lost().stop_requested());
@@ -98,7 +97,7 @@ TEST_P(ExtendingTtl, SetsAndNeverAdds) {
 
 TEST_P(ExtendingTtl, CountsTheLeaseFromTheSendingThatWasAnswered) {
     auto held = make({.ttl = 2s}).acquire();
-    auto state = testing::no_replicas(server);
+    auto state = no_replicas(server);
     auto well_again = clock::time_point::max();
     std::jthread other{[&] {
         std::this_thread::sleep_for(300ms);  // how long it lasts
@@ -122,4 +121,4 @@ TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
 OVER_MODELS_WHERE(of.has_ttl, ExtendingTtl);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

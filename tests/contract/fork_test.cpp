@@ -1,14 +1,8 @@
 // A child after fork() owns nothing of its parent's: it sends nothing for it, and hangs on nothing.
 #include "contract/contract.hpp"
-#include "support/monitor_reader.hpp"
-#include "support/process.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::child_process;
-using testing::exited;
-using testing::monitor_reader;
 
 class Fork : public contract {};
 
@@ -16,7 +10,6 @@ TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
     auto held = make().acquire();
     const auto watched = held.lost();
     monitor_reader monitor{server};
-    const auto mark = monitor.mark();
     child_process child{[&] {
         EXPECT_FALSE(held);
         EXPECT_FALSE(held.extend());
@@ -27,7 +20,7 @@ TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
         held = guard{};
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_TRUE(held);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
@@ -40,14 +33,13 @@ TEST_P(Fork, LetsTheChildDestroyWhatItInherited) {
     auto held = std::make_unique<guard>(primitive->acquire());
     const auto watched = held->lost();  // a timer thread that the child does not have
     monitor_reader monitor{server};
-    const auto mark = monitor.mark();
     child_process child{[&] {
         held.reset();
         primitive.reset();
         owned.reset();
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_EQ(held->release(), release_result::released);
 }
 
@@ -89,4 +81,4 @@ TEST_P(Fork, WhileAnotherThreadWaitsDisturbsNobody) {
 OVER_EVERY_MODEL(Fork);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -7,12 +7,9 @@
 #include <tranca/detail/shared_protocol.hpp>
 
 #include "contract/contract.hpp"
-#include "support/monitor_reader.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::monitor_reader;
 
 static_assert(!std::is_copy_constructible_v<guard> && !std::is_copy_assignable_v<guard>);
 static_assert(std::is_nothrow_move_constructible_v<guard> && std::is_nothrow_move_assignable_v<guard>);
@@ -32,16 +29,15 @@ class Guard : public contract {
 protected:
     [[nodiscard]] acquirable make_named(const std::string& other) const { return make({.name = other}); }
 
-    /// Releases of this name since the mark: commands of ours, not of a script, that begin with this key.
-    [[nodiscard]] std::ptrdiff_t releases(const std::string& other) {
-        return std::ranges::count_if(monitor.commands_since(mark), [&](const testing::monitored_command& one) {
-            return one.name() == "EVALSHA" && one.arguments.at(3) == of.key_of(other) &&
-                   is_release(one.arguments.at(1));
-        });
+    /// The first key of each release since the last monitor.take().
+    [[nodiscard]] std::vector<std::string> releases() {
+        std::vector<std::string> keys;
+        for (const auto& one : monitor.take())
+            if (one.name() == "EVALSHA" && is_release(one.arguments.at(1))) keys.push_back(one.arguments.at(3));
+        return keys;
     }
 
     monitor_reader monitor{server};
-    monitor_reader::mark_type mark{0};
 };
 
 TEST_P(Guard, ThatIsEmptyHoldsNothing) {
@@ -84,12 +80,12 @@ TEST_P(Guard, IsBusyOnlyIfItNeverHeldAnything) {
 TEST_P(Guard, ThatWasMovedFromHoldsNothing) {
     auto first = make().acquire();
     auto second = std::move(first);
-    mark = monitor.mark();
+    monitor.take();
     EXPECT_FALSE(first);                                  // NOLINT: that is the point
     EXPECT_FALSE(first.extend());                         // NOLINT
     EXPECT_EQ(first.release(), release_result::expired);  // NOLINT
     first.abandon();
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_TRUE(second);
     EXPECT_EQ(holders(), 1);
     EXPECT_EQ(second.release(), release_result::released);
@@ -98,16 +94,15 @@ TEST_P(Guard, ThatWasMovedFromHoldsNothing) {
 TEST_P(Guard, ThatIsReplacedReleasesWhatItHeldExactlyOnce) {
     auto held = make_named("first").acquire();
     auto next = make_named("second").acquire();
-    mark = monitor.mark();
+    monitor.take();
     held = std::move(next);
     EXPECT_EQ(of.holders(raw, "first"), 0);
     EXPECT_EQ(of.holders(raw, "second"), 1);
     EXPECT_TRUE(held);
-    EXPECT_EQ(releases("first"), 1);
-    EXPECT_EQ(releases("second"), 0);
+    EXPECT_THAT(releases(), ElementsAre(of.key_of("first")));
     held = guard{};
     EXPECT_EQ(of.holders(raw, "second"), 0);
-    EXPECT_EQ(releases("second"), 1);
+    EXPECT_THAT(releases(), ElementsAre(of.key_of("second")));
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
@@ -140,13 +135,13 @@ TEST_P(Guard, ThatAbandonsLeavesTheKeyAndIsSilent) {
     {
         auto held = make({.ttl = ttl}).acquire();
         const auto token = owner();
-        mark = monitor.mark();
+        monitor.take();
         held.abandon();
         EXPECT_FALSE(held);
         EXPECT_FALSE(held.extend());
         EXPECT_EQ(held.release(), release_result::expired);
     }
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_EQ(holders(), 1);
     EXPECT_TRUE(!of.has_ttl || milliseconds_left(ttl) > 5'000);
     EXPECT_TRUE(rival().try_acquire().busy());
@@ -167,14 +162,13 @@ TEST_P(GuardInTime, TurnsFalseByItself) {
 
 TEST_P(GuardInTime, DestroyedAfterItsLeaseSendsNothingAndSaysSo) {
     monitor_reader monitor{server};
-    monitor_reader::mark_type mark = 0;
     {
         auto held = make({.ttl = 200ms}).acquire();
         const auto over = held.safe_until() + 300ms;  // margin, drift, and the time that the reply took
         EXPECT_TRUE(eventually(2s, [&] { return clock::now() > over; }));
-        mark = monitor.mark();
+        monitor.take();
     }
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_EQ(events.count(event::kind::release_expired), 1);
     EXPECT_EQ(events.size(), 1u) << events.text();
 }
@@ -182,4 +176,4 @@ TEST_P(GuardInTime, DestroyedAfterItsLeaseSendsNothingAndSaysSo) {
 OVER_MODELS_WHERE(of.has_ttl, GuardInTime);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

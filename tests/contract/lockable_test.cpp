@@ -1,8 +1,7 @@
 // A primitive in the standard's own guards.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 static_assert(!std::is_copy_constructible_v<lockable>);
@@ -20,7 +19,7 @@ TEST_P(Lockable, IsHeldByAScopedLock) {
         EXPECT_NO_THROW(lock.require());
         EXPECT_TRUE(rival().try_acquire().busy());
     }
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
@@ -152,7 +151,7 @@ TEST_P(Lockable, ThatCannotAskThrowsAndStaysUsable) {
     const client hasty = another_client("?command_timeout=50ms&connect_timeout=50ms");
     lockable unlucky{make_on(hasty)};
     {
-        const auto gone = testing::unreachable(server);
+        const auto gone = unreachable(server);
         EXPECT_THROW(unlucky.lock(), error);
         EXPECT_THROW(static_cast<void>(unlucky.try_lock()), error);
     }
@@ -180,7 +179,7 @@ TEST_P(LockableInTime, RequiresTheLeaseToLast) {
 
 OVER_MODELS_WHERE(of.is_sample, LockableInTime);
 
-using LockablesOfOneName = testing::redis_fixture;
+using LockablesOfOneName = redis_fixture;
 
 // Each refuses the other for ever, so std::scoped_lock never ends. Without a pause it sent 50,000 commands a second.
 TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
@@ -200,4 +199,4 @@ TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
 }
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -1,8 +1,7 @@
 // The loss of a lease is told before the key can expire, even by a server that says nothing; once, and only then.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 class Loss : public contract {
@@ -33,7 +32,7 @@ TEST_P(Loss, IsToldBeforeTheKeyCanExpireEvenByAFrozenServer) {
     const auto before = clock::now();
     auto held = make({.ttl = ttl, .margin = 600ms}).acquire();
     const told_at loss{held};
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     EXPECT_TRUE(eventually(5s, [&] { return loss.told(); }));
     EXPECT_GE(loss.time(), held.safe_until());
     EXPECT_LT(loss.time(), before + ttl);  // the server began to count later than `before`
@@ -112,7 +111,7 @@ TEST_P(Loss, MayBeAnsweredByUsingTheGuard) {
                                      }};
     EXPECT_TRUE(eventually(5s, [&] { return calls == 1; }));
     EXPECT_EQ(extended, 0);
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(Loss, MayBeAnsweredByDestroyingGuardAndClient) {
@@ -149,4 +148,4 @@ TEST_P(Loss, OfOneIsNotDelayedByTheListenersOfOthers) {
 OVER_MODELS_WHERE(of.has_ttl, Loss);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -3,7 +3,7 @@
 #include <tranca/detail/caller.hpp>
 #include <tranca/detail/lock.hpp>
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 /// Acquires by tranca::async, and waits for the completion: the asynchronous front keeps the same contract.
@@ -301,4 +301,4 @@ const std::vector<model>& models() {
     return all;
 }
 
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -5,12 +5,7 @@
 // Another primitive joins by an entry in models.cpp; no test changes.
 #pragma once
 
-#include "support/raw_client.hpp"
-
-namespace tranca::contract {
-
-using testing::raw_client;
-using namespace std::chrono_literals;
+namespace tranca::testing {
 
 /// What a test may ask of a primitive that is to be made.
 struct wish {
@@ -71,4 +66,4 @@ struct model {
 /// Every primitive that keeps the contract.
 [[nodiscard]] const std::vector<model>& models();
 
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -1,10 +1,8 @@
 // A name is bytes: none of them is a format, a blank, an end or a line break.
 #include "contract/contract.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using namespace std::string_literals;
 
 class Names : public contract {
 protected:
@@ -63,7 +61,7 @@ TEST_P(Names, StandInErrorsShortAndReadable) {
     const auto failure = error_of([&] { return orphan.acquire(); });
     const std::string text = failure.what();
     EXPECT_LT(text.size(), 600u);
-    EXPECT_THAT(text, ::testing::HasSubstr("a\\x0d\\x0ab\\x00c\\x1b[31mzzz"));
+    EXPECT_THAT(text, HasSubstr("a\\x0d\\x0ab\\x00c\\x1b[31mzzz"));
 }
 
 OVER_EVERY_MODEL(Names);
@@ -97,7 +95,7 @@ OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 
 // Neighbours whose keys could be taken for one another's helpers.
 TEST(NeighbouringNames, AreHeldAtTheSameTime) {
-    client redis{testing::fresh().url()};
+    client redis{fresh().url()};
     std::vector<guard> held;
     held.push_back(ladder::fair_semaphore{redis, "s", 1}.acquire());
     for (const std::string other : {"s:owner", "s:counter", "s:q", "{s}"})
@@ -111,4 +109,4 @@ TEST(NeighbouringNames, AreHeldAtTheSameTime) {
 }
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

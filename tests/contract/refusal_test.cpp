@@ -1,12 +1,8 @@
 // What is out of range is refused with a text that names it, before anything is sent.
 #include "contract/contract.hpp"
-#include "support/monitor_reader.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using ::testing::HasSubstr;
-using testing::monitor_reader;
 
 // Fractions of a millisecond cannot be said where the server counts whole ones.
 using microseconds = std::chrono::microseconds;
@@ -24,10 +20,9 @@ protected:
         EXPECT_FALSE(failure->temporary());
     }
 
-    void TearDown() override { EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty()); }
+    void TearDown() override { EXPECT_THAT(monitor.take_names(), IsEmpty()); }
 
     monitor_reader monitor{server};
-    const monitor_reader::mark_type mark{monitor.mark()};
 };
 
 TEST_P(Refusal, OfABadName) {
@@ -58,4 +53,4 @@ TEST_P(Refusal, OfANumberOutOfRange) {
 OVER_EVERY_MODEL(Refusal);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -1,13 +1,8 @@
 // Every way a release can go, told apart, and none of them twice.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
-#include "support/monitor_reader.hpp"
-#include "support/process.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::monitor_reader;
 
 class Release : public contract {};
 
@@ -15,7 +10,7 @@ TEST_P(Release, AnswersReleasedExactlyOnce) {
     auto held = make().acquire();
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_FALSE(held);
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_EQ(held.release(), release_result::expired);
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
@@ -24,16 +19,14 @@ TEST_P(Release, IsOneRoundTripAndNothingAfterwards) {
     const auto primitive = make();
     warm_up(primitive);
     monitor_reader monitor{server};
-    auto mark = monitor.mark();
     {
         auto held = primitive.acquire();
-        mark = monitor.mark();
+        monitor.take();
         held.release();
-        EXPECT_EQ(names(monitor.commands_since(mark)).size(), 1u);
-        mark = monitor.mark();
+        EXPECT_EQ(monitor.take_names().size(), 1u);
         held.release();
     }
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
 }
 
 TEST_P(Release, OfWhatIsGoneAnswersExpired) {
@@ -42,7 +35,7 @@ TEST_P(Release, OfWhatIsGoneAnswersExpired) {
     EXPECT_EQ(held.release(), release_result::expired);
     EXPECT_EQ(events.count(event::kind::release_expired), 1);
     EXPECT_EQ(events.size(), 1u) << events.text();
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(Release, OfWhatAnotherHoldsLeavesItAlone) {
@@ -58,7 +51,7 @@ TEST_P(Release, OfWhatAnotherHoldsLeavesItAlone) {
 
 TEST_P(Release, OfWhatIsNoLongerOursByTypeAnswersTaken) {
     auto held = make().acquire();
-    testing::make_wrong_type(server, of.key_of(name));
+    make_wrong_type(server, of.key_of(name));
     EXPECT_EQ(held.release(), release_result::taken);
     EXPECT_EQ(raw.must({"LLEN", of.key_of(name)}), 1);
     EXPECT_EQ(events.count(event::kind::release_taken), 1);
@@ -70,7 +63,7 @@ TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
     auto held = make_on(hasty, {.ttl = 30s}).acquire();
     const stopwatch since_start;
     {
-        const auto frozen = testing::frozen(server);
+        const auto freeze = frozen(server);
         EXPECT_EQ(held.release(), release_result::unknown);
         EXPECT_FALSE(held);
         EXPECT_LT(since_start.elapsed(), 1s);
@@ -79,18 +72,18 @@ TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
     // What was sent first runs when the server goes on, so that the second finds nothing left: once it is answered in
     // so short a time.
     EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_TRUE(make().try_acquire());
 }
 
 TEST_P(Release, SurvivesConnectionsThatTheServerClosed) {
     for (int i = 0; i < 5; ++i) {
         auto held = make().acquire();
-        testing::kill_connections(server);
+        kill_connections(server);
         EXPECT_TRUE(held.extend());
-        testing::kill_connections(server);
+        kill_connections(server);
         EXPECT_EQ(held.release(), release_result::released);
-        testing::kill_connections(server);
+        kill_connections(server);
     }
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
@@ -98,18 +91,18 @@ TEST_P(Release, SurvivesConnectionsThatTheServerClosed) {
 TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
     const client elsewhere{server.url(5)};
     auto held = make_on(elsewhere).acquire();
-    testing::kill_connections(server);
+    kill_connections(server);
     EXPECT_TRUE(held.extend());
-    testing::kill_connections(server);
+    kill_connections(server);
     EXPECT_TRUE(rival_on(elsewhere).try_acquire().busy());
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 // A deadlock would hang this process: it is a child that tries.
 TEST_P(Release, TellsItsEventsWithNothingLocked) {
-    testing::child_process child{[&] {
+    child_process child{[&] {
         guard held;
         std::atomic<int> told{0};
         client_options options;
@@ -126,10 +119,10 @@ TEST_P(Release, TellsItsEventsWithNothingLocked) {
         EXPECT_EQ(held.release(), release_result::expired);
         EXPECT_EQ(told, 1);
     }};
-    EXPECT_EQ(child.wait(10s), testing::exited(0));
+    EXPECT_EQ(child.wait(10s), exited(0));
 }
 
 OVER_EVERY_MODEL(Release);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

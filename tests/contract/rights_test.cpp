@@ -1,12 +1,8 @@
 // An account that may not do everything, and keys that hold something else.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::account;
-using ::testing::HasSubstr;
 
 class Rights : public contract {
 protected:
@@ -27,16 +23,16 @@ protected:
             }
             EXPECT_EQ(held.release(), release_result::released) << "taken, and not given back without " << lacking;
         }
-        EXPECT_THAT(keys_left(), ::testing::IsEmpty()) << lacking;
+        EXPECT_THAT(keys_left(), IsEmpty()) << lacking;
         raw.flush();
     }
 };
 
 TEST_P(Rights, WithoutScriptsAreToldAtOnceAndTakeNothing) {
-    const auto user = testing::without(server, {"@scripting"});
+    const auto user = without(server, {"@scripting"});
     const client limited{user.url()};
     EXPECT_TRUE(fails_with(errc::no_permission, "NOPERM", [&] { return make_on(limited).acquire(); }));
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(Rights, WithoutAnyOneCommandAreEnoughOrToldAtOnce) {
@@ -47,7 +43,7 @@ TEST_P(Rights, WithoutAnyOneCommandAreEnoughOrToldAtOnce) {
           "ttl",         "multi",     "exec",          "zadd",      "zrem",  "zrank",  "zremrangebyscore",
           "zinterstore", "incr",      "hset",          "hget",      "hdel",  "hmget",  "zcard",
           "zscore",      "zrevrange", "zrangebyscore", "pexpireat", "hlen",  "exists", "del"})
-        works_or_fails_early(testing::without(server, {command}), command);
+        works_or_fails_early(without(server, {command}), command);
 }
 
 // Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which does not tell.
@@ -55,7 +51,7 @@ TEST_P(Rights, ToGiveBackAndToRenewAreTriedWhileAnotherHoldsToo) {
     const bool tells = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
     if (of.polls || !tells) return;
     for (const std::string command : {"del", "pexpire"}) {
-        const auto user = testing::without(server, {command});
+        const auto user = without(server, {command});
         const client limited{user.url()};
         const auto one = make_on(limited);
         occupy();
@@ -76,8 +72,8 @@ TEST_P(Rights, ToGiveBackAndToRenewAreTriedWhileAnotherHoldsToo) {
 }
 
 TEST_P(Rights, WithoutClientCommandsOrChannelsAreEnough) {
-    for (const auto& user : {testing::without(server, {"client", "info", "hello"}),
-                             testing::rights(server, {"~*", "resetchannels", "+@all"})}) {
+    for (const auto& user :
+         {without(server, {"client", "info", "hello"}), rights(server, {"~*", "resetchannels", "+@all"})}) {
         const client limited{user.url()};
         auto held = make_on(limited).acquire();
         EXPECT_EQ(held.release(), release_result::released);
@@ -85,8 +81,8 @@ TEST_P(Rights, WithoutClientCommandsOrChannelsAreEnough) {
 }
 
 TEST_P(Rights, ToTheMainKeyAloneAreEnoughOrToldAtOnce) {
-    works_or_fails_early(testing::rights(server, {"~" + of.key_of(name), "&*", "+@all"}), "other keys");
-    works_or_fails_early(testing::rights(server, {"~elsewhere:*", "&*", "+@all"}), "its key");
+    works_or_fails_early(rights(server, {"~" + of.key_of(name), "&*", "+@all"}), "other keys");
+    works_or_fails_early(rights(server, {"~elsewhere:*", "&*", "+@all"}), "its key");
 }
 
 // Every command a primitive needs is one it sends: an account with these and no other gets all done.
@@ -97,9 +93,9 @@ TEST_P(Rights, AreAllUsedThatAreDocumented) {
         "+zscore +zrange +zrevrange +zrangebyscore +hget +hmget +hset +hdel +hlen +pexpireat +xadd "
         "+setrange +setbit +bitpos +zcount +hincrby"};
     using word = std::istream_iterator<std::string>;
-    const auto user = testing::rights(server, {word{rules}, word{}});
+    const auto user = rights(server, {word{rules}, word{}});
     const client limited{user.url()};
-    testing::flush_scripts(server);
+    flush_scripts(server);
     auto held = make_on(limited).acquire();
     EXPECT_TRUE(held.extend());
     EXPECT_TRUE(rival_on(limited).try_acquire().busy());
@@ -112,7 +108,7 @@ class ForeignKey : public contract {};
 
 TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
     const auto key = of.key_of(name);
-    testing::make_wrong_type(server, key);
+    make_wrong_type(server, key);
     guard held;
     const stopwatch since_start;
     const auto failure = thrown_by([&] { held = make().try_acquire_for(30ms); });
@@ -129,7 +125,7 @@ OVER_EVERY_MODEL(ForeignKey);
 
 // A lock somebody made without a time is somebody's: only timeout_lock, whose book says so, gives it one.
 TEST(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
-    auto& server = testing::fresh();
+    auto& server = fresh();
     auto raw = server.raw();
     client redis{server.url()};
     raw.set("lock:thing", "foreign");
@@ -145,7 +141,7 @@ TEST(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
 
 // TTL answers 0 in the last half second of a lock: that one has a time, though the book's first printing renewed it.
 TEST(KeyWithoutTtl, IsNotTakenForOneThatIsAboutToExpire) {
-    auto& server = testing::fresh();
+    auto& server = fresh();
     auto raw = server.raw();
     client redis{server.url()};
     const ladder::timeout_lock lock{redis, "thing", {.lease = {.ttl = 60s}}};
@@ -154,4 +150,4 @@ TEST(KeyWithoutTtl, IsNotTakenForOneThatIsAboutToExpire) {
 }
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

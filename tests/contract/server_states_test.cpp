@@ -1,14 +1,8 @@
 // A server that is not well: what passes is waited out, what does not is told, nothing is left behind.
 #include "contract/contract.hpp"
-#include "support/fake_server.hpp"
-#include "support/faults.hpp"
-#include "support/replica_pair.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::fault;
-using testing::redis_server;
 
 class ServerState : public contract {
 protected:
@@ -37,7 +31,7 @@ protected:
             // A server that has just recovered may still be silent for a while.
             EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
         }
-        EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+        EXPECT_THAT(keys_left(), IsEmpty());
     }
 
     /// A holder extends and releases while the state lasts for a moment.
@@ -54,35 +48,35 @@ protected:
             const auto ending = ends_soon(state);
             EXPECT_EQ(held.release(), release_result::released);
         }
-        EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+        EXPECT_THAT(keys_left(), IsEmpty());
         EXPECT_EQ(events.size(), 0u) << events.text();
     }
 };
 
-TEST_P(ServerState, WithoutReplicasPasses) { passes(testing::no_replicas, errc::no_replicas); }
-TEST_P(ServerState, OfAReplicaPasses) { passes(testing::demoted, errc::read_only); }
-TEST_P(ServerState, BusyWithAScriptPasses) { passes(testing::busy_script, errc::busy_script); }
-TEST_P(ServerState, LoadingPasses) { passes(testing::loading, errc::loading); }
-TEST_P(ServerState, WithoutMemoryPasses) { passes(testing::out_of_memory, errc::out_of_memory); }
-TEST_P(ServerState, WithoutDiskPasses) { passes(testing::disk_error, errc::misconf); }
-TEST_P(ServerState, OfAbsencePasses) { passes(testing::unreachable, errc::connect_failed); }
+TEST_P(ServerState, WithoutReplicasPasses) { passes(no_replicas, errc::no_replicas); }
+TEST_P(ServerState, OfAReplicaPasses) { passes(demoted, errc::read_only); }
+TEST_P(ServerState, BusyWithAScriptPasses) { passes(busy_script, errc::busy_script); }
+TEST_P(ServerState, LoadingPasses) { passes(loading, errc::loading); }
+TEST_P(ServerState, WithoutMemoryPasses) { passes(out_of_memory, errc::out_of_memory); }
+TEST_P(ServerState, WithoutDiskPasses) { passes(disk_error, errc::misconf); }
+TEST_P(ServerState, OfAbsencePasses) { passes(unreachable, errc::connect_failed); }
 
 TEST_P(ServerState, OfAbsenceIsOutlivedByAWaitWithoutEnd) {
     const auto primitive = make();
     warm_up(primitive);
-    auto gone = testing::unreachable(server);
+    auto gone = unreachable(server);
     const auto ending = ends_soon(gone);
     auto held = primitive.acquire();
     EXPECT_TRUE(held);
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_P(ServerState, WithoutReplicasIsOutlivedByAHolder) { holder_outlives(testing::no_replicas); }
-TEST_P(ServerState, OfAReplicaIsOutlivedByAHolder) { holder_outlives(testing::demoted); }
+TEST_P(ServerState, WithoutReplicasIsOutlivedByAHolder) { holder_outlives(no_replicas); }
+TEST_P(ServerState, OfAReplicaIsOutlivedByAHolder) { holder_outlives(demoted); }
 
 TEST_P(ServerState, WithoutMemoryLetsAHolderExtendAndRelease) {
     auto held = make().acquire();
-    const auto full = testing::out_of_memory(server);
+    const auto full = out_of_memory(server);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(holders(), 0);
@@ -92,7 +86,7 @@ TEST_P(ServerState, ThatFailsAReleaseForTooLongIsUnknown) {
     const client hasty{server.url() + "?command_timeout=150ms", events.options()};
     auto held = make_on(hasty, {.ttl = 60s}).acquire();
     {
-        const auto state = testing::no_replicas(server);
+        const auto state = no_replicas(server);
         EXPECT_EQ(held.release(), release_result::unknown);
         EXPECT_EQ(holders(), 1);
     }
@@ -103,22 +97,22 @@ TEST_P(ServerState, ThatFailsAReleaseForTooLongIsUnknown) {
 
 TEST_P(ServerState, WithoutItsScriptsIsSentThemAgain) {
     for (int i = 0; i < 3; ++i) {
-        testing::flush_scripts(server);
+        flush_scripts(server);
         auto held = make().acquire();
-        testing::flush_scripts(server);
+        flush_scripts(server);
         EXPECT_TRUE(held.extend());
-        testing::flush_scripts(server);
+        flush_scripts(server);
         EXPECT_EQ(held.release(), release_result::released);
-        testing::flush_scripts(server);
+        flush_scripts(server);
         { const auto dropped = make().acquire(); }
-        EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+        EXPECT_THAT(keys_left(), IsEmpty());
     }
 }
 
 TEST_P(ServerState, WithTooManyClientsPasses) {
     const client newcomer = another_client();
     const auto primitive = make_on(newcomer);
-    auto full = testing::too_many_clients(server);
+    auto full = too_many_clients(server);
     EXPECT_TRUE(fails_with(errc::max_clients, [&] { return primitive.try_acquire(); }));
     const auto ending = ends_soon(full);
     EXPECT_TRUE(primitive.try_acquire_for(20s));
@@ -134,7 +128,7 @@ TEST_P(ServerState, RestartedMeanwhileIsNoticed) {
 }
 
 TEST_P(ServerState, ThatNeverKeepsAScriptIsAnErrorAndNoLoop) {
-    testing::fake_server forgetful{testing::after_handshake(testing::always("-NOSCRIPT No matching script.\r\n"))};
+    fake_server forgetful{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
     const client newcomer{forgetful.url()};
     EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomer).try_acquire_for(10s); }));
     EXPECT_LE(forgetful.commands("EVAL|EVALSHA|SCRIPT"), 12u);
@@ -142,7 +136,7 @@ TEST_P(ServerState, ThatNeverKeepsAScriptIsAnErrorAndNoLoop) {
 
 TEST_P(ServerState, ThatEvictedTheKeyIsNoticed) {
     auto held = make().acquire();
-    const auto evicted = testing::evict_keys_with_ttl(server);
+    const auto evicted = evict_keys_with_ttl(server);
     EXPECT_EQ(held.extend(), evicted == 0);  // what has no ttl stays
     EXPECT_EQ(static_cast<bool>(held), evicted == 0);
     EXPECT_EQ(holders(), evicted == 0 ? 1 : 0);
@@ -153,11 +147,11 @@ OVER_EVERY_MODEL(ServerState);
 /// These take a second each.
 class SlowServerState : public ServerState {};
 
-TEST_P(SlowServerState, BusyWithAScriptIsOutlivedByAHolder) { holder_outlives(testing::busy_script); }
-TEST_P(SlowServerState, WithoutDiskIsOutlivedByAHolder) { holder_outlives(testing::disk_error); }
+TEST_P(SlowServerState, BusyWithAScriptIsOutlivedByAHolder) { holder_outlives(busy_script); }
+TEST_P(SlowServerState, WithoutDiskIsOutlivedByAHolder) { holder_outlives(disk_error); }
 
 TEST_P(SlowServerState, SwitchedOverToAnotherMasterIsFollowed) {
-    testing::replica_pair pair;
+    replica_pair pair;
     const client through{pair.url()};
     const auto primitive = make_on(through, {.ttl = 60s});
     auto held = primitive.acquire();
@@ -180,7 +174,7 @@ TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
     event_log told;
     const client hasty{server.url() + "?command_timeout=200ms&connect_timeout=200ms", told.options()};
     guard held = make_on(hasty, {.ttl = 60s}).acquire();
-    const auto gone = testing::unreachable(server);
+    const auto gone = unreachable(server);
     const stopwatch since_start;
     held = {};
     EXPECT_LT(since_start.elapsed(), 2s);
@@ -190,11 +184,11 @@ TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
 
 TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServerAndIsTold) {
     const client hasty = another_client("?command_timeout=200ms&connect_timeout=200ms");
-    const auto gone = testing::unreachable(server);
+    const auto gone = unreachable(server);
     const auto failure = error_of([&] { return make_on(hasty).acquire(); });
     EXPECT_EQ(failure.reason(), errc::connect_failed);
     EXPECT_FALSE(failure.in_doubt());
-    EXPECT_THAT(failure.what(), ::testing::HasSubstr(std::to_string(server.port())));
+    EXPECT_THAT(failure.what(), HasSubstr(std::to_string(server.port())));
 }
 
 OVER_EVERY_MODEL(DeathOfTheServer);
@@ -204,7 +198,7 @@ class DeathWithinTheLease : public contract {};
 TEST_P(DeathWithinTheLease, BoundsTheDestructorByWhatIsLeft) {
     const client patient = another_client("?command_timeout=30s");
     guard held = make_on(patient, {.ttl = 400ms}).acquire();
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     const stopwatch since_start;
     held = {};
     EXPECT_LT(since_start.elapsed(), 3s);
@@ -213,4 +207,4 @@ TEST_P(DeathWithinTheLease, BoundsTheDestructorByWhatIsLeft) {
 OVER_MODELS_WHERE(of.has_ttl, DeathWithinTheLease);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

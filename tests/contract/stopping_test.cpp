@@ -1,12 +1,8 @@
 // A stop request ends a wait at once and leaves nothing behind.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
-#include "support/monitor_reader.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::monitor_reader;
 
 class Stopping : public contract {
 protected:
@@ -31,11 +27,10 @@ TEST_P(Stopping, BeforehandSendsNothing) {
     warm_up(primitive);
     stop.request_stop();
     monitor_reader monitor{server};
-    const auto mark = monitor.mark();
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
     EXPECT_TRUE(primitive.try_acquire_for(10s, stop.get_token()).busy());
     EXPECT_TRUE(primitive.try_acquire_until(clock::now() + 10s, stop.get_token()).busy());
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
 }
 
 TEST_P(Stopping, EndsAWaitWithoutLimitByAnError) {
@@ -61,7 +56,7 @@ TEST_P(Stopping, EndsAWaitWithALimitByNothing) {
 TEST_P(Stopping, EndsAWaitForAServerStateToPass) {
     const auto primitive = make({.poll = 1h});
     warm_up(primitive);
-    auto refusing = testing::no_replicas(server);
+    auto refusing = no_replicas(server);
     const std::jthread other{[&] {
         auto own = server.raw();
         EXPECT_TRUE(eventually(10s, [&] { return std::stoll(own.info("total_error_replies")) >= 1; }));
@@ -113,7 +108,7 @@ TEST_P(ClosingClient, LeavesItsGuardsInForce) {
     EXPECT_FALSE(held.lost().stop_requested());
     EXPECT_EQ(holders(), 1);
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_EQ(told.size(), 0u) << told.text();
 }
 
@@ -133,4 +128,4 @@ TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
 OVER_EVERY_MODEL(ClosingClient);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

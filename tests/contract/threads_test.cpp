@@ -1,19 +1,13 @@
 // Primitives, guards and lockables shared by threads.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
-#include "support/overlap_counter.hpp"
-#include "support/seed.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
-using testing::overlap_counter;
-using testing::overlap_scope;
-
-constexpr std::size_t thread_count = 6;
+constexpr std::size_t worker_count = 6;
 
 /// Runs `work(number)` on that many threads and waits for them.
-void on_threads(const std::function<void(std::size_t)>& work, std::size_t count = thread_count) {
+void on_threads(const std::function<void(std::size_t)>& work, std::size_t count = worker_count) {
     std::vector<std::jthread> threads;
     for (std::size_t i = 0; i < count; ++i)
         threads.emplace_back([&work, i] { work(i); });
@@ -38,21 +32,21 @@ TEST_P(SharedByThreads, AGuardIsReleasedByExactlyOneOfThem) {
 }
 
 TEST_P(SharedByThreads, AClientMayGoAtAnyMomentOfTheirWaits) {
-    std::mt19937_64 random{testing::seed("closing")};
+    std::mt19937_64 random{seed("closing")};
     occupy();
     for (int round = 0; round < 10; ++round) {
         std::optional<client> closing{std::in_place, server.url()};
         const auto primitive = make_on(*closing);
         std::atomic<int> stopped{0};
         std::vector<std::jthread> waiters;
-        for (std::size_t i = 0; i < thread_count; ++i)
+        for (std::size_t i = 0; i < worker_count; ++i)
             waiters.emplace_back([&] {
                 if (fails_with(errc::stopped, [&] { return primitive.acquire(); })) ++stopped;
             });
         std::this_thread::sleep_for(std::chrono::microseconds{random() % 3'000});
         closing.reset();
         waiters.clear();
-        EXPECT_EQ(stopped, static_cast<int>(thread_count));
+        EXPECT_EQ(stopped, static_cast<int>(worker_count));
     }
     EXPECT_TRUE(is_foreign());
 }
@@ -71,7 +65,7 @@ TEST_P(Crowd, IsLetInOneAtATimeByALockable) {
         }
     });
     EXPECT_EQ(overlap.overruns(), 0u);
-    EXPECT_EQ(overlap.entries(), thread_count * 20);
+    EXPECT_EQ(overlap.entries(), worker_count * 20);
     EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
@@ -94,12 +88,12 @@ TEST_P(Crowd, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
     std::atomic<bool> done{false};
     std::jthread killer{[&] {
         while (!done) {
-            testing::kill_connections(server);
+            kill_connections(server);
             std::this_thread::sleep_for(2ms);  // the pace of the killing
         }
     }};
     on_threads([&](std::size_t) {
-        const testing::deadline end{20s};
+        const deadline end{20s};
         for (int entered = 0; entered < 15 && !end.expired();) {
             guard held;
             // Cut twice in a row is an error that is told; what matters is that nobody is let in beside another.
@@ -117,7 +111,7 @@ TEST_P(Crowd, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
 
 OVER_MODELS_WHERE(of.is_exact, Crowd);
 
-using LockablesOfTwoNames = testing::redis_fixture;
+using LockablesOfTwoNames = redis_fixture;
 
 TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
     const client redis{server.url()};
@@ -140,7 +134,7 @@ class WatchedByThreads : public contract {};
 // Timers, tellers, releases and destructions of guards and clients in every order.
 TEST_P(WatchedByThreads, GuardsMayGoAtTheMomentTheyAreLost) {
     on_threads([&](std::size_t worker) {
-        std::mt19937_64 random{testing::seed("loss " + std::to_string(worker))};
+        std::mt19937_64 random{seed("loss " + std::to_string(worker))};
         for (int i = 0; i < 30; ++i) {
             const client own{server.url()};
             std::atomic<int> calls{0};
@@ -175,4 +169,4 @@ TEST_P(WatchedByThreads, ManyLeasesCostTwoThreadsAndNoMoreConnectionsThanThreads
 OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

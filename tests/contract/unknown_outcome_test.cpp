@@ -1,16 +1,8 @@
 // An attempt whose answer is lost: a guard or an error, never "busy", and nothing is left behind.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::any_command;
-using testing::command_match;
-using testing::ending;
-using testing::named;
-using testing::nth;
 
 class UnknownOutcome : public contract {
 protected:
@@ -67,7 +59,7 @@ protected:
 
     [[nodiscard]] command_match granting() const { return nth(of.commands.grant_number, named(of.commands.grant)); }
 
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     client through{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms", events.options()};
     acquirable primitive{make_on(through, {.ttl = 60s})};
     std::size_t commands{0};  // of one attempt that succeeds
@@ -101,7 +93,7 @@ TEST_P(UnknownOutcome, OfAnyCommandThatIsLostOnItsWay) {
 
 TEST_P(UnknownOutcome, OfCommandsCutInTheMiddle) {
     for (std::size_t bytes = 1; bytes < 200; bytes += 23) {
-        proxy.cut_after(bytes, testing::direction::to_server);
+        proxy.cut_after(bytes, direction::to_server);
         attempt("after " + std::to_string(bytes) + " bytes");
     }
 }
@@ -123,7 +115,7 @@ TEST_P(UnknownOutcome, IsInDoubtWhenItsUndoingIsNotAnswered) {
 
 TEST_P(UnknownOutcome, OnAFrozenServerIsAnErrorAndUndoneWhenItGoesOn) {
     {
-        const auto frozen = testing::frozen(server);
+        const auto freeze = frozen(server);
         const stopwatch since_start;
         const auto failure = error_of([&] { return primitive.try_acquire(); });
         EXPECT_LT(since_start.elapsed(), 2s);
@@ -135,7 +127,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerIsAnErrorAndUndoneWhenItGoesOn) {
 }
 
 TEST_P(UnknownOutcome, OnAFrozenServerOfAWaitEndsInTime) {
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     const stopwatch since_start;
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire_for(300ms); }));
     EXPECT_LT(since_start.elapsed(), 2s);
@@ -143,7 +135,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerOfAWaitEndsInTime) {
 
 // All threads of a process at the same time, however many they are.
 TEST_P(UnknownOutcome, OnAFrozenServerEndsWaitsWithoutADeadline) {
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     const stopwatch since_start;
     {
         std::vector<std::jthread> threads;
@@ -157,7 +149,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerEndsWaitsWithoutADeadline) {
 TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     const auto first = make_on(newcomer);
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     const auto failure = error_of([&] { return first.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_FALSE(failure.in_doubt());
@@ -165,19 +157,19 @@ TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
 
 TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsRepeatedByAWait) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
-    auto frozen = testing::frozen(server);
+    auto freeze = frozen(server);
     const std::jthread thaw{[&] {
         std::this_thread::sleep_for(450ms);  // longer than the time limit
-        frozen.end();
+        freeze.end();
     }};
     EXPECT_TRUE(make_on(newcomer).try_acquire_for(10s));
 }
 
 TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
-    auto frozen = testing::frozen(server);
+    auto freeze = frozen(server);
     const std::jthread thaw{[&] {
         std::this_thread::sleep_for(600ms);  // longer than two attempts with their time limits
-        frozen.end();
+        freeze.end();
     }};
     {
         const auto held = primitive.try_acquire_for(20s);
@@ -189,9 +181,9 @@ TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
 TEST_P(UnknownOutcome, LeavesNoAnswerForTheNextCommand) {
     of.occupy(raw, "other");
     const auto other = make_on(through, {.name = "other"});
-    auto frozen = testing::frozen(server);
+    auto freeze = frozen(server);
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire(); }));
-    frozen.end();
+    freeze.end();
     EXPECT_TRUE(other.try_acquire_for(0ms).busy());
     EXPECT_EQ(of.owner(raw, "other"), "foreign");
 }
@@ -201,7 +193,7 @@ OVER_EVERY_MODEL(UnknownOutcome);
 class LateGrant : public contract {};
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
@@ -209,12 +201,12 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_FALSE(failure.in_doubt());
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 // Whatever comes after the grant (giving an entrance back, for one) takes time off the lease.
 TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
@@ -235,4 +227,4 @@ TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
 OVER_MODELS_WHERE(of.has_ttl, LateGrant);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

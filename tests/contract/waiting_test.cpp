@@ -1,11 +1,8 @@
 // How long a caller waits: exactly one attempt without time, never past the deadline, a last attempt at it.
 #include "contract/contract.hpp"
-#include "support/monitor_reader.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
-
-using testing::monitor_reader;
 
 class Waiting : public contract {
 protected:
@@ -59,7 +56,6 @@ TEST_P(Waiting, ForANegativeTimeIsRefusedBeforeAnythingIsSent) {
     const auto primitive = make();
     warm_up(primitive);
     monitor_reader monitor{server};
-    const auto mark = monitor.mark();
     for (const milliseconds wait : {-1ms, milliseconds{-24h}, milliseconds::min()})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return primitive.try_acquire_for(wait); }));
     using limits = std::numeric_limits<double>;
@@ -67,7 +63,7 @@ TEST_P(Waiting, ForANegativeTimeIsRefusedBeforeAnythingIsSent) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] {
             return primitive.try_acquire_for(std::chrono::duration<double>{wait});
         })) << wait;
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::IsEmpty());
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
 }
 
 TEST_P(Waiting, ForMoreThanForEverIsForEver) {
@@ -84,7 +80,7 @@ TEST_P(Waiting, ForMoreThanForEverIsForEver) {
 TEST_P(Waiting, ForLessThanAMillisecondIsRoundedUp) {
     occupy();
     const auto primitive = make();
-    const testing::stopwatch since_start;
+    const stopwatch since_start;
     EXPECT_TRUE(primitive.try_acquire_for(std::chrono::duration<double>{1e-9}).busy());
     EXPECT_GE(since_start.elapsed(), 1ms);
 }
@@ -160,4 +156,4 @@ OVER_MODELS_WHERE(of.has_ttl, WaitingWithTtl);
 OVER_MODELS_WHERE(of.polls, WaitingAtRest);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

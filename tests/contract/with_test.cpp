@@ -1,8 +1,7 @@
 // with(): the body runs only while held, and a loss is never passed over in silence.
 #include "contract/contract.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::contract {
+namespace tranca::testing {
 namespace {
 
 class With : public contract {};
@@ -15,7 +14,7 @@ TEST_P(With, RunsTheBodyWhileHeldAndReleases) {
         EXPECT_EQ(holders(), 1);
     });
     EXPECT_TRUE(ran);
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(With, ReturnsWhatTheBodyReturns) {
@@ -32,7 +31,7 @@ TEST_P(With, ReturnsWhatTheBodyReturns) {
 
 TEST_P(With, LetsTheBodysExceptionThrough) {
     EXPECT_THROW(with(make(), [] { throw std::runtime_error{"mine"}; }), std::runtime_error);
-    EXPECT_THAT(keys_left(), ::testing::IsEmpty());
+    EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(With, LetsTheBodysExceptionThroughAlsoWhenTheLockIsGone) {
@@ -82,7 +81,7 @@ TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
     bool ran = false;
     const client hasty = another_client("?command_timeout=100ms&connect_timeout=100ms");
     const auto primitive = make_on(hasty);
-    const auto gone = testing::unreachable(server);
+    const auto gone = unreachable(server);
     EXPECT_THROW(with(primitive, [&] { ran = true; }), error);
     EXPECT_FALSE(ran);
 }
@@ -113,4 +112,4 @@ TEST_P(WithTtl, ForgivesABodyThatReleasedInTimeAndWentOnForLonger) {
 OVER_MODELS_WHERE(of.is_sample, WithTtl);
 
 }  // namespace
-}  // namespace tranca::contract
+}  // namespace tranca::testing

@@ -1,19 +1,11 @@
 // What fairness::on promises: the order of arrival, and that nobody holds up the others for long.
-#include "support/deadline.hpp"
-#include "support/process.hpp"
-#include "support/redis_fixture.hpp"
 
-namespace tranca::fairness_test {
+namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using testing::child_process;
-using testing::eventually;
-using testing::stopwatch;
 
 constexpr milliseconds at_once{2'000};  // less than the 5 s after which a waiter that was not woken asks by itself
 
-class fair_fixture : public testing::redis_fixture {
+class fair_fixture : public redis_fixture {
 protected:
     [[nodiscard]] bool queued(const std::string& name, std::int64_t count) {
         return eventually(10s, [&] { return raw.must({"ZCARD", "{" + name + "}:queue"}).integer == count; });
@@ -84,7 +76,7 @@ TEST_P(Fairness, ServesWaitersInTheOrderOfTheirArrival) {
         EXPECT_GT(raw.pttl(key), 0) << key << " would stay for ever";
     held.release();
     waiters.clear();
-    EXPECT_THAT(order, ::testing::ElementsAre(0, 1, 2, 3, 4, 5));
+    EXPECT_THAT(order, ElementsAre(0, 1, 2, 3, 4, 5));
     EXPECT_TRUE(std::ranges::is_sorted(fences)) << ::testing::PrintToString(fences);
 }
 
@@ -126,8 +118,8 @@ TEST_P(Fairness, WaitsForSilentWaitersNoLongerThanOneWaiterLease) {
         }
         return took;
     };
-    EXPECT_TRUE(testing::once_below(waiter_lease + 400ms, [&] { return next_waits(1, true); }));
-    EXPECT_TRUE(testing::once_below(waiter_lease + 400ms, [&] { return next_waits(3, false); }));
+    EXPECT_TRUE(once_below(waiter_lease + 400ms, [&] { return next_waits(1, true); }));
+    EXPECT_TRUE(once_below(waiter_lease + 400ms, [&] { return next_waits(3, false); }));
 }
 
 // The wake-up may have reached a waiter that gives up in the same moment.
@@ -208,7 +200,7 @@ TEST_F(FairSemaphore, ServesABigRequestInItsTurn) {
     }};
     ASSERT_TRUE(queued(2));
     two.release();
-    EXPECT_TRUE(testing::throughout(200ms, [&] { return served == 0; })) << "two are free, the first one wants three";
+    EXPECT_TRUE(throughout(200ms, [&] { return served == 0; })) << "two are free, the first one wants three";
     one.release();
 }
 
@@ -238,4 +230,4 @@ TEST_F(FairSemaphore, LetsNobodyWaitForMorePermitsThanALoweredLimitAllows) {
 }
 
 }  // namespace
-}  // namespace tranca::fairness_test
+}  // namespace tranca::testing

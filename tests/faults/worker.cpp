@@ -244,10 +244,10 @@ int main(int count, char** words) {
         if (count != 2) throw std::runtime_error{"the settings are missing"};
         std::signal(SIGTERM, [](int) { is_to_end = true; });
         const auto settings = nlohmann::json::parse(words[1]).get<workload_settings>();
-        const auto descriptors = tranca::testing::open_descriptors(), threads = tranca::testing::threads();
+        const auto descriptors = tranca::testing::open_descriptors(), threads = tranca::testing::thread_count();
         run(settings);
         const bool is_clean = tranca::testing::eventually(2s, [&] {
-            return tranca::testing::open_descriptors() <= descriptors && tranca::testing::threads() <= threads;
+            return tranca::testing::open_descriptors() <= descriptors && tranca::testing::thread_count() <= threads;
         });
         if (!is_clean) report_leftover(settings, "descriptors or threads of a client that was destroyed");
     } catch (const std::exception& failure) {

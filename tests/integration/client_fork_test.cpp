@@ -2,18 +2,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "support/deadline.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/process_usage.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/socket.hpp"
-#include "support/tls_certificates.hpp"
-
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 class ClientFork : public redis_fixture {
 protected:
@@ -129,9 +119,8 @@ TEST_F(ClientFork, EndsNoWaitOfTheParentByAStopRequestInTheChild) {
 
 // Not even the closing message of TLS is sent: it would end the parent's session.
 TEST_F(ClientFork, DisturbsNoTlsSessionOfTheParent) {
-    redis_server secure{{.tls = &testing::certificates()}};
-    auto redis =
-        std::optional<client>{std::in_place, secure.tls_url() + "?ca_file=" + testing::certificates().ca().native()};
+    redis_server secure{{.tls = &certificates()}};
+    auto redis = std::optional<client>{std::in_place, secure.tls_url() + "?ca_file=" + certificates().ca().native()};
     auto borrowed = std::optional{redis->pool()->borrow()};
     const auto id = id_of(*redis);
     in_child([&] {

@@ -2,19 +2,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "support/deadline.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/process_usage.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/replica_pair.hpp"
-#include "support/socket.hpp"
-#include "support/tcp_proxy.hpp"
-
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 class ClientPool : public redis_fixture {
 protected:
@@ -270,7 +259,7 @@ TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
         const auto borrowed = redis.pool()->borrow();
         const auto failure = error_of([&] { return redis.command("PING"); });
         EXPECT_EQ(failure.code(), errc::no_resources);
-        EXPECT_THAT(failure.text(), ::testing::HasSubstr("Too many open files"));
+        EXPECT_THAT(failure.text(), HasSubstr("Too many open files"));
         taken.clear();
         EXPECT_EQ(redis.command("PING").text(), "PONG");
     }};

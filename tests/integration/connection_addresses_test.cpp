@@ -3,10 +3,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/socket.hpp"
-
 namespace {
 
 // The ports of 127.0.0.1 that every name stands for, in this order.
@@ -56,8 +52,6 @@ extern "C" void freeaddrinfo(addrinfo* all) {
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 using ConnectionAddresses = redis_fixture;
 

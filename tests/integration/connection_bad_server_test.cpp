@@ -1,18 +1,8 @@
 // Peers that do not speak the Redis protocol, or not to its end: each is an error, in time and with little memory.
 #include <sys/socket.h>
 
-#include "support/deadline.hpp"
-#include "support/fake_server.hpp"
-#include "support/process_usage.hpp"
-#include "support/socket.hpp"
-
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using namespace std::string_literals;
-using ::testing::AnyOf;
-using ::testing::HasSubstr;
 
 std::string repeated(std::string_view piece, std::size_t count) {
     std::string all;

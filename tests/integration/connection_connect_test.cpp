@@ -4,20 +4,10 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include "support/deadline.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/process_usage.hpp"
-#include "support/redis_fixture.hpp"
 #include "support/signals.hpp"
-#include "support/socket.hpp"
-#include "support/temporary_directory.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
 
 class ConnectionConnect : public redis_fixture {
 protected:

@@ -1,17 +1,8 @@
 // Requests and replies of any bytes and size, in pieces, several in one write, and in RESP3.
 #include <poll.h>
 
-#include "support/deadline.hpp"
-#include "support/fake_server.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/tcp_proxy.hpp"
-
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using namespace std::string_literals;
-using ::testing::HasSubstr;
 
 class ConnectionExchange : public redis_fixture {
 protected:
@@ -32,7 +23,7 @@ TEST_F(ConnectionExchange, OfMoreThanTheServerTakesIsAnError) {
     for (int i = 0; i < 5; ++i) {
         connection one{endpoint::parse(narrow.url())};
         const auto failure = error_of([&] { return one.command(large); });
-        EXPECT_THAT(failure.reason(), ::testing::AnyOf(errc::server, errc::connection_lost)) << failure.what();
+        EXPECT_THAT(failure.reason(), AnyOf(errc::server, errc::connection_lost)) << failure.what();
         EXPECT_FALSE(one.usable() && !one.stale());
     }
 }

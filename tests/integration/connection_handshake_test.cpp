@@ -1,17 +1,7 @@
 // What every new connection says first: account, database, name.
-#include "support/deadline.hpp"
-#include "support/fake_server.hpp"
-#include "support/faults.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using namespace std::string_literals;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class ConnectionHandshake : public redis_fixture {
 protected:

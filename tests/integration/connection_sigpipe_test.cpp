@@ -1,16 +1,8 @@
 // Writing to a connection that the server has closed is an error, never a SIGPIPE.
 #include <signal.h>
 
-#include "support/deadline.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/tls_certificates.hpp"
-
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 int signals_seen = 0;
 
@@ -61,8 +53,8 @@ TEST_F(Sigpipe, ReachesNoProcessThatWritesToAClosedConnection) {
 }
 
 TEST_F(Sigpipe, ReachesNoProcessThatWritesToAClosedTlsConnection) {
-    redis_server secure{{.tls = &testing::certificates()}};
-    const auto url = secure.tls_url() + "?ca_file=" + testing::certificates().ca().native();
+    redis_server secure{{.tls = &certificates()}};
+    const auto url = secure.tls_url() + "?ca_file=" + certificates().ca().native();
     expect_no_signal(secure, {url});
 }
 

@@ -1,17 +1,8 @@
 // Time limits, also under a thousand signals a second; and that a connection which missed one is never used again.
-#include "support/deadline.hpp"
-#include "support/fake_server.hpp"
-#include "support/faults.hpp"
-#include "support/redis_fixture.hpp"
 #include "support/signals.hpp"
-#include "support/socket.hpp"
-#include "support/tcp_proxy.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
 
 class ConnectionTimeout : public redis_fixture {
 protected:

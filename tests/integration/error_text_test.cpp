@@ -1,12 +1,7 @@
 // Error texts that contain what a server said. What else they contain: unit/request_test.cpp and unit/endpoint_test.cpp.
-#include "support/fake_server.hpp"
-#include "support/redis_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 using ErrorText = ::testing::Test;
 

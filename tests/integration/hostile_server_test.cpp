@@ -1,6 +1,5 @@
 // A server that replies nonsense to a lock. Which replies are nonsense: unit/protocol_test.cpp. What a connection makes of bytes that are no
 // reply: connection_bad_server_test.cpp.
-#include "support/fake_server.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,26 +1,10 @@
 // TLS against a real server, with certificates made on the spot.
 #include <sys/socket.h>
 
-#include "support/deadline.hpp"
-#include "support/fake_server.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/process_usage.hpp"
-#include "support/redis_fixture.hpp"
 #include "support/signals.hpp"
-#include "support/socket.hpp"
-#include "support/tcp_proxy.hpp"
-#include "support/temporary_directory.hpp"
-#include "support/tls_certificates.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
-using namespace std::string_literals;
-using ::testing::AnyOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class Tls : public ::testing::Test {
 protected:

@@ -1,10 +1,8 @@
 // Beside version 0.1.0 on one server, as in a rolling upgrade. What that version sent is sent by hand, without its shortcuts.
 #include "mutex/mutex_fixture.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using testing::redis_value;
 
 const std::string old_token(32, 'a');
 
@@ -139,4 +137,4 @@ TEST_F(Upgrade, ASharedMutexIsRefusedToTheOtherVersionWhileItIsHeld) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

@@ -1,9 +1,8 @@
 // The flaw of each rung of the ladder, and that the next rung does not have it. interleave/ladder_test.cpp searches for the same flaws in
 // every order of the clients' commands.
 #include "ladder/ladder_fixture.hpp"
-#include "support/process_usage.hpp"
 
-namespace tranca::ladder_test {
+namespace tranca::testing {
 namespace {
 
 using namespace ladder;
@@ -35,16 +34,15 @@ TEST_F(Flaw, OfNaiveLockIsThatACrashedHolderKeepsItForEver) {
 
 // The release of a lock without a ttl could be repeated for ever, and would keep the client's thread and connections.
 TEST(NaiveLock, IsNotReleasedAfterItsClientWhileTheServerIsFrozen) {
-    testing::redis_server server;
-    const auto descriptors = testing::open_descriptors(), threads = testing::threads();
+    redis_server server;
+    const auto descriptors = open_descriptors(), threads = thread_count();
     {
         const client redis{server.url() + "?command_timeout=100ms"};
         auto held = naive_lock{redis, "held"}.acquire();
         server.freeze();
         held.release();
     }
-    EXPECT_TRUE(eventually(
-        patience, [&] { return testing::open_descriptors() <= descriptors && testing::threads() <= threads; }));
+    EXPECT_TRUE(eventually(patience, [&] { return open_descriptors() <= descriptors && thread_count() <= threads; }));
 }
 
 // The first client sends its PEXPIRE late. By then the lock has another owner, whose lease it shortens.
@@ -100,7 +98,7 @@ protected:
         raw.flush();
         const Semaphore late{slow, "thing", 1, options};
         { const auto scripts_and_rights_are_known = late.acquire(); }
-        proxy.hold(testing::nth(2, "MULTI"));
+        proxy.hold(nth(2, "MULTI"));
         auto attempt = begin_attempt(late);
         if (entrance_expires) raw.del("lock:thing");
         const auto second = Semaphore{redis, "thing", 1, options}.try_acquire();
@@ -124,4 +122,4 @@ TEST_F(Entering, AGuardedSemaphoreForLongerThanItsHelperTtlLetsInOneTooMany) {
 }
 
 }  // namespace
-}  // namespace tranca::ladder_test
+}  // namespace tranca::testing

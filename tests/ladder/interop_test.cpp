@@ -1,12 +1,8 @@
 // Mixed use: the ladder and other clients of the same locks exclude each other.
 #include "ladder/ladder_fixture.hpp"
-#include "support/process.hpp"
 
-namespace tranca::ladder_test {
+namespace tranca::testing {
 namespace {
-
-using testing::exited;
-using testing::process;
 
 using Interop = ladder_fixture;
 
@@ -78,4 +74,4 @@ TEST_F(RedisPy, KeepsPxLockOutUntilItsLeaseEnds) {
 }
 
 }  // namespace
-}  // namespace tranca::ladder_test
+}  // namespace tranca::testing

@@ -1,19 +1,11 @@
 // ladder_fixture: an empty server, a client, and a way to let keys expire without waiting.
 #pragma once
 
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/tcp_proxy.hpp"
-
-namespace tranca::ladder_test {
-
-using namespace std::chrono_literals;
-using testing::eventually;
-using testing::tcp_proxy;
+namespace tranca::testing {
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
 
-class ladder_fixture : public testing::redis_fixture {
+class ladder_fixture : public redis_fixture {
 protected:
     /// Deletes every key that has no longer than `span` to live.
     void let_expire(milliseconds span = milliseconds::max()) {
@@ -32,4 +24,4 @@ protected:
     client redis{server.url()};
 };
 
-}  // namespace tranca::ladder_test
+}  // namespace tranca::testing

@@ -1,17 +1,13 @@
 // The semaphores of the ladder: their counter, crashes, and the lock at the entrance of a guarded_semaphore.
 #include "ladder/ladder_fixture.hpp"
-#include "support/process.hpp"
 #include "support/shared_memory.hpp"
 
-namespace tranca::ladder_test {
+namespace tranca::testing {
 namespace {
 
 using ladder::clock_semaphore;
 using ladder::fair_semaphore;
 using ladder::guarded_semaphore;
-using testing::any_command;
-using testing::nth;
-using testing::stopwatch;
 
 constexpr milliseconds permit_ttl = 10s;
 
@@ -75,8 +71,8 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     for (std::size_t step = 1; step <= steps + 1; ++step) {
         tcp_proxy proxy{this->server.tcp()};
         proxy.hold(nth(step, any_command()));
-        const testing::shared_memory<std::atomic<bool>> over{false};
-        testing::child_process doomed{[&] {
+        const shared_memory<std::atomic<bool>> over{false};
+        child_process doomed{[&] {
             const client own{proxy.url() + "?command_timeout=60s"};
             const auto held = make<TypeParam>(own, 1).acquire();
             over->store(true);
@@ -112,7 +108,7 @@ TEST_F(Entrance, HasATtlAndIsReleasedWhateverComesOfTheAttempt) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const auto held = guarded_semaphore{through, "thing", 1}.acquire();
-    EXPECT_GE(proxy.commands(testing::text_like("^SET .* NX PX 1000$")), 1u);
+    EXPECT_GE(proxy.commands(text_like("^SET .* NX PX 1000$")), 1u);
     EXPECT_EQ(raw.exists("lock:thing"), 0);
     EXPECT_TRUE(wait_for(10ms).try_acquire().busy());
     EXPECT_EQ(raw.exists("lock:thing"), 0);
@@ -145,13 +141,13 @@ TEST_F(Entrance, ThatIsReleasedTooSlowlyCostsThePermit) {
     tcp_proxy proxy{server.tcp()};
     const client slow{proxy.url()};
     { const auto connected = guarded_semaphore{slow, "thing", 1}.acquire(); }
-    proxy.delay_replies(200ms, testing::text_like("EVALSHA .* lock:thing"));
+    proxy.delay_replies(200ms, text_like("EVALSHA .* lock:thing"));
     const guarded_semaphore brief{slow, "thing", 1, {.lease = {.ttl = 100ms}}};
-    const auto failure = testing::error_of([&] { return brief.try_acquire(); });
+    const auto failure = error_of([&] { return brief.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_FALSE(failure.in_doubt());
     EXPECT_EQ(raw.keys(), std::vector<std::string>{"thing:counter"});
 }
 
 }  // namespace
-}  // namespace tranca::ladder_test
+}  // namespace tranca::testing

@@ -4,16 +4,8 @@
 //     TEST_F(MultiMutex, TakesAllOrNone) { const auto held = lock_on({"b"}).acquire(); EXPECT_TRUE(both().try_acquire().busy()); }
 #pragma once
 
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
+namespace tranca::testing {
 
-namespace tranca::multi_test {
-
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::thrown_by;
-using namespace std::chrono_literals;
 using names = std::vector<std::string>;
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
@@ -24,7 +16,7 @@ inline constexpr milliseconds patience = 10s;  // for what happens at once unles
     return multi_mutex{redis, all, {.lease = lease}};
 }
 
-class multi_fixture : public testing::redis_fixture {
+class multi_fixture : public redis_fixture {
 protected:
     [[nodiscard]] multi_mutex both(const lease_options& lease = {}) const {
         return {redis, {"a", "b"}, {.lease = lease, .label = "me"}};
@@ -37,4 +29,4 @@ protected:
     client stranger{server.url()};
 };
 
-}  // namespace tranca::multi_test
+}  // namespace tranca::testing

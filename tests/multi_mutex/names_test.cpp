@@ -1,12 +1,9 @@
 // All names or none: whom they keep out, their common fence, and what is left once one of them is lost.
 #include "multi_mutex/multi_fixture.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::multi_test {
+namespace tranca::testing {
 namespace {
 
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 using MultiMutex = multi_fixture;
 
 TEST_F(MultiMutex, TakesAllNamesOrNone) {
@@ -93,8 +90,8 @@ TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
          },
          release_result::expired, 0},
         {"taken", [&](const auto& name) { raw.set("lock:" + name, "foreign", 60s); }, release_result::taken, 1},
-        {"of another type", [&](const auto& name) { testing::make_wrong_type(server, "lock:" + name); },
-         release_result::taken, 1},
+        {"of another type", [&](const auto& name) { make_wrong_type(server, "lock:" + name); }, release_result::taken,
+         1},
     };
     for (const auto& [how, take, result, exists] : losses)
         for (const std::string gone : {"a", "b"}) {
@@ -126,7 +123,7 @@ TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
 
 TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     for (const std::string key : {"lock:b", "{lock:b}:fences"}) {
-        testing::make_wrong_type(server, key);
+        make_wrong_type(server, key);
         EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(20ms); })) << key;
         EXPECT_EQ(raw.exists("lock:a"), 0);
         EXPECT_EQ(raw.must({"LLEN", key}).integer, 1);
@@ -135,4 +132,4 @@ TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
 }
 
 }  // namespace
-}  // namespace tranca::multi_test
+}  // namespace tranca::testing

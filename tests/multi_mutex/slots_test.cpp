@@ -3,12 +3,11 @@
 #include "cluster/cluster_fixture.hpp"
 #include "multi_mutex/multi_fixture.hpp"
 #include "mutex/sleeping_thread.hpp"
-#include "support/overlap_counter.hpp"
 
-namespace tranca::multi_test {
+namespace tranca::testing {
 namespace {
 
-class Slots : public cluster_test::cluster_fixture {
+class Slots : public cluster_fixture {
 protected:
     [[nodiscard]] acquirable all(const lease_options& lease = {.ttl = 30s}) { return lock_on(redis, wanted, lease); }
     [[nodiscard]] acquirable others(const names& some) const { return lock_on(stranger, some); }
@@ -58,7 +57,7 @@ TEST_F(Slots, AreWaitedForHoldingNothing) {
     for (const auto& busy : wanted) {
         auto held = others({busy}).acquire();
         guard got;
-        const mutex_test::sleeping_thread waiter{[&] { got = all().try_acquire_for(30s); }};
+        const sleeping_thread waiter{[&] { got = all().try_acquire_for(30s); }};
         EXPECT_TRUE(eventually(patience, [&] { return has_a_waiter(owner_of(busy)); }));
         EXPECT_TRUE(are_free(without(busy)));
         held.release();
@@ -100,8 +99,7 @@ TEST_F(Slots, OfASilentNodeKeepNoOtherAndAreReleasedInTheEnd) {
 
 TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
     constexpr std::uint64_t rounds = 40;
-    std::array<testing::overlap_counter, 3> inside{testing::overlap_counter{1}, testing::overlap_counter{1},
-                                                   testing::overlap_counter{1}};
+    std::array<overlap_counter, 3> inside{overlap_counter{1}, overlap_counter{1}, overlap_counter{1}};
     const auto work = [&](std::size_t one, std::size_t other) {
         const client own{url};
         const auto lock = lock_on(own, {wanted[one], wanted[other]});
@@ -127,4 +125,4 @@ TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
 }
 
 }  // namespace
-}  // namespace tranca::multi_test
+}  // namespace tranca::testing

@@ -1,12 +1,7 @@
 // Leader election: one leader at a time, known to everybody.
-#include "support/deadline.hpp"
-#include "support/faults.hpp"
-#include "support/redis_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 class Elector : public redis_fixture {
 protected:

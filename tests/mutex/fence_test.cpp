@@ -1,12 +1,7 @@
 // Fences grow with every grant, whatever the server forgets; and a resource that checks them.
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/replica_pair.hpp"
-#include "support/shared_memory.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
 
 class Fence : public mutex_fixture {
@@ -44,7 +39,7 @@ TEST_F(Fence, GrowsAfterTheClockWasSetBack) {
 }
 
 TEST_F(Fence, ThatCannotBeMadeLeavesNoLock) {
-    testing::make_wrong_type(server, fence_key);
+    make_wrong_type(server, fence_key);
     for (const auto wait : {0ms, 500ms}) {
         EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return lock_with().try_acquire_for(wait); }));
         EXPECT_FALSE(exists());
@@ -76,10 +71,10 @@ TEST_F(FencedResource, RefusesEveryHolderButTheNewest) {
 }
 
 TEST_F(FencedResource, ThatCannotBeAskedAgainIsInDoubt) {
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     ASSERT_TRUE(fenced_write(through, "ledger", 1, "one"));
-    proxy.swallow_reply("EVALSHA", testing::ending::reset);
+    proxy.swallow_reply("EVALSHA", ending::reset);
     proxy.refuse_connections();
     const auto failure = error_of([&] { return fenced_write(through, "ledger", 2, "two"); });
     EXPECT_EQ(raw.must({"HGET", "ledger", "value"}), "two");
@@ -87,10 +82,10 @@ TEST_F(FencedResource, ThatCannotBeAskedAgainIsInDoubt) {
 }
 
 TEST_F(FencedResource, OfAnotherTypeIsAnErrorThatNamesIt) {
-    testing::make_wrong_type(server, "ledger");
+    make_wrong_type(server, "ledger");
     EXPECT_TRUE(fails_with(errc::wrong_type, "ledger", [&] { return fenced_write(redis, "ledger", 1, "x"); }));
     EXPECT_TRUE(fails_with(errc::wrong_type, "ledger", [&] { return fenced_read(redis, "ledger", 1); }));
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

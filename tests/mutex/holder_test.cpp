@@ -1,15 +1,8 @@
 // Holders that are killed, that stand still for longer than their lease, and that leave the lock taken.
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/process.hpp"
-#include "support/seed.hpp"
-#include "support/shared_memory.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using testing::child_process;
-using testing::exited;
 
 using Holder = mutex_fixture;
 
@@ -55,7 +48,7 @@ TEST_F(Holder, ThatCannotLeaveTheLockTakenHasItStill) {
     const client own{server.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     auto held = mutex{own, "thing", lasting(30s)}.acquire();
     {
-        const auto frozen = testing::frozen(server);
+        const auto freeze = frozen(server);
         EXPECT_TRUE(thrown_by([&] { held.release_after(60s); }));
     }
     EXPECT_TRUE(held);
@@ -63,4 +56,4 @@ TEST_F(Holder, ThatCannotLeaveTheLockTakenHasItStill) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

@@ -3,11 +3,8 @@
 #include <list>
 
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/monitor_reader.hpp"
-#include "support/process.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
 
 class LocalQueue : public mutex_fixture {
@@ -77,15 +74,14 @@ TEST_F(LocalQueue, IsFirstComeFirstServed) {
         });
         held.release();
     }
-    EXPECT_THAT(order, ::testing::ElementsAre(0, 1, 2, 3, 4, 5, 6, 7));
+    EXPECT_THAT(order, ElementsAre(0, 1, 2, 3, 4, 5, 6, 7));
 }
 
 TEST_F(LocalQueue, PassesALockOnAndKeepsDeadlinesWithoutACommand) {
     const auto lock = lock_with(lasting(60s));
     auto held = lock.acquire();
     const auto before = held.fence();
-    testing::monitor_reader monitor{server};
-    const auto mark = monitor.mark();
+    monitor_reader monitor{server};
     EXPECT_TRUE(lock.try_acquire().busy());
     const stopwatch since_start;
     EXPECT_TRUE(lock.try_acquire_for(150ms).busy());
@@ -95,7 +91,7 @@ TEST_F(LocalQueue, PassesALockOnAndKeepsDeadlinesWithoutACommand) {
     stopped.stop.request_stop();
     EXPECT_TRUE(stopped.done_within(10s));
     auto next = passed_on(std::move(held), lock);
-    EXPECT_THAT(names(monitor.commands_since(mark)), ::testing::ElementsAre("EVALSHA")) << "more than the extension";
+    EXPECT_THAT(monitor.take_names(), ElementsAre("EVALSHA")) << "more than the extension";
     EXPECT_TRUE(next);
     EXPECT_GT(next.fence(), before);
     EXPECT_TRUE(next.extend());
@@ -134,7 +130,7 @@ TEST_F(LocalQueue, AnswersAnAttemptWhileAnotherThreadSleeps) {
     std::jthread waiter{[&] { static_cast<void>(lock.try_acquire_for(60s, stop.get_token())); }};
     ASSERT_TRUE(eventually(10s, [&] { return raw.info("blocked_clients") != "0"; }));
     for (const auto wait : {0ms, 100ms})
-        EXPECT_TRUE(testing::once_below(wait + 500ms, [&] {
+        EXPECT_TRUE(once_below(wait + 500ms, [&] {
             const auto begun = clock::now();
             EXPECT_TRUE(lock.try_acquire_for(wait).busy());
             return clock::now() - begun;
@@ -149,7 +145,7 @@ TEST_F(LocalQueue, TellsAnAttemptOfAFrozenServerWhileAnotherThreadSleeps) {
     occupy();
     const waiter sleeping{lock};
     ASSERT_TRUE(asleep(1));
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     for (const auto wait : {0ms, 100ms})
         EXPECT_EQ(count_failures(lock, wait), 8) << wait.count() << " ms";
 }
@@ -221,7 +217,7 @@ TEST_F(LocalQueue, IsEmptyInAForkedChild) {
     auto held = lock.acquire();
     waiter next{lock};
     ASSERT_TRUE(next.is_queued());
-    testing::child_process child{[&] {
+    child_process child{[&] {
         EXPECT_TRUE(lock.try_acquire().busy());
         EXPECT_TRUE((mutex{redis, "of the child"}.try_acquire()));
         EXPECT_TRUE(lock.try_acquire_for(20s));  // it waits for its parent like any other process
@@ -231,7 +227,7 @@ TEST_F(LocalQueue, IsEmptyInAForkedChild) {
     held.release();
     ASSERT_TRUE(next.granted_within(10s));
     next.held.release();
-    EXPECT_EQ(child.wait(20s), testing::exited(0));
+    EXPECT_EQ(child.wait(20s), exited(0));
 }
 
 TEST_F(LocalQueue, TellsEveryThreadOfAServerThatIsGoneOrSilent) {
@@ -239,7 +235,7 @@ TEST_F(LocalQueue, TellsEveryThreadOfAServerThatIsGoneOrSilent) {
     const mutex lock{own, "thing"};
     occupy();
     EXPECT_EQ(count_failures(lock, 0ms) + count_failures(lock, 100ms), 0) << "it is only taken";
-    for (const auto& begin : {testing::unreachable, testing::frozen}) {
+    for (const auto& begin : {unreachable, frozen}) {
         const auto state = begin(server);
         for (const auto wait : {0ms, 100ms, 500ms})
             EXPECT_EQ(count_failures(lock, wait), 8) << wait.count() << " ms";
@@ -250,9 +246,9 @@ TEST_F(LocalQueue, IsNotBlockedByAReleaseWithoutAReply) {
     const client own{server.url() + "?command_timeout=200ms"};
     const mutex lock{own, "thing", lasting(60s)};
     auto held = lock.acquire();
-    auto frozen = testing::frozen(server);
+    auto freeze = frozen(server);
     EXPECT_EQ(held.release(), release_result::unknown);
-    frozen.end();
+    freeze.end();
     EXPECT_TRUE(lock.try_acquire_for(10s));
 }
 
@@ -279,7 +275,7 @@ TEST_F(LocalQueue, OfManyGuardsWaitsForAFrozenServerOnce) {
     for (int i = 0; i < 30; ++i)
         lockables.emplace_back(mutex{redis, "of many lockables " + std::to_string(i), lasting(60s)}).lock();
     {
-        const auto frozen = testing::frozen(server);
+        const auto freeze = frozen(server);
         const stopwatch since_start;
         all.clear();
         EXPECT_LT(since_start.elapsed(), 8s);
@@ -292,4 +288,4 @@ TEST_F(LocalQueue, OfManyGuardsWaitsForAFrozenServerOnce) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

@@ -2,13 +2,9 @@
 #include <unistd.h>
 
 #include "mutex/mutex_fixture.hpp"
-#include "support/fake_server.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using ::testing::ElementsAre;
 
 class LockState : public mutex_fixture {
 protected:
@@ -42,7 +38,7 @@ TEST_F(LockState, NamesTheHolderTheTimeLeftAndWhetherSomebodyWaits) {
 }
 
 TEST_F(LockState, OfAnotherTypeIsAnErrorThatNamesTheKey) {
-    testing::make_wrong_type(server, lock_key);
+    make_wrong_type(server, lock_key);
     EXPECT_TRUE(fails_with(errc::wrong_type, lock_key, [&] { return lock_with().inspect(); }));
 }
 
@@ -76,15 +72,15 @@ TEST_F(LockState, OfEveryLockIsFoundSorted) {
 
 // It is not taken for a lock without a ttl.
 TEST_F(LockState, OfALockThatEndsBetweenTwoQuestionsIsNotFound) {
-    const testing::fake_server ending{testing::after_handshake([](const testing::seen_command& asked) {
+    const fake_server ending{after_handshake([](const seen_command& asked) {
         const auto& name = asked.arguments.at(0);
-        if (name == "SCAN") return testing::fake_answer{"*2\r\n$1\r\n0\r\n*1\r\n$6\r\nlock:a\r\n"};
-        if (name == "TIME") return testing::fake_answer{"*2\r\n$1\r\n1\r\n$1\r\n0\r\n"};
-        if (name == "TYPE") return testing::fake_answer{"+string\r\n"};
-        if (name == "GET") return testing::fake_answer{"$5\r\nvalue\r\n"};
-        return testing::fake_answer{name == "PTTL" ? ":-2\r\n" : ":0\r\n"};
+        if (name == "SCAN") return fake_answer{"*2\r\n$1\r\n0\r\n*1\r\n$6\r\nlock:a\r\n"};
+        if (name == "TIME") return fake_answer{"*2\r\n$1\r\n1\r\n$1\r\n0\r\n"};
+        if (name == "TYPE") return fake_answer{"+string\r\n"};
+        if (name == "GET") return fake_answer{"$5\r\nvalue\r\n"};
+        return fake_answer{name == "PTTL" ? ":-2\r\n" : ":0\r\n"};
     })};
-    EXPECT_THAT(find_locks(client{ending.url()}), ::testing::IsEmpty());
+    EXPECT_THAT(find_locks(client{ending.url()}), IsEmpty());
 }
 
 TEST_F(LockState, IsTakenAwayByForceAndTheNextIsWoken) {
@@ -128,4 +124,4 @@ TEST_F(LockState, IsTakenAwayByForceWhoeverMadeIt) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

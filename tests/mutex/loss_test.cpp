@@ -1,17 +1,14 @@
 // The loss of a lease that is renewed: found by the next renewal, and reported with its reason.
 #include "contract/contract.hpp"
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using ::testing::HasSubstr;
 
 class MutexLoss : public mutex_fixture {
 protected:
     /// All events of `own`, once there is one of this kind.
-    [[nodiscard]] static std::string events_until(event::kind what, const contract::event_log& own) {
+    [[nodiscard]] static std::string events_until(event::kind what, const event_log& own) {
         EXPECT_TRUE(eventually(10s, [&] { return own.count(what) > 0; }));
         return own.text();
     }
@@ -22,9 +19,9 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
     const std::vector<std::pair<std::string, std::function<void()>>> ways{
         {"key was gone", [&] { raw.del(lock_key); }},
         {"another owner", [&] { occupy(); }},
-        {"key was gone", [&] { testing::make_wrong_type(server, lock_key); }}};
+        {"key was gone", [&] { make_wrong_type(server, lock_key); }}};
     for (const auto& [reason, take] : ways) {
-        contract::event_log log;
+        event_log log;
         const client own{server.url(), log.options()};
         auto held = mutex{own, "thing", lasting(60s, 200ms)}.acquire();
         const loss_watch loss{held};
@@ -41,7 +38,7 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
 using MutexWait = MutexLoss;
 
 TEST_F(MutexWait, OfAThreadForItselfIsReported) {
-    contract::event_log log;
+    event_log log;
     const client own{server.url(), log.options()};
     const mutex lock{own, "thing", lasting(60s)};
     std::jthread stuck{[&] {
@@ -54,7 +51,7 @@ TEST_F(MutexWait, OfAThreadForItselfIsReported) {
 
 // The key may be there, with other holders.
 TEST_F(MutexLoss, OfAPermitSaysNothingOfItsKey) {
-    contract::event_log log;
+    event_log log;
     const client own{server.url(), log.options()};
     const auto held = semaphore{own, "thing", 2, {.lease = {.ttl = 60s, .renew_every = 200ms}}}.acquire();
     raw.del("semaphore:thing");
@@ -62,16 +59,16 @@ TEST_F(MutexLoss, OfAPermitSaysNothingOfItsKey) {
 }
 
 TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
-    contract::event_log log;
+    event_log log;
     const client own{server.url() + "?command_timeout=100ms", log.options()};
     const auto held = mutex{own, "thing", lasting(900ms)}.acquire();
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(std::to_string(server.port())));
 }
 
 TEST_F(MutexLoss, IsForetoldWhenTheServerRefusesToRenew) {
-    const auto other = testing::rights(server, {"~*", "&*", "+@all"});
-    contract::event_log log;
+    const auto other = rights(server, {"~*", "&*", "+@all"});
+    event_log log;
     const client own{other.url(), log.options()};
     const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
     server.must({"ACL", "SETUSER", other.name(), "-evalsha", "-eval"});
@@ -82,4 +79,4 @@ TEST_F(MutexLoss, IsForetoldWhenTheServerRefusesToRenew) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

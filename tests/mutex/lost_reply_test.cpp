@@ -1,11 +1,8 @@
 // Replies that are lost to a waiter that sleeps on the server, and to a release. What a single attempt does is in the contract.
 #include "mutex/mutex_fixture.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using testing::ending;
 
 class LostReply : public mutex_fixture {
 protected:
@@ -14,14 +11,14 @@ protected:
         ASSERT_TRUE(eventually(20s, [&] { return !thrown_by([&] { return lock.try_acquire(); }); }));
     }
 
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     client through{proxy.url() + "?command_timeout=300ms&connect_timeout=300ms"};
     mutex lock{through, "thing", lasting(60s)};
 };
 
 // The first connection may still carry a request, although the second one, which was to end it, broke too.
 TEST_F(LostReply, ToAWaiterIsSettledThoughTheNextConnectionBreaks) {
-    const auto kill = testing::text_like("^CLIENT KILL ");
+    const auto kill = text_like("^CLIENT KILL ");
     occupy();
     waiter next{lock};
     ASSERT_TRUE(asleep(1));
@@ -71,4 +68,4 @@ TEST_F(LostReply, ToAReleaseIsUnknownWhereAnotherOwnerHasCome) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

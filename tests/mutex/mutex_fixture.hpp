@@ -11,19 +11,8 @@
 #include <tranca/detail/mutex_protocol.hpp>
 
 #include "mutex/sleeping_thread.hpp"
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/resp.hpp"
 
-namespace tranca::mutex_test {
-
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::stopwatch;
-using testing::throughout;
-using testing::thrown_by;
-using namespace std::chrono_literals;
+namespace tranca::testing {
 
 inline const std::string lock_key = "lock:thing";
 inline const std::string fence_key = "{lock:thing}:fences";
@@ -47,11 +36,11 @@ constexpr milliseconds woken = 1'500ms;
 }
 
 /// The call of a script.
-[[nodiscard]] inline testing::command_match calling(const detail::script& which) {
-    return testing::text_like("^EVALSHA " + std::string{which.sha1()} + " ");
+[[nodiscard]] inline command_match calling(const detail::script& which) {
+    return text_like("^EVALSHA " + std::string{which.sha1()} + " ");
 }
-[[nodiscard]] inline testing::command_match extension() { return calling(detail::scripts::extend_mutex); }
-[[nodiscard]] inline testing::command_match release() { return calling(detail::scripts::release_mutex); }
+[[nodiscard]] inline command_match extension() { return calling(detail::scripts::extend_mutex); }
+[[nodiscard]] inline command_match release() { return calling(detail::scripts::release_mutex); }
 
 /// In milliseconds, as the server gives the time at which a key expires.
 [[nodiscard]] inline std::int64_t wall_time() {
@@ -107,7 +96,7 @@ private:
     std::stop_callback<std::function<void()>> on_loss_;
 };
 
-class mutex_fixture : public testing::redis_fixture {
+class mutex_fixture : public redis_fixture {
 protected:
     [[nodiscard]] mutex lock_with(const mutex_options& options = {}) const { return mutex{redis, "thing", options}; }
 
@@ -145,4 +134,4 @@ protected:
     client redis{server.url(), counted_by(events)};
 };
 
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

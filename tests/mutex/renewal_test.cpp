@@ -1,15 +1,8 @@
 // A lease is renewed while its guard lives, whatever goes wrong once.
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/monitor_reader.hpp"
-#include "support/process_usage.hpp"
-#include "support/seed.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using testing::tcp_proxy;
 
 class Renewal : public mutex_fixture {
 protected:
@@ -24,13 +17,13 @@ TEST_F(Renewal, ComesEveryThirdOfTheTtlOrAsOftenAsAskedForAndSetsTheTtl) {
         milliseconds period;
     };
     for (const auto& [ttl, renew_every, period] : {rule{1200ms, {}, 400ms}, rule{10s, 50ms, 50ms}}) {
-        testing::monitor_reader monitor{server};
+        monitor_reader monitor{server};
         const auto start = std::chrono::system_clock::now().time_since_epoch();
         const auto held = lock_with(lasting(ttl, renew_every)).acquire();
         EXPECT_TRUE(renewed(4));
         EXPECT_LE(raw.pttl(lock_key), ttl.count()) << "it was added";
         int count = 0;
-        for (const auto& command : monitor.commands()) {
+        for (const auto& command : monitor.take()) {
             if (command.name() != "PEXPIRE" || command.arguments.at(1) != lock_key) continue;
             // The first may come a sixteenth earlier, together with those of other leases.
             EXPECT_GE(command.time - start, ++count * period - period / 16 - 1ms) << "before its time";
@@ -58,7 +51,7 @@ TEST_F(Renewal, StopsAtMaxHold) {
 
 TEST_F(Renewal, SurvivesAReplyThatNeverComes) {
     const auto held = mutex{through, "thing", lasting(2s)}.acquire();
-    proxy.swallow_reply(extension(), testing::ending::keep_open);
+    proxy.swallow_reply(extension(), ending::keep_open);
     ASSERT_TRUE(proxy.wait_until_swallowed(5s));
     EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
 }
@@ -83,7 +76,7 @@ TEST_F(Renewal, GoesOnAfterAnExtensionThatFailed) {
     auto held = mutex{through, "thing", lasting(1500ms)}.acquire();
     ASSERT_TRUE(renewed(2));
     EXPECT_TRUE(throughout(350ms, [&] { return !!held; }));
-    proxy.swallow_reply(extension(), testing::ending::keep_open);
+    proxy.swallow_reply(extension(), ending::keep_open);
     EXPECT_TRUE(thrown_by([&] { held.extend(); }));  // 350 to 650 ms after a renewal; the next one is due after 500
     EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
 }
@@ -93,11 +86,11 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     proxy.delay_replies({0ms, 3ms});
     const client patient{proxy.url() + "?command_timeout=20s", counted_by(events)};
     static_cast<void>(mutex{patient, "rights"}.acquire());  // the first one tries its rights by a release
-    testing::monitor_reader monitor{server};
+    monitor_reader monitor{server};
     std::vector<std::jthread> workers;
     for (int worker = 0; worker < 8; ++worker)
         workers.emplace_back([&, worker] {
-            std::mt19937_64 random{testing::seed("cycles " + std::to_string(worker))};
+            std::mt19937_64 random{seed("cycles " + std::to_string(worker))};
             const mutex lock{patient, "cycle " + std::to_string(worker), lasting(60s, 4ms)};
             for (int i = 0; i < 40; ++i) {
                 auto held = lock.acquire();
@@ -107,8 +100,8 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
         });
     workers.clear();
     std::map<std::string, int> releases;
-    for (const auto& command : monitor.commands())
-        if (!command.lua() && command.name() == "EVALSHA" &&
+    for (const auto& command : monitor.take())
+        if (!command.is_of_script && command.name() == "EVALSHA" &&
             command.arguments.at(1) == detail::scripts::release_mutex.sha1())
             ++releases[command.arguments.back()];  // by their token
     EXPECT_EQ(releases.size(), 8u * 40);
@@ -141,16 +134,16 @@ TEST_F(Renewal, IsNotCutShortByLeasesInAHurry) {
 TEST_F(Renewal, OfManyLocksTakesNoMoreThreadsThanOfOne) {
     const auto first = lock_with(lasting(2s)).acquire();
     ASSERT_TRUE(renewed());
-    const auto threads = testing::threads();
-    const auto descriptors = testing::open_descriptors();
+    const auto threads = thread_count();
+    const auto descriptors = open_descriptors();
     std::vector<guard> all;
     for (int i = 0; i < 500; ++i)
         all.push_back(mutex{redis, "of many " + std::to_string(i), lasting(2s)}.acquire());
     EXPECT_TRUE(renewed(2 * all.size()));
-    EXPECT_EQ(testing::threads(), threads);
-    EXPECT_LE(testing::open_descriptors(), descriptors + 1);
+    EXPECT_EQ(thread_count(), threads);
+    EXPECT_LE(open_descriptors(), descriptors + 1);
     EXPECT_TRUE(std::ranges::all_of(all, [](const guard& each) { return static_cast<bool>(each); }));
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

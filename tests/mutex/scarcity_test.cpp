@@ -6,8 +6,6 @@
 #include <unistd.h>
 
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/process_usage.hpp"
 
 namespace {
 
@@ -47,7 +45,7 @@ void operator delete[](void* memory) noexcept { std::free(memory); }
 void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
 void operator delete[](void* memory, std::size_t) noexcept { std::free(memory); }
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
 
 /// Sets one of the numbers above for a scope.
@@ -116,14 +114,14 @@ TEST_F(Scarcity, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
         EXPECT_EQ(redis.command("PING").text(), "PONG") << "the renewals have taken the only connection";
     }
     const scarce no_threads{refuses_threads, true};
-    const auto full = testing::too_many_clients(server);
+    const auto full = too_many_clients(server);
     EXPECT_TRUE(is_renewed(held));
     EXPECT_EQ(redis.command("PING").text(), "PONG");
 }
 
 TEST_F(Scarcity, AHolderReplacesTheConnectionOfTheRenewalsIfThatHasBroken) {
     static_cast<void>(lock_with(lasting(60s)).acquire());
-    testing::kill_connections(server);
+    kill_connections(server);
     EXPECT_TRUE(eventually(10s, [&] {
         const auto held = lock_with(lasting(60s)).acquire();
         redis.pool()->drop_idle();
@@ -221,11 +219,11 @@ TEST_F(Scarcity, ManyLossesAtOnceStartFewThreads) {
     std::vector<guard> all;
     for (int i = 0; i < count; ++i)
         all.push_back(mutex{own, "of many " + std::to_string(i), lasting(2s)}.acquire());
-    const auto before = testing::threads();
+    const auto before = thread_count();
     std::size_t most = before;
     raw.flush();
     EXPECT_TRUE(eventually(20s, [&] {
-        most = std::max(most, testing::threads());
+        most = std::max(most, thread_count());
         return reported == count;
     }));
     EXPECT_LE(most, before + 3);
@@ -234,4 +232,4 @@ TEST_F(Scarcity, ManyLossesAtOnceStartFewThreads) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

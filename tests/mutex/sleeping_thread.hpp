@@ -6,9 +6,7 @@
 
 #include <unistd.h>
 
-#include "support/deadline.hpp"
-
-namespace tranca::mutex_test {
+namespace tranca::testing {
 
 class sleeping_thread {
 public:
@@ -22,13 +20,13 @@ public:
 
     [[nodiscard]] bool sleeps() const {
         int asleep = 0;  // a few times in a row: not for the moment of an allocation
-        return testing::eventually(std::chrono::seconds{5}, [&] {
+        return eventually(std::chrono::seconds{5}, [&] {
             asleep = state() == 'S' ? asleep + 1 : 0;
             return asleep == 3;
         });
     }
     [[nodiscard]] bool done_within(std::chrono::milliseconds limit) const {
-        return testing::eventually(limit, [&] { return done_.load(); });
+        return eventually(limit, [&] { return done_.load(); });
     }
     [[nodiscard]] bool done() const { return done_; }
 
@@ -47,4 +45,4 @@ private:
     std::jthread thread_;
 };
 
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

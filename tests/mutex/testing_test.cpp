@@ -3,12 +3,9 @@
 
 #include <tranca/testing.hpp>
 
-#include "support/deadline.hpp"
-
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
 using state = fake_lock::state;
 
 TEST(FakeLock, HasOneHolderAtATime) {

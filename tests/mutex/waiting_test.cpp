@@ -1,16 +1,8 @@
 // A wait asks the server little, and goes on whatever happens to the holder, to other waiters and to the server.
 #include "mutex/mutex_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/monitor_reader.hpp"
-#include "support/process.hpp"
-#include "support/shared_memory.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
-
-using testing::child_process;
-using testing::exited;
 
 using MutexWaiting = mutex_fixture;
 
@@ -20,11 +12,10 @@ TEST_F(MutexWaiting, IsNoPollingAndLeavesNothingButTheFence) {
     for (const bool never_expires : {false, true}) {
         occupy(60s);
         if (never_expires) raw.set(lock_key, "foreign");
-        testing::monitor_reader monitor{server};
-        const auto mark = monitor.mark();
+        monitor_reader monitor{server};
         waiter next{other->lock};
         ASSERT_TRUE(throughout(1s, [&] { return !next.is_done(); }));
-        EXPECT_LE(names(monitor.commands_since(mark)).size(), 10u);  // two attempts, a sleep, a new connection
+        EXPECT_LE(monitor.take_names().size(), 10u);  // two attempts, a sleep, a new connection
         free_and_wake();
         EXPECT_TRUE(next.granted_within(woken));
     }
@@ -41,7 +32,7 @@ TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
         waiters.push_back(std::make_unique<waiter>(others.back()->lock));
     }
     ASSERT_TRUE(asleep(8));
-    EXPECT_GE(testing::kill_connections(server), 8);
+    EXPECT_GE(kill_connections(server), 8);
     ASSERT_TRUE(asleep(8));
     server.restart();
     const auto is_served = [](const auto& each) { return each->is_done(); };
@@ -56,13 +47,13 @@ TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
 
 // The numbers of connections begin anew on another server: the one with our number there is somebody else's.
 TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
-    const auto frozen = testing::frozen(server);
+    const auto freeze = frozen(server);
     const client fresh{server.url() + "?connect_timeout=200ms&command_timeout=200ms"};
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return mutex{fresh, "thing"}.acquire(); }));
 }
 
 TEST_F(MutexWaiting, OfANewClientOutlastsAServerWithoutRoom) {
-    auto full = testing::too_many_clients(server);
+    auto full = too_many_clients(server);
     const client fresh{server.url()};
     const std::jthread end{[&] {
         EXPECT_TRUE(throughout(300ms, [] { return true; }));
@@ -73,14 +64,14 @@ TEST_F(MutexWaiting, OfANewClientOutlastsAServerWithoutRoom) {
 
 TEST_F(MutexWaiting, KillsNobodyElsesConnectionOnAnotherServer) {
     occupy();
-    testing::redis_server next_server;
-    std::vector<testing::raw_client> bystanders;
+    redis_server next_server;
+    std::vector<raw_client> bystanders;
     std::vector<std::int64_t> numbers;
     for (const auto enough = raw.id() + 20; numbers.empty() || numbers.back() < enough;) {
         bystanders.push_back(next_server.raw());
         numbers.push_back(bystanders.back().id());
     }
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const waiter next{mutex{through, "thing"}};
     ASSERT_TRUE(asleep(1));
@@ -92,4 +83,4 @@ TEST_F(MutexWaiting, KillsNobodyElsesConnectionOnAnotherServer) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

@@ -1,7 +1,7 @@
 // A release wakes exactly one waiter, and never nobody.
 #include "mutex/mutex_fixture.hpp"
 
-namespace tranca::mutex_test {
+namespace tranca::testing {
 namespace {
 
 class Waking : public mutex_fixture {
@@ -55,4 +55,4 @@ TEST_F(Waking, ReachesAPoliteWaiterAmongGreedyOnes) {
 }
 
 }  // namespace
-}  // namespace tranca::mutex_test
+}  // namespace tranca::testing

@@ -1,8 +1,7 @@
 // Who is granted it: the client to which more than half of the masters say yes, with a fence larger than every earlier one.
 #include "quorum/quorum_fixture.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::quorum_test {
+namespace tranca::testing {
 namespace {
 
 class QuorumMutex : public quorum_fixture {
@@ -54,7 +53,7 @@ TEST_F(QuorumMutex, IsBusyWithoutWaitingForASilentMaster) {
     static_cast<void>(held_on_all(mine.lock(), 4).release());  // connected
     occupy(0);
     occupy(1);
-    const auto silence = testing::frozen(node(3));
+    const auto silence = frozen(node(3));
     const stopwatch since_start;
     EXPECT_TRUE(mine.lock(by_hand(10s, 3s)).try_acquire().busy());  // two of four have refused
     EXPECT_LT(since_start.elapsed(), 1s);
@@ -133,19 +132,19 @@ TEST_F(QuorumMutex, RefusesBadMastersAndOptions) {
         return failure && failure->reason() == errc::invalid_argument ? failure->text() : "";
     };
     EXPECT_EQ(refusal({a, c}), "");
-    EXPECT_THAT(refusal({a, c, b}), ::testing::HasSubstr("localhost:7001"));
-    EXPECT_THAT(refusal({cluster}), ::testing::HasSubstr("Cluster"));
-    EXPECT_THAT(refusal({by_sentinel}), ::testing::HasSubstr("Sentinel"));
+    EXPECT_THAT(refusal({a, c, b}), HasSubstr("localhost:7001"));
+    EXPECT_THAT(refusal({cluster}), HasSubstr("Cluster"));
+    EXPECT_THAT(refusal({by_sentinel}), HasSubstr("Sentinel"));
     EXPECT_NE(refusal({}), "");
     EXPECT_NE(refusal({a}, by_hand(), "we}ird{"), "");
     EXPECT_NE(refusal({a}, by_hand(1s, 0ms)), "");
-    EXPECT_THAT(refusal({a}, by_hand(3ms, 1ms)), ::testing::HasSubstr("ttl"));  // nothing is left of it
+    EXPECT_THAT(refusal({a}, by_hand(3ms, 1ms)), HasSubstr("ttl"));  // nothing is left of it
     auto options = by_hand();
     options.drift = 9'500ms;
-    EXPECT_THAT(refusal({a}, options), ::testing::HasSubstr("9500"));
+    EXPECT_THAT(refusal({a}, options), HasSubstr("9500"));
     options.drift = -1ms;
     EXPECT_NE(refusal({a}, options), "");
 }
 
 }  // namespace
-}  // namespace tranca::quorum_test
+}  // namespace tranca::testing

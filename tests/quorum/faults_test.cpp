@@ -1,13 +1,8 @@
 // Masters that are dead, silent, slow or refuse: a minority costs its votes and nothing else, a majority is an error in time.
-#include "support/faults.hpp"
 #include "quorum/quorum_fixture.hpp"
-#include "support/fake_server.hpp"
-#include "support/socket.hpp"
 
-namespace tranca::quorum_test {
+namespace tranca::testing {
 namespace {
-
-using testing::fault;
 
 /// Acquires and releases five times. The longest time it took; the time limit is 2 s.
 milliseconds longest_cycle(const voters& mine) {
@@ -53,13 +48,13 @@ TEST_P(MinorityOfAQuorum, CostsItsVoteUntilItIsWellAgain) {
 
 // The contract has every error that a server can answer with.
 INSTANTIATE_TEST_SUITE_P(That, MinorityOfAQuorum,
-                         ::testing::Values(state{"IsDead", testing::unreachable}, state{"IsFrozen", testing::frozen},
-                                           state{"HasNoReplicas", testing::no_replicas},
+                         ::testing::Values(state{"IsDead", unreachable}, state{"IsFrozen", frozen},
+                                           state{"HasNoReplicas", no_replicas},
                                            state{"RefusesScripts", without_scripts},
                                            state{"HasTooManyClients",
                                                  [](redis_server& server) {
-                                                     testing::kill_connections(server);
-                                                     return testing::too_many_clients(server);
+                                                     kill_connections(server);
+                                                     return too_many_clients(server);
                                                  }}),
                          [](const auto& shown) { return shown.param.name; });
 
@@ -70,9 +65,9 @@ TEST_F(QuorumFaults, OfASlowOrStrangeMasterCostItsVote) {
     slow.delay_replies(2'000ms);
     tcp_proxy closed{node(0).tcp()};
     closed.refuse_connections();
-    const testing::deaf_listener deaf;
-    const testing::fake_server web{testing::always("HTTP/1.1 400 Bad Request\r\n\r\n")};
-    const testing::fake_server parrot{testing::always("*2\r\n:1\r\n:1\r\n")};
+    const deaf_listener deaf;
+    const fake_server web{always("HTTP/1.1 400 Bad Request\r\n\r\n")};
+    const fake_server parrot{always("*2\r\n:1\r\n:1\r\n")};
     for (const auto& url : {slow.url(), closed.url(), deaf.url(), web.url(), parrot.url()})
         EXPECT_LT(longest_cycle(voters{{url, node(1).url(), node(2).url()}}), short_time) << url;
 }
@@ -95,7 +90,7 @@ TEST_F(QuorumFaults, OfADeadMajorityAreAnErrorThatNamesIt) {
     EXPECT_FALSE(failure.in_doubt());
     EXPECT_THAT(failure.text(),
                 ::testing::ContainsRegex(std::to_string(node(0).port()) + "|" + std::to_string(node(1).port())));
-    EXPECT_THAT(failure.text(), ::testing::HasSubstr("of 3 servers replied"));
+    EXPECT_THAT(failure.text(), HasSubstr("of 3 servers replied"));
     EXPECT_TRUE(eventually(patience, [&] { return !exists(2); }));
 }
 
@@ -103,7 +98,7 @@ TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
     const voters mine{urls(3)};
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     {
-        const std::array silence{testing::frozen(node(0)), testing::frozen(node(1))};
+        const std::array silence{frozen(node(0)), frozen(node(1))};
         const stopwatch since_start;
         const auto failure = error_of([&] { return mine.lock(by_hand(30s, 200ms)).try_acquire(); });
         EXPECT_LT(since_start.elapsed(), 2s);
@@ -116,7 +111,7 @@ TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
 TEST_F(QuorumFaults, OfAMajoritySilentForAMomentAreOutlivedByAWait) {
     const voters mine{urls(3)};
     static_cast<void>(held_on_all(mine.lock(), 3).release());
-    std::array silence{testing::frozen(node(0)), testing::frozen(node(1))};
+    std::array silence{frozen(node(0)), frozen(node(1))};
     const std::jthread end{[&] {
         std::this_thread::sleep_for(300ms);  // longer than some time limits, shorter than that of a command
         for (auto& each : silence)
@@ -136,4 +131,4 @@ TEST_F(QuorumFaults, OfAMajorityThatRefusesScriptsAreAnErrorAtOnce) {
 }
 
 }  // namespace
-}  // namespace tranca::quorum_test
+}  // namespace tranca::testing

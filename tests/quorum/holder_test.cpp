@@ -1,8 +1,7 @@
 // What a holder is promised: more time by a majority, the truth in time, and a release that reaches every master.
 #include "quorum/quorum_fixture.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::quorum_test {
+namespace tranca::testing {
 namespace {
 
 class QuorumHolder : public quorum_fixture {
@@ -66,7 +65,7 @@ TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
     const auto slow = mine.lock(options).acquire();
     const auto watched = mutex{mine[0], "other", {.lease = {.ttl = 1'500ms}}}.acquire();
     const auto end = watched.safe_until();
-    const std::array silence{testing::frozen(node(1)), testing::frozen(node(2))};
+    const std::array silence{frozen(node(1)), frozen(node(2))};
     EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 500ms; }));
     EXPECT_TRUE(watched);
 }
@@ -98,7 +97,7 @@ TEST_F(QuorumHolder, IsToldThatItsReleaseIsUnknownToASilentMajority) {
     const voters mine{urls(3)};
     auto held = mine.lock().acquire();
     {
-        const std::array silence{testing::frozen(node(0)), testing::frozen(node(1))};
+        const std::array silence{frozen(node(0)), frozen(node(1))};
         const stopwatch since_start;
         EXPECT_EQ(held.release(), release_result::unknown);
         EXPECT_LT(since_start.elapsed(), 3s);  // the time limit of a command is a second
@@ -112,7 +111,7 @@ TEST_F(QuorumHolder, OfManyLocksWaitsForASilentMajorityOnce) {
     std::vector<guard> all;
     for (int i = 0; i < 30; ++i)
         all.push_back(mine.lock(by_hand(60s), "of many " + std::to_string(i)).acquire());
-    const std::array silence{testing::frozen(node(0)), testing::frozen(node(1))};
+    const std::array silence{frozen(node(0)), frozen(node(1))};
     const stopwatch since_start;
     all.clear();
     EXPECT_LT(since_start.elapsed(), 8s);
@@ -142,7 +141,7 @@ TEST_F(QuorumHolder, IsToldOfItsReleaseByAMajorityThoughAnotherMasterFailsFirst)
     tcp_proxy slow{node(1).tcp()};
     const voters mine{{node(0).url(), slow.url(), node(2).url()}};
     async::guard held{held_on_all(mine.lock(), 3)};
-    const auto busy = testing::busy_script(node(0));
+    const auto busy = busy_script(node(0));
     slow.delay_replies(200ms);
     std::promise<release_result> result;
     held.release([](const std::function<void()>& report) { report(); },
@@ -151,4 +150,4 @@ TEST_F(QuorumHolder, IsToldOfItsReleaseByAMajorityThoughAnotherMasterFailsFirst)
 }
 
 }  // namespace
-}  // namespace tranca::quorum_test
+}  // namespace tranca::testing

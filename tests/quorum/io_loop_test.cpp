@@ -3,7 +3,7 @@
 
 #include "quorum/quorum_fixture.hpp"
 
-namespace tranca::quorum_test {
+namespace tranca::testing {
 namespace {
 
 using IoThread = quorum_fixture;
@@ -40,4 +40,4 @@ TEST_F(IoThread, KeepsTheConnectionOnWhichItAwaitsReplies) {
 }
 
 }  // namespace
-}  // namespace tranca::quorum_test
+}  // namespace tranca::testing

@@ -6,21 +6,7 @@
 // The servers are started once for the test binary and emptied before each test.
 #pragma once
 
-#include "support/deadline.hpp"
-#include "support/redis_server.hpp"
-#include "support/tcp_proxy.hpp"
-
-namespace tranca::quorum_test {
-
-using testing::error_of;
-using testing::fails_with;
-using testing::thrown_by;
-using namespace std::chrono_literals;
-using testing::eventually;
-using testing::redis_server;
-using testing::stopwatch;
-using testing::tcp_proxy;
-using testing::throughout;
+namespace tranca::testing {
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
 inline const std::string lock_key = "lock:thing";
@@ -104,4 +90,4 @@ private:
     static constexpr std::size_t most = 5;
 };
 
-}  // namespace tranca::quorum_test
+}  // namespace tranca::testing

@@ -1,9 +1,7 @@
 // Waiting without a wake-up: an end in time, split votes, and nothing that grows meanwhile.
 #include "quorum/quorum_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/process_usage.hpp"
 
-namespace tranca::quorum_test {
+namespace tranca::testing {
 namespace {
 
 using QuorumWait = quorum_fixture;
@@ -13,7 +11,7 @@ TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
     auto mine = std::make_unique<voters>(urls(3));
     const auto lock = mine->lock(by_hand(30s, 20s));
     static_cast<void>(held_on_all(lock, 3).release());
-    const std::array silence{testing::frozen(node(0)), testing::frozen(node(1))};
+    const std::array silence{frozen(node(0)), frozen(node(1))};
     std::stop_source stop;
     const stopwatch since_start;
     {
@@ -57,22 +55,22 @@ TEST_F(QuorumWait, OutlivesSplitVotes) {
 }
 
 TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
-    const auto descriptors_before = testing::open_descriptors();
+    const auto descriptors_before = open_descriptors();
     {
         const voters mine{urls(3)};
         const auto cycle = [lock = mine.lock()] { EXPECT_TRUE(lock.try_acquire_for(patience)); };
         for (int i = 0; i < 10; ++i)
             cycle();
-        const auto silence = testing::frozen(node(0));
-        const auto descriptors = testing::open_descriptors();
-        const auto threads = testing::threads();
+        const auto silence = frozen(node(0));
+        const auto descriptors = open_descriptors();
+        const auto threads = thread_count();
         for (int i = 0; i < 500; ++i)
             cycle();
-        EXPECT_LE(testing::open_descriptors(), descriptors + 20);
-        EXPECT_LE(testing::threads(), threads + 2);
+        EXPECT_LE(open_descriptors(), descriptors + 20);
+        EXPECT_LE(thread_count(), threads + 2);
     }
-    EXPECT_TRUE(eventually(patience, [&] { return testing::open_descriptors() <= descriptors_before; }));
+    EXPECT_TRUE(eventually(patience, [&] { return open_descriptors() <= descriptors_before; }));
 }
 
 }  // namespace
-}  // namespace tranca::quorum_test
+}  // namespace tranca::testing

@@ -1,18 +1,7 @@
 // A grant that has to be on a disk: what each answer of WAITAOF means, and that nothing stays held where a server cannot say.
-#include "support/fake_server.hpp"
-#include "support/replica_pair.hpp"
 
-namespace tranca::replicas_test {
+namespace tranca::testing {
 namespace {
-
-using testing::error_of;
-using testing::fails_with;
-using ::testing::HasSubstr;
-using testing::named;
-using testing::replica_pair;
-using testing::seen_command;
-using testing::thrown_by;
-using namespace std::chrono_literals;
 
 [[nodiscard]] mutex on_disk(const client& redis, std::int64_t replicas) {
     return {redis,
@@ -35,14 +24,14 @@ TEST(OnDisk, IsWhatTheServerAndEnoughReplicasSay) {
     for (const auto& [here, replicas, wanted, text] : replies) {
         SCOPED_TRACE(std::to_string(here) + " and " + std::to_string(replicas) + " of " + std::to_string(wanted));
         const auto disks = "*2\r\n:" + std::to_string(here) + "\r\n:" + std::to_string(replicas) + "\r\n";
-        testing::fake_server server{testing::after_handshake([&](const seen_command& command) -> testing::fake_answer {
+        fake_server server{after_handshake([&](const seen_command& command) -> fake_answer {
             if (named("SET")(command)) return {.bytes = "+OK\r\n"};
             return {.bytes = named("WAITAOF")(command) ? disks : ":1\r\n"};
         })};
         const client redis{server.url()};
         guard held;
         const auto failure = thrown_by([&, wanted = wanted] { held = on_disk(redis, wanted).try_acquire(); });
-        EXPECT_EQ(server.commands(testing::text_like("^WAITAOF 1 " + std::to_string(wanted) + " 10000$")), 1u);
+        EXPECT_EQ(server.commands(text_like("^WAITAOF 1 " + std::to_string(wanted) + " 10000$")), 1u);
         EXPECT_EQ(failure.has_value(), !text.empty());
         EXPECT_EQ(held.replicas(), failure ? 0 : replicas);
         if (!failure) continue;
@@ -81,4 +70,4 @@ TEST(OnDisk, OutlivesTheDeathOfAReplica) {
 }
 
 }  // namespace
-}  // namespace tranca::replicas_test
+}  // namespace tranca::testing

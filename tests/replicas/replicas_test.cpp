@@ -1,17 +1,8 @@
 // A grant that replicas must have acknowledged: how many did, and that too few of them leave nothing held.
 #include "mutex/sleeping_thread.hpp"
-#include "support/deadline.hpp"
-#include "support/replica_pair.hpp"
 
-namespace tranca::replicas_test {
+namespace tranca::testing {
 namespace {
-
-using mutex_test::sleeping_thread;
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::thrown_by;
-using namespace std::chrono_literals;
 
 constexpr replicas one_replica{.count = 1, .within = 10s};
 constexpr replicas one_at_once{.count = 1, .within = 50ms};
@@ -62,14 +53,14 @@ protected:
         const auto failure = error_of(body);
         EXPECT_EQ(failure.reason(), errc::too_few_replicas) << failure.what();
         EXPECT_FALSE(failure.in_doubt());
-        EXPECT_THAT(failure.what(), ::testing::HasSubstr("0 of 1"));
+        EXPECT_THAT(failure.what(), HasSubstr("0 of 1"));
     }
 
     [[nodiscard]] bool is_one_blocked() {
         return eventually(10s, [raw = pair.master().raw()]() mutable { return raw.info("blocked_clients") == "1"; });
     }
 
-    testing::replica_pair pair;
+    replica_pair pair;
     client redis{pair.url()};
 };
 
@@ -145,7 +136,7 @@ TEST_F(Replicas, LeaveNothingWhenTheirReplyIsLost) {
     const auto lock = lock_with(one_replica);
     lock.acquire().release();
     for (const auto wait : {0s, 10s}) {
-        pair.proxy().swallow_reply(testing::named("WAIT"));
+        pair.proxy().swallow_reply(named("WAIT"));
         const auto held = lock.try_acquire_for(wait);  // undone, and asked for once more
         EXPECT_EQ(held.replicas(), 1);
     }
@@ -192,4 +183,4 @@ TEST_F(Replicas, AreRefusedInNonsense) {
 }
 
 }  // namespace
-}  // namespace tranca::replicas_test
+}  // namespace tranca::testing

@@ -1,11 +1,8 @@
 // How many permits there are, who has them and for how long, and which numbers they have.
 #include "semaphore/semaphore_fixture.hpp"
-#include "support/seed.hpp"
 
-namespace tranca::semaphore_test {
+namespace tranca::testing {
 namespace {
-
-using ::testing::ElementsAre;
 
 using Permits = semaphore_fixture;
 
@@ -137,7 +134,7 @@ TEST_F(Numbers, AreNoneUnlessAskedFor) {
 
 // Whatever happens in whatever order: nobody has another's number, and what is free can be had.
 TEST_F(Numbers, AreRightWhateverHappens) {
-    std::mt19937_64 random{testing::seed("numbers of permits")};
+    std::mt19937_64 random{seed("numbers of permits")};
     const auto calls = numbered(8);
     std::vector<guard> held;
     for (int step = 0; step < 1'500 && !HasFailure(); ++step) {
@@ -230,4 +227,4 @@ TEST_F(Limit, ThatIsTooLowForAWaiterKeepsNobodyElseOut) {
 }
 
 }  // namespace
-}  // namespace tranca::semaphore_test
+}  // namespace tranca::testing

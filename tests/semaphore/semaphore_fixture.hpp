@@ -4,21 +4,11 @@
 //     TEST_F(Permits, AreCounted) { auto calls = limited_to(3); ... }
 #pragma once
 
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
-
-namespace tranca::semaphore_test {
-
-using namespace std::chrono_literals;
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::stopwatch;
-using testing::thrown_by;
+namespace tranca::testing {
 
 inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
 
-class semaphore_fixture : public testing::redis_fixture {
+class semaphore_fixture : public redis_fixture {
 protected:
     /// Not renewed.
     [[nodiscard]] semaphore limited_to(std::int64_t limit, milliseconds ttl = 10s) const {
@@ -41,4 +31,4 @@ protected:
     return {held.permits().begin(), held.permits().end()};
 }
 
-}  // namespace tranca::semaphore_test
+}  // namespace tranca::testing

@@ -1,7 +1,7 @@
 // Many waiters of one process.
 #include "semaphore/semaphore_fixture.hpp"
 
-namespace tranca::semaphore_test {
+namespace tranca::testing {
 namespace {
 
 using Waiters = semaphore_fixture;
@@ -35,4 +35,4 @@ TEST_F(Waiters, OfOneProcessCostOneOnTheServerAndAreAllServed) {
 }
 
 }  // namespace
-}  // namespace tranca::semaphore_test
+}  // namespace tranca::testing

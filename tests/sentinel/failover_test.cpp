@@ -1,15 +1,14 @@
 // Real sentinels replace the master: killed, frozen, or demoted by an operator. Waits go on, holders keep what the next master has, and
 // are told of the loss of what it has not.
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/crowd.hpp"
 
-namespace tranca::sentinel_test {
+namespace tranca::testing {
 namespace {
 
 /// A way to lose a master; returns at once.
 struct loss {
     const char* name;
-    void (*begin)(sentinel_set&, testing::redis_server& master);
+    void (*begin)(sentinel_set&, redis_server& master);
 };
 
 class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInterface<loss> {
@@ -81,4 +80,4 @@ INSTANTIATE_TEST_SUITE_P(OfAMaster, SentinelFailover,
                          [](const auto& shown) { return shown.param.name; });
 
 }  // namespace
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

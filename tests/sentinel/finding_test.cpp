@@ -1,17 +1,9 @@
 // Who is asked for the master, in which order, for how long, and what is reported when there is none.
 #include "contract/models.hpp"
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/fake_server.hpp"
-#include "support/process.hpp"
-#include "support/socket.hpp"
 
-namespace tranca::sentinel_test {
+namespace tranca::testing {
 namespace {
-
-using ::testing::AllOf;
-using testing::fake_server;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 endpoint asking(const std::vector<std::uint16_t>& ports) {
     endpoint made{.servers = endpoint::deployment::sentinel};
@@ -26,7 +18,7 @@ using SentinelSearch = sentinel_fixture;
 TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     client redis{url + "&client_name=mine"};
     EXPECT_TRUE(redis.server().host.empty());
-    for (const auto& each : contract::models()) {
+    for (const auto& each : models()) {
         if (each.title.ends_with("quorum")) continue;
         const auto lock = each.make(redis, {.name = each.title, .ttl = 60s});
         auto held = lock.try_acquire();
@@ -42,9 +34,9 @@ TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
 }
 
 TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatAnsweredFirst) {
-    fake_server answers{testing::always(naming(set.master_port()))};
-    fake_server silent{testing::never_answering()};
-    auto where = asking({silent.where().port, testing::free_port(), answers.where().port});
+    fake_server answers{always(naming(set.master_port()))};
+    fake_server silent{never_answering()};
+    auto where = asking({silent.where().port, free_port(), answers.where().port});
     where.sentinel_timeout = 200ms;
     where.command_timeout = 300ms;
     client redis{where};
@@ -58,8 +50,8 @@ TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatAnsweredFirst) {
 TEST_F(SentinelSearch, PassesOverASentinelThatIsBehind) {
     const auto master = set.master_port();
     const auto replica = set.server(set.server(0).port() == master ? 1 : 0).port();
-    fake_server behind{testing::always(naming(replica))};
-    fake_server knows{testing::always(naming(master))};
+    fake_server behind{always(naming(replica))};
+    fake_server knows{always(naming(master))};
     client redis{asking({behind.where().port, knows.where().port})};
     EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
     const auto failure = error_of([&] { client{asking({behind.where().port})}.command("PING"); });
@@ -68,11 +60,11 @@ TEST_F(SentinelSearch, PassesOverASentinelThatIsBehind) {
 }
 
 TEST_F(SentinelSearch, TakesNonsenseForNoAnswer) {
-    fake_server knows{testing::always(naming(set.master_port()))};
+    fake_server knows{always(naming(set.master_port()))};
     for (const auto* nonsense :
          {"+OK\r\n", "*0\r\n", "*2\r\n$1\r\nh\r\n$1\r\nx\r\n", "*2\r\n$1\r\nh\r\n$5\r\n99999\r\n",
           "*2\r\n$0\r\n\r\n$1\r\n1\r\n", ":1\r\n", "-IDONTKNOW I have not enough information\r\n", "rubbish\r\n"}) {
-        fake_server confused{testing::always(nonsense)};
+        fake_server confused{always(nonsense)};
         client redis{asking({confused.where().port, knows.where().port})};
         EXPECT_EQ(redis.command("PING").text(), "PONG") << nonsense;
     }
@@ -88,8 +80,8 @@ TEST_F(SentinelSearch, OfAnUnknownNameFailsForGood) {
 }
 
 TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
-    const auto one = testing::free_port();
-    const auto two = testing::free_port();
+    const auto one = free_port();
+    const auto two = free_port();
     auto where = asking({one, two});
     where.sentinel_password = "hunter2";
     where.password = "hunter3";
@@ -102,10 +94,10 @@ TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
 }
 
 TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
-    const testing::deaf_listener deaf;
-    fake_server frozen{testing::never_answering()};
-    fake_server misled{testing::always(naming(frozen.where().port))};
-    fake_server too{testing::always(naming(frozen.where().port))};
+    const deaf_listener deaf;
+    fake_server frozen{never_answering()};
+    fake_server misled{always(naming(frozen.where().port))};
+    fake_server too{always(naming(frozen.where().port))};
     auto where = asking({deaf.where().port, misled.where().port, too.where().port});
     where.sentinel_timeout = 100ms;
     where.connect_timeout = 200ms;
@@ -116,9 +108,9 @@ TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
 }
 
 TEST_F(SentinelSearch, IsDoneByOneThreadForAllAndNotInAHurry) {
-    fake_server sentinel{testing::always(naming(set.master_port()))};
+    fake_server sentinel{always(naming(set.master_port()))};
     client redis{asking({sentinel.where().port})};
-    fake_server ignorant{testing::always_error("IDONTKNOW yet")};
+    fake_server ignorant{always_error("IDONTKNOW yet")};
     const client lost{asking({ignorant.where().port})};
     std::vector<std::jthread> threads;
     for (int i = 0; i < 16; ++i)
@@ -135,11 +127,11 @@ TEST_F(SentinelSearch, IsDoneByOneThreadForAllAndNotInAHurry) {
 
 // The sentinel may begin to know only while somebody waits.
 TEST_F(SentinelSearch, IsRepeatedUntilTheDeadline) {
-    fake_server sentinel{testing::always_error("IDONTKNOW yet")};
+    fake_server sentinel{always_error("IDONTKNOW yet")};
     const client redis{asking({sentinel.where().port})};
     const std::jthread teacher{[&] {
         EXPECT_TRUE(eventually(30s, [&] { return sentinel.connections_seen() >= 3; }));
-        sentinel.answer_with(testing::always(naming(set.master_port())));
+        sentinel.answer_with(always(naming(set.master_port())));
     }};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(60s));
 }
@@ -154,21 +146,21 @@ TEST_F(SentinelSearch, IsDoneAnewByAChild) {
         while (!stop.stop_requested())
             redis.command("PING");
     }};
-    auto sentinel = std::make_optional<fake_server>(testing::never_answering());
+    auto sentinel = std::make_optional<fake_server>(never_answering());
     auto patient = one_sentinel(sentinel->where().port);
     patient.sentinel_timeout = 60s;
     client searching{patient};
     std::jthread waiting{[&] { EXPECT_TRUE(thrown_by([&] { searching.command("PING"); })); }};
     ASSERT_TRUE(eventually(10s, [&] { return !sentinel->commands().empty(); }));
-    sentinel->answer_with(testing::always(naming(set.master_port())));
+    sentinel->answer_with(always(naming(set.master_port())));
     for (int i = 0; i < 10; ++i) {
-        testing::child_process child{[&] {
+        child_process child{[&] {
             EXPECT_TRUE(redis.server().host.empty());
             EXPECT_TRUE(mutex(redis, "thing").try_acquire().busy());
             EXPECT_TRUE(mutex(redis, "other").try_acquire());
             EXPECT_EQ(searching.command("PING").text(), "PONG");
         }};
-        ASSERT_EQ(child.wait(20s), testing::exited(0));
+        ASSERT_EQ(child.wait(20s), exited(0));
     }
     sentinel.reset();
     EXPECT_TRUE(held);
@@ -195,4 +187,4 @@ TEST_F(SentinelSearch, WorksForAnAccountThatMayNotAskForTheRole) {
 }
 
 }  // namespace
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

@@ -2,12 +2,9 @@
 // of them still do, two hold at a time, and their fences say who is the newer one.
 #include "sentinel/sentinel_fixture.hpp"
 #include "support/crowd.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::sentinel_test {
+namespace tranca::testing {
 namespace {
-
-using testing::crowd;
 
 class SentinelPartition : public ::testing::Test {
 protected:
@@ -23,7 +20,7 @@ protected:
         return set.url() +
                "?command_timeout=500ms&connect_timeout=500ms&check_every=" + (is_attentive ? "50ms" : "0ms");
     }
-    [[nodiscard]] testing::tcp_proxy& proxy() { return set.proxy_at(old); }
+    [[nodiscard]] tcp_proxy& proxy() { return set.proxy_at(old); }
     void heal() {
         proxy().pass();
         EXPECT_TRUE(eventually(60s, [&] { return set.role_of(old) == "slave"; }));
@@ -51,8 +48,8 @@ TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
     EXPECT_TRUE(all.gets_on());
     all.stay(true);
     EXPECT_TRUE(eventually(10s, [&] { return all.inside() == 1; }));
-    proxy().black_hole(testing::direction::to_server);
-    proxy().black_hole(testing::direction::to_client);
+    proxy().black_hole(direction::to_server);
+    proxy().black_hole(direction::to_client);
     auto& next = set.wait_for_another_master(old);
     EXPECT_TRUE(
         eventually(30s, [&] { return next.raw().info("blocked_clients") != "0"; }));  // the waits have come there
@@ -84,7 +81,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     set.wait_for_another_master(old);
     all.stay(true);
     // One here and one there, of whom neither is on its way out.
-    EXPECT_TRUE(eventually(60s, [&] { return testing::throughout(300ms, [&] { return all.inside() == 2; }); }));
+    EXPECT_TRUE(eventually(60s, [&] { return throughout(300ms, [&] { return all.inside() == 2; }); }));
     all.stay(false);
     EXPECT_TRUE(all.gets_on());
     const client there{url_of(true)};
@@ -106,4 +103,4 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
 }
 
 }  // namespace
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

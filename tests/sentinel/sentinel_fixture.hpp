@@ -4,18 +4,9 @@
 //     TEST_F(Failover, IsFollowed) { mutex lock{redis, "thing"}; ... set.master().kill_hard(); ... }
 #pragma once
 
-#include "support/deadline.hpp"
 #include "support/sentinel_set.hpp"
 
-namespace tranca::sentinel_test {
-
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::sentinel_set;
-using testing::stopwatch;
-using testing::thrown_by;
-using namespace std::chrono_literals;
+namespace tranca::testing {
 
 /// What a sentinel says that takes 127.0.0.1:port for the master.
 [[nodiscard]] inline std::string naming(std::uint16_t port) {
@@ -48,7 +39,7 @@ protected:
     }
 
     /// Asks the master of this moment; -1 if it does not answer. Sentinels may change their minds once more.
-    [[nodiscard]] std::int64_t at_master(const std::function<std::int64_t(testing::raw_client&)>& ask) {
+    [[nodiscard]] std::int64_t at_master(const std::function<std::int64_t(raw_client&)>& ask) {
         try {
             auto master = set.master().raw();
             return ask(master);
@@ -62,4 +53,4 @@ protected:
     const std::string url{set.url() + "?command_timeout=500ms&connect_timeout=500ms"};
 };
 
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

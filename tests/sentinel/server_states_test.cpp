@@ -1,8 +1,7 @@
 // A master that is not well, and not dead to the sentinels: what passes is waited out where it is.
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/faults.hpp"
 
-namespace tranca::sentinel_test {
+namespace tranca::testing {
 namespace {
 
 class SentinelStates : public sentinel_fixture {
@@ -25,7 +24,7 @@ TEST_F(SentinelStates, OfAMasterThatRefusesAreWaitedOut) {
     const mutex lock{redis, "thing"};
     EXPECT_TRUE(lock.try_acquire());
     auto& master = set.master();
-    for (auto* const begin : {testing::no_replicas, testing::out_of_memory, testing::loading}) {
+    for (auto* const begin : {no_replicas, out_of_memory, loading}) {
         auto state = begin(master);
         EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }).value().temporary());
         const std::jthread ending{[&] {
@@ -38,4 +37,4 @@ TEST_F(SentinelStates, OfAMasterThatRefusesAreWaitedOut) {
 }
 
 }  // namespace
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

@@ -3,11 +3,8 @@
 #include <tranca/detail/lock.hpp>
 
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/fake_server.hpp"
-#include "support/replica_pair.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::sentinel_test {
+namespace tranca::testing {
 namespace {
 
 constexpr std::string_view lock_key = "lock:thing";
@@ -19,17 +16,15 @@ protected:
         where.check_every = time;  // 0: only after a failure
         return client{where};
     }
-    void name_master(const testing::redis_server& master) {
-        sentinel.answer_with(testing::always(naming(master.port())));
-    }
+    void name_master(const redis_server& master) { sentinel.answer_with(always(naming(master.port()))); }
 
-    testing::replica_pair pair;
-    testing::fake_server sentinel{testing::always(naming(pair.master().port()))};
+    replica_pair pair;
+    fake_server sentinel{always(naming(pair.master().port()))};
 };
 
 // An operator's old master goes on for a while as if nothing had happened.
 TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
-    testing::redis_server another;
+    redis_server another;
     client redis = checking_every(50ms);
     const auto foreign = mutex{client{pair.master().url()}, "thing", {.lease = {.ttl = 60s}}}.acquire();
     guard got;
@@ -47,8 +42,8 @@ TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
 
 // The old master lives on behind a network that carries nothing any more, and takes itself for the master all the time.
 TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
-    testing::tcp_proxy way{pair.master().tcp()};
-    sentinel.answer_with(testing::always(naming(way.where().port)));
+    tcp_proxy way{pair.master().tcp()};
+    sentinel.answer_with(always(naming(way.where().port)));
     auto where = one_sentinel(sentinel.where().port);
     where.command_timeout = 300ms;
     where.connect_timeout = 300ms;
@@ -57,8 +52,8 @@ TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
     const auto lost = held.lost();
     pair.wait_in_sync();
     pair.stop_replication();  // and so promoted
-    way.black_hole(testing::direction::to_server);
-    way.black_hole(testing::direction::to_client);
+    way.black_hole(direction::to_server);
+    way.black_hole(direction::to_client);
     name_master(pair.replica());
     EXPECT_TRUE(mutex(redis, "other").try_acquire_for(60s));
     const auto first = held.safe_until();
@@ -95,8 +90,8 @@ TEST_F(SentinelSwitch, IsNoticedByTheFirstReadonly) {
 TEST_F(SentinelSwitch, IsNotSeenInASilentSentinel) {
     client redis = checking_every(1ms);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
-    for (const auto& answer : {testing::never_answering(), testing::closing(testing::ending::reset), testing::garbage(),
-                               testing::always("*-1\r\n"), testing::always_error("IDONTKNOW yet")}) {
+    for (const auto& answer :
+         {never_answering(), closing(ending::reset), garbage(), always("*-1\r\n"), always_error("IDONTKNOW yet")}) {
         sentinel.answer_with(answer);
         const auto asked = sentinel.commands().size();
         EXPECT_TRUE(eventually(10s, [&] {
@@ -109,7 +104,7 @@ TEST_F(SentinelSwitch, IsNotSeenInASilentSentinel) {
 
 // What the account may do at one master says nothing of the next one. What it cannot release there it does not take.
 TEST_F(SentinelSwitch, LeadsToAMasterWhoseRightsAreTriedAnew) {
-    testing::redis_server next;
+    redis_server next;
     next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     const client redis = checking_every(1ms);
     const mutex lock{redis, "thing", {.lease = {.ttl = 60s}}};
@@ -137,7 +132,7 @@ TEST_F(SentinelSwitch, LeadsToAMasterWhoseRightsAreTriedAnew) {
 
 // One thread is still told by the old master what it may do there, while another one has found the next master.
 TEST_F(SentinelSwitch, KeepsTheRightsAtBothMastersApart) {
-    testing::redis_server next;
+    redis_server next;
     next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     client redis = checking_every(1ms);
     const mutex lock{redis, "thing"};
@@ -154,4 +149,4 @@ TEST_F(SentinelSwitch, KeepsTheRightsAtBothMastersApart) {
 }
 
 }  // namespace
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

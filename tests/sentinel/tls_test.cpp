@@ -1,14 +1,13 @@
 // TLS to the sentinels, and to whichever server they name.
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/tls_certificates.hpp"
 
-namespace tranca::sentinel_test {
+namespace tranca::testing {
 namespace {
 
 class SentinelTls : public ::testing::Test {
 protected:
-    sentinel_set set{{.tls = &testing::certificates()}};
-    const std::string trusting = "?command_timeout=500ms&ca_file=" + testing::certificates().ca().native();
+    sentinel_set set{{.tls = &certificates()}};
+    const std::string trusting = "?command_timeout=500ms&ca_file=" + certificates().ca().native();
 };
 
 TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
@@ -29,10 +28,10 @@ TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
 }
 
 TEST_F(SentinelTls, RefusesSentinelsItHasNoReasonToTrust) {
-    client stranger{set.tls_url() + "?ca_file=" + testing::certificates().unrelated_ca().native()};
+    client stranger{set.tls_url() + "?ca_file=" + certificates().unrelated_ca().native()};
     const auto failure = error_of([&] { stranger.command("PING"); });
-    EXPECT_THAT(failure.what(), ::testing::HasSubstr("certificate"));
+    EXPECT_THAT(failure.what(), HasSubstr("certificate"));
 }
 
 }  // namespace
-}  // namespace tranca::sentinel_test
+}  // namespace tranca::testing

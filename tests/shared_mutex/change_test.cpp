@@ -1,9 +1,7 @@
 // A guard changes sides in one step: a writer becomes a reader, and a reader the writer once the others have left.
 #include "shared_mutex/shared_fixture.hpp"
-#include "support/faults.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::shared_mutex_test {
+namespace tranca::testing {
 namespace {
 
 class Change : public shared_fixture {
@@ -149,7 +147,7 @@ TEST_F(Change, EndsWithTheReadersOwnLease) {
 TEST_F(Change, OfAWriterNeedsNoMemory) {
     auto held = lock.acquire();
     {
-        const auto full = testing::out_of_memory(server);
+        const auto full = out_of_memory(server);
         EXPECT_TRUE(lock.downgrade(held));
     }
     EXPECT_TRUE(readers.try_acquire());
@@ -160,7 +158,7 @@ TEST_F(Change, NeedsNoMoreRightsThanTheReadmeSays) {
         "~lock:* ~{lock:* +eval +evalsha "
         "+time +get +set +exists +pexpire +pttl +llen +lpush +blpop +zadd +zcount +zrange "
         "+zrangebyscore +zrem +zremrangebyscore +zscore"};
-    const auto user = testing::rights(server, {std::istream_iterator<std::string>{words}, {}});
+    const auto user = rights(server, {std::istream_iterator<std::string>{words}, {}});
     const auto limited = another(user.url());
     lock_for(50ms).acquire().abandon();
     auto held = limited.shared().acquire();
@@ -184,14 +182,14 @@ protected:
         ASSERT_TRUE(far.downgrade(held));
     }
 
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     const client through{proxy.url() + "?command_timeout=1s"};
     const shared_mutex far{through, "thing", lasting(60s)};
     guard held{far.shared().acquire()};
 };
 
 TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
-    for (const auto how : {testing::ending::reset, testing::ending::keep_open}) {
+    for (const auto how : {ending::reset, ending::keep_open}) {
         proxy.swallow_reply("EVALSHA", how);
         EXPECT_EQ(far.try_upgrade_for(held, patience), upgrade_result::upgraded);
         EXPECT_EQ(mode(), lock_mode::exclusive);
@@ -201,7 +199,7 @@ TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
 }
 
 TEST_F(UnconfirmedChange, LeavesAReader) {
-    proxy.swallow_reply("EVALSHA", testing::ending::keep_open);
+    proxy.swallow_reply("EVALSHA", ending::keep_open);
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.try_upgrade(held); }));
     EXPECT_TRUE(held);
     EXPECT_TRUE(eventually(patience, [&] { return mode() == lock_mode::shared; }));
@@ -222,4 +220,4 @@ TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
 }
 
 }  // namespace
-}  // namespace tranca::shared_mutex_test
+}  // namespace tranca::testing

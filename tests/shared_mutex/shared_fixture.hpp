@@ -6,18 +6,7 @@
 
 #include <list>
 
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
-
-namespace tranca::shared_mutex_test {
-
-using namespace std::chrono_literals;
-using testing::error_of;
-using testing::eventually;
-using testing::fails_with;
-using testing::stopwatch;
-using testing::throughout;
-using testing::thrown_by;
+namespace tranca::testing {
 
 inline constexpr milliseconds patience = 20s;  // for what happens at once unless something is broken
 inline constexpr milliseconds soon = 2500ms;   // a waiter that nobody wakes sleeps for 3 seconds
@@ -46,7 +35,7 @@ private:
     std::future<Result> result_;
 };
 
-class shared_fixture : public testing::redis_fixture {
+class shared_fixture : public redis_fixture {
 protected:
     [[nodiscard]] shared_mutex lock_for(milliseconds ttl) const { return {redis, "thing", lasting(ttl)}; }
 
@@ -85,4 +74,4 @@ private:
     std::list<client> others_;
 };
 
-}  // namespace tranca::shared_mutex_test
+}  // namespace tranca::testing

@@ -2,12 +2,10 @@
 #include <shared_mutex>
 
 #include "shared_mutex/shared_fixture.hpp"
-#include "support/seed.hpp"
 
-namespace tranca::shared_mutex_test {
+namespace tranca::testing {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::MatchesRegex;
 
 // What must be true whatever happens in whatever order.
@@ -81,7 +79,7 @@ protected:
     std::vector<holder> inside;
     bool readers_have_fence = false;
     std::uint64_t last_fence = 0;
-    std::mt19937_64 random{testing::seed("sides of a shared_mutex")};
+    std::mt19937_64 random{seed("sides of a shared_mutex")};
 };
 
 TEST_F(SharedModel, AgreesWithTheServerWhateverHappens) {
@@ -209,4 +207,4 @@ TEST_F(SharedLockable, IsKeptOutByAWriter) {
 }
 
 }  // namespace
-}  // namespace tranca::shared_mutex_test
+}  // namespace tranca::testing

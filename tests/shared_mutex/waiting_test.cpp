@@ -1,10 +1,7 @@
 // Who waits is woken. A writer that waits keeps new readers out; one that gives up does not, and one that died not for long.
 #include "shared_mutex/shared_fixture.hpp"
-#include "support/process.hpp"
-#include "support/seed.hpp"
-#include "support/tcp_proxy.hpp"
 
-namespace tranca::shared_mutex_test {
+namespace tranca::testing {
 namespace {
 
 class WaitingWriter : public shared_fixture {};
@@ -40,7 +37,7 @@ TEST_F(WaitingWriter, ThatGivesUpLeavesTheClaimOfAnother) {
 // A claim would keep readers out for 5 seconds.
 class Claim : public shared_fixture {
 protected:
-    testing::tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{server.tcp()};
     const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
 };
 
@@ -84,8 +81,8 @@ TEST_F(Claim, OfAProcessThatDiedEndsAfterFiveSeconds) {
     const auto held = readers.acquire();
     const auto upgrading = shared_mutex{redis, "upgrading"};
     const auto beside = upgrading.shared().acquire();
-    testing::child_process writer{[&] { static_cast<void>(another().acquire()); }};
-    testing::child_process upgrader{[&] {
+    child_process writer{[&] { static_cast<void>(another().acquire()); }};
+    child_process upgrader{[&] {
         const client own{server.url()};
         const shared_mutex its{own, "upgrading", lasting(60s)};
         auto reading = its.shared().acquire();
@@ -161,4 +158,4 @@ TEST_F(SharedWaiting, IsNotProlongedByTheDead) {
 }
 
 }  // namespace
-}  // namespace tranca::shared_mutex_test
+}  // namespace tranca::testing

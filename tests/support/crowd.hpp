@@ -10,8 +10,6 @@
 // A hold is counted from the first to the last moment at which its guard said yes, so two that are counted as overlapping did overlap.
 #pragma once
 
-#include "support/deadline.hpp"
-
 namespace tranca::testing {
 
 struct hold {
@@ -56,7 +54,7 @@ public:
         threads_.clear();
         std::ranges::sort(holds_, {}, &hold::first);
         std::cout << "    " << holds_.size() << " holds, " << overlaps() << " overlaps\n";
-        EXPECT_THAT(failures_, ::testing::IsEmpty());
+        EXPECT_THAT(failures_, IsEmpty());
         EXPECT_EQ(fences_out_of_order(), 0u);
     }
 

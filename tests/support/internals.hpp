@@ -42,8 +42,26 @@
 
 #include <tranca/detail/connection_pool.hpp>
 
+#include "support/deadline.hpp"
 #include "support/errors.hpp"
+#include "support/fake_server.hpp"
+#include "support/faults.hpp"
+#include "support/monitor_reader.hpp"
+#include "support/overlap_counter.hpp"
+#include "support/process_usage.hpp"
+#include "support/redis_fixture.hpp"
+#include "support/replica_pair.hpp"
 
 namespace tranca {
 using namespace detail;
 }
+
+namespace tranca::testing {
+using namespace std::literals;
+using ::testing::AllOf;
+using ::testing::AnyOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+}  // namespace tranca::testing

@@ -1,10 +1,9 @@
 // monitor_reader: every command that a server runs, in its order, by MONITOR on a connection of its own.
 //
 //     monitor_reader monitor{server};
-//     const auto mark = monitor.mark();
-//     EXPECT_EQ(names(monitor.commands_since(mark)), (command_text{"EVALSHA", "GET"}));
+//     EXPECT_EQ(monitor.take_names(), (command_text{"EVALSHA", "GET"}));
 //
-// All commands that were run before a call are seen, so a test needs no pause. The server reports what scripts call as well, marked `lua`;
+// All commands that were run before a call are seen, so a test needs no pause. The server reports what scripts call as well;
 // it never reports AUTH. For one thread at a time.
 #pragma once
 
@@ -26,34 +25,32 @@ struct monitored_command {
     bool is_of_script{false};
     std::vector<std::string> arguments{};  // the name in upper case; bytes that are not printable stay escaped
 
-    [[nodiscard]] bool lua() const { return is_of_script; }
     [[nodiscard]] const std::string& name() const { return arguments.at(0); }
 };
 
 class monitor_reader {
 public:
-    using mark_type = std::size_t;
-
     explicit monitor_reader(redis_server& server) : marker_{server.raw()}, stream_{server.raw()} {
         stream_.must({"MONITOR"});
     }
 
-    [[nodiscard]] mark_type mark() { return commands().size(); }
-    [[nodiscard]] std::vector<monitored_command> commands_since(mark_type mark) {
-        auto all = commands();
-        all.erase(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(mark));
-        return all;
+    /// The commands since the last call, or since the start. A command of its own proves that all before it were read.
+    std::vector<monitored_command> take() {
+        const command_text end{"ECHO", "end-of-monitor"};
+        marker_.must(end);
+        for (std::vector<monitored_command> seen;;) {
+            auto next = parse(stream_.receive().text);
+            if (next.arguments == end) return seen;
+            seen.push_back(std::move(next));
+        }
     }
 
-    /// Reads until it finds a command of its own, which proves that all before it were read.
-    [[nodiscard]] std::vector<monitored_command> commands() {
-        const command_text end{"ECHO", "end-of-monitor-" + std::to_string(++marks_)};
-        marker_.must(end);
-        for (;;) {
-            auto next = parse(stream_.receive().text);
-            if (next.arguments == end) return seen_;
-            seen_.push_back(std::move(next));
-        }
+    /// The same, but only the names, and without what scripts called.
+    [[nodiscard]] std::vector<std::string> take_names() {
+        std::vector<std::string> all;
+        for (const auto& command : take())
+            if (!command.is_of_script) all.push_back(command.name());
+        return all;
     }
 
 private:
@@ -74,16 +71,6 @@ private:
 
     raw_client marker_;
     raw_client stream_;
-    std::size_t marks_{0};
-    std::vector<monitored_command> seen_;
 };
-
-/// The command names alone; those that scripts called are left out.
-[[nodiscard]] inline std::vector<std::string> names(const std::vector<monitored_command>& commands) {
-    std::vector<std::string> all;
-    for (const auto& command : commands)
-        if (!command.lua()) all.push_back(command.name());
-    return all;
-}
 
 }  // namespace tranca::testing

@@ -22,7 +22,7 @@ namespace tranca::testing {
 [[nodiscard]] inline std::size_t open_descriptors() {
     return entries_of("/proc/self/fd") - 1;  // without the one that reads
 }
-[[nodiscard]] inline std::size_t threads() { return entries_of("/proc/self/task"); }
+[[nodiscard]] inline std::size_t thread_count() { return entries_of("/proc/self/task"); }
 
 [[nodiscard]] inline std::size_t resident_bytes() {
     std::size_t pages = 0;

@@ -1,18 +1,9 @@
 // The command `tranca`: its exit codes, what the command that it runs sees, and that no two of them run at the same time.
 #include <csignal>
 
-#include "support/deadline.hpp"
-#include "support/process.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/tcp_proxy.hpp"
-#include "support/temporary_directory.hpp"
-
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
-using ::testing::Not;
 using words = std::vector<std::string>;
 
 exit_status ended_with(int code) { return {.code = code}; }
@@ -244,7 +235,7 @@ TEST_F(Tool, AuditsTheServer) {
     raw.set("lock:old", "theirs");
     raw.must({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
     EXPECT_EQ(run({"audit"}), ended_with(1));
-    EXPECT_THAT(output(), ::testing::AllOf(HasSubstr("lock:old never expires"), HasSubstr("allkeys-lru")));
+    EXPECT_THAT(output(), AllOf(HasSubstr("lock:old never expires"), HasSubstr("allkeys-lru")));
     raw.must({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
     raw.del("lock:old");
     raw.must({"ACL", "SETUSER", "weak", "on", ">secret", "~*", "+@all", "-eval", "-evalsha"});

@@ -4,10 +4,6 @@
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
-using ::testing::Not;
-
 // As many as have a name.
 std::vector<event::kind> every_kind() {
     std::vector<event::kind> kinds;

@@ -3,12 +3,6 @@
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
-using namespace std::string_literals;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using transport = endpoint::transport;
-
 /// The members that differ from those of `usual`, by their names: "host=h port=1".
 class member_text {
 public:
@@ -292,7 +286,7 @@ TEST(EndpointRefusal, OfMembersNamesTheMember) {
         {[](endpoint& e) { e.user = "w\0x"s, e.password = "p"; }, "user"},
         {[](endpoint& e) { e.tls.private_key = "/k"; }, "private_key"},
         {[](endpoint& e) { e.tls.server_name = "\0h"s; }, "NUL"},
-        {[](endpoint& e) { e.kind = transport::unix_socket; }, "path"}};
+        {[](endpoint& e) { e.kind = endpoint::transport::unix_socket; }, "path"}};
     for (const auto& [make, reason] : all) {
         endpoint where;
         make(where);
@@ -312,9 +306,9 @@ TEST(EndpointRefusal, OfMembersIsMadeForSentinelsAndClustersToo) {
              {.servers = cluster, .seeds = {{"a b", 1}}},
              {.servers = cluster, .seeds = {{"n1", 0}}},
              {.database = 3, .servers = cluster, .seeds = {{"n1", 1}}},
-             {.kind = transport::unix_socket, .path = "/s", .servers = cluster, .seeds = {{"n1", 1}}}})
+             {.kind = endpoint::transport::unix_socket, .path = "/s", .servers = cluster, .seeds = {{"n1", 1}}}})
         EXPECT_EQ(error_of([&] { return client{where}; }).code(), errc::invalid_argument) << where.printable();
-    EXPECT_EQ(endpoint({.kind = transport::unix_socket, .servers = sentinel}).printable(), "invalid://");
+    EXPECT_EQ(endpoint({.kind = endpoint::transport::unix_socket, .servers = sentinel}).printable(), "invalid://");
     EXPECT_NO_THROW(client(endpoint{.servers = sentinel, .seeds = {{"s1", 26379}, {"s2", 7000}}, .master_name = "m"}));
     EXPECT_NO_THROW(client(endpoint{.servers = cluster, .seeds = {{"n1", 6379}, {"n2", 7000}}}));
 }

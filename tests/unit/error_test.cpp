@@ -3,8 +3,6 @@
 namespace tranca::testing {
 namespace {
 
-using ::testing::HasSubstr;
-
 static_assert(std::is_error_code_enum_v<errc>);
 static_assert(std::is_base_of_v<std::system_error, error>);
 static_assert(std::is_base_of_v<error, lease_lost>);

@@ -3,9 +3,6 @@
 namespace tranca::testing {
 namespace {
 
-using namespace std::string_literals;
-using ::testing::HasSubstr;
-
 static_assert(!std::is_convertible_v<std::string, key>, "a key must not change places with a token or a text");
 static_assert(!std::is_convertible_v<const char*, key>);
 static_assert(!std::is_convertible_v<key, std::string_view>);

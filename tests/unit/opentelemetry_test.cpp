@@ -14,7 +14,6 @@
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
 namespace memory = opentelemetry::exporter::memory;
 namespace sdk = opentelemetry::sdk;
 using opentelemetry::trace::Provider;
@@ -62,8 +61,8 @@ TEST_F(OpenTelemetry, GetsASpanForEachAcquireAndEachHold) {
         EXPECT_EQ(each->GetParentSpanId(), request->GetContext().span_id());
         EXPECT_EQ(opentelemetry::nostd::get<std::string>(each->GetAttributes().at("tranca.key")), "lock:invoices");
     }
-    EXPECT_THAT(names, ::testing::ElementsAre("tranca.acquire", "tranca.hold", "tranca.hold !", "tranca.acquire",
-                                              "tranca.acquire !"));
+    EXPECT_THAT(names,
+                ElementsAre("tranca.acquire", "tranca.hold", "tranca.hold !", "tranca.acquire", "tranca.acquire !"));
 }
 
 TEST_F(OpenTelemetry, GetsCountsTimesAndGauges) {

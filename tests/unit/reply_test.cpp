@@ -3,7 +3,6 @@
 namespace tranca::testing {
 namespace {
 
-using namespace std::string_literals;
 using kind = reply_view::kind;
 
 static_assert(!std::is_copy_constructible_v<reply> && std::is_nothrow_move_constructible_v<reply>);

@@ -3,8 +3,6 @@
 namespace tranca::testing {
 namespace {
 
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 using node = endpoint::address;
 
 const node asked{"10.0.0.1", 7000};

@@ -3,8 +3,6 @@
 namespace tranca::testing {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
 using float_seconds = std::chrono::duration<double>;
 using float_milliseconds = std::chrono::duration<double, std::milli>;
 using long_double_days = std::chrono::duration<long double, std::ratio<86'400>>;

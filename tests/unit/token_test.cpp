@@ -1,12 +1,8 @@
 // Owner tokens: what they look like, and that no two are alike.
-#include "support/deadline.hpp"
-#include "support/process.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 static_assert(!std::is_default_constructible_v<token>, "a token that nobody generated proves nothing");
 static_assert(!std::is_constructible_v<token, std::string> && !std::is_constructible_v<token, const char*>);

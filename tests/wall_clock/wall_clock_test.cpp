@@ -3,9 +3,6 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "support/deadline.hpp"
-#include "support/redis_fixture.hpp"
-
 namespace {
 
 std::atomic<std::int64_t> seconds_ahead{0};
@@ -19,16 +16,11 @@ extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
     return static_cast<int>(result);
 }
 
-namespace tranca::wall_clock_test {
+namespace tranca::testing {
 namespace {
 
-using testing::eventually;
-using testing::stopwatch;
-using testing::throughout;
-using namespace std::chrono_literals;
-
 /// The clock is that of the whole process, so each test has all primitives at once.
-class WallClock : public testing::redis_fixture {
+class WallClock : public redis_fixture {
 protected:
     ~WallClock() override { seconds_ahead = 0; }
 
@@ -90,4 +82,4 @@ TEST_F(WallClock, DoesNotMoveTheEndOfAWait) {
 }
 
 }  // namespace
-}  // namespace tranca::wall_clock_test
+}  // namespace tranca::testing
