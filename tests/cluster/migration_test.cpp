@@ -111,15 +111,11 @@ TEST_F(ClusterMigration, LeavesAReleaseUnknownThatCanBeRepeatedAfterwards) {
 }
 
 TEST_F(ClusterMigration, ToAndFroLetsNobodyInTwice) {
-    for (const crowd::taking& take : {crowd::taking{[&](const client& own) {
-                                          return mutex{own, name}.try_acquire_for(60s);
-                                      }},
-                                      crowd::taking{[&](const client& own) {
-                                          return mutex{own, name, {.fencing = fencing::off}}.try_acquire_for(60s);
-                                      }},
-                                      crowd::taking{[&](const client& own) {
-                                          return semaphore{own, name, 1, {.numbered = true}}.try_acquire_for(60s);
-                                      }}}) {
+    const std::vector<crowd::taking> primitives{
+        [&](const client& own) { return mutex(own, name).try_acquire_for(60s); },
+        [&](const client& own) { return mutex(own, name, {.fencing = fencing::off}).try_acquire_for(60s); },
+        [&](const client& own) { return semaphore(own, name, 1, {.numbered = true}).try_acquire_for(60s); }};
+    for (const auto& take : primitives) {
         crowd all{take, {url}};
         for (int i = 0; i < 6; ++i) {
             EXPECT_TRUE(all.gets_on());

@@ -20,14 +20,11 @@ protected:
 constexpr exit_status in_order{.by_signal = false, .code = 0};
 constexpr exit_status aborted{.by_signal = true, .code = SIGABRT};
 
-TEST_F(Exit, ByReturningReleases) {
-    EXPECT_EQ(end_by("return"), in_order);
-    EXPECT_EQ(raw.exists("lock:thing"), 0);
-}
-
-TEST_F(Exit, ByExitReleases) {
-    EXPECT_EQ(end_by("exit"), in_order);
-    EXPECT_EQ(raw.exists("lock:thing"), 0);
+TEST_F(Exit, ByReturnOrExitReleases) {
+    for (const std::string way : {"return", "exit"}) {
+        EXPECT_EQ(end_by(way), in_order) << way;
+        EXPECT_EQ(raw.exists("lock:thing"), 0) << way;
+    }
 }
 
 TEST_F(Exit, WhileAnotherThreadUsesAStaticLockIsInOrder) {
@@ -42,16 +39,11 @@ TEST_F(Exit, AfterAnErrorAndWithoutItsServerIsInOrder) {
 }
 
 TEST_F(Exit, WithoutDestructorsLeavesTheLockToItsTtl) {
-    EXPECT_EQ(end_by("quick_exit"), in_order);
-    EXPECT_GT(raw.pttl("lock:thing"), 0);
-    EXPECT_LE(raw.pttl("lock:thing"), 60'000);
-}
-
-TEST_F(Exit, ByAnUncaughtExceptionLeavesTheLockToItsTtl) {
-    for (const std::string way : {"throw", "abort"}) {
+    for (const std::string way : {"quick_exit", "throw", "abort"}) {
         raw.flush();
-        EXPECT_EQ(end_by(way), aborted);
-        EXPECT_GT(raw.pttl("lock:thing"), 0);
+        EXPECT_EQ(end_by(way), way == "quick_exit" ? in_order : aborted) << way;
+        EXPECT_GT(raw.pttl("lock:thing"), 0) << way;
+        EXPECT_LE(raw.pttl("lock:thing"), 60'000) << way;
     }
 }
 

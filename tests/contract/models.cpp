@@ -58,10 +58,34 @@ acquirable ladder_semaphore(const client& redis, const wish& how) {
     return Semaphore{redis, how.name, how.limit, {.lease = how.lease(), .poll = how.poll}};
 }
 
+acquirable make_naive_lock(const client& redis, const wish& how) {
+    return ladder::naive_lock{redis, how.name, {.poll = how.poll}};
+}
+
+template <fairness Fairness>
+acquirable make_mutex(const client& redis, const wish& how) {
+    return mutex{redis, how.name, {.lease = how.lease(), .fairness = Fairness}};
+}
+
+template <fairness Fairness, bool Numbered = false>
+acquirable make_semaphore(const client& redis, const wish& how) {
+    return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .numbered = Numbered, .fairness = Fairness}};
+}
+
+acquirable make_quorum(const client& redis, const wish& how) {
+    const quorum_options options{.lease = how.lease(), .time_limit = redis.where().command_timeout, .drift = 0ms};
+    return quorum_mutex{{redis}, how.name, options};
+}
+
 shared_mutex writers(const client& redis, const wish& how) { return {redis, how.name, {.lease = how.lease()}}; }
+acquirable readers(const client& redis, const wish& how) { return writers(redis, how).shared(); }
 
 /// A multi_mutex takes this name too. The contract looks at the first one only.
 std::string second(const std::string& name) { return name + "~"; }
+
+acquirable make_multi_mutex(const client& redis, const wish& how) {
+    return multi_mutex{redis, {second(how.name), how.name}, {.lease = how.lease()}};
+}
 
 double client_seconds() {
     return std::chrono::duration<double>{std::chrono::system_clock::now().time_since_epoch()}.count();
@@ -141,159 +165,35 @@ void model::occupy(raw_client& raw, const std::string& name) const {
 const std::vector<model>& models() {
     using enum holder_format;
     static const std::vector<model> all = [] {
+        const attempt_commands by_set{"set", "set", "SET"};
+        const attempt_commands by_counter{"incr", "zrem", "EXEC", 2};
+        const attempt_commands of_permits{"zcard", "zrange", "EVALSHA"};
+        const attempt_commands of_sides{"time", "zrange", "EVALSHA"};
         std::vector<model> made{
-            {
-                .title = "naive_lock",
-                .prefix = "lock:",
-                .format = text,
-                .commands = {"setnx", "setnx", "SETNX"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return ladder::naive_lock{redis, how.name, {.poll = how.poll}};
-                    },
-                .has_ttl = false,
-                .polls = true,
-            },
-            {
-                .title = "timeout_lock",
-                .prefix = "lock:",
-                .format = text,
-                .commands = {"setnx", "ttl", "SETNX"},
-                .make = ladder_lock<ladder::timeout_lock>,
-                .polls = true,
-            },
-            {
-                .title = "px_lock",
-                .prefix = "lock:",
-                .format = text,
-                .commands = {"set", "set", "SET"},
-                .make = ladder_lock<ladder::px_lock>,
-                .polls = true,
-                .is_sample = true,
-            },
-            {
-                .title = "clock_semaphore",
-                .format = start_times,
-                .commands = {"zadd", "zrem", "EXEC"},
-                .make = ladder_semaphore<ladder::clock_semaphore>,
-                .has_limit = true,
-                .is_exact = false,
-                .polls = true,
-            },
-            {
-                .title = "fair_semaphore",
-                .format = start_times,
-                .commands = {"incr", "zrem", "EXEC", 2},
-                .make = ladder_semaphore<ladder::fair_semaphore>,
-                .has_limit = true,
-                .is_exact = false,
-                .polls = true,
-            },
-            {
-                .title = "guarded_semaphore",
-                .format = start_times,
-                .commands = {"incr", "zrem", "EXEC", 2},
-                .make = ladder_semaphore<ladder::guarded_semaphore>,
-                .has_limit = true,
-                .polls = true,
-                .is_sample = true,
-            },
-            {
-                .title = "mutex",
-                .prefix = "lock:",
-                .format = text,
-                .commands = {"set", "pttl", "SET"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return mutex{redis, how.name, {.lease = how.lease()}};
-                    },
-                .is_sample = true,
-            },
-            {
-                .title = "semaphore",
-                .prefix = "semaphore:",
-                .format = permits,
-                .commands = {"zcard", "zrange", "EVALSHA"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return semaphore{redis, how.name, how.limit, {.lease = how.lease()}};
-                    },
-                .has_limit = true,
-                .is_sample = true,
-            },
-            {
-                .title = "fair_mutex",
-                .prefix = "lock:",
-                .format = permits,
-                .commands = {"zcard", "zrange", "EVALSHA"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return mutex{redis, how.name, {.lease = how.lease(), .fairness = fairness::on}};
-                    },
-            },
-            {
-                .title = "numbered_semaphore",
-                .prefix = "semaphore:",
-                .format = permits,
-                .commands = {"zcard", "zrange", "EVALSHA"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .numbered = true}};
-                    },
-                .has_limit = true,
-            },
-            {
-                .title = "semaphore_in_turn",
-                .prefix = "semaphore:",
-                .format = permits,
-                .commands = {"zcard", "zrange", "EVALSHA"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .fairness = fairness::on}};
-                    },
-                .has_limit = true,
-            },
-            {
-                .title = "multi_mutex",
-                .prefix = "lock:",
-                .format = text,
-                .commands = {"exists", "pttl", "EVALSHA"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return multi_mutex{redis, {second(how.name), how.name}, {.lease = how.lease()}};
-                    },
-            },
-            {
-                .title = "shared_mutex",
-                .prefix = "lock:",
-                .format = sides,
-                .commands = {"time", "zrange", "EVALSHA"},
-                .make = writers,
-                .is_sample = true,
-            },
-            {
-                .title = "shared_side",
-                .prefix = "lock:",
-                .format = sides,
-                .commands = {"time", "zrange", "EVALSHA"},
-                .make = [](const client& redis, const wish& how) { return writers(redis, how).shared(); },
-                .make_rival = writers,
-                .is_exact = false,
-            },
-            {
-                .title = "quorum",
-                .prefix = "lock:",
-                .format = text,
-                .commands = {"set", "set", "SET"},
-                .make =
-                    [](const client& redis, const wish& how) {
-                        return quorum_mutex{
-                            {redis},
-                            how.name,
-                            {.lease = how.lease(), .time_limit = redis.where().command_timeout, .drift = 0ms}};
-                    },
-            },
+            {"naive_lock", "lock:", text, {"setnx", "setnx", "SETNX"}, make_naive_lock},
+            {"timeout_lock", "lock:", text, {"setnx", "ttl", "SETNX"}, ladder_lock<ladder::timeout_lock>},
+            {"px_lock", "lock:", text, by_set, ladder_lock<ladder::px_lock>},
+            {"clock_semaphore", "", start_times, {"zadd", "zrem", "EXEC"}, ladder_semaphore<ladder::clock_semaphore>},
+            {"fair_semaphore", "", start_times, by_counter, ladder_semaphore<ladder::fair_semaphore>},
+            {"guarded_semaphore", "", start_times, by_counter, ladder_semaphore<ladder::guarded_semaphore>},
+            {"mutex", "lock:", text, {"set", "pttl", "SET"}, make_mutex<fairness::off>},
+            {"semaphore", "semaphore:", permits, of_permits, make_semaphore<fairness::off>},
+            {"fair_mutex", "lock:", permits, of_permits, make_mutex<fairness::on>},
+            {"numbered_semaphore", "semaphore:", permits, of_permits, make_semaphore<fairness::off, true>},
+            {"semaphore_in_turn", "semaphore:", permits, of_permits, make_semaphore<fairness::on>},
+            {"multi_mutex", "lock:", text, {"exists", "pttl", "EVALSHA"}, make_multi_mutex},
+            {"shared_mutex", "lock:", sides, of_sides, writers},
+            {"shared_side", "lock:", sides, of_sides, readers, writers},
+            {"quorum", "lock:", text, by_set, make_quorum},
         };
+        for (auto& each : made) {
+            const auto is = [&](const auto&... titles) { return ((each.title == titles) || ...); };
+            each.has_ttl = !is("naive_lock");
+            each.has_limit = each.title.find("semaphore") != std::string::npos;
+            each.is_exact = !is("clock_semaphore", "fair_semaphore", "shared_side");
+            each.polls = is("naive_lock", "timeout_lock", "px_lock") || each.format == start_times;
+            each.is_sample = is("px_lock", "guarded_semaphore", "mutex", "semaphore", "shared_mutex");
+        }
         for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})
             made.push_back(through_async(*std::ranges::find(made, title, &model::title)));
         return made;

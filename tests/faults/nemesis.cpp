@@ -61,6 +61,12 @@ void fail_over(arena& in) {
     in.pair().fail_over();
 }
 
+template <auto Fault>
+void for_100ms(arena& in) {
+    const auto state = Fault(in.server());
+    sleep_for(100ms);
+}
+
 const std::map<std::string, std::function<void(arena&)>> faults{
     // Clients.
     {"kill_client", [](arena& in) { in.kill_client(); }},
@@ -78,21 +84,9 @@ const std::map<std::string, std::function<void(arena&)>> faults{
          const auto paused = testing::paused(in.server(), 150ms, which);
          sleep_for(in.between(20ms, 120ms));
      }},
-    {"busy_server",
-     [](arena& in) {
-         const auto busy = testing::busy_script(in.server());
-         sleep_for(100ms);
-     }},
-    {"fill_memory",
-     [](arena& in) {
-         const auto full = testing::out_of_memory(in.server());
-         sleep_for(100ms);
-     }},
-    {"demote_server",
-     [](arena& in) {
-         const auto demoted = testing::demoted(in.server());
-         sleep_for(100ms);
-     }},
+    {"busy_server", for_100ms<testing::busy_script>},
+    {"fill_memory", for_100ms<testing::out_of_memory>},
+    {"demote_server", for_100ms<testing::demoted>},
     {"pause_waiter", pause_waiter},
     {"flush_scripts", [](arena& in) { testing::flush_scripts(in.server()); }},
     {"close_connections", [](arena& in) { testing::kill_connections(in.server()); }},

@@ -3,8 +3,6 @@
 
 namespace tranca::testing {
 
-inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
-
 class ladder_fixture : public redis_fixture {
 protected:
     /// Deletes every key that has no longer than `span` to live.

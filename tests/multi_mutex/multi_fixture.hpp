@@ -8,8 +8,6 @@ namespace tranca::testing {
 
 using names = std::vector<std::string>;
 
-inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
-
 /// Some names: one as a mutex, more as a multi_mutex.
 [[nodiscard]] inline acquirable lock_on(const client& redis, const names& all, const lease_options& lease = {}) {
     if (all.size() == 1) return mutex{redis, all.front(), {.lease = lease}};

@@ -8,7 +8,6 @@
 
 namespace tranca::testing {
 
-inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
 inline const std::string lock_key = "lock:thing";
 inline const std::string fence_key = "{lock:thing}:fences";
 

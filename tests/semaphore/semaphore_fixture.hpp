@@ -6,8 +6,6 @@
 
 namespace tranca::testing {
 
-inline constexpr milliseconds patience = 10s;  // for what happens at once unless something is broken
-
 class semaphore_fixture : public redis_fixture {
 protected:
     /// Not renewed.

@@ -77,7 +77,7 @@ TEST_F(Change, OfASecondReaderIsRefusedAtOnce) {
     auto upgrade = wait_to_upgrade(lock, first);
     ASSERT_TRUE(asleep(1));
     EXPECT_EQ(lock.try_upgrade(second), upgrade_result::refused);
-    EXPECT_EQ(lock.try_upgrade_for(second, patience), upgrade_result::refused);
+    EXPECT_EQ(lock.try_upgrade_for(second, long_wait), upgrade_result::refused);
     EXPECT_TRUE(second);
     EXPECT_FALSE(upgrade.is_done());
     second.release();
@@ -90,7 +90,7 @@ TEST_F(Change, OfAReaderServesItOnceADeadOneHasExpired) {
     lock_for(400ms).shared().acquire().abandon();
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::busy);
     const stopwatch since_then;
-    EXPECT_EQ(lock.try_upgrade_for(held, patience), upgrade_result::upgraded);
+    EXPECT_EQ(lock.try_upgrade_for(held, long_wait), upgrade_result::upgraded);
     EXPECT_LT(since_then.elapsed(), soon);
 }
 
@@ -103,7 +103,7 @@ TEST_F(Change, EndsWithItsClient) {
         EXPECT_TRUE(asleep(1));
         own.reset();
     }};
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { return its.try_upgrade_for(held, patience); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return its.try_upgrade_for(held, long_wait); }));
     EXPECT_TRUE(held);
 }
 
@@ -138,7 +138,7 @@ TEST_F(Change, EndsWithTheReadersOwnLease) {
     const auto other = readers.acquire();
     auto held = lock_for(400ms).shared().acquire();
     const stopwatch since_then;
-    EXPECT_EQ(lock.try_upgrade_for(held, patience), upgrade_result::lost);
+    EXPECT_EQ(lock.try_upgrade_for(held, long_wait), upgrade_result::lost);
     EXPECT_LT(since_then.elapsed(), soon);
     EXPECT_FALSE(held);
 }
@@ -191,7 +191,7 @@ protected:
 TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
     for (const auto how : {ending::reset, ending::keep_open}) {
         proxy.swallow_reply("EVALSHA", how);
-        EXPECT_EQ(far.try_upgrade_for(held, patience), upgrade_result::upgraded);
+        EXPECT_EQ(far.try_upgrade_for(held, long_wait), upgrade_result::upgraded);
         EXPECT_EQ(mode(), lock_mode::exclusive);
         EXPECT_TRUE(far.downgrade(held));
         EXPECT_EQ(readers.acquire().fence(), held.fence());
@@ -202,7 +202,7 @@ TEST_F(UnconfirmedChange, LeavesAReader) {
     proxy.swallow_reply("EVALSHA", ending::keep_open);
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.try_upgrade(held); }));
     EXPECT_TRUE(held);
-    EXPECT_TRUE(eventually(patience, [&] { return mode() == lock_mode::shared; }));
+    EXPECT_TRUE(eventually(long_wait, [&] { return mode() == lock_mode::shared; }));
     EXPECT_TRUE(readers.try_acquire());
 }
 
@@ -214,7 +214,7 @@ TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
     EXPECT_EQ(far.try_upgrade(held), upgrade_result::refused);
     EXPECT_EQ(mode(), lock_mode::exclusive);
     proxy.let_go();
-    EXPECT_TRUE(eventually(patience, [&] { return mode() == lock_mode::shared; }));
+    EXPECT_TRUE(eventually(long_wait, [&] { return mode() == lock_mode::shared; }));
     EXPECT_TRUE(far.downgrade(held));
     EXPECT_EQ(held.release(), release_result::released);
 }

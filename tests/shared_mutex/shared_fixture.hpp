@@ -8,8 +8,8 @@
 
 namespace tranca::testing {
 
-inline constexpr milliseconds patience = 20s;  // for what happens at once unless something is broken
-inline constexpr milliseconds soon = 2500ms;   // a waiter that nobody wakes sleeps for 3 seconds
+inline constexpr milliseconds long_wait = 20s;  // for what happens at once unless something is broken
+inline constexpr milliseconds soon = 2500ms;    // a waiter that nobody wakes sleeps for 3 seconds
 
 /// Not renewed.
 [[nodiscard]] inline shared_options lasting(milliseconds ttl) {
@@ -46,11 +46,11 @@ protected:
 
     /// Waits for a lock, or for a reader to become the writer.
     [[nodiscard]] static pending<guard> wait_for(const acquirable& side) {
-        return pending<guard>{[=](const std::stop_token& stop) { return side.try_acquire_for(patience, stop); }};
+        return pending<guard>{[=](const std::stop_token& stop) { return side.try_acquire_for(long_wait, stop); }};
     }
     [[nodiscard]] static pending<upgrade_result> wait_to_upgrade(const shared_mutex& of, guard& held) {
         return pending<upgrade_result>{
-            [of, &held](const std::stop_token& stop) { return of.try_upgrade_for(held, patience, stop); }};
+            [of, &held](const std::stop_token& stop) { return of.try_upgrade_for(held, long_wait, stop); }};
     }
 
     [[nodiscard]] std::vector<std::string> holders() {

@@ -148,7 +148,7 @@ TEST_F(SharedState, HasALeaseForEachReader) {
     lock_for(300ms).shared().acquire().abandon();
     EXPECT_TRUE(lock_for(10ms).try_acquire_for(20ms).busy());
     EXPECT_EQ(lock.holders().size(), 2u);
-    EXPECT_TRUE(eventually(patience, [&] { return lock.holders().size() == 1; }));  // the one that died
+    EXPECT_TRUE(eventually(long_wait, [&] { return lock.holders().size() == 1; }));  // the one that died
     EXPECT_EQ(raw.must({"ZSCORE", "lock:thing", holders().back()}).text, lease_end);
     EXPECT_GT(raw.pttl("lock:thing"), 30'000);
     EXPECT_TRUE(lock.try_acquire().busy());

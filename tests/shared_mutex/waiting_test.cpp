@@ -60,14 +60,14 @@ TEST_F(Claim, IsWithdrawnAfterLostConnections) {
     for (const bool upgrades : {false, true}) {
         std::stop_source stop;
         std::jthread waiting{[&] {
-            if (upgrades) EXPECT_EQ(far.try_upgrade_for(held, patience, stop.get_token()), upgrade_result::busy);
-            else EXPECT_TRUE(far.try_acquire_for(patience, stop.get_token()).busy());
+            if (upgrades) EXPECT_EQ(far.try_upgrade_for(held, long_wait, stop.get_token()), upgrade_result::busy);
+            else EXPECT_TRUE(far.try_acquire_for(long_wait, stop.get_token()).busy());
         }};
         for (int i = 0; i < 3; ++i) {
             ASSERT_TRUE(asleep(1));
             const auto seen = proxy.connections_seen();
             proxy.cut();
-            ASSERT_TRUE(eventually(patience, [&] { return proxy.connections_seen() > seen; }));
+            ASSERT_TRUE(eventually(long_wait, [&] { return proxy.connections_seen() > seen; }));
         }
         ASSERT_TRUE(asleep(1));
         EXPECT_TRUE(readers.try_acquire().busy());
@@ -93,7 +93,7 @@ TEST_F(Claim, OfAProcessThatDiedEndsAfterFiveSeconds) {
     upgrader.kill_hard();
     const stopwatch since_then;
     for (const auto& one : {readers, upgrading.shared()}) {
-        EXPECT_TRUE(one.try_acquire_for(patience));
+        EXPECT_TRUE(one.try_acquire_for(long_wait));
         EXPECT_LT(since_then.elapsed(), 8s);
     }
     EXPECT_GE(since_then.elapsed(), 1s);
@@ -129,7 +129,7 @@ TEST_F(SharedWaiting, OfAllReadersEndsWithOneRelease) {
         all.emplace_back([&] {
             const auto mine = readers.acquire();
             ++inside;
-            EXPECT_TRUE(eventually(patience, [&] { return inside == crowd; }));
+            EXPECT_TRUE(eventually(long_wait, [&] { return inside == crowd; }));
         });
     ASSERT_TRUE(asleep(crowd));
     const stopwatch since_then;

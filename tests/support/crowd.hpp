@@ -22,7 +22,7 @@ struct hold {
 class crowd {
 public:
     static constexpr std::size_t size = 8;
-    static constexpr milliseconds patience{60'000};  // for a failover on a busy machine
+    static constexpr milliseconds progress_limit{60'000};  // for a failover on a busy machine
     using taking = std::function<guard(const client&)>;
 
     /// `urls`: those of the clients in turn. `may_fail`: a wait that ends so is repeated.
@@ -39,7 +39,7 @@ public:
     [[nodiscard]] bool gets_on() const {
         std::array<std::uint64_t, size> before{};
         std::copy(done_.begin(), done_.end(), before.begin());
-        return eventually(patience, [&] {
+        return eventually(progress_limit, [&] {
             return std::equal(done_.begin(), done_.end(), before.begin(),
                               [](std::uint64_t now, std::uint64_t then) { return now >= then + 2; });
         });

@@ -17,6 +17,8 @@ namespace tranca::testing {
 using steady = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
+inline constexpr milliseconds patience{10'000};  // for what happens at once unless something is broken
+
 class stopwatch {
 public:
     [[nodiscard]] steady::duration elapsed() const { return steady::now() - start_; }
