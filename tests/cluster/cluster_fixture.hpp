@@ -19,10 +19,8 @@ inline constexpr lease_options renewed_often{.ttl = 10s, .renew_every = 150ms};
 
 class cluster_fixture : public ::testing::Test {
 protected:
-    explicit cluster_fixture(milliseconds node_timeout = 6s) : set{shared_set(node_timeout)} {}
-    explicit cluster_fixture(cluster_set& another) : set{another} {}
-
-    void SetUp() override { set.clear(); }
+    explicit cluster_fixture(milliseconds node_timeout = 6s) : cluster_fixture{shared_set(node_timeout)} {}
+    explicit cluster_fixture(cluster_set& another) : set{another} { set.clear(); }
 
     /// A name that lives at the master number `which`, 0 to 2, with whatever prefix; another one for every `salt`.
     [[nodiscard]] std::string name_at(std::size_t which, int salt = 0) {
@@ -56,6 +54,17 @@ private:
         static cluster_set set{node_timeout};
         return set;
     }
+};
+
+/// A name, its hash slot, the master that owns it, and another master.
+class slot_fixture : public cluster_fixture {
+protected:
+    explicit slot_fixture(int salt = 0) : name{name_at(0, salt)} {}
+
+    const std::string name;
+    const unsigned slot = hash_slot(name);
+    redis_server* const from = &owner_of(name);
+    redis_server* const to = &another_than(*from);
 };
 
 }  // namespace tranca::testing

@@ -5,15 +5,10 @@
 namespace tranca::testing {
 namespace {
 
-class ClusterMigration : public cluster_fixture {
+class ClusterMigration : public slot_fixture {
 protected:
-    void SetUp() override {
-        cluster_fixture::SetUp();
-        name = name_at(0, 5);
-        slot = hash_slot(name);
-        from = &owner_of(name);
-        to = &another_than(*from);
-    }
+    ClusterMigration() : slot_fixture{5} {}
+
     /// With clients at work in each half-way state.
     void move_slowly() {
         auto& source = owner_of(name);
@@ -34,10 +29,6 @@ protected:
 
     const client redis{url};
     const client other{url};
-    std::string name;
-    unsigned slot = 0;
-    redis_server* from = nullptr;
-    redis_server* to = nullptr;
 };
 
 TEST_F(ClusterMigration, IsOutlivedByHolders) {

@@ -4,21 +4,9 @@
 namespace tranca::testing {
 namespace {
 
-class ClusterRouting : public cluster_fixture {
+class ClusterRouting : public slot_fixture {
 protected:
-    void SetUp() override {
-        cluster_fixture::SetUp();
-        name = name_at(0);
-        slot = hash_slot(name);
-        from = &owner_of(name);
-        to = &another_than(*from);
-    }
-
     client redis{url + "&client_name=mine"};
-    std::string name;
-    unsigned slot = 0;
-    redis_server* from = nullptr;
-    redis_server* to = nullptr;
 };
 
 TEST_F(ClusterRouting, LeadsToTheNodeOfAKeyOverConnectionsThatAreKept) {

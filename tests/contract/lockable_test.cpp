@@ -9,6 +9,12 @@ static_assert(noexcept(std::declval<lockable&>().unlock()));
 
 class Lockable : public contract {
 protected:
+    /// Unlocks, too.
+    void expect_locked(bool locked) {
+        EXPECT_TRUE(locked);
+        lock.unlock();
+    }
+
     lockable lock{make()};
 };
 
@@ -49,32 +55,24 @@ TEST_P(Lockable, IsBusyWhenAnotherHolds) {
 }
 
 TEST_P(Lockable, TakesTimesOfAnyKind) {
-    const auto locks = [&](bool locked) {
-        EXPECT_TRUE(locked);
-        lock.unlock();
-    };
-    locks(lock.try_lock_for(std::chrono::duration<double>{0.5}));
-    locks(lock.try_lock_for(500us));
-    locks(lock.try_lock_for(std::chrono::hours::max()));
-    locks(lock.try_lock_until(std::chrono::system_clock::time_point::max()));
-    locks(lock.try_lock_until(clock::time_point::max()));
-    locks(lock.try_lock_until(std::chrono::time_point_cast<std::chrono::seconds>(clock::now()) + 5s));
-    locks(lock.try_lock_until(clock::now() + std::chrono::duration<double>{0.5}));
+    expect_locked(lock.try_lock_for(std::chrono::duration<double>{0.5}));
+    expect_locked(lock.try_lock_for(500us));
+    expect_locked(lock.try_lock_for(std::chrono::hours::max()));
+    expect_locked(lock.try_lock_until(std::chrono::system_clock::time_point::max()));
+    expect_locked(lock.try_lock_until(clock::time_point::max()));
+    expect_locked(lock.try_lock_until(std::chrono::time_point_cast<std::chrono::seconds>(clock::now()) + 5s));
+    expect_locked(lock.try_lock_until(clock::now() + std::chrono::duration<double>{0.5}));
 }
 
 TEST_P(Lockable, MakesOneAttemptWhenThereIsNoTime) {
-    const auto locks = [&](bool locked) {
-        EXPECT_TRUE(locked);
-        lock.unlock();
-    };
-    locks(lock.try_lock());
-    locks(lock.try_lock_for(0ms));
-    locks(lock.try_lock_for(-1h));
-    locks(lock.try_lock_for(std::chrono::hours::min()));
-    locks(lock.try_lock_for(std::chrono::nanoseconds::min()));
-    locks(lock.try_lock_until(clock::time_point::min()));
-    locks(lock.try_lock_until(std::chrono::system_clock::time_point::min()));
-    locks(lock.try_lock_until(std::chrono::system_clock::time_point{}));
+    expect_locked(lock.try_lock());
+    expect_locked(lock.try_lock_for(0ms));
+    expect_locked(lock.try_lock_for(-1h));
+    expect_locked(lock.try_lock_for(std::chrono::hours::min()));
+    expect_locked(lock.try_lock_for(std::chrono::nanoseconds::min()));
+    expect_locked(lock.try_lock_until(clock::time_point::min()));
+    expect_locked(lock.try_lock_until(std::chrono::system_clock::time_point::min()));
+    expect_locked(lock.try_lock_until(std::chrono::system_clock::time_point{}));
 }
 
 /// Shows a second for every two that pass.

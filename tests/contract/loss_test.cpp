@@ -4,38 +4,17 @@
 namespace tranca::testing {
 namespace {
 
-class Loss : public contract {
-protected:
-    /// When the loss was told; max() before.
-    class told_at {
-    public:
-        explicit told_at(const guard& held) : on_loss_(held.lost(), [this] { mark(); }) {}
-
-        [[nodiscard]] clock::time_point time() const { return clock::time_point{clock::duration{when_.load()}}; }
-        [[nodiscard]] bool told() const { return calls_ > 0; }
-        [[nodiscard]] int calls() const { return calls_; }
-
-    private:
-        void mark() {
-            when_ = clock::now().time_since_epoch().count();
-            ++calls_;
-        }
-
-        std::atomic<clock::rep> when_{clock::time_point::max().time_since_epoch().count()};
-        std::atomic<int> calls_{0};
-        std::stop_callback<std::function<void()>> on_loss_;
-    };
-};
+class Loss : public contract {};
 
 TEST_P(Loss, IsToldBeforeTheKeyCanExpireEvenByAFrozenServer) {
     const milliseconds ttl = 1s;
     const auto before = clock::now();
     auto held = make({.ttl = ttl, .margin = 600ms}).acquire();
-    const told_at loss{held};
+    const loss_watch loss{held};
     const auto freeze = frozen(server);
-    EXPECT_TRUE(eventually(5s, [&] { return loss.told(); }));
-    EXPECT_GE(loss.time(), held.safe_until());
-    EXPECT_LT(loss.time(), before + ttl);  // the server began to count later than `before`
+    EXPECT_TRUE(loss.reported_within(5s));
+    EXPECT_GE(loss.time.load(), held.safe_until());
+    EXPECT_LT(loss.time.load(), before + ttl);  // the server began to count later than `before`
     EXPECT_FALSE(held);
     EXPECT_TRUE(eventually(1s, [&] { return events.count(event::kind::lease_lost) == 1; }));
 }
@@ -43,10 +22,10 @@ TEST_P(Loss, IsToldBeforeTheKeyCanExpireEvenByAFrozenServer) {
 TEST_P(Loss, IsToldOnceWhoeverFindsOut) {
     constexpr int leases = 10;
     std::vector<guard> held;
-    std::vector<std::unique_ptr<told_at>> losses;
+    std::vector<std::unique_ptr<loss_watch>> losses;
     for (int i = 0; i < leases; ++i) {
         held.push_back(make({.name = std::to_string(i), .ttl = 300ms}).acquire());
-        losses.push_back(std::make_unique<told_at>(held.back()));
+        losses.push_back(std::make_unique<loss_watch>(held.back()));
     }
     for (auto& each : held) {
         const auto until = each.safe_until();
@@ -55,33 +34,33 @@ TEST_P(Loss, IsToldOnceWhoeverFindsOut) {
     }
     EXPECT_TRUE(eventually(2s, [&] { return events.count(event::kind::lease_lost) == leases; })) << events.text();
     for (const auto& loss : losses) {
-        EXPECT_TRUE(eventually(2s, [&] { return loss->calls() > 0; }));  // on another thread
-        EXPECT_EQ(loss->calls(), 1);
+        EXPECT_TRUE(eventually(2s, [&] { return loss->calls > 0; }));  // on another thread
+        EXPECT_EQ(loss->calls, 1);
     }
 }
 
 TEST_P(Loss, IsMovedOnByAnExtension) {
     auto held = make({.ttl = 1s}).acquire();
-    const told_at loss{held};
+    const loss_watch loss{held};
     const auto first_end = held.safe_until();
     EXPECT_TRUE(eventually(2s, [&] { return clock::now() > first_end - 500ms; }));
     ASSERT_TRUE(held.extend());
     EXPECT_GT(held.safe_until(), first_end);
     EXPECT_TRUE(eventually(2s, [&] { return clock::now() > first_end + 50ms; }));
-    const bool is_lost = loss.told() || !held;
+    const bool is_lost = loss.calls > 0 || !held;
     EXPECT_TRUE(!is_lost || clock::now() >= held.safe_until()) << "unless the machine stood still";
 }
 
 TEST_P(Loss, IsNotToldAfterARelease) {
     auto released = make({.name = "released", .ttl = 300ms}).acquire();
     auto left = make({.name = "left", .ttl = 300ms}).acquire();
-    const told_at loss{released};
-    const told_at other_loss{left};
+    const loss_watch loss{released};
+    const loss_watch other_loss{left};
     const auto end = left.safe_until();
     released.release();
     left.abandon();
     EXPECT_TRUE(eventually(2s, [&] { return clock::now() > end + 50ms; }));
-    EXPECT_FALSE(loss.told() || other_loss.told());
+    EXPECT_FALSE(loss.calls > 0 || other_loss.calls > 0);
     EXPECT_EQ(events.count(event::kind::lease_lost), 0);
 }
 
@@ -94,9 +73,9 @@ TEST_P(Loss, IsKnownAtOnceToWhoAsksLate) {
 TEST_P(Loss, OutlivesTheClient) {
     std::optional<client> closing{std::in_place, server.url()};
     auto held = make_on(*closing, {.ttl = 100ms}).acquire();
-    const told_at loss{held};
+    const loss_watch loss{held};
     closing.reset();
-    EXPECT_TRUE(eventually(5s, [&] { return loss.told(); }));
+    EXPECT_TRUE(loss.reported_within(5s));
 }
 
 TEST_P(Loss, MayBeAnsweredByUsingTheGuard) {
@@ -139,8 +118,8 @@ TEST_P(Loss, OfOneIsNotDelayedByTheListenersOfOthers) {
     const std::stop_callback on_second{second.lost(), block};
     EXPECT_TRUE(eventually(5s, [&] { return blocked == 2; }));
     const auto other = make({.ttl = 100ms}).acquire();
-    const told_at loss{other};
-    EXPECT_TRUE(eventually(5s, [&] { return loss.told(); }));
+    const loss_watch loss{other};
+    EXPECT_TRUE(loss.reported_within(5s));
     EXPECT_FALSE(go_on);
     go_on = true;
 }

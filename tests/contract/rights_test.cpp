@@ -123,10 +123,10 @@ TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
 
 OVER_EVERY_MODEL(ForeignKey);
 
+using KeyWithoutTtl = redis_fixture;
+
 // A lock somebody made without a time is somebody's: only timeout_lock, whose book says so, gives it one.
-TEST(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
-    auto& server = fresh();
-    auto raw = server.raw();
+TEST_F(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
     client redis{server.url()};
     raw.set("lock:thing", "foreign");
     EXPECT_TRUE(ladder::naive_lock(redis, "thing").try_acquire_for(20ms).busy());
@@ -140,9 +140,7 @@ TEST(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
 }
 
 // TTL answers 0 in the last half second of a lock: that one has a time, though the book's first printing renewed it.
-TEST(KeyWithoutTtl, IsNotTakenForOneThatIsAboutToExpire) {
-    auto& server = fresh();
-    auto raw = server.raw();
+TEST_F(KeyWithoutTtl, IsNotTakenForOneThatIsAboutToExpire) {
     client redis{server.url()};
     const ladder::timeout_lock lock{redis, "thing", {.lease = {.ttl = 60s}}};
     raw.set("lock:thing", "dead", 400ms);

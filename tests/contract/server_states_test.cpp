@@ -8,10 +8,7 @@ class ServerState : public contract {
 protected:
     /// The state ends after a while, on a thread of its own.
     [[nodiscard]] static std::jthread ends_soon(fault& state) {
-        return std::jthread{[&state] {
-            std::this_thread::sleep_for(100ms);  // how long it lasts; right whatever the other side does meanwhile
-            state.end();
-        }};
+        return call_after(100ms, [&state] { state.end(); });
     }
 
     /// A wait outlives the state; without time it is told as what it is, and leaves nothing.

@@ -158,19 +158,13 @@ TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
 TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsRepeatedByAWait) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     auto freeze = frozen(server);
-    const std::jthread thaw{[&] {
-        std::this_thread::sleep_for(450ms);  // longer than the time limit
-        freeze.end();
-    }};
+    const auto thaw = call_after(450ms, [&] { freeze.end(); });  // longer than the time limit
     EXPECT_TRUE(make_on(newcomer).try_acquire_for(10s));
 }
 
 TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
     auto freeze = frozen(server);
-    const std::jthread thaw{[&] {
-        std::this_thread::sleep_for(600ms);  // longer than two attempts with their time limits
-        freeze.end();
-    }};
+    const auto thaw = call_after(600ms, [&] { freeze.end(); });  // longer than the limits of two attempts
     {
         const auto held = primitive.try_acquire_for(20s);
         ASSERT_TRUE(held);

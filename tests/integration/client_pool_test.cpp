@@ -251,10 +251,7 @@ TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
             taken.emplace_back(fd);
         EXPECT_TRUE(lock.try_acquire_for(300ms).busy());
         std::stop_source stop;
-        const std::jthread stopper{[&] {
-            std::this_thread::sleep_for(100ms);
-            stop.request_stop();
-        }};
+        const auto stopper = call_after(100ms, [&] { stop.request_stop(); });
         EXPECT_EQ(error_of([&] { return lock.acquire(stop.get_token()); }).code(), errc::stopped);
         const auto borrowed = redis.pool()->borrow();
         const auto failure = error_of([&] { return redis.command("PING"); });

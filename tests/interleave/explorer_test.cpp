@@ -13,14 +13,6 @@ void ask_twice(worker& me) {
     me.redis().command("PING");
 }
 
-scenario of_a_lock(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    return {.name = "explorer: " + name,
-            .clients = std::move(clients),
-            .faults = faults,
-            .locks = {"lock:thing"},
-            .is_free = no_key("lock:thing")};
-}
-
 TEST_F(Explorer, RunsEveryOrderOnce) {
     const auto count = [&](std::size_t clients, bool alike, fault_budget faults = {}) {
         auto what = of_a_lock("counts", times(clients, ask_twice), faults);
@@ -37,7 +29,7 @@ TEST_F(Explorer, RunsEveryOrderOnce) {
 
 TEST_F(Explorer, FindsAReleaseThatWakesNobody) {
     const auto hold = [](worker& me) {
-        auto held = mutex{me.redis(), "thing", with_long_lease<mutex_options>()}.try_acquire_for(long_ttl, me.stop());
+        auto held = mutex{me.redis(), "thing", {.lease = long_lease}}.try_acquire_for(long_ttl, me.stop());
         if (!held) return;
         me.holds_until_next_request({{"it"}});
         me.redis().command("DEL", "lock:thing");

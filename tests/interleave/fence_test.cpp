@@ -11,7 +11,7 @@ int number_in(const std::string& text) { return text.empty() ? 0 : std::stoi(tex
 TEST_F(InterleavedFence, LosesNoUpdateIfALeaseEnds) {
     const auto updates = std::make_shared<int>(0);
     const auto add_one = [updates](worker& me) {
-        auto held = mutex{me.redis(), "thing", with_long_lease<mutex_options>()}.try_acquire();
+        auto held = mutex{me.redis(), "thing", {.lease = long_lease}}.try_acquire();
         if (held.busy()) return me.is_refused();
         const auto fence = held.fence().value();
         const auto found = fenced_read(me.redis(), "ledger", fence);

@@ -16,13 +16,7 @@ using namespace std::chrono_literals;
 // Longer than any schedule runs: nothing ends but by a choice, and nothing is renewed.
 inline constexpr std::chrono::milliseconds long_ttl = 60s;
 
-template <class Options>
-[[nodiscard]] Options with_long_lease() {
-    Options made;
-    made.lease.ttl = long_ttl;
-    made.lease.renew_every = 0ms;
-    return made;
-}
+inline constexpr lease_options long_lease{.ttl = long_ttl, .renew_every = 0ms};
 
 // One attempt.
 template <class Primitive>
@@ -59,6 +53,15 @@ void hold_when_free(worker& me, const Primitive& primitive, mode how = mode::exc
     return [limit, name](testing::raw_client& raw, std::size_t, bool holds) {
         return raw.must({"ZCOUNT", name, "2", "+inf"}).integer < limit + (holds ? 1 : 0);
     };
+}
+
+// For a lock whose only key is "lock:thing".
+[[nodiscard]] inline scenario of_a_lock(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    return {.name = name,
+            .clients = std::move(clients),
+            .faults = faults,
+            .locks = {"lock:thing"},
+            .is_free = no_key("lock:thing")};
 }
 
 // As many of every kind as may come together.

@@ -28,12 +28,9 @@ void try_guarded_semaphore(worker& me) {
 }
 
 scenario of_locks(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    return {.name = name,
-            .clients = std::move(clients),
-            .alike = true,
-            .faults = faults,
-            .locks = {"lock:thing"},
-            .is_free = no_key("lock:thing")};
+    auto made = of_a_lock(name, std::move(clients), faults);
+    made.alike = true;
+    return made;
 }
 
 // No permit ends in time; the lock at the entrance may.

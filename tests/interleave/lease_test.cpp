@@ -9,23 +9,13 @@ using InterleavedLease = Interleaved;
 constexpr std::chrono::milliseconds short_ttl{60};  // so short that a schedule can wait for its end
 
 mutex mutex_for(worker& me, std::chrono::milliseconds ttl) {
-    auto options = with_long_lease<mutex_options>();
-    options.lease.ttl = ttl;
-    return {me.redis(), "thing", options};
+    return {me.redis(), "thing", {.lease = {.ttl = ttl, .renew_every = 0ms}}};
 }
 body try_for(std::chrono::milliseconds ttl) {
     return [ttl](worker& me) { hold_if_free(me, mutex_for(me, ttl)); };
 }
 body wait_for(std::chrono::milliseconds ttl) {
     return [ttl](worker& me) { hold_when_free(me, mutex_for(me, ttl)); };
-}
-
-scenario lease_scenario(const std::string& name, std::vector<body> clients, fault_budget faults) {
-    return {.name = "lease, " + name,
-            .clients = std::move(clients),
-            .faults = faults,
-            .locks = {"lock:thing"},
-            .is_free = no_key("lock:thing")};
 }
 
 TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
@@ -38,7 +28,7 @@ TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
         me.holds_until_next_request({{"it"}});
         held.release();
     };
-    auto what = lease_scenario("extended, one fault", times(2, extend), one_fault);
+    auto what = of_a_lock("lease, extended, one fault", times(2, extend), one_fault);
     what.alike = what.refuses_only_if_held = true;
     expect_no_flaw(what);
 }
@@ -46,7 +36,7 @@ TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
 // A waiter with a longer ttl does not lengthen the holder's lease.
 TEST_F(InterleavedLease, OfACrashedHolderEndsWhileAnotherWaits) {
     auto what =
-        lease_scenario("waited for with a longer one, a crash", {try_for(10s), wait_for(long_ttl)}, {.crashes = 1});
+        of_a_lock("lease, waited for with a longer one, a crash", {try_for(10s), wait_for(long_ttl)}, {.crashes = 1});
     what.span = 10s;
     what.ttls = {10s, long_ttl};
     expect_no_flaw(what);
@@ -55,8 +45,8 @@ TEST_F(InterleavedLease, OfACrashedHolderEndsWhileAnotherWaits) {
 // Who receives a grant when its lease is over has nothing, and another may have it.
 TEST_F(InterleavedLease, CountsFromBeforeTheRequest) {
     for (auto what :
-         {lease_scenario("tried, a late reply", {try_for(short_ttl), try_for(long_ttl)}, {.late_replies = 1}),
-          lease_scenario("waited for, a late reply", {wait_for(short_ttl)}, {.late_replies = 1})}) {
+         {of_a_lock("lease, tried, a late reply", {try_for(short_ttl), try_for(long_ttl)}, {.late_replies = 1}),
+          of_a_lock("lease, waited for, a late reply", {wait_for(short_ttl)}, {.late_replies = 1})}) {
         what.span = short_ttl;
         what.ttls = {short_ttl, long_ttl};
         expect_no_flaw(what);
@@ -65,8 +55,8 @@ TEST_F(InterleavedLease, CountsFromBeforeTheRequest) {
 
 // The reply to the acquire is lost, and so is the release that follows.
 TEST_F(InterleavedLease, ThatNobodyKnowsOfIsReportedAsInDoubt) {
-    auto what = lease_scenario("tried, a reply and a request are lost", times(2, try_for(long_ttl)),
-                               {.lost_replies = 1, .lost_requests = 1, .together = 2});
+    auto what = of_a_lock("lease, tried, a reply and a request are lost", times(2, try_for(long_ttl)),
+                          {.lost_replies = 1, .lost_requests = 1, .together = 2});
     what.alike = what.refuses_only_if_held = true;
     expect_no_flaw(what);
 }

@@ -16,8 +16,8 @@ scenario clients_for(const std::string& name, const std::vector<names>& wanted, 
             const auto hold = [&](const auto& lock) {
                 waits ? hold_when_free(me, lock, mode::exclusive, all) : hold_if_free(me, lock, mode::exclusive, all);
             };
-            if (all.size() > 1) hold(multi_mutex{me.redis(), all, with_long_lease<multi_options>()});
-            else hold(mutex{me.redis(), all[0], with_long_lease<mutex_options>()});
+            if (all.size() > 1) hold(multi_mutex{me.redis(), all, {.lease = long_lease}});
+            else hold(mutex{me.redis(), all[0], {.lease = long_lease}});
         });
     made.is_free = [wanted](testing::raw_client& raw, std::size_t client, bool) {
         return std::ranges::all_of(wanted[client], [&](const auto& one) { return raw.exists("lock:" + one) == 0; });

@@ -6,31 +6,23 @@ namespace {
 
 using InterleavedMutex = Interleaved;
 
-mutex the_mutex(worker& me) { return {me.redis(), "thing", with_long_lease<mutex_options>()}; }
+mutex the_mutex(worker& me) { return {me.redis(), "thing", {.lease = long_lease}}; }
 void try_mutex(worker& me) { hold_if_free(me, the_mutex(me)); }
 void wait_for_mutex(worker& me) { hold_when_free(me, the_mutex(me)); }
 
 void wait_for_unfenced_mutex(worker& me) {
-    auto options = with_long_lease<mutex_options>();
-    options.fencing = fencing::off;
-    hold_when_free(me, mutex{me.redis(), "thing", options});
+    hold_when_free(me, mutex{me.redis(), "thing", {.lease = long_lease, .fencing = fencing::off}});
 }
 
 void wait_for_fair_mutex(worker& me) {
-    auto options = with_long_lease<mutex_options>();
-    options.fairness = fairness::on;
-    options.waiter_lease = long_ttl;
-    hold_when_free(me, mutex{me.redis(), "thing", options});
+    hold_when_free(
+        me, mutex{me.redis(), "thing", {.lease = long_lease, .fairness = fairness::on, .waiter_lease = long_ttl}});
 }
 
 scenario mutex_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    return {.name = "mutex, " + name,
-            .clients = std::move(clients),
-            .alike = true,
-            .faults = faults,
-            .locks = {"lock:thing"},
-            .is_free = no_key("lock:thing"),
-            .refuses_only_if_held = true};
+    auto made = of_a_lock("mutex, " + name, std::move(clients), faults);
+    made.alike = made.refuses_only_if_held = true;
+    return made;
 }
 
 TEST_F(InterleavedMutex, IsHeldByOneOfThoseWhoTry) {

@@ -7,9 +7,7 @@ namespace {
 using InterleavedSemaphore = Interleaved;
 
 semaphore the_semaphore(worker& me, std::int64_t limit, bool numbered = false) {
-    auto options = with_long_lease<semaphore_options>();
-    options.numbered = numbered;
-    return {me.redis(), "thing", limit, options};
+    return {me.redis(), "thing", limit, {.lease = long_lease, .numbered = numbered}};
 }
 body try_permit(std::int64_t limit) {
     return [limit](worker& me) { hold_if_free(me, the_semaphore(me, limit), mode::counted); };

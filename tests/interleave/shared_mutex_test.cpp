@@ -6,7 +6,7 @@ namespace {
 
 using InterleavedSharedMutex = Interleaved;
 
-shared_mutex the_shared_mutex(worker& me) { return {me.redis(), "thing", with_long_lease<shared_options>()}; }
+shared_mutex the_shared_mutex(worker& me) { return {me.redis(), "thing", {.lease = long_lease}}; }
 void try_to_write(worker& me) { hold_if_free(me, the_shared_mutex(me)); }
 void try_to_read(worker& me) { hold_if_free(me, the_shared_mutex(me).shared(), mode::shared); }
 void write(worker& me) { hold_when_free(me, the_shared_mutex(me)); }

@@ -41,8 +41,7 @@ TEST_F(MultiMutex, HasOneFenceAboveTheEarlierOnesOfEachName) {
         for (const names& some : {names{"a", "b"}, {"a"}, {"b", "c"}, {"c", "a"}, {"b"}})
             expect_next(some);
     // The last fence of one name is an hour ahead, as after a failover to a server whose clock is behind.
-    const auto ahead = std::chrono::system_clock::now().time_since_epoch() + 1h;
-    const auto id = std::to_string(std::chrono::floor<milliseconds>(ahead).count()) + "-0";
+    const auto id = fence_id(1h);
     raw.must({"XADD", "{lock:b}:fences", id, "f", "1"});
     last["b"] = fence_of(id);
     expect_next({"a", "b"});

@@ -39,8 +39,7 @@ TEST_F(Slots, AreTakenAllOrNoneWithOneFence) {
         EXPECT_TRUE(are_free(without(busy)));
     }
     // The clock of one node is ahead.
-    const auto ahead = std::chrono::system_clock::now().time_since_epoch() + 1h;
-    const auto id = std::to_string(std::chrono::floor<milliseconds>(ahead).count()) + "-0";
+    const auto id = fence_id(1h);
     owner_of(wanted[1]).must({"XADD", helper_key("lock:" + wanted[1], "fences"), id, "f", "1"});
     last[wanted[1]] = fence_of(id);
     auto held = all().acquire();

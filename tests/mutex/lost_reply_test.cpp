@@ -33,7 +33,7 @@ TEST_F(LostReply, ToAWaiterIsSettledThoughTheNextConnectionBreaks) {
 
 // However often it is cut off on its way, and whether the server has run it or not.
 TEST_F(LostReply, ToAReleaseIsSettledByAskingAgain) {
-    const client patient{proxy.url() + "?command_timeout=20s", counted_by(events)};
+    const client patient{proxy.url() + "?command_timeout=20s", {.sink = events}};
     const mutex mine{patient, "thing", lasting(60s)};
     for (const auto how : {ending::reset, ending::close}) {
         auto held = mine.acquire();

@@ -23,16 +23,7 @@ constexpr milliseconds woken = 1'500ms;
 
 /// `renew_every`: nullopt for a third of the ttl.
 [[nodiscard]] inline mutex_options lasting(milliseconds ttl, std::optional<milliseconds> renew_every = {}) {
-    mutex_options made;
-    made.lease.ttl = ttl;
-    made.lease.renew_every = renew_every;
-    return made;
-}
-
-[[nodiscard]] inline client_options counted_by(const std::shared_ptr<counters>& numbers) {
-    client_options made;
-    made.sink = numbers;
-    return made;
+    return {.lease = {.ttl = ttl, .renew_every = renew_every}};
 }
 
 /// The call of a script.
@@ -42,18 +33,12 @@ constexpr milliseconds woken = 1'500ms;
 [[nodiscard]] inline command_match extension() { return calling(detail::scripts::extend_mutex); }
 [[nodiscard]] inline command_match release() { return calling(detail::scripts::release_mutex); }
 
-/// In milliseconds, as the server gives the time at which a key expires.
-[[nodiscard]] inline std::int64_t wall_time() {
-    return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
-
 /// One acquisition on a thread of its own; stopped at the end of its scope.
 class waiter {
 public:
     explicit waiter(const mutex& lock, milliseconds wait = 60s)
         : thread_{[this, lock, wait] {
               failure = thrown_by([&] { held = lock.try_acquire_for(wait, stop.get_token()); });
-              done_at = wall_time();
           }} {}
     ~waiter() { stop.request_stop(); }
 
@@ -70,30 +55,9 @@ public:
     std::stop_source stop;
     guard held;  // this and the following once it is done
     std::optional<error> failure;
-    std::int64_t done_at = 0;
 
 private:
     sleeping_thread thread_;
-};
-
-/// Whether the loss of a lease was reported, and when.
-class loss_watch {
-public:
-    explicit loss_watch(const guard& held)
-        : on_loss_(held.lost(), [this] {
-              at = wall_time();
-              ++calls;
-          }) {}
-
-    [[nodiscard]] bool reported_within(milliseconds limit) const {
-        return eventually(limit, [&] { return calls > 0; });
-    }
-
-    std::atomic<std::int64_t> at{std::numeric_limits<std::int64_t>::max()};
-    std::atomic<int> calls{0};
-
-private:
-    std::stop_callback<std::function<void()>> on_loss_;
 };
 
 class mutex_fixture : public redis_fixture {
@@ -103,7 +67,7 @@ protected:
     /// Another process: a client, and so a queue, of its own.
     struct stranger {
         stranger(const std::string& url, const mutex_options& options)
-            : redis(url, counted_by(events)), lock(redis, "thing", options) {}
+            : redis(url, {.sink = events}), lock(redis, "thing", options) {}
 
         std::shared_ptr<counters> events = std::make_shared<counters>();
         client redis;
@@ -131,7 +95,7 @@ protected:
     }
 
     std::shared_ptr<counters> events = std::make_shared<counters>();
-    client redis{server.url(), counted_by(events)};
+    client redis{server.url(), {.sink = events}};
 };
 
 }  // namespace tranca::testing

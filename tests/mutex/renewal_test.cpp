@@ -7,7 +7,7 @@ namespace {
 class Renewal : public mutex_fixture {
 protected:
     tcp_proxy proxy{server.tcp()};
-    client through{proxy.url() + "?command_timeout=300ms", counted_by(events)};
+    client through{proxy.url() + "?command_timeout=300ms", {.sink = events}};
 };
 
 TEST_F(Renewal, ComesEveryThirdOfTheTtlOrAsOftenAsAskedForAndSetsTheTtl) {
@@ -84,7 +84,7 @@ TEST_F(Renewal, GoesOnAfterAnExtensionThatFailed) {
 // At any moment of a renewal the lock is released once, and never again by a renewal that finds it gone.
 TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     proxy.delay_replies({0ms, 3ms});
-    const client patient{proxy.url() + "?command_timeout=20s", counted_by(events)};
+    const client patient{proxy.url() + "?command_timeout=20s", {.sink = events}};
     static_cast<void>(mutex{patient, "rights"}.acquire());  // the first one tries its rights by a release
     monitor_reader monitor{server};
     std::vector<std::jthread> workers;

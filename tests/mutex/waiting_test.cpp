@@ -45,7 +45,6 @@ TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
     EXPECT_TRUE(eventually(5s, [&] { return !exists(); }));
 }
 
-// The numbers of connections begin anew on another server: the one with our number there is somebody else's.
 TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
     const auto freeze = frozen(server);
     const client fresh{server.url() + "?connect_timeout=200ms&command_timeout=200ms"};
@@ -55,13 +54,11 @@ TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
 TEST_F(MutexWaiting, OfANewClientOutlastsAServerWithoutRoom) {
     auto full = too_many_clients(server);
     const client fresh{server.url()};
-    const std::jthread end{[&] {
-        EXPECT_TRUE(throughout(300ms, [] { return true; }));
-        full.end();
-    }};
+    const auto end = call_after(300ms, [&] { full.end(); });
     EXPECT_TRUE(mutex(fresh, "thing").acquire());
 }
 
+// The numbers of connections begin anew on another server: the one with our number there is somebody else's.
 TEST_F(MutexWaiting, KillsNobodyElsesConnectionOnAnotherServer) {
     occupy();
     redis_server next_server;

@@ -8,14 +8,11 @@ class QuorumMutex : public quorum_fixture {
 protected:
     /// What a client whose clock is ahead left on a master: the last id of its stream.
     static void store_fence(std::size_t number, std::chrono::seconds ahead) {
-        const auto time = std::chrono::system_clock::now().time_since_epoch() + ahead;
-        const auto id = std::to_string(std::chrono::duration_cast<milliseconds>(time).count()) + "-0";
-        node(number).must({"XADD", fence_key, "MAXLEN", "0", id, "f", "1"});
+        node(number).must({"XADD", fence_key, "MAXLEN", "0", fence_id(ahead), "f", "1"});
     }
 };
 
 TEST_F(QuorumMutex, IsAMutexOnEachMaster) {
-    const voters mine{urls(3)};
     const auto before = clock::now();
     const auto held = held_on_all(mine.lock(), 3);
     EXPECT_GE(held.safe_until(),
@@ -35,32 +32,31 @@ class QuorumOf : public quorum_fixture, public ::testing::WithParamInterface<std
 TEST_P(QuorumOf, MastersNeedsMoreThanHalf) {
     const auto nodes = GetParam();
     const auto most_taken = nodes - (nodes / 2 + 1);
-    const voters mine{urls(nodes)};
+    const voters own{urls(nodes)};
     for (std::size_t i = 0; i <= most_taken; ++i)
         occupy(i);
-    EXPECT_TRUE(mine.lock().try_acquire().busy());
+    EXPECT_TRUE(own.lock().try_acquire().busy());
     EXPECT_TRUE(eventually(patience, [&] { return holding(nodes) == most_taken + 1; }));  // the foreign ones
     EXPECT_TRUE(throughout(50ms, [&] { return holding(nodes) == most_taken + 1; }));
     node(0).must({"DEL", lock_key});
-    const auto held = mine.lock().try_acquire();
+    const auto held = own.lock().try_acquire();
     ASSERT_TRUE(held);
     EXPECT_EQ(held.replicas(), static_cast<std::int64_t>(nodes / 2 + 1));
 }
 INSTANTIATE_TEST_SUITE_P(Of, QuorumOf, ::testing::Values(1, 2, 3, 4, 5));
 
 TEST_F(QuorumMutex, IsBusyWithoutWaitingForASilentMaster) {
-    const voters mine{urls(4)};
-    static_cast<void>(held_on_all(mine.lock(), 4).release());  // connected
+    const voters own{urls(4)};
+    static_cast<void>(held_on_all(own.lock(), 4).release());  // connected
     occupy(0);
     occupy(1);
     const auto silence = frozen(node(3));
     const stopwatch since_start;
-    EXPECT_TRUE(mine.lock(by_hand(10s, 3s)).try_acquire().busy());  // two of four have refused
+    EXPECT_TRUE(own.lock(by_hand(10s, 3s)).try_acquire().busy());  // two of four have refused
     EXPECT_LT(since_start.elapsed(), 1s);
 }
 
 TEST_F(QuorumMutex, CountsAKeyOfAnotherTypeAsARefusal) {
-    const voters mine{urls(3)};
     node(0).must({"RPUSH", lock_key, "a list"});
     EXPECT_EQ(mine.lock().try_acquire().replicas(), 2);
     ASSERT_TRUE(eventually(patience, [&] { return holding(3) == 1; }));
@@ -69,7 +65,6 @@ TEST_F(QuorumMutex, CountsAKeyOfAnotherTypeAsARefusal) {
 }
 
 TEST_F(QuorumMutex, GivesLargerFencesToLaterHolders) {
-    const voters mine{urls(3)};
     const voters others{{node(1).url(), node(2).url(), node(0).url()}};
     std::uint64_t last = *mutex(mine[0], "thing").acquire().fence();  // of a mutex on one of the masters, too
     for (int i = 0; i < 60; ++i) {
@@ -84,10 +79,10 @@ TEST_F(QuorumMutex, GivesLargerFencesToLaterHolders) {
 }
 
 TEST_F(QuorumMutex, GivesLargerFencesThoughAMinorityForgets) {
-    const voters mine{urls(5)};
+    const voters own{urls(5)};
     std::uint64_t last = 0;
     for (std::size_t i = 0; i < 10; ++i) {
-        auto held = mine.lock().acquire();
+        auto held = own.lock().acquire();
         EXPECT_GT(held.fence(), last);
         last = *held.fence();
         held.release();
@@ -98,7 +93,6 @@ TEST_F(QuorumMutex, GivesLargerFencesThoughAMinorityForgets) {
 
 // What a clock that was an hour ahead has left costs each client a second question, but not every time.
 TEST_F(QuorumMutex, GetsOverAClockThatWasWrong) {
-    const voters mine{urls(3)};
     const voters others{urls(3)};
     const std::array locks{mine.lock(), others.lock()};
     for (const auto& lock : locks)
@@ -113,7 +107,6 @@ TEST_F(QuorumMutex, GetsOverAClockThatWasWrong) {
 }
 
 TEST_F(QuorumMutex, StoresNoFenceIfNoneIsWanted) {
-    const voters mine{urls(3)};
     auto options = by_hand();
     options.fencing = fencing::off;
     EXPECT_FALSE(held_on_all(mine.lock(options), 3).fence());

@@ -34,7 +34,6 @@ struct state {
 class MinorityOfAQuorum : public quorum_fixture, public ::testing::WithParamInterface<state> {};
 
 TEST_P(MinorityOfAQuorum, CostsItsVoteUntilItIsWellAgain) {
-    const voters mine{urls(3)};
     EXPECT_LT(longest_cycle(mine), short_time);
     {
         const auto sick = GetParam().begin(node(0));
@@ -73,7 +72,6 @@ TEST_F(QuorumFaults, OfASlowOrStrangeMasterCostItsVote) {
 }
 
 TEST_F(QuorumFaults, OfIdleConnectionsToAllMastersCostNothing) {
-    const voters mine{urls(3)};
     EXPECT_LT(longest_cycle(mine), short_time);
     for (std::size_t i = 0; i < 3; ++i)
         node(i).restart();
@@ -82,7 +80,6 @@ TEST_F(QuorumFaults, OfIdleConnectionsToAllMastersCostNothing) {
 
 // A majority that cannot be asked is a failure, not "busy", and it says why.
 TEST_F(QuorumFaults, OfADeadMajorityAreAnErrorThatNamesIt) {
-    const voters mine{urls(3)};
     node(0).kill_hard();
     node(1).kill_hard();
     const auto failure = error_of([&] { return mine.lock().try_acquire_for(500ms); });
@@ -95,7 +92,6 @@ TEST_F(QuorumFaults, OfADeadMajorityAreAnErrorThatNamesIt) {
 }
 
 TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
-    const voters mine{urls(3)};
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     {
         const std::array silence{frozen(node(0)), frozen(node(1))};
@@ -109,7 +105,6 @@ TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
 }
 
 TEST_F(QuorumFaults, OfAMajoritySilentForAMomentAreOutlivedByAWait) {
-    const voters mine{urls(3)};
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     std::array silence{frozen(node(0)), frozen(node(1))};
     const std::jthread end{[&] {
@@ -123,7 +118,6 @@ TEST_F(QuorumFaults, OfAMajoritySilentForAMomentAreOutlivedByAWait) {
 // Most likely the account lacks the right on all masters: nobody is to wait for that.
 TEST_F(QuorumFaults, OfAMajorityThatRefusesScriptsAreAnErrorAtOnce) {
     const std::array refusals{without_scripts(node(0)), without_scripts(node(1))};
-    const voters mine{urls(3)};
     const stopwatch since_start;
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return mine.lock().try_acquire_for(60s); }));
     EXPECT_LT(since_start.elapsed(), 10s);

@@ -14,7 +14,6 @@ protected:
 };
 
 TEST_F(QuorumHolder, IsRenewedByAMajority) {
-    const voters mine{urls(3)};
     auto held = held_on_all(mine.lock(renewed(2s)), 3);
     node(0).kill_hard();
     const auto end = held.safe_until();
@@ -26,7 +25,6 @@ TEST_F(QuorumHolder, IsRenewedByAMajority) {
 
 // One master after another forgets, with a renewal in between: nobody else can ever have a majority.
 TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
-    const voters mine{urls(3)};
     const voters others{urls(3)};
     auto held = held_on_all(mine.lock(renewed(3s)), 3);
     for (std::size_t i = 0; i < 3; ++i) {
@@ -39,7 +37,6 @@ TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
 }
 
 TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {
-    const voters mine{urls(3)};
     auto held = held_on_all(mine.lock(), 3);
     const auto lost = held.lost();
     node(0).must({"FLUSHALL"});
@@ -59,7 +56,6 @@ TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {
 
 // Frozen masters of a quorum do not keep another lock of the same client from being renewed.
 TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
-    const voters mine{urls(3)};
     auto options = renewed(10s);
     options.lease.renew_every = 10ms;
     const auto slow = mine.lock(options).acquire();
@@ -72,7 +68,7 @@ TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
 
 TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
     tcp_proxy proxy{node(0).tcp()};
-    const voters mine{{proxy.url(), node(1).url(), node(2).url()}};
+    const voters own{{proxy.url(), node(1).url(), node(2).url()}};
     struct trouble {
         const char* name;
         std::function<void()> begin;
@@ -85,7 +81,7 @@ TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
              trouble{"lost on its way", [&] { proxy.hold("EVALSHA|EVAL"); },
                      [&] { EXPECT_TRUE(proxy.wait_until_held(patience)), proxy.cut_held(); }},
          }) {
-        auto held = held_on_all(mine.lock(by_hand(60s)), 3);
+        auto held = held_on_all(own.lock(by_hand(60s)), 3);
         begin();
         EXPECT_EQ(held.release(), release_result::released);
         end();
@@ -94,7 +90,6 @@ TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
 }
 
 TEST_F(QuorumHolder, IsToldThatItsReleaseIsUnknownToASilentMajority) {
-    const voters mine{urls(3)};
     auto held = mine.lock().acquire();
     {
         const std::array silence{frozen(node(0)), frozen(node(1))};
@@ -107,7 +102,6 @@ TEST_F(QuorumHolder, IsToldThatItsReleaseIsUnknownToASilentMajority) {
 
 // A container that is asked to stop has 10 s.
 TEST_F(QuorumHolder, OfManyLocksWaitsForASilentMajorityOnce) {
-    const voters mine{urls(3)};
     std::vector<guard> all;
     for (int i = 0; i < 30; ++i)
         all.push_back(mine.lock(by_hand(60s), "of many " + std::to_string(i)).acquire());
@@ -119,16 +113,16 @@ TEST_F(QuorumHolder, OfManyLocksWaitsForASilentMajorityOnce) {
 
 // A lease is passed on from thread to thread only where both want the same one.
 TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
-    const voters mine{urls(1)};
+    const voters own{urls(1)};
     auto careful = by_hand(30s);
     careful.lease.renew_every = 5s;
     const auto usual = careful;
     careful.lease.margin = 20s;
-    auto held = mine.lock(usual).acquire();
+    auto held = own.lock(usual).acquire();
     std::atomic<bool> is_granted{false};
     guard next;
     std::jthread waiter{[&] {
-        next = mine.lock(careful).acquire();
+        next = own.lock(careful).acquire();
         is_granted = true;
     }};
     EXPECT_TRUE(throughout(50ms, [&] { return !is_granted; }));
@@ -139,8 +133,8 @@ TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
 
 TEST_F(QuorumHolder, IsToldOfItsReleaseByAMajorityThoughAnotherMasterFailsFirst) {
     tcp_proxy slow{node(1).tcp()};
-    const voters mine{{node(0).url(), slow.url(), node(2).url()}};
-    async::guard held{held_on_all(mine.lock(), 3)};
+    const voters own{{node(0).url(), slow.url(), node(2).url()}};
+    async::guard held{held_on_all(own.lock(), 3)};
     const auto busy = busy_script(node(0));
     slow.delay_replies(200ms);
     std::promise<release_result> result;

@@ -1,7 +1,7 @@
 // quorum_fixture: the base of the tests of tranca::quorum_mutex: five masters, of which a test uses the first n.
 //
 //     using QuorumMutex = quorum_fixture;
-//     TEST_F(QuorumMutex, NeedsAMajority) { const voters all{urls(3)}; node(1).kill_hard(); EXPECT_TRUE(all.lock().try_acquire()); }
+//     TEST_F(QuorumMutex, NeedsAMajority) { node(1).kill_hard(); EXPECT_TRUE(mine.lock().try_acquire()); }
 //
 // The servers are started once for the test binary and emptied before each test.
 #pragma once
@@ -13,12 +13,7 @@ inline const std::string fence_key = "{lock:thing}:fences";
 
 /// Renewed by hand only, and with time enough for a machine that is busy, unless a test says otherwise.
 [[nodiscard]] inline quorum_options by_hand(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
-    quorum_options made;
-    made.lease.ttl = ttl;
-    made.lease.renew_every = 0ms;
-    made.time_limit = time_limit;
-    made.label = "me";
-    return made;
+    return {.lease = {.ttl = ttl, .renew_every = 0ms}, .time_limit = time_limit, .label = "me"};
 }
 
 /// Clients of some servers, as one process has them.
@@ -84,6 +79,8 @@ protected:
     static void occupy(std::size_t number, milliseconds ttl = 60s) {
         node(number).must({"SET", lock_key, "foreign", "PX", std::to_string(ttl.count())});
     }
+
+    const voters mine{urls(3)};  // connects at its first use
 
 private:
     static constexpr std::size_t most = 5;

@@ -8,23 +8,17 @@ using QuorumWait = quorum_fixture;
 
 // Not after its time limit.
 TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
-    auto mine = std::make_unique<voters>(urls(3));
-    const auto lock = mine->lock(by_hand(30s, 20s));
+    auto own = std::make_unique<voters>(urls(3));
+    const auto lock = own->lock(by_hand(30s, 20s));
     static_cast<void>(held_on_all(lock, 3).release());
     const std::array silence{frozen(node(0)), frozen(node(1))};
     std::stop_source stop;
     const stopwatch since_start;
     {
-        const std::jthread stopping{[&] {
-            std::this_thread::sleep_for(100ms);  // it waits by now, or is stopped before it begins
-            stop.request_stop();
-        }};
+        const auto stopping = call_after(100ms, [&] { stop.request_stop(); });  // it waits by now, or has not begun
         EXPECT_TRUE(lock.try_acquire_for(60s, stop.get_token()).busy());
     }
-    const std::jthread closing{[&] {
-        std::this_thread::sleep_for(100ms);
-        mine.reset();
-    }};
+    const auto closing = call_after(100ms, [&] { own.reset(); });
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return lock.acquire(); }));
     EXPECT_LT(since_start.elapsed(), 5s);
 }
@@ -33,32 +27,28 @@ TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
 TEST_F(QuorumWait, OutlivesSplitVotes) {
     constexpr int contenders = 8;
     constexpr int rounds = 10;
-    std::atomic<int> inside{0};
-    std::atomic<int> most_inside{0};
-    std::atomic<int> granted{0};
+    overlap_counter overlap{1};
     std::vector<std::jthread> threads;
     for (int i = 0; i < contenders; ++i)
         threads.emplace_back([&] {
-            const voters mine{urls(4)};  // an even number splits more often
+            const voters own{urls(4)};  // an even number splits more often
             for (int round = 0; round < rounds; ++round) {
-                const auto held = mine.lock(by_hand(30s)).try_acquire_for(60s);
+                const auto held = own.lock(by_hand(30s)).try_acquire_for(60s);
                 if (!held) return;
-                most_inside = std::max(most_inside.load(), ++inside);
-                ++granted;
+                const overlap_scope inside{overlap};
                 std::this_thread::sleep_for(1ms);
-                --inside;
             }
         });
     threads.clear();
-    EXPECT_EQ(granted, contenders * rounds);
-    EXPECT_EQ(most_inside, 1);
+    EXPECT_EQ(overlap.entries(), std::uint64_t{contenders * rounds});
+    EXPECT_EQ(overlap.overruns(), 0u);
 }
 
 TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
     const auto descriptors_before = open_descriptors();
     {
-        const voters mine{urls(3)};
-        const auto cycle = [lock = mine.lock()] { EXPECT_TRUE(lock.try_acquire_for(patience)); };
+        const voters own{urls(3)};
+        const auto cycle = [lock = own.lock()] { EXPECT_TRUE(lock.try_acquire_for(patience)); };
         for (int i = 0; i < 10; ++i)
             cycle();
         const auto silence = frozen(node(0));

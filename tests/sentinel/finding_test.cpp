@@ -5,14 +5,6 @@
 namespace tranca::testing {
 namespace {
 
-endpoint asking(const std::vector<std::uint16_t>& ports) {
-    endpoint made{.servers = endpoint::deployment::sentinel};
-    for (const auto port : ports)
-        made.seeds.push_back({"127.0.0.1", port});
-    made.master_name = sentinel_set::name;
-    return made;
-}
-
 using SentinelSearch = sentinel_fixture;
 
 TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
@@ -147,7 +139,7 @@ TEST_F(SentinelSearch, IsDoneAnewByAChild) {
             redis.command("PING");
     }};
     auto sentinel = std::make_optional<fake_server>(never_answering());
-    auto patient = one_sentinel(sentinel->where().port);
+    auto patient = asking({sentinel->where().port});
     patient.sentinel_timeout = 60s;
     client searching{patient};
     std::jthread waiting{[&] { EXPECT_TRUE(thrown_by([&] { searching.command("PING"); })); }};

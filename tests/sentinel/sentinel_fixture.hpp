@@ -14,10 +14,12 @@ namespace tranca::testing {
     return "*2\r\n$9\r\n127.0.0.1\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
 }
 
-[[nodiscard]] inline endpoint one_sentinel(std::uint16_t port) {
-    return {.servers = endpoint::deployment::sentinel,
-            .seeds = {{"127.0.0.1", port}},
-            .master_name = std::string{sentinel_set::name}};
+[[nodiscard]] inline endpoint asking(const std::vector<std::uint16_t>& ports) {
+    endpoint made{.servers = endpoint::deployment::sentinel};
+    for (const auto port : ports)
+        made.seeds.push_back({"127.0.0.1", port});
+    made.master_name = sentinel_set::name;
+    return made;
 }
 
 [[nodiscard]] inline sentinel_set& shared_set() {

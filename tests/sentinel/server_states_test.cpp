@@ -27,10 +27,7 @@ TEST_F(SentinelStates, OfAMasterThatRefusesAreWaitedOut) {
     for (auto* const begin : {no_replicas, out_of_memory, loading}) {
         auto state = begin(master);
         EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }).value().temporary());
-        const std::jthread ending{[&] {
-            std::this_thread::sleep_for(100ms);  // how long it lasts; right whatever the other side does meanwhile
-            state.end();
-        }};
+        const auto ending = call_after(100ms, [&] { state.end(); });  // how long it lasts
         EXPECT_TRUE(lock.try_acquire_for(30s));
         EXPECT_EQ(redis.server().port, master.port());
     }

@@ -12,7 +12,7 @@ constexpr std::string_view lock_key = "lock:thing";
 class SentinelSwitch : public ::testing::Test {
 protected:
     [[nodiscard]] client checking_every(milliseconds time) {
-        auto where = one_sentinel(sentinel.where().port);
+        auto where = asking({sentinel.where().port});
         where.check_every = time;  // 0: only after a failure
         return client{where};
     }
@@ -44,7 +44,7 @@ TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
 TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
     tcp_proxy way{pair.master().tcp()};
     sentinel.answer_with(always(naming(way.where().port)));
-    auto where = one_sentinel(sentinel.where().port);
+    auto where = asking({sentinel.where().port});
     where.command_timeout = 300ms;
     where.connect_timeout = 300ms;
     client redis{where};

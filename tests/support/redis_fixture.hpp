@@ -6,14 +6,7 @@
 // The server is the one of the test binary, emptied before each test.
 #pragma once
 
-#include <gtest/gtest.h>
-
-#include <chrono>
-#include <cstddef>
-#include <string>
-
 #include "support/deadline.hpp"
-#include "support/raw_client.hpp"
 #include "support/redis_server.hpp"
 
 namespace tranca::testing {
@@ -29,5 +22,45 @@ protected:
     redis_server& server{fresh()};
     raw_client raw{server.raw()};
 };
+
+/// In milliseconds, as the server gives the time at which a key expires.
+[[nodiscard]] inline std::int64_t wall_time() {
+    return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
+/// Whether the loss of a lease was reported, and when.
+class loss_watch {
+public:
+    explicit loss_watch(const guard& held)
+        : on_loss_(held.lost(), [this] {
+              time = clock::now();
+              at = wall_time();
+              ++calls;
+          }) {}
+
+    [[nodiscard]] bool reported_within(milliseconds limit) const {
+        return eventually(limit, [&] { return calls > 0; });
+    }
+
+    std::atomic<clock::time_point> time{clock::time_point::max()};
+    std::atomic<std::int64_t> at{std::numeric_limits<std::int64_t>::max()};  // the same as a wall_time()
+    std::atomic<int> calls{0};
+
+private:
+    std::stop_callback<std::function<void()>> on_loss_;
+};
+
+/// The id of a fence from a server whose clock is ahead.
+[[nodiscard]] inline std::string fence_id(milliseconds ahead) {
+    return std::to_string(wall_time() + ahead.count()) + "-0";
+}
+
+/// Calls `what` after `time`, on a thread of its own.
+[[nodiscard]] inline std::jthread call_after(milliseconds time, std::function<void()> what) {
+    return std::jthread{[time, what = std::move(what)] {
+        std::this_thread::sleep_for(time);
+        what();
+    }};
+}
 
 }  // namespace tranca::testing
