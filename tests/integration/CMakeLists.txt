@@ -24,11 +24,6 @@ tranca_add_test(
 # By itself: it replaces getaddrinfo().
 tranca_add_test(connection_addresses_test connection_addresses_test.cpp LABELS integration)
 
-tranca_add_test(
-  client_test
-  client_pool_test.cpp
-  error_text_test.cpp
-  hostile_server_test.cpp
-  LABELS integration wire)
+tranca_add_test(client_test client_pool_test.cpp LABELS integration wire)
 
 tranca_add_test(client_fork_test client_fork_test.cpp LABELS integration wire threaded)

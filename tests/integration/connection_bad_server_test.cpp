@@ -113,5 +113,52 @@ TEST(BadServer, ThatSendsTwoRepliesLosesItsConnection) {
         EXPECT_EQ(redis.command("PING").text(), "mine");
 }
 
+// Error texts that contain what a server said. What else they contain: unit/request_test.cpp and unit/endpoint_test.cpp.
+// The server repeats the arguments of a command it does not know.
+TEST(ErrorText, ContainsNoSecretThatTheServerRepeats) {
+    const auto mine = token::generate();
+    const std::string password = "pass-that-nobody-may-see";
+    client redis{fresh().url()};
+    for (const auto& command : {request{"NONSENSE", "lock:a", mine, password},
+                                request{"CLIENT", "NONSENSE", password, mine}, request{"EVAL", "no Lua", 0, mine}}) {
+        const std::string said = error_of([&] { return redis.run(command); }).what();
+        EXPECT_THAT(said, Not(HasSubstr(password)));
+        EXPECT_THAT(said, Not(HasSubstr(std::string{mine.text()})));
+    }
+}
+
+TEST(ErrorText, IsShortAndPrintableWhateverTheServerSays) {
+    for (const auto& text : {"ERR " + std::string(1'000'000, 'x'), std::string{"ERR \x1b[31m\x01 red"}}) {
+        const fake_server chatty{always_error(text)};
+        client redis{chatty.url()};
+        const std::string said = error_of([&] { return redis.command("GET", "lock:a"); }).what();
+        EXPECT_LT(said.size(), 5'000U);
+        EXPECT_EQ(said.find('\x1b'), said.npos);
+    }
+}
+
+// A server that replies nonsense to a lock. Which replies are nonsense: unit/protocol_test.cpp.
+TEST(HostileServer, IsNotBelieved) {
+    std::atomic<bool> lies{false};
+    const fake_server server{[&](const seen_command& command) -> fake_answer {
+        const auto& name = command.arguments.at(0);
+        if (lies && name != "CLIENT") return {.bytes = "$5\r\nhello\r\n"};
+        if (name == "XADD") return {.bytes = "$15\r\n1795952983206-3\r\n"};
+        return {.bytes = name == "SET" ? "+OK\r\n" : ":1\r\n"};
+    }};
+    const client redis{server.url()};
+    const mutex lock{redis, "thing", {.lease = {.renew_every = milliseconds{0}}}};
+    auto held = lock.acquire();
+    const auto until = held.safe_until();
+    EXPECT_TRUE(held.extend());
+    lies = true;
+    EXPECT_EQ(error_of([&] { return held.extend(); }).code(), errc::protocol);
+    EXPECT_GE(held.safe_until(), until);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    const auto scripts = server.commands("EVALSHA");
+    EXPECT_EQ(error_of([&] { return lock.try_acquire(); }).code(), errc::protocol);
+    EXPECT_GT(server.commands("EVALSHA"), scripts) << "what may have been granted was not released";
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -1,8 +1,31 @@
 // How many permits there are, who has them and for how long, and which numbers they have.
-#include "semaphore/semaphore_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
+
+/// An empty server, a client, and the semaphore "thing".
+class semaphore_fixture : public redis_fixture {
+protected:
+    /// Not renewed.
+    [[nodiscard]] semaphore limited_to(std::int64_t limit, milliseconds ttl = 10s) const {
+        return {redis, "thing", limit, {.lease = {.ttl = ttl, .renew_every = 0ms}, .label = "me"}};
+    }
+    [[nodiscard]] semaphore numbered(std::int64_t limit) const {
+        return {redis, "thing", limit, {.lease = {.renew_every = 0ms}, .numbered = true}};
+    }
+
+    /// As if every lease had ended.
+    void let_lapse() {
+        for (const auto& permit : raw.must({"ZRANGE", "semaphore:thing", "0", "-1"}).items)
+            raw.must({"ZADD", "semaphore:thing", "XX", "1", permit.text});
+    }
+
+    client redis{server.url()};
+};
+
+[[nodiscard]] inline std::vector<std::int64_t> permits_of(const guard& held) {
+    return {held.permits().begin(), held.permits().end()};
+}
 
 using Permits = semaphore_fixture;
 
@@ -224,6 +247,37 @@ TEST_F(Limit, ThatIsTooLowForAWaiterKeepsNobodyElseOut) {
     EXPECT_TRUE(calls.try_acquire());
     EXPECT_TRUE(calls.weighted(2).try_acquire());
     enough.request_stop();
+}
+
+// Many waiters of one process.
+using Waiters = semaphore_fixture;
+
+TEST_F(Waiters, OfOneProcessCostOneOnTheServerAndAreAllServed) {
+    const auto calls = limited_to(4);
+    auto all = calls.weighted(4).acquire();
+    std::atomic<int> inside{0};
+    std::atomic<int> most{0};
+    std::atomic<int> served{0};
+    {
+        std::vector<std::jthread> waiters;
+        for (int i = 0; i < 64; ++i)
+            waiters.emplace_back([&] {
+                const auto held = calls.acquire();
+                const int now = ++inside;
+                for (int seen = most; seen < now && !most.compare_exchange_weak(seen, now);) {
+                }
+                std::this_thread::sleep_for(1ms);  // its work
+                --inside;
+                ++served;
+            });
+        ASSERT_TRUE(asleep(1));
+        const stopwatch since_the_release;
+        all.release();
+        EXPECT_TRUE(eventually(patience, [&] { return served == 64; }));
+        EXPECT_LT(since_the_release.elapsed(), 3s);
+    }
+    EXPECT_LE(most, 4);
+    EXPECT_GT(most, 1);
 }
 
 }  // namespace
