@@ -1,8 +1,7 @@
 // contract: the base of every test that runs over all models.
 //
-//     using Exclusion = contract;
+//     SUITE_OVER_EVERY_MODEL(Exclusion);
 //     TEST_P(Exclusion, KeepsASecondClientOut) { auto held = make().try_acquire(); ... }
-//     OVER_EVERY_MODEL(Exclusion);
 //
 // Gives an empty server, a client whose events are kept, and the model's view of the server for the name "thing".
 #pragma once
@@ -125,5 +124,13 @@ protected:
 #define OVER_EVERY_MODEL(suite) OVER_MODELS(suite, tranca::testing::models())
 #define OVER_MODELS_WHERE(condition, suite) \
     OVER_MODELS(suite, tranca::testing::models_where([](const model& of) { return condition; }))
+
+// The same for a suite without helpers of its own: these declare it, too.
+#define SUITE_OVER_MODELS_WHERE(condition, suite) \
+    class suite : public contract {};             \
+    OVER_MODELS_WHERE(condition, suite)
+#define SUITE_OVER_EVERY_MODEL(suite) \
+    class suite : public contract {}; \
+    OVER_EVERY_MODEL(suite)
 
 }  // namespace tranca::testing

@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-class Exclusion : public contract {};
+SUITE_OVER_EVERY_MODEL(Exclusion);
 
 TEST_P(Exclusion, KeepsASecondClientOut) {
     const auto held = make().try_acquire();
@@ -21,13 +21,6 @@ TEST_P(Exclusion, OfOtherNamesIsIndependent) {
     const auto other = make({.name = "thing2"}).try_acquire();
     ASSERT_TRUE(held && other);
     EXPECT_TRUE(held && other);
-}
-
-TEST_P(Exclusion, CountsForAForeignHolder) {
-    occupy();
-    EXPECT_TRUE(make().try_acquire().busy());
-    EXPECT_TRUE(make().try_acquire_for(20ms).busy());
-    EXPECT_TRUE(is_foreign());
 }
 
 TEST_P(Exclusion, LeavesTheHolderAsItWas) {
@@ -60,9 +53,7 @@ TEST_P(Exclusion, GivesEveryAcquisitionATokenOfItsOwn) {
     }
 }
 
-OVER_EVERY_MODEL(Exclusion);
-
-class Limit : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_limit, Limit);
 
 TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
     for (const std::int64_t limit : {1, 2, 3, 7}) {
@@ -90,9 +81,7 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
     }
 }
 
-OVER_MODELS_WHERE(of.has_limit, Limit);
-
-class Expiry : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, Expiry);
 
 TEST_P(Expiry, LetsTheNextInAndTheLateReleaseAlone) {
     auto late = make().try_acquire();
@@ -167,8 +156,6 @@ TEST_P(Expiry, IsToldExactlyForLongTtls) {
         EXPECT_TRUE(rival({.ttl = ttl}).try_acquire().busy());
     }
 }
-
-OVER_MODELS_WHERE(of.has_ttl, Expiry);
 
 }  // namespace
 }  // namespace tranca::testing

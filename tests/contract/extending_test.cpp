@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-class Extending : public contract {};
+SUITE_OVER_EVERY_MODEL(Extending);
 
 TEST_P(Extending, AnswersTrueWhileHeld) {
     auto held = make().acquire();
@@ -82,9 +82,7 @@ TEST_P(Extending, OfWhatHasAnotherTypeIsLost) {
     EXPECT_EQ(raw.must({"LLEN", of.key_of(name)}), 1);
 }
 
-OVER_EVERY_MODEL(Extending);
-
-class ExtendingTtl : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, ExtendingTtl);
 
 TEST_P(ExtendingTtl, SetsAndNeverAdds) {
     auto held = make({.ttl = 10s}).acquire();
@@ -117,8 +115,6 @@ TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
     EXPECT_TRUE(held.lost().stop_requested());
     EXPECT_TRUE(eventually(5s, [&] { return events.count(event::kind::lease_lost) == 1; })) << events.text();
 }
-
-OVER_MODELS_WHERE(of.has_ttl, ExtendingTtl);
 
 }  // namespace
 }  // namespace tranca::testing

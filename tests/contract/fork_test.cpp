@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-class Fork : public contract {};
+SUITE_OVER_EVERY_MODEL(Fork);
 
 TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
     auto held = make().acquire();
@@ -77,8 +77,6 @@ TEST_P(Fork, WhileAnotherThreadWaitsDisturbsNobody) {
     }
     EXPECT_EQ(held.release(), release_result::released);
 }
-
-OVER_EVERY_MODEL(Fork);
 
 }  // namespace
 }  // namespace tranca::testing

@@ -150,7 +150,7 @@ TEST_P(Guard, ThatAbandonsLeavesTheKeyAndIsSilent) {
 
 OVER_EVERY_MODEL(Guard);
 
-class GuardInTime : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, GuardInTime);
 
 TEST_P(GuardInTime, TurnsFalseByItself) {
     auto held = make({.ttl = 400ms}).acquire();
@@ -172,8 +172,6 @@ TEST_P(GuardInTime, DestroyedAfterItsLeaseSendsNothingAndSaysSo) {
     EXPECT_EQ(events.count(event::kind::release_expired), 1);
     EXPECT_EQ(events.size(), 1u) << events.text();
 }
-
-OVER_MODELS_WHERE(of.has_ttl, GuardInTime);
 
 }  // namespace
 }  // namespace tranca::testing

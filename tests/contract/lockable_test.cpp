@@ -164,7 +164,7 @@ TEST_P(Lockable, ThatCannotAskThrowsAndStaysUsable) {
 
 OVER_MODELS_WHERE(of.is_sample, Lockable);
 
-class LockableInTime : public contract {};
+SUITE_OVER_MODELS_WHERE(of.is_sample, LockableInTime);
 
 TEST_P(LockableInTime, RequiresTheLeaseToLast) {
     lockable lock{make({.ttl = 200ms})};
@@ -174,8 +174,6 @@ TEST_P(LockableInTime, RequiresTheLeaseToLast) {
     EXPECT_THROW(lock.require(), lease_lost);
     EXPECT_TRUE(held.owns_lock());  // the standard's guard cannot know
 }
-
-OVER_MODELS_WHERE(of.is_sample, LockableInTime);
 
 using LockablesOfOneName = redis_fixture;
 

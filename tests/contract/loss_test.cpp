@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-class Loss : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, Loss);
 
 TEST_P(Loss, IsToldBeforeTheKeyCanExpireEvenByAFrozenServer) {
     const milliseconds ttl = 1s;
@@ -123,8 +123,6 @@ TEST_P(Loss, OfOneIsNotDelayedByTheListenersOfOthers) {
     EXPECT_FALSE(go_on);
     go_on = true;
 }
-
-OVER_MODELS_WHERE(of.has_ttl, Loss);
 
 }  // namespace
 }  // namespace tranca::testing

@@ -66,7 +66,7 @@ TEST_P(Names, StandInErrorsShortAndReadable) {
 
 OVER_EVERY_MODEL(Names);
 
-class LongNames : public contract {};
+SUITE_OVER_MODELS_WHERE(of.is_sample, LongNames);
 
 TEST_P(LongNames, MayBeAMegabyteLong) {
     const std::string vast(key::max_size - 16, 'x');
@@ -79,9 +79,7 @@ TEST_P(LongNames, MayBeAMegabyteLong) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-OVER_MODELS_WHERE(of.is_sample, LongNames);
-
-class AnyNames : public contract {};
+SUITE_OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 
 TEST_P(AnyNames, MayHaveLonelyBraces) {
     for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {
@@ -90,8 +88,6 @@ TEST_P(AnyNames, MayHaveLonelyBraces) {
         EXPECT_EQ(held.release(), release_result::released);
     }
 }
-
-OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 
 // Neighbours whose keys could be taken for one another's helpers.
 TEST(NeighbouringNames, AreHeldAtTheSameTime) {

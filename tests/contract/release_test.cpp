@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-class Release : public contract {};
+SUITE_OVER_EVERY_MODEL(Release);
 
 TEST_P(Release, AnswersReleasedExactlyOnce) {
     auto held = make().acquire();
@@ -121,8 +121,6 @@ TEST_P(Release, TellsItsEventsWithNothingLocked) {
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
 }
-
-OVER_EVERY_MODEL(Release);
 
 }  // namespace
 }  // namespace tranca::testing

@@ -104,7 +104,7 @@ TEST_P(Rights, AreAllUsedThatAreDocumented) {
 
 OVER_EVERY_MODEL(Rights);
 
-class ForeignKey : public contract {};
+SUITE_OVER_EVERY_MODEL(ForeignKey);
 
 TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
     const auto key = of.key_of(name);
@@ -120,8 +120,6 @@ TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
     }
     EXPECT_EQ(raw.must({"LLEN", key}), 1);
 }
-
-OVER_EVERY_MODEL(ForeignKey);
 
 using KeyWithoutTtl = redis_fixture;
 

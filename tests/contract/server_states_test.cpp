@@ -165,7 +165,7 @@ TEST_P(SlowServerState, SwitchedOverToAnotherMasterIsFollowed) {
 
 OVER_MODELS_WHERE(of.is_sample, SlowServerState);
 
-class DeathOfTheServer : public contract {};
+SUITE_OVER_EVERY_MODEL(DeathOfTheServer);
 
 TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
     event_log told;
@@ -188,9 +188,7 @@ TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServerAndIsTold) {
     EXPECT_THAT(failure.what(), HasSubstr(std::to_string(server.port())));
 }
 
-OVER_EVERY_MODEL(DeathOfTheServer);
-
-class DeathWithinTheLease : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, DeathWithinTheLease);
 
 TEST_P(DeathWithinTheLease, BoundsTheDestructorByWhatIsLeft) {
     const client patient = another_client("?command_timeout=30s");
@@ -200,8 +198,6 @@ TEST_P(DeathWithinTheLease, BoundsTheDestructorByWhatIsLeft) {
     held = {};
     EXPECT_LT(since_start.elapsed(), 3s);
 }
-
-OVER_MODELS_WHERE(of.has_ttl, DeathWithinTheLease);
 
 }  // namespace
 }  // namespace tranca::testing

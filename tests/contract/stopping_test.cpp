@@ -79,7 +79,7 @@ TEST_P(Stopping, AfterwardsLeavesTheGuardAlone) {
 
 OVER_EVERY_MODEL(Stopping);
 
-class ClosingClient : public contract {};
+SUITE_OVER_EVERY_MODEL(ClosingClient);
 
 TEST_P(ClosingClient, EndsEveryWait) {
     occupy();
@@ -124,8 +124,6 @@ TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
     second = client{server.url()};  // ends what the old one had
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.try_acquire_for(0ms); }));
 }
-
-OVER_EVERY_MODEL(ClosingClient);
 
 }  // namespace
 }  // namespace tranca::testing

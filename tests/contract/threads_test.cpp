@@ -13,7 +13,7 @@ void on_threads(const std::function<void(std::size_t)>& work, std::size_t count 
         threads.emplace_back([&work, i] { work(i); });
 }
 
-class SharedByThreads : public contract {};
+SUITE_OVER_EVERY_MODEL(SharedByThreads);
 
 TEST_P(SharedByThreads, AGuardIsReleasedByExactlyOneOfThem) {
     for (int i = 0; i < 20; ++i) {
@@ -51,9 +51,7 @@ TEST_P(SharedByThreads, AClientMayGoAtAnyMomentOfTheirWaits) {
     EXPECT_TRUE(is_foreign());
 }
 
-OVER_EVERY_MODEL(SharedByThreads);
-
-class Crowd : public contract {};
+SUITE_OVER_MODELS_WHERE(of.is_exact, Crowd);
 
 TEST_P(Crowd, IsLetInOneAtATimeByALockable) {
     lockable lock{make({.ttl = 60s})};
@@ -109,8 +107,6 @@ TEST_P(Crowd, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
     EXPECT_GT(overlap.entries(), 10u);
 }
 
-OVER_MODELS_WHERE(of.is_exact, Crowd);
-
 using LockablesOfTwoNames = redis_fixture;
 
 TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
@@ -129,7 +125,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
     });
 }
 
-class WatchedByThreads : public contract {};
+SUITE_OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
 // Timers, tellers, releases and destructions of guards and clients in every order.
 TEST_P(WatchedByThreads, GuardsMayGoAtTheMomentTheyAreLost) {
@@ -165,8 +161,6 @@ TEST_P(WatchedByThreads, ManyLeasesCostTwoThreadsAndNoMoreConnectionsThanThreads
     EXPECT_LE(std::stoi(line.substr(8)), 8) << "the kit's own threads included";
     EXPECT_LE(server.foreign_connections(), 2);
 }
-
-OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
 }  // namespace
 }  // namespace tranca::testing

@@ -184,7 +184,7 @@ TEST_P(UnknownOutcome, LeavesNoAnswerForTheNextCommand) {
 
 OVER_EVERY_MODEL(UnknownOutcome);
 
-class LateGrant : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, LateGrant);
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
     tcp_proxy proxy{server.tcp()};
@@ -217,8 +217,6 @@ TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
         proxy.pass();
     }
 }
-
-OVER_MODELS_WHERE(of.has_ttl, LateGrant);
 
 }  // namespace
 }  // namespace tranca::testing

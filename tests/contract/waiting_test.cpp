@@ -107,6 +107,7 @@ TEST_P(WaitingAtRest, EndsAtItsDeadlineWithALastAttempt) {
 
 TEST_P(Waiting, EndsAtItsDeadlineWhenNothingComesFree) {
     occupy();
+    EXPECT_TRUE(make().try_acquire().busy());
     const stopwatch since_start;
     EXPECT_TRUE(make().try_acquire_for(60ms).busy());
     EXPECT_GE(since_start.elapsed(), 60ms);
@@ -125,7 +126,7 @@ TEST_P(Waiting, GetsItWhenItComesFree) {
 
 OVER_EVERY_MODEL(Waiting);
 
-class WaitingWithTtl : public contract {};
+SUITE_OVER_MODELS_WHERE(of.has_ttl, WaitingWithTtl);
 
 TEST_P(WaitingWithTtl, MayTakeLongerThanTheTtlWhichCountsFromTheWinningAttempt) {
     const milliseconds ttl = 800ms;
@@ -152,7 +153,6 @@ TEST_P(WaitingWithTtl, CountsTheLeaseFromBeforeTheRequest) {
     EXPECT_LE(held.safe_until(), after + lease);
 }
 
-OVER_MODELS_WHERE(of.has_ttl, WaitingWithTtl);
 OVER_MODELS_WHERE(of.polls, WaitingAtRest);
 
 }  // namespace

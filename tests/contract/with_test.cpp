@@ -4,7 +4,7 @@
 namespace tranca::testing {
 namespace {
 
-class With : public contract {};
+SUITE_OVER_MODELS_WHERE(of.is_sample, With);
 
 TEST_P(With, RunsTheBodyWhileHeldAndReleases) {
     bool ran = false;
@@ -86,9 +86,7 @@ TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
     EXPECT_FALSE(ran);
 }
 
-OVER_MODELS_WHERE(of.is_sample, With);
-
-class WithTtl : public contract {};
+SUITE_OVER_MODELS_WHERE(of.is_sample, WithTtl);
 
 TEST_P(WithTtl, ThrowsWhenTheLeaseRanOutMeanwhile) {
     bool ran = false;
@@ -108,8 +106,6 @@ TEST_P(WithTtl, ForgivesABodyThatReleasedInTimeAndWentOnForLonger) {
         EXPECT_TRUE(eventually(2s, [&] { return clock::now() > until; }));
     });
 }
-
-OVER_MODELS_WHERE(of.is_sample, WithTtl);
 
 }  // namespace
 }  // namespace tranca::testing
