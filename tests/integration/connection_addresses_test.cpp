@@ -80,12 +80,8 @@ TEST_F(ConnectionAddresses, ThatAllFailEndInTime) {
     const deaf_listener nobody;
     ports() = {nobody.where().port, static_cast<std::uint16_t>(free_port()), nobody.where().port};
     const auto where = endpoint::parse("redis://dead.example?connect_timeout=200ms");
-    EXPECT_TRUE(once_below(400ms, [&] {
-        const stopwatch since_start;
-        EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed);
-        EXPECT_GE(since_start.elapsed(), 200ms);
-        return since_start.elapsed();
-    }));
+    EXPECT_TRUE(takes_between(
+        200ms, 400ms, [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed); }));
 }
 
 }  // namespace

@@ -12,15 +12,11 @@ namespace {
 class ConnectionConnect : public redis_fixture {
 protected:
     static void expect_failure(const std::string& url, milliseconds least, milliseconds most) {
-        EXPECT_TRUE(once_below(most, [&] {
-            const stopwatch since_start;
+        EXPECT_TRUE(takes_between(least, most, [&] {
             const auto failure = error_of([&] { return connection{endpoint::parse(url)}; });
-            const auto took = since_start.elapsed();
             EXPECT_EQ(failure.code(), errc::connect_failed) << failure.what();
             EXPECT_FALSE(failure.in_doubt());
             EXPECT_THAT(failure.text(), HasSubstr("connecting to " + endpoint::parse(url).printable()));
-            EXPECT_GE(took, least) << url;
-            return took;
         })) << url;
     }
 };
@@ -73,16 +69,10 @@ TEST_F(ConnectionConnect, WaitsForAHandshakeNoLongerThanItsOwnLimitOrTheCallers)
     const auto where = endpoint::parse(server.url(5) + "?connect_timeout=200ms&command_timeout=5s");
     const auto patient = endpoint::parse(server.url(5));
     const fault ice = frozen(server);
-    EXPECT_TRUE(once_below(400ms, [&] {
-        const stopwatch since_start;
-        EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::timeout);
-        EXPECT_GE(since_start.elapsed(), 200ms);
-        return since_start.elapsed();
-    }));
-    EXPECT_TRUE(once_below(500ms, [&] {
-        const stopwatch since_start;
+    EXPECT_TRUE(takes_between(200ms, 400ms,
+                              [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::timeout); }));
+    EXPECT_TRUE(takes_between(0ms, 500ms, [&] {
         EXPECT_EQ(error_of([&] { return connection{patient, deadline_after(100ms)}; }).code(), errc::timeout);
-        return since_start.elapsed();
     }));
 }
 

@@ -20,13 +20,9 @@ protected:
 
     /// `fail` ends with this error after the limit, and not much later.
     static void expect_in_time(errc reason, milliseconds limit, const std::function<error()>& fail) {
-        EXPECT_TRUE(once_below(limit + limit / 2 + 50ms, [&] {
-            const stopwatch since_start;
+        EXPECT_TRUE(takes_between(limit, limit + limit / 2 + 50ms, [&] {
             const auto failure = fail();
-            const auto took = since_start.elapsed();
             EXPECT_EQ(failure.code(), make_error_code(reason)) << failure.what();
-            EXPECT_GE(took, limit);
-            return took;
         }));
     }
 

@@ -124,10 +124,8 @@ TEST_F(Tls, KeepsItsTimeLimits) {
     tcp_proxy proxy{server.tls()};
     proxy.delay_replies(150ms);
     const auto slow = endpoint::parse(proxy.tls_url() + "/5" + trusting + "&connect_timeout=250ms");
-    EXPECT_TRUE(once_below(450ms, [&] {
-        const stopwatch since_start;
+    EXPECT_TRUE(takes_between(0ms, 450ms, [&] {
         EXPECT_THAT(error_of([&] { return connection{slow}; }).reason(), AnyOf(errc::connect_failed, errc::timeout));
-        return since_start.elapsed();
     }));
     EXPECT_TRUE(once_below(300ms, [&] {
         connection redis{endpoint::parse(server.tls_url() + trusting + "&command_timeout=100ms")};

@@ -3,7 +3,6 @@ tranca_add_test(
   interleave_test
   diagram.cpp
   explorer_test.cpp
-  holders.cpp
   ladder_test.cpp
   lease_test.cpp
   multi_mutex_test.cpp

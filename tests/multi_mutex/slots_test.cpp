@@ -105,10 +105,7 @@ TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
         for (std::uint64_t i = 0; i < rounds; ++i) {
             const auto held = lock.try_acquire_for(60s);
             ASSERT_TRUE(held);
-            for (const auto which : {one, other})
-                inside.at(which).enter();
-            for (const auto which : {one, other})
-                inside.at(which).leave();
+            const overlap_scope first{inside.at(one)}, second{inside.at(other)};
         }
     };
     {

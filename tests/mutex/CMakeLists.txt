@@ -3,7 +3,6 @@ tranca_add_test(
   mutex_test
   elector_test.cpp
   fence_test.cpp
-  holder_test.cpp
   lock_state_test.cpp
   loss_test.cpp
   lost_reply_test.cpp

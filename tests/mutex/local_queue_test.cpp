@@ -126,16 +126,10 @@ TEST_F(LocalQueue, GivesNobodyALeaseItDidNotAskFor) {
 TEST_F(LocalQueue, AnswersAnAttemptWhileAnotherThreadSleeps) {
     const auto lock = lock_with();
     raw.set(lock_key, "foreign", 60s);
-    std::stop_source stop;
-    std::jthread waiter{[&] { static_cast<void>(lock.try_acquire_for(60s, stop.get_token())); }};
+    const waiter sleeping{lock};
     ASSERT_TRUE(eventually(10s, [&] { return raw.info("blocked_clients") != "0"; }));
     for (const auto wait : {0ms, 100ms})
-        EXPECT_TRUE(once_below(wait + 500ms, [&] {
-            const auto begun = clock::now();
-            EXPECT_TRUE(lock.try_acquire_for(wait).busy());
-            return clock::now() - begun;
-        }));
-    stop.request_stop();
+        EXPECT_TRUE(takes_between(0ms, wait + 500ms, [&] { EXPECT_TRUE(lock.try_acquire_for(wait).busy()); }));
 }
 
 // The last reply to the sleeping thread says nothing about a server that froze afterwards.

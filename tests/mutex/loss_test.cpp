@@ -12,6 +12,8 @@ protected:
         EXPECT_TRUE(eventually(10s, [&] { return own.count(what) > 0; }));
         return own.text();
     }
+
+    event_log log;
 };
 
 // So long a lease that only a renewal can find out in time.
@@ -21,7 +23,7 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
         {"another owner", [&] { occupy(); }},
         {"key was gone", [&] { make_wrong_type(server, lock_key); }}};
     for (const auto& [reason, take] : ways) {
-        event_log log;
+        log = {};
         const client own{server.url(), log.options()};
         auto held = mutex{own, "thing", lasting(60s, 200ms)}.acquire();
         const loss_watch loss{held};
@@ -38,7 +40,6 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
 using MutexWait = MutexLoss;
 
 TEST_F(MutexWait, OfAThreadForItselfIsReported) {
-    event_log log;
     const client own{server.url(), log.options()};
     const mutex lock{own, "thing", lasting(60s)};
     std::jthread stuck{[&] {
@@ -51,7 +52,6 @@ TEST_F(MutexWait, OfAThreadForItselfIsReported) {
 
 // The key may be there, with other holders.
 TEST_F(MutexLoss, OfAPermitSaysNothingOfItsKey) {
-    event_log log;
     const client own{server.url(), log.options()};
     const auto held = semaphore{own, "thing", 2, {.lease = {.ttl = 60s, .renew_every = 200ms}}}.acquire();
     raw.del("semaphore:thing");
@@ -59,7 +59,6 @@ TEST_F(MutexLoss, OfAPermitSaysNothingOfItsKey) {
 }
 
 TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
-    event_log log;
     const client own{server.url() + "?command_timeout=100ms", log.options()};
     const auto held = mutex{own, "thing", lasting(900ms)}.acquire();
     const auto freeze = frozen(server);
@@ -68,7 +67,6 @@ TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
 
 TEST_F(MutexLoss, IsForetoldWhenTheServerRefusesToRenew) {
     const auto other = rights(server, {"~*", "&*", "+@all"});
-    event_log log;
     const client own{other.url(), log.options()};
     const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
     server.must({"ACL", "SETUSER", other.name(), "-evalsha", "-eval"});
@@ -76,6 +74,58 @@ TEST_F(MutexLoss, IsForetoldWhenTheServerRefusesToRenew) {
     EXPECT_TRUE(held);
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr("NOPERM"));
     EXPECT_EQ(log.count(event::kind::renewal_refused), 1) << "it is tried again and again, and reported once";
+}
+
+// Holders that leave the lock taken.
+using Holder = mutex_fixture;
+
+TEST_F(Holder, CanLeaveTheLockTakenForATime) {
+    const auto lock = lock_with(lasting(300ms));
+    auto held = lock.acquire();
+    const loss_watch loss{held};
+    held.release_after(1s);
+    EXPECT_TRUE(held.is_released());
+    EXPECT_TRUE(throughout(700ms, [&] { return exists() && lock.try_acquire().busy(); })) << "longer than its ttl";
+    EXPECT_TRUE(another()->lock.try_acquire_for(5s));
+    EXPECT_EQ(loss.calls, 0);
+
+    auto late = lock.acquire();
+    ASSERT_TRUE(throughout(60ms, [&] { return !!late; }));
+    late.release_after(50ms);  // that is over
+    EXPECT_FALSE(exists());
+}
+
+TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItIsLost) {
+    auto held = lock_with(lasting(60s)).acquire();
+    const loss_watch loss{held};
+    raw.del(lock_key);
+    held.release_after(60s);
+    EXPECT_TRUE(loss.reported_within(5s));
+    EXPECT_FALSE(exists());
+}
+
+TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItsLeaseIsOver) {
+    auto held = lock_with({.lease = {.ttl = 100ms, .renew_every = 0ms}}).acquire();
+    ASSERT_TRUE(eventually(5s, [&] { return !held; }));
+    const auto lost = held.lost();
+    held.release_after(60s);
+    EXPECT_TRUE(lost.stop_requested());
+
+    const ladder::naive_lock endless{redis, "endless"};
+    auto holder = endless.acquire();
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { holder.release_after(60s); }));
+    EXPECT_TRUE(holder);
+}
+
+TEST_F(Holder, ThatCannotLeaveTheLockTakenHasItStill) {
+    const client own{server.url() + "?command_timeout=200ms&connect_timeout=200ms"};
+    auto held = mutex{own, "thing", lasting(30s)}.acquire();
+    {
+        const auto freeze = frozen(server);
+        EXPECT_TRUE(thrown_by([&] { held.release_after(60s); }));
+    }
+    EXPECT_TRUE(held);
+    EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
 }
 
 }  // namespace

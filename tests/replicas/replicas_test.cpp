@@ -7,41 +7,18 @@ namespace {
 constexpr replicas one_replica{.count = 1, .within = 10s};
 constexpr replicas one_at_once{.count = 1, .within = 50ms};
 
-struct primitive {
-    const char* title;
-    std::function<acquirable(const client&, const replicas&)> make;
-};
 const lease_options lease{.ttl = 30s};
-const std::vector<primitive> primitives{
-    {"mutex",
-     [](auto& redis, auto& wanted) {
-         return mutex{redis, "a", {.lease = lease, .replicas = wanted}};
-     }},
-    {"mutex without a fence",
-     [](auto& redis, auto& wanted) {
-         return mutex{redis, "b", {.lease = lease, .fencing = fencing::off, .replicas = wanted}};
-     }},
-    {"fair mutex",
-     [](auto& redis, auto& wanted) {
-         return mutex{redis, "c", {.lease = lease, .fairness = fairness::on, .replicas = wanted}};
-     }},
-    {"semaphore",
-     [](auto& redis, auto& wanted) {
-         return semaphore{redis, "d", 2, {.lease = lease, .replicas = wanted}}.weighted(2);
-     }},
-    {"writer",
-     [](auto& redis, auto& wanted) {
-         return shared_mutex{redis, "e", {.lease = lease, .replicas = wanted}};
-     }},
-    {"reader",
-     [](auto& redis, auto& wanted) {
-         return shared_mutex{redis, "f", {.lease = lease, .replicas = wanted}}.shared();
-     }},
-    {"multi_mutex",
-     [](auto& redis, auto& wanted) {
-         return multi_mutex{redis, {"g", "h"}, {.lease = lease, .replicas = wanted}};
-     }},
-};
+const std::vector<std::string> primitives{"mutex", "unfenced", "fair", "semaphore", "writer", "reader", "multi"};
+
+acquirable make(const std::string& title, const client& redis, const replicas& wanted) {
+    if (title == "mutex") return mutex{redis, "a", {.lease = lease, .replicas = wanted}};
+    if (title == "unfenced") return mutex{redis, "b", {.lease = lease, .fencing = fencing::off, .replicas = wanted}};
+    if (title == "fair") return mutex{redis, "c", {.lease = lease, .fairness = fairness::on, .replicas = wanted}};
+    if (title == "semaphore") return semaphore{redis, "d", 2, {.lease = lease, .replicas = wanted}}.weighted(2);
+    if (title == "writer") return shared_mutex{redis, "e", {.lease = lease, .replicas = wanted}};
+    if (title == "reader") return shared_mutex{redis, "f", {.lease = lease, .replicas = wanted}}.shared();
+    return multi_mutex{redis, {"g", "h"}, {.lease = lease, .replicas = wanted}};
+}
 
 class Replicas : public ::testing::Test {
 protected:
@@ -65,9 +42,9 @@ protected:
 };
 
 TEST_F(Replicas, HaveTheLockWhenItsHolderGetsIt) {
-    for (const auto& [title, make] : primitives) {
+    for (const auto& title : primitives) {
         SCOPED_TRACE(title);
-        const auto lock = make(redis, one_replica);
+        const auto lock = make(title, redis, one_replica);
         const auto held = lock.try_acquire();
         EXPECT_EQ(held.replicas(), 1);
         EXPECT_EQ(pair.replica().raw().exists(lock.main_key().bytes()), 1);
@@ -75,21 +52,21 @@ TEST_F(Replicas, HaveTheLockWhenItsHolderGetsIt) {
 }
 
 TEST_F(Replicas, AreNotAskedUnlessWanted) {
-    for (const auto& [title, make] : primitives)
-        EXPECT_EQ(make(redis, {}).acquire().replicas(), 0) << title;
+    for (const auto& title : primitives)
+        EXPECT_EQ(make(title, redis, {}).acquire().replicas(), 0) << title;
     EXPECT_EQ(pair.master().raw().calls("wait"), 0);
 }
 
 TEST_F(Replicas, TooFewUndoTheGrant) {
     pair.stop_replication();
     ASSERT_TRUE(eventually(10s, [&] { return pair.master().raw().info("connected_slaves") == "0"; }));
-    for (const auto& [title, make] : primitives) {
+    for (const auto& title : primitives) {
         SCOPED_TRACE(title);
-        const auto lock = make(redis, one_at_once);
+        const auto lock = make(title, redis, one_at_once);
         expect_too_few([&] { static_cast<void>(lock.try_acquire()); });
         expect_too_few([&] { static_cast<void>(lock.try_acquire_for(10s)); });
         expect_too_few([&] { static_cast<void>(lock.acquire()); });
-        EXPECT_TRUE(make(redis, {}).try_acquire()) << "something was left behind";
+        EXPECT_TRUE(make(title, redis, {}).try_acquire()) << "something was left behind";
     }
 }
 
@@ -175,10 +152,9 @@ TEST_F(Replicas, AreRefusedInNonsense) {
                                          {.count = 1, .within = 0ms},
                                          {.count = 1, .within = -1ms},
                                          {.count = 1, .within = 30s}};
-    for (const auto& [title, make] : primitives)
+    for (const auto& title : primitives)
         for (const auto& bad : nonsense) {
-            EXPECT_TRUE(fails_with(errc::invalid_argument, [&, &make = make] { make(redis, bad); }))
-                << title << bad.count;
+            EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { make(title, redis, bad); })) << title << bad.count;
         }
 }
 

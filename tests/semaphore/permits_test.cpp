@@ -255,19 +255,15 @@ using Waiters = semaphore_fixture;
 TEST_F(Waiters, OfOneProcessCostOneOnTheServerAndAreAllServed) {
     const auto calls = limited_to(4);
     auto all = calls.weighted(4).acquire();
-    std::atomic<int> inside{0};
-    std::atomic<int> most{0};
+    overlap_counter above_limit{4}, above_one{1};
     std::atomic<int> served{0};
     {
         std::vector<std::jthread> waiters;
         for (int i = 0; i < 64; ++i)
             waiters.emplace_back([&] {
                 const auto held = calls.acquire();
-                const int now = ++inside;
-                for (int seen = most; seen < now && !most.compare_exchange_weak(seen, now);) {
-                }
+                const overlap_scope inside{above_limit}, together{above_one};
                 std::this_thread::sleep_for(1ms);  // its work
-                --inside;
                 ++served;
             });
         ASSERT_TRUE(asleep(1));
@@ -276,8 +272,8 @@ TEST_F(Waiters, OfOneProcessCostOneOnTheServerAndAreAllServed) {
         EXPECT_TRUE(eventually(patience, [&] { return served == 64; }));
         EXPECT_LT(since_the_release.elapsed(), 3s);
     }
-    EXPECT_LE(most, 4);
-    EXPECT_GT(most, 1);
+    EXPECT_EQ(above_limit.overruns(), 0u);
+    EXPECT_GT(above_one.overruns(), 0u);
 }
 
 }  // namespace

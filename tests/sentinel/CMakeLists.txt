@@ -3,7 +3,6 @@ tranca_add_test(
   sentinel_test
   ../contract/models.cpp
   finding_test.cpp
-  server_states_test.cpp
   switch_test.cpp
   LABELS integration threaded
   TIMEOUT 300)

@@ -13,18 +13,15 @@ using namespace std::chrono_literals;
 namespace {
 
 std::vector<std::string> node_settings(milliseconds node_timeout, const tls_certificates* tls) {
-    std::vector<std::string> words{"--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf"};
-    const auto add = [&](std::string_view name, std::string_view value) {
-        words.emplace_back(name);
-        words.emplace_back(value);
+    auto words = fast_replication();
+    const auto add = [&](const std::string& name, const std::string& value) {
+        words.insert(words.end(), {name, value});
     };
+    add("--cluster-enabled", "yes");
+    add("--cluster-config-file", "nodes.conf");
     add("--cluster-node-timeout", std::to_string(node_timeout.count()));
     add("--cluster-replica-validity-factor", "0");
     add("--cluster-migration-barrier", "100");  // replicas stay with their masters
-    add("--repl-diskless-sync", "yes");
-    add("--repl-diskless-sync-delay", "0");
-    add("--repl-diskless-load", "swapdb");
-    add("--repl-ping-replica-period", "1");
     if (tls == nullptr) return words;
     add("--tls-cluster", "yes");
     add("--tls-replication", "yes");

@@ -29,11 +29,7 @@ poll_thread::~poll_thread() {
         new std::thread{std::move(thread_)};  // a forked copy has no such thread: nothing to join, nothing to destroy
         return;
     }
-    {
-        const std::lock_guard lock{mutex_};
-        stop_ = true;
-    }
-    post([] {});
+    post([this] { stop_ = true; });
     thread_.join();
 }
 
@@ -49,12 +45,7 @@ void poll_thread::post(std::function<void()> job) {
 
 void poll_thread::loop() {
     std::vector<pollfd> watched;
-    while (true) {
-        do_jobs();
-        {
-            const std::lock_guard lock{mutex_};
-            if (stop_) return;
-        }
+    for (do_jobs(); !stop_; do_jobs()) {
         watched.clear();
         const auto until = prepare_(watched);
         watched.push_back({.fd = wakeup_.get(), .events = POLLIN, .revents = 0});

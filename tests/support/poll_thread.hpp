@@ -9,7 +9,6 @@
 #include <poll.h>
 #include <sys/types.h>
 
-#include <condition_variable>
 #include <deque>
 #include <functional>
 #include <future>

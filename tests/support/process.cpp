@@ -26,8 +26,6 @@
 namespace tranca::testing {
 namespace {
 
-const sanitizer_locks before_any_other;
-
 [[noreturn]] void fail(const std::string& what, int error = errno) {
     throw std::system_error{error, std::generic_category(), what};
 }

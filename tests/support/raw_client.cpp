@@ -29,15 +29,10 @@ redis_value::type kind_of(int type) {
 redis_value convert(const redisReply& reply) {
     redis_value value;
     value.kind = kind_of(reply.type);
-    switch (value.kind) {
-    case redis_value::type::nil: break;
-    case redis_value::type::integer: value.integer = reply.integer; break;
-    case redis_value::type::array:
-        for (std::size_t i = 0; i < reply.elements; ++i)
-            value.items.push_back(convert(*reply.element[i]));
-        break;
-    default: value.text.assign(reply.str, static_cast<std::size_t>(reply.len));
-    }
+    value.integer = reply.integer;
+    if (reply.str != nullptr) value.text.assign(reply.str, static_cast<std::size_t>(reply.len));
+    for (std::size_t i = 0; i < reply.elements; ++i)
+        value.items.push_back(convert(*reply.element[i]));
     return value;
 }
 

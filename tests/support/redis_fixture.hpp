@@ -63,4 +63,15 @@ private:
     }};
 }
 
+/// `body` never takes less than `least`, and takes less than `most` in one of some attempts.
+[[nodiscard]] inline bool takes_between(milliseconds least, milliseconds most, const std::function<void()>& body) {
+    return once_below(most, [&] {
+        const stopwatch since_start;
+        body();
+        const auto took = since_start.elapsed();
+        EXPECT_GE(took, least);
+        return took;
+    });
+}
+
 }  // namespace tranca::testing

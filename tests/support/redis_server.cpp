@@ -33,11 +33,6 @@ std::string percent_encoded(std::string_view text) {
     return result;
 }
 
-std::string chosen_server() {
-    const char* const chosen = std::getenv("TRANCA_TEST_SERVER");
-    return chosen != nullptr && *chosen != '\0' ? chosen : "redis-server";
-}
-
 std::filesystem::path log_shelf() {
     const char* const chosen = std::getenv("TRANCA_TEST_LOGS");
     return chosen != nullptr && *chosen != '\0' ? std::filesystem::path{chosen}
@@ -208,6 +203,16 @@ redis_server& fresh() {
     static redis_server server;
     server.clear();
     return server;
+}
+
+std::string chosen_server() {
+    const char* const chosen = std::getenv("TRANCA_TEST_SERVER");
+    return chosen != nullptr && *chosen != '\0' ? chosen : "redis-server";
+}
+
+std::vector<std::string> fast_replication() {
+    return {"--repl-diskless-sync", "yes",    "--repl-diskless-sync-delay", "0",
+            "--repl-diskless-load", "swapdb", "--repl-ping-replica-period", "1"};
 }
 
 }  // namespace tranca::testing

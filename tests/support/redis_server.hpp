@@ -94,4 +94,10 @@ private:
 // The one server of the test binary, emptied: no keys, no scripts, counters at zero, running.
 redis_server& fresh();
 
+// `redis-server`, or what TRANCA_TEST_SERVER names.
+[[nodiscard]] std::string chosen_server();
+
+// Arguments with which a replica is in sync soon.
+[[nodiscard]] std::vector<std::string> fast_replication();
+
 }  // namespace tranca::testing

@@ -32,25 +32,13 @@ sentinel_set::sentinel_set(options settings) : settings_{std::move(settings)} {
     wait_until_whole();
 }
 
-std::vector<std::string> sentinel_set::server_arguments() const {
-    std::vector<std::string> words{"--repl-diskless-sync",
-                                   "yes",
-                                   "--repl-diskless-sync-delay",
-                                   "0",
-                                   "--repl-diskless-load",
-                                   "swapdb",
-                                   "--repl-ping-replica-period",
-                                   "1",
-                                   "--masterauth",
-                                   settings_.server_password};
+void sentinel_set::start_servers() {
+    auto words = fast_replication();
+    words.insert(words.end(), {"--masterauth", settings_.server_password});
     if (settings_.through_proxies) words.insert(words.end(), {"--bind-source-addr", own_address});
     if (settings_.tls != nullptr) words.insert(words.end(), {"--tls-replication", "yes"});
-    return words;
-}
-
-void sentinel_set::start_servers() {
     const redis_server_options each_of_them{
-        .arguments = server_arguments(), .password = settings_.server_password, .tls = settings_.tls};
+        .arguments = words, .password = settings_.server_password, .tls = settings_.tls};
     for (auto& each : servers_)
         each = std::make_unique<redis_server>(each_of_them);
     if (settings_.through_proxies) put_behind_proxies();
@@ -105,11 +93,9 @@ std::string sentinel_set::tls_settings(std::size_t index) const {
 void sentinel_set::start_sentinel(std::size_t index) {
     const auto file = home_ / ("sentinel-" + std::to_string(index) + ".conf");
     std::ofstream{file} << settings_of(index);
-    const char* const chosen = std::getenv("TRANCA_TEST_SERVER");
-    const std::string program = chosen != nullptr && *chosen != '\0' ? chosen : "redis-server";
     auto& mine = sentinels_[index];
     mine.running =
-        process::start({program, file.native(), "--sentinel"},
+        process::start({chosen_server(), file.native(), "--sentinel"},
                        {.output = home_ / ("sentinel-" + std::to_string(index) + ".log"), .directory = home_.path()});
     wait_or_throw(10s, "a sentinel did not start", [&] { return named_by(index) != 0; });
     // Faster at what it does once in some seconds; where it is not known, it only takes longer.

@@ -87,7 +87,6 @@ private:
 
     void start_servers();
     void put_behind_proxies();
-    [[nodiscard]] std::vector<std::string> server_arguments() const;
     [[nodiscard]] std::string tls_settings(std::size_t index) const;
     [[nodiscard]] std::size_t index_of(std::uint16_t port) const;
     void start_sentinel(std::size_t index);
