@@ -1,7 +1,7 @@
 # A client of a Redis Cluster, with a real one of six nodes.
 tranca_add_test(
   cluster_test
-  ../contract/models.cpp
+  $<TARGET_OBJECTS:contract_models>
   migration_test.cpp
   primitives_test.cpp
   routing_test.cpp

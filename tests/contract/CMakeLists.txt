@@ -1,7 +1,13 @@
 # One suite, run over every primitive: models.hpp says what they are.
+add_library(contract_models OBJECT models.cpp)
+target_link_libraries(contract_models PRIVATE tranca::tranca tranca_test_support)
+tranca_warnings(contract_models)
+tranca_test_flags(contract_models)
+target_precompile_headers(contract_models REUSE_FROM tranca_test_headers)
+
 tranca_add_test(
   contract_test
-  models.cpp
+  $<TARGET_OBJECTS:contract_models>
   concept_test.cpp
   exclusion_test.cpp
   exit_test.cpp
@@ -28,7 +34,7 @@ target_compile_definitions(contract_test PRIVATE TRANCA_EXIT_PROGRAM="$<TARGET_F
 # What goes wrong outside: the server and the way to it.
 tranca_add_test(
   contract_faults_test
-  models.cpp
+  $<TARGET_OBJECTS:contract_models>
   server_states_test.cpp
   unknown_outcome_test.cpp
   LABELS contract wire
@@ -37,7 +43,7 @@ tranca_add_test(
 
 tranca_add_test(
   contract_threads_test
-  models.cpp
+  $<TARGET_OBJECTS:contract_models>
   fork_test.cpp
   loss_test.cpp
   stopping_test.cpp

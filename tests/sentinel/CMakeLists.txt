@@ -1,7 +1,7 @@
 # A client that finds its master through Redis Sentinel, with real sentinels.
 tranca_add_test(
   sentinel_test
-  ../contract/models.cpp
+  $<TARGET_OBJECTS:contract_models>
   finding_test.cpp
   switch_test.cpp
   LABELS integration threaded

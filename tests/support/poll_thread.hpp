@@ -36,7 +36,9 @@ public:
 
     template <typename Job>
     std::invoke_result_t<Job&> run(Job job) {
-        std::packaged_task<std::invoke_result_t<Job&>()> task{std::move(job)};
+        using signature = std::invoke_result_t<Job&>();
+        std::packaged_task<signature> task{
+            std::function<signature>{std::move(job)}};  // one instantiation for each result
         auto result = task.get_future();
         post([&task] { task(); });
         return result.get();
