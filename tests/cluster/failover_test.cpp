@@ -36,8 +36,8 @@ TEST_P(ClusterFailover, IsOutlivedByHoldersAndWaits) {
     const mutex late{other, name_at(0, 8)};
     auto& master = owner_of(name);
     auto held = mutex{redis, name, {.lease = lasting}}.acquire();
-    const semaphore places{redis, name, 1, {.lease = lasting}};
-    auto permit = places.acquire();
+    const semaphore permits{redis, name, 1, {.lease = lasting}};
+    auto permit = permits.acquire();
     auto reader = shared_mutex{redis, name_at(0, 9), {.lease = lasting}}.shared().acquire();
     auto apart = mutex{redis, name_at(1), {.lease = lasting}}.acquire();
     guard next;
@@ -49,13 +49,13 @@ TEST_P(ClusterFailover, IsOutlivedByHoldersAndWaits) {
     set.wait_in_sync();
     GetParam().begin(master);
     EXPECT_TRUE(late.try_acquire_for(120s));  // by who comes in the middle of it
-    set.wait_for_heir(master, hash_slot(name));
+    set.wait_for_failover(master, hash_slot(name));
     for (auto* const each : {&held, &permit, &reader, &apart}) {
         const auto until = each->safe_until();
         EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));
         EXPECT_TRUE(*each);
     }
-    EXPECT_TRUE(places.try_acquire().busy());
+    EXPECT_TRUE(permits.try_acquire().busy());
     EXPECT_FALSE(next);
     EXPECT_TRUE(eventually(10s, [&] { return held.release() != release_result::unknown; }));
     waiter.join();

@@ -1,6 +1,6 @@
 // Slots that move while their locks are held, waited for, renewed and released.
 #include "cluster/cluster_fixture.hpp"
-#include "support/crowd.hpp"
+#include "support/contenders.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -14,7 +14,7 @@ protected:
         auto& source = owner_of(name);
         auto& target = another_than(source);
         const auto let_them_meet_it = [&] {
-            const auto sent_away = [&] { return set.errors_said("ASK") + set.errors_said("TRYAGAIN"); };
+            const auto sent_away = [&] { return set.error_count("ASK") + set.error_count("TRYAGAIN"); };
             const auto before = sent_away();
             static_cast<void>(eventually(150ms, [&] { return sent_away() > before + 8; }));
         };
@@ -33,15 +33,15 @@ protected:
 
 TEST_F(ClusterMigration, IsOutlivedByHolders) {
     auto held = mutex{redis, name, {.lease = renewed_often}}.acquire();
-    const semaphore places{redis, name, 1, {.lease = renewed_often}};
-    auto permit = places.acquire();
+    const semaphore permits{redis, name, 1, {.lease = renewed_often}};
+    auto permit = permits.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
     EXPECT_TRUE(is_renewed(held) && is_renewed(permit));  // half-way, by ASK
-    EXPECT_EQ(set.errors_said("MOVED"), 0);
+    EXPECT_EQ(set.error_count("MOVED"), 0);
     set.end_move(slot, *from, *to);
     EXPECT_TRUE(is_renewed(held) && is_renewed(permit));
-    EXPECT_TRUE(places.try_acquire().busy());
+    EXPECT_TRUE(permits.try_acquire().busy());
     EXPECT_EQ(permit.release(), release_result::released);
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(to->raw().exists("lock:" + name), 0);
@@ -72,7 +72,7 @@ TEST_F(ClusterMigration, IsOutlivedByAWaitAtTheNextNode) {
         failure = thrown_by([&] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s, stop.get_token()).busy()); });
     }};
     EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(*to); }));
-    EXPECT_EQ(set.errors_said("MOVED"), 0);
+    EXPECT_EQ(set.error_count("MOVED"), 0);
     const stopwatch since_request;
     stop.request_stop();
     waiter.join();
@@ -89,12 +89,12 @@ TEST_F(ClusterMigration, LeavesAReleaseUnknownThatCanBeRepeatedAfterwards) {
     auto held = mutex{hasty, name, {.lease = {.ttl = 60s}}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to, "lock:" + name);
-    const auto said = set.errors_said("TRYAGAIN");
+    const auto before = set.error_count("TRYAGAIN");
     const stopwatch since;
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_GE(since.elapsed(), 250ms);
     EXPECT_LT(since.elapsed(), 2s);
-    EXPECT_LE(set.errors_said("TRYAGAIN") - said, since.elapsed_ms().count() / 10 + 1);
+    EXPECT_LE(set.error_count("TRYAGAIN") - before, since.elapsed_ms().count() / 10 + 1);
     set.move_keys(slot, *from, *to);
     set.end_move(slot, *from, *to);
     EXPECT_EQ(held.release(), release_result::released);
@@ -102,17 +102,17 @@ TEST_F(ClusterMigration, LeavesAReleaseUnknownThatCanBeRepeatedAfterwards) {
 }
 
 TEST_F(ClusterMigration, ToAndFroLetsNobodyInTwice) {
-    const std::vector<crowd::taking> primitives{
+    const std::vector<contenders::taking> primitives{
         [&](const client& own) { return mutex(own, name).try_acquire_for(60s); },
         [&](const client& own) { return mutex(own, name, {.fencing = fencing::off}).try_acquire_for(60s); },
         [&](const client& own) { return semaphore(own, name, 1, {.numbered = true}).try_acquire_for(60s); }};
     for (const auto& take : primitives) {
-        crowd all{take, {url}};
+        contenders all{take, {url}};
         for (int i = 0; i < 6; ++i) {
-            EXPECT_TRUE(all.gets_on());
+            EXPECT_TRUE(all.all_progress());
             move_slowly();
         }
-        EXPECT_TRUE(all.gets_on());
+        EXPECT_TRUE(all.all_progress());
         all.finish();
         EXPECT_EQ(all.overlaps(), 0u);
     }

@@ -29,7 +29,7 @@ TEST_F(ClusterPrimitives, WorkAtEveryNode) {
             waiter.join();
             EXPECT_TRUE(next);
         }
-    EXPECT_EQ(set.errors_said("MOVED"), 0);
+    EXPECT_EQ(set.error_count("MOVED"), 0);
 }
 
 TEST_F(ClusterPrimitives, AreFoundAtEveryNode) {

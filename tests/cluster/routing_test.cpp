@@ -23,7 +23,7 @@ TEST_F(ClusterRouting, LeadsToTheNodeOfAKeyOverConnectionsThatAreKept) {
             EXPECT_EQ(redis.command("EVAL", "return redis.call('GET', KEYS[1])", 1, key).text(), "1");
             EXPECT_EQ(redis.server(key).port, owner_of(key).port());
         }
-    EXPECT_EQ(set.errors_said("MOVED"), 0);
+    EXPECT_EQ(set.error_count("MOVED"), 0);
     EXPECT_LE(set.clients_named("mine"), 16 + 1 + 3);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
 }
@@ -46,8 +46,8 @@ TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByAFewRedirections) {
     for (int i = 0; i < 3; ++i)
         for (const auto& each : names)
             redis.command("SET", each, "1");
-    EXPECT_GE(set.errors_said("MOVED"), 1);
-    EXPECT_LE(set.errors_said("MOVED"), 3);  // the first one has the whole map asked for anew
+    EXPECT_GE(set.error_count("MOVED"), 1);
+    EXPECT_LE(set.error_count("MOVED"), 3);  // the first one has the whole map asked for anew
     for (const auto& each : names)
         set.move_slot(hash_slot(each), set.index_of(*from));
 }
@@ -64,16 +64,16 @@ TEST_F(ClusterRouting, FollowsASlotOnItsWay) {
         EXPECT_EQ(redis.command("GET", gone).text(), "gone");
         EXPECT_EQ(redis.command("GET", here).text(), "here");
     }
-    EXPECT_EQ(set.errors_said("ASK"), 5);  // the map stays as it is
+    EXPECT_EQ(set.error_count("ASK"), 5);  // the map stays as it is
     to->must({"SCRIPT", "FLUSH"});
     EXPECT_FALSE(fenced_write(redis, gone + "too", 4, "four"));  // the next node is sent the script, too
     // No command sees keys that are apart, until they are together.
     const stopwatch since;
     EXPECT_TRUE(fails_with(errc::try_again, [&] { redis.command("MGET", here, gone); }));
     EXPECT_GT(since.elapsed(), 900ms);  // for as long as command_timeout
-    const auto said = set.errors_said("TRYAGAIN");
+    const auto before = set.error_count("TRYAGAIN");
     std::jthread asker{[&] { EXPECT_EQ(redis.command("MGET", here, gone)[1].text(), "gone"); }};
-    EXPECT_TRUE(eventually(900ms, [&] { return set.errors_said("TRYAGAIN") > said + 2; }));
+    EXPECT_TRUE(eventually(900ms, [&] { return set.error_count("TRYAGAIN") > before + 2; }));
     set.end_move(slot, *from, *to);
     asker.join();
     EXPECT_EQ(redis.command("GET", here).text(), "here");
@@ -118,7 +118,7 @@ TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
     std::vector<std::unique_ptr<fake_server>> frozen;
     endpoint where{.connect_timeout = 2s, .servers = endpoint::deployment::cluster};
     for (int i = 0; i < 6; ++i) {
-        frozen.push_back(std::make_unique<fake_server>(never_answering()));
+        frozen.push_back(std::make_unique<fake_server>(never_replying()));
         where.seeds.push_back({"127.0.0.1", frozen.back()->where().port});
     }
     const client redis{where};
@@ -130,10 +130,10 @@ TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
 /// Serves all slots, and answers `word` to everything else.
 class ClusterNonsense : public ::testing::Test {
 protected:
-    void answer(const std::string& word, std::uint16_t owner) {
+    void reply_with(const std::string& word, std::uint16_t owner) {
         const auto map = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:" + std::to_string(owner) + "\r\n";
-        server.answer_with(after_handshake(
-            [=](const seen_command& seen) { return fake_answer{named("CLUSTER")(seen) ? map : word}; }));
+        server.reply_with(
+            after_handshake([=](const seen_command& seen) { return fake_reply{named("CLUSTER")(seen) ? map : word}; }));
     }
     /// Of a new client: how often it was sent.
     [[nodiscard]] std::size_t gets() {
@@ -143,30 +143,30 @@ protected:
         return server.commands(named("GET")) - before;
     }
 
-    fake_server server{never_answering()};
+    fake_server server{never_replying()};
     const std::uint16_t port = server.where().port;
     const std::string url = "redis-cluster://127.0.0.1:" + std::to_string(port);
 };
 
 TEST_F(ClusterNonsense, IsNotFollowed) {
     for (const std::string word : {"MOVED", "ASK"}) {
-        answer("-" + word + " 15495 127.0.0.1:" + std::to_string(port) + "\r\n", port);
+        reply_with("-" + word + " 15495 127.0.0.1:" + std::to_string(port) + "\r\n", port);
         EXPECT_EQ(gets(), 1u + 5u) << word << " in a circle";
     }
     for (const auto* const word :
          {"-MOVED\r\n", "-MOVED 1\r\n", "-MOVED 99999 127.0.0.1:1\r\n", "-MOVED 1 127.0.0.1:0\r\n", "-ASK x y:z\r\n"}) {
-        answer(word, port);
+        reply_with(word, port);
         EXPECT_EQ(gets(), 1u) << word;
     }
     for (const auto* const map :
          {"*0\r\n", "*1\r\n*0\r\n", "+OK\r\n", "$-1\r\n", "*1\r\n*3\r\n:0\r\n:99999\r\n:1\r\n"}) {
-        server.answer_with(after_handshake(always(map)));
+        server.reply_with(after_handshake(always(map)));
         EXPECT_EQ(gets(), 0u) << map;
     }
 }
 
 TEST_F(ClusterNonsense, IsNotAskedForInAHurry) {
-    answer("", free_port());  // its map leads nowhere
+    reply_with("", free_port());  // its map leads nowhere
     client redis{url};
     const stopwatch since;
     EXPECT_TRUE(eventually(20s, [&] {

@@ -15,9 +15,9 @@ class event_log {
 public:
     [[nodiscard]] client_options options() {
         client_options made;
-        made.on_event = [all = all_](const event& told) {
+        made.on_event = [all = all_](const event& one) {
             const std::lock_guard lock{all->mutex};
-            all->events.push_back({told.what, std::string{told.key}, std::string{told.detail}});
+            all->events.push_back({one.what, std::string{one.key}, std::string{one.detail}});
         };
         return made;
     }
@@ -57,12 +57,14 @@ private:
 
 class contract : public redis_fixture, public ::testing::WithParamInterface<model> {
 protected:
-    [[nodiscard]] acquirable make(const wish& how = {}) const { return of.make(redis, how); }
-    [[nodiscard]] acquirable make_on(const client& other, const wish& how = {}) const { return of.make(other, how); }
+    [[nodiscard]] acquirable make(const lock_settings& how = {}) const { return of.make(redis, how); }
+    [[nodiscard]] acquirable make_on(const client& other, const lock_settings& how = {}) const {
+        return of.make(other, how);
+    }
 
     /// One that a holder of it keeps out: another of its kind, or for readers a writer.
-    [[nodiscard]] acquirable rival(const wish& how = {}) const { return of.make_rival(redis, how); }
-    [[nodiscard]] acquirable rival_on(const client& other, const wish& how = {}) const {
+    [[nodiscard]] acquirable rival(const lock_settings& how = {}) const { return of.make_rival(redis, how); }
+    [[nodiscard]] acquirable rival_on(const client& other, const lock_settings& how = {}) const {
         return of.make_rival(other, how);
     }
 

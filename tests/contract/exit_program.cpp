@@ -49,18 +49,18 @@ int main(int argc, char** argv) {
     auto& where = redis(argv[1]);
     held() = tranca::ladder::px_lock{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
     if (held().lost().stop_requested()) return 3;  // starts the timer thread, which must not be in the way
-    const std::string_view way = argv[2];
+    const std::string_view how = argv[2];
     for (const auto* const command : {"NOSUCHCOMMAND", "SHUTDOWN"})
         try {
-            if (way == "alone") where.command(command, "NOSAVE");
+            if (how == "alone") where.command(command, "NOSAVE");
         } catch (const tranca::error&) {
             // As expected of both.
         }
-    if (way == "working") use_from_another_thread("other");
-    if (way == "waiting") use_from_another_thread("thing");
-    if (way == "exit") std::exit(0);
-    if (way == "quick_exit") std::quick_exit(0);
-    if (way == "throw") throw std::runtime_error{"nobody catches this"};
-    if (way == "abort") std::abort();
+    if (how == "working") use_from_another_thread("other");
+    if (how == "waiting") use_from_another_thread("thing");
+    if (how == "exit") std::exit(0);
+    if (how == "quick_exit") std::quick_exit(0);
+    if (how == "throw") throw std::runtime_error{"nobody catches this"};
+    if (how == "abort") std::abort();
     return 0;
 }

@@ -9,11 +9,11 @@ namespace {
 class Exit : public redis_fixture {
 protected:
     /// How a process ended that held a lock and ended this way.
-    [[nodiscard]] std::optional<exit_status> end_by(const std::string& way) { return end_by(way, server); }
-    [[nodiscard]] static std::optional<exit_status> end_by(const std::string& way, const redis_server& at) {
+    [[nodiscard]] std::optional<exit_status> end_by(const std::string& how) { return end_by(how, server); }
+    [[nodiscard]] static std::optional<exit_status> end_by(const std::string& how, const redis_server& at) {
         const temporary_directory home;
         const process_options quiet{.output = home / "output", .directory = home.path()};
-        return process::start({TRANCA_EXIT_PROGRAM, at.unix_url(), way}, quiet).wait(30s);
+        return process::start({TRANCA_EXIT_PROGRAM, at.unix_url(), how}, quiet).wait(30s);
     }
 };
 
@@ -21,16 +21,16 @@ constexpr exit_status in_order{.by_signal = false, .code = 0};
 constexpr exit_status aborted{.by_signal = true, .code = SIGABRT};
 
 TEST_F(Exit, ByReturnOrExitReleases) {
-    for (const std::string way : {"return", "exit"}) {
-        EXPECT_EQ(end_by(way), in_order) << way;
-        EXPECT_EQ(raw.exists("lock:thing"), 0) << way;
+    for (const std::string how : {"return", "exit"}) {
+        EXPECT_EQ(end_by(how), in_order) << how;
+        EXPECT_EQ(raw.exists("lock:thing"), 0) << how;
     }
 }
 
 TEST_F(Exit, WhileAnotherThreadUsesAStaticLockIsInOrder) {
     for (int i = 0; i < 10; ++i)
-        for (const std::string way : {"working", "waiting"})
-            EXPECT_EQ(end_by(way), in_order) << way;
+        for (const std::string how : {"working", "waiting"})
+            EXPECT_EQ(end_by(how), in_order) << how;
 }
 
 TEST_F(Exit, AfterAnErrorAndWithoutItsServerIsInOrder) {
@@ -39,11 +39,11 @@ TEST_F(Exit, AfterAnErrorAndWithoutItsServerIsInOrder) {
 }
 
 TEST_F(Exit, WithoutDestructorsLeavesTheLockToItsTtl) {
-    for (const std::string way : {"quick_exit", "throw", "abort"}) {
+    for (const std::string how : {"quick_exit", "throw", "abort"}) {
         raw.flush();
-        EXPECT_EQ(end_by(way), way == "quick_exit" ? in_order : aborted) << way;
-        EXPECT_GT(raw.pttl("lock:thing"), 0) << way;
-        EXPECT_LE(raw.pttl("lock:thing"), 60'000) << way;
+        EXPECT_EQ(end_by(how), how == "quick_exit" ? in_order : aborted) << how;
+        EXPECT_GT(raw.pttl("lock:thing"), 0) << how;
+        EXPECT_LE(raw.pttl("lock:thing"), 60'000) << how;
     }
 }
 

@@ -43,47 +43,49 @@ public:
 
 model through_async(model of) {
     of.title = "async_" + of.title;
-    of.make = [make = of.make](const client& redis, const wish& how) { return async_front{make(redis, how)}; };
+    of.make = [make = of.make](const client& redis, const lock_settings& how) { return async_front{make(redis, how)}; };
     of.is_sample = false;
     return of;
 }
 
 template <class Lock>
-acquirable ladder_lock(const client& redis, const wish& how) {
+acquirable ladder_lock(const client& redis, const lock_settings& how) {
     return Lock{redis, how.name, {.lease = how.lease(), .poll = how.poll}};
 }
 
 template <class Semaphore>
-acquirable ladder_semaphore(const client& redis, const wish& how) {
+acquirable ladder_semaphore(const client& redis, const lock_settings& how) {
     return Semaphore{redis, how.name, how.limit, {.lease = how.lease(), .poll = how.poll}};
 }
 
-acquirable make_naive_lock(const client& redis, const wish& how) {
+acquirable make_naive_lock(const client& redis, const lock_settings& how) {
     return ladder::naive_lock{redis, how.name, {.poll = how.poll}};
 }
 
 template <fairness Fairness>
-acquirable make_mutex(const client& redis, const wish& how) {
+acquirable make_mutex(const client& redis, const lock_settings& how) {
     return mutex{redis, how.name, {.lease = how.lease(), .fairness = Fairness}};
 }
 
 template <fairness Fairness, bool Numbered = false>
-acquirable make_semaphore(const client& redis, const wish& how) {
+acquirable make_semaphore(const client& redis, const lock_settings& how) {
     return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .numbered = Numbered, .fairness = Fairness}};
 }
 
-acquirable make_quorum(const client& redis, const wish& how) {
+acquirable make_quorum(const client& redis, const lock_settings& how) {
     const quorum_options options{.lease = how.lease(), .time_limit = redis.where().command_timeout, .drift = 0ms};
     return quorum_mutex{{redis}, how.name, options};
 }
 
-shared_mutex writers(const client& redis, const wish& how) { return {redis, how.name, {.lease = how.lease()}}; }
-acquirable readers(const client& redis, const wish& how) { return writers(redis, how).shared(); }
+shared_mutex writers(const client& redis, const lock_settings& how) {
+    return {redis, how.name, {.lease = how.lease()}};
+}
+acquirable readers(const client& redis, const lock_settings& how) { return writers(redis, how).shared(); }
 
 /// A multi_mutex takes this name too. The contract looks at the first one only.
 std::string second(const std::string& name) { return name + "~"; }
 
-acquirable make_multi_mutex(const client& redis, const wish& how) {
+acquirable make_multi_mutex(const client& redis, const lock_settings& how) {
     return multi_mutex{redis, {second(how.name), how.name}, {.lease = how.lease()}};
 }
 

@@ -8,7 +8,7 @@
 namespace tranca::testing {
 
 /// What a test may ask of a primitive that is to be made.
-struct wish {
+struct lock_settings {
     std::string name{"thing"};
     milliseconds ttl{10'000};
     milliseconds poll{1};
@@ -36,7 +36,7 @@ struct attempt_commands {
 };
 
 struct model {
-    using maker = std::function<acquirable(const client&, const wish&)>;
+    using maker = std::function<acquirable(const client&, const lock_settings&)>;
 
     std::string title;
     std::string prefix{};  // of its key
@@ -45,7 +45,7 @@ struct model {
     maker make;
     maker make_rival{make};  // what a holder of it keeps out
     bool has_ttl{true};      // only then has it a lease that ends
-    bool has_limit{false};   // admits one, whatever the wish says
+    bool has_limit{false};   // admits one, whatever the lock_settings says
     bool is_exact{true};     // never more holders than allowed, whatever the interleaving
     bool polls{false};       // as those of the ladder do; the others sleep until a release wakes them
     bool is_sample{false};   // one of the few for tests of what does not depend on the primitive

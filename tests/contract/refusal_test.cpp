@@ -11,7 +11,7 @@ static_assert(!std::is_convertible_v<microseconds, milliseconds>);
 class Refusal : public contract {
 protected:
     /// Expects that making it fails with a text that says `word`.
-    void refuses(const wish& how, const std::string& word) {
+    void refuses(const lock_settings& how, const std::string& word) {
         const auto failure = thrown_by([&] { return make(how); });
         ASSERT_TRUE(failure) << word;
         EXPECT_EQ(failure->reason(), errc::invalid_argument);

@@ -58,8 +58,8 @@ TEST_P(Release, OfWhatIsNoLongerOursByTypeAnswersTaken) {
 }
 
 TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
-    event_log told;
-    const client hasty{server.url() + "?command_timeout=150ms&connect_timeout=150ms", told.options()};
+    event_log log;
+    const client hasty{server.url() + "?command_timeout=150ms&connect_timeout=150ms", log.options()};
     auto held = make_on(hasty, {.ttl = 30s}).acquire();
     const stopwatch since_start;
     {
@@ -68,7 +68,7 @@ TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
         EXPECT_FALSE(held);
         EXPECT_LT(since_start.elapsed(), 1s);
     }
-    EXPECT_EQ(told.count(event::kind::release_unknown), 1) << told.text();
+    EXPECT_EQ(log.count(event::kind::release_unknown), 1) << log.text();
     // What was sent first runs when the server goes on, so that the second finds nothing left: once it is answered in
     // so short a time.
     EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
@@ -104,10 +104,10 @@ TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
 TEST_P(Release, TellsItsEventsWithNothingLocked) {
     child_process child{[&] {
         guard held;
-        std::atomic<int> told{0};
+        std::atomic<int> calls{0};
         client_options options;
         options.on_event = [&](const event&) {
-            if (++told > 1) return;
+            if (++calls > 1) return;
             EXPECT_FALSE(held.extend());
             EXPECT_EQ(held.release(), release_result::expired);
             held.abandon();
@@ -117,7 +117,7 @@ TEST_P(Release, TellsItsEventsWithNothingLocked) {
         held = make_on(own).acquire();
         raw.flush();
         EXPECT_EQ(held.release(), release_result::expired);
-        EXPECT_EQ(told, 1);
+        EXPECT_EQ(calls, 1);
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
 }

@@ -48,8 +48,8 @@ TEST_P(Rights, WithoutAnyOneCommandAreEnoughOrToldAtOnce) {
 
 // Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which does not tell.
 TEST_P(Rights, ToGiveBackAndToRenewAreTriedWhileAnotherHoldsToo) {
-    const bool tells = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
-    if (of.polls || !tells) return;
+    const bool can_check = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
+    if (of.polls || !can_check) return;
     for (const std::string command : {"del", "pexpire"}) {
         const auto user = without(server, {command});
         const client limited{user.url()};

@@ -168,15 +168,15 @@ OVER_MODELS_WHERE(of.is_sample, SlowServerState);
 SUITE_OVER_EVERY_MODEL(DeathOfTheServer);
 
 TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
-    event_log told;
-    const client hasty{server.url() + "?command_timeout=200ms&connect_timeout=200ms", told.options()};
+    event_log log;
+    const client hasty{server.url() + "?command_timeout=200ms&connect_timeout=200ms", log.options()};
     guard held = make_on(hasty, {.ttl = 60s}).acquire();
     const auto gone = unreachable(server);
     const stopwatch since_start;
     held = {};
     EXPECT_LT(since_start.elapsed(), 2s);
-    EXPECT_EQ(told.count(event::kind::release_unknown), 1);
-    EXPECT_EQ(told.size(), 1u) << told.text();
+    EXPECT_EQ(log.count(event::kind::release_unknown), 1);
+    EXPECT_EQ(log.size(), 1u) << log.text();
 }
 
 TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServerAndIsTold) {

@@ -99,8 +99,8 @@ TEST_P(ClosingClient, EndsEveryWait) {
 }
 
 TEST_P(ClosingClient, LeavesItsGuardsInForce) {
-    event_log told;
-    std::optional<client> closing{std::in_place, server.url(), told.options()};
+    event_log log;
+    std::optional<client> closing{std::in_place, server.url(), log.options()};
     auto held = make_on(*closing).acquire();
     closing.reset();
     EXPECT_TRUE(held);
@@ -109,7 +109,7 @@ TEST_P(ClosingClient, LeavesItsGuardsInForce) {
     EXPECT_EQ(holders(), 1);
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_THAT(keys_left(), IsEmpty());
-    EXPECT_EQ(told.size(), 0u) << told.text();
+    EXPECT_EQ(log.size(), 0u) << log.text();
 }
 
 TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {

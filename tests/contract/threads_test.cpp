@@ -51,9 +51,9 @@ TEST_P(SharedByThreads, AClientMayGoAtAnyMomentOfTheirWaits) {
     EXPECT_TRUE(is_foreign());
 }
 
-SUITE_OVER_MODELS_WHERE(of.is_exact, Crowd);
+SUITE_OVER_MODELS_WHERE(of.is_exact, ManyThreads);
 
-TEST_P(Crowd, IsLetInOneAtATimeByALockable) {
+TEST_P(ManyThreads, IsLetInOneAtATimeByALockable) {
     lockable lock{make({.ttl = 60s})};
     overlap_counter overlap{1};
     on_threads([&](std::size_t) {
@@ -67,7 +67,7 @@ TEST_P(Crowd, IsLetInOneAtATimeByALockable) {
     EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
-TEST_P(Crowd, IsLetInUpToTheLimit) {
+TEST_P(ManyThreads, IsLetInUpToTheLimit) {
     const auto primitive = make({.ttl = 60s, .limit = 3});
     overlap_counter overlap{of.has_limit ? 3u : 1u};
     on_threads([&](std::size_t) {
@@ -80,7 +80,7 @@ TEST_P(Crowd, IsLetInUpToTheLimit) {
     EXPECT_EQ(overlap.overruns(), 0u);
 }
 
-TEST_P(Crowd, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
+TEST_P(ManyThreads, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
     const auto primitive = make({.ttl = 60s});
     overlap_counter overlap{1};
     std::atomic<bool> done{false};

@@ -32,14 +32,14 @@ protected:
         EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }))
             << trouble << ": " << ::testing::PrintToString(keys_left());
         EXPECT_TRUE(!failure || failure->in_doubt() || keys_left().empty()) << trouble;
-        EXPECT_TRUE(!failure || !tells_a_token(failure->what())) << failure->what();
-        EXPECT_TRUE(!failure || !says_a_thing_twice(failure->what())) << failure->what();
-        EXPECT_FALSE(tells_a_token(events.text())) << events.text();
+        EXPECT_TRUE(!failure || !contains_token(failure->what())) << failure->what();
+        EXPECT_TRUE(!failure || !repeats_itself(failure->what())) << failure->what();
+        EXPECT_FALSE(contains_token(events.text())) << events.text();
         raw.flush();
     }
 
     /// 32 hexadecimal digits in a row: whoever knows a token can release.
-    [[nodiscard]] static bool tells_a_token(const std::string& text) {
+    [[nodiscard]] static bool contains_token(const std::string& text) {
         constexpr int digits = 32;
         const auto is_digit = [](char byte) { return std::isxdigit(static_cast<unsigned char>(byte)) != 0; };
         int row = 0;
@@ -47,7 +47,7 @@ protected:
     }
 
     /// "SET "a": no reply in time: no reply in time"
-    [[nodiscard]] static bool says_a_thing_twice(const std::string& text) {
+    [[nodiscard]] static bool repeats_itself(const std::string& text) {
         std::set<std::string> parts;
         for (std::size_t start = 0; start < text.size();) {
             const auto end = std::min(text.find(": ", start), text.size());

@@ -33,13 +33,14 @@ public:
         return command("EXTEND", form, {});
     }
     [[nodiscard]] acquire_result read(std::span<const reply> replies) const override {
-        const auto& told = replies.front();
-        if (told.is_nil()) return refusal{};
-        if (told.is_ok()) return grant{.fence = 7};
-        if (told.what() == reply_view::kind::integer) return refusal{.retry_after = milliseconds{told.integer()}};
-        if (told.what() == reply_view::kind::array)
-            return refusal{.retry_after = milliseconds{told[0].integer()}, .wake_another = true};
-        if (told.text() == "INCOMPLETE") return incomplete{};
+        const auto& received = replies.front();
+        if (received.is_nil()) return refusal{};
+        if (received.is_ok()) return grant{.fence = 7};
+        if (received.what() == reply_view::kind::integer)
+            return refusal{.retry_after = milliseconds{received.integer()}};
+        if (received.what() == reply_view::kind::array)
+            return refusal{.retry_after = milliseconds{received[0].integer()}, .wake_another = true};
+        if (received.text() == "INCOMPLETE") return incomplete{};
         throw error(errc::protocol, "nonsense");
     }
     [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return "wake"; }

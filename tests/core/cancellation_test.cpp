@@ -70,9 +70,9 @@ protected:
             return;
         }
         if (depth == 0) return;
-        const auto go_on = [&](auto&& tell, const server& changed, bool is_cancelled) {
+        const auto go_on = [&](auto&& deliver, const server& changed, bool is_cancelled) {
             auto mine = one;
-            const auto then = tell(mine);
+            const auto then = deliver(mine);
             explore(mine, changed, then, depth - 1, is_cancelled);
         };
         const auto now = start + (100 - depth) * 1ms;

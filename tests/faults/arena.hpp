@@ -1,8 +1,8 @@
 // Where a run of the fault programme takes place: servers behind proxies, client processes, a fenced register, and their history.
 //
-//     arena place{{.clients = 6, .load = {.kind = "mutex"}}, seed};
-//     place.inject("kill_client");
-//     const history all = place.end();                 // ends the clients, looks for leftovers, and collects
+//     arena running{{.clients = 6, .load = {.kind = "mutex"}}, seed};
+//     running.inject("kill_client");
+//     const history all = running.end();                 // ends the clients, looks for leftovers, and collects
 //
 // The nemesis records a fault before it begins, and the end of a stop after it is over, so that no client is blamed for it.
 #pragma once

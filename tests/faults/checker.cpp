@@ -13,14 +13,14 @@ namespace tranca::faults_test {
 namespace {
 
 std::string text_of(const attempt& one) {
-    return one.id + " [" + std::to_string(one.answered) + ", " + std::to_string(one.held_until) + "]";
+    return one.id + " [" + std::to_string(one.replied) + ", " + std::to_string(one.held_until) + "]";
 }
 
 std::vector<const attempt*> granted(const attempts& all) {
     std::vector<const attempt*> some;
     for (const auto& one : all)
         if (one.granted()) some.push_back(&one);
-    std::ranges::sort(some, {}, &attempt::answered);
+    std::ranges::sort(some, {}, &attempt::replied);
     return some;
 }
 
@@ -29,10 +29,10 @@ void check_exclusion(const evidence& of, const reporter& report) {
         const attempt* writer = nullptr;  // the one that holds longest so far
         const attempt* anyone = nullptr;
         for (const auto* one : granted(all)) {
-            if (!one->permits.empty() || one->held_until <= one->answered) continue;
+            if (!one->permits.empty() || one->held_until <= one->replied) continue;
             const auto* other = one->shared ? writer : anyone;
-            if (other != nullptr && other->held_until > one->answered)
-                report(lock, one->answered, text_of(*one) + " holds beside " + text_of(*other));
+            if (other != nullptr && other->held_until > one->replied)
+                report(lock, one->replied, text_of(*one) + " holds beside " + text_of(*other));
             if (anyone == nullptr || one->held_until > anyone->held_until) anyone = one;
             if (!one->shared && (writer == nullptr || one->held_until > writer->held_until)) writer = one;
         }
@@ -45,17 +45,17 @@ void check_limit(const evidence& of, const reporter& report) {
         std::map<std::int64_t, const attempt*> owners;
         std::int64_t held = 0;
         for (const auto* one : granted(all)) {
-            if (one->permits.empty() || one->held_until <= one->answered) continue;
-            for (; !ends.empty() && ends.begin()->first <= one->answered; ends.erase(ends.begin()))
+            if (one->permits.empty() || one->held_until <= one->replied) continue;
+            for (; !ends.empty() && ends.begin()->first <= one->replied; ends.erase(ends.begin()))
                 held -= ends.begin()->second->weight();
             held += one->weight();
             ends.emplace(one->held_until, one);
             if (held > of.by.limit)
-                report(lock, one->answered, std::to_string(held) + " permits held at once, with " + text_of(*one));
+                report(lock, one->replied, std::to_string(held) + " permits held at once, with " + text_of(*one));
             for (const auto number : one->permits) {
                 auto& before = owners[number];
-                if (before != nullptr && before->held_until > one->answered && number >= 0)
-                    report(lock, one->answered,
+                if (before != nullptr && before->held_until > one->replied && number >= 0)
+                    report(lock, one->replied,
                            "permit " + std::to_string(number) + " twice: " + text_of(*one) + ", " + text_of(*before));
                 if (before == nullptr || one->held_until > before->held_until) before = one;
             }
@@ -79,8 +79,8 @@ void check_fences(const evidence& of, const reporter& report) {
         for (const auto* one : in_order_of_asking) {
             const auto [owner, is_new] = owners.try_emplace(one->fence, one);
             if (!is_new && !may_repeat && !(one->shared && owner->second->shared))
-                report(lock, one->answered, one->id + " has the fence of " + owner->second->id);
-            for (; next != known.end() && (*next)->answered < one->asked; ++next) {
+                report(lock, one->replied, one->id + " has the fence of " + owner->second->id);
+            for (; next != known.end() && (*next)->replied < one->asked; ++next) {
                 if (largest == nullptr || (*next)->fence > largest->fence) largest = *next;
                 if (!(*next)->shared) largest_of_writers = std::max(largest_of_writers, (*next)->fence);
             }
@@ -89,7 +89,7 @@ void check_fences(const evidence& of, const reporter& report) {
                                        ? one->fence > largest_of_writers && one->fence >= largest->fence
                                        : one->fence > largest->fence || (may_repeat && one->fence == largest->fence);
             if (!is_larger)
-                report(lock, one->answered,
+                report(lock, one->replied,
                        one->id + " asked after the grant to " + largest->id + " and has no larger fence");
         }
     }
@@ -106,7 +106,7 @@ void check_clock(const evidence& of, const reporter& report) {
         for (const auto* one : granted(all))
             if (const auto ahead = wall_time_of(one->fence) - one->wall;
                 one->fence != 0 && one->wall != 0 && ahead > most)
-                report(lock, one->answered, one->id + ": its fence is " + std::to_string(ahead) + " us ahead");
+                report(lock, one->replied, one->id + ": its fence is " + std::to_string(ahead) + " us ahead");
 }
 
 void check_register(const evidence& of, const reporter& report) {
@@ -148,17 +148,17 @@ void check_leftovers(const evidence& of, const reporter& report) {
 
 }  // namespace
 
-std::ostream& operator<<(std::ostream& out, const finding& what) {
+std::ostream& operator<<(std::ostream& out, const violation& what) {
     return out << what.checker << " " << what.lock << " at " << what.time << ": " << what.text;
 }
 
-findings check(const history& all, const rules& by, std::string_view only) {
+violations check(const history& all, const rules& by, std::string_view only) {
     static const std::vector<std::pair<std::string, void (*)(const evidence&, const reporter&)>> checkers{
         {"C1", check_exclusion}, {"C2", check_limit},     {"C3", check_fences},
         {"C4", check_clock},     {"C5", check_register},  {"C6", check_waits},
-        {"C7", check_answers},   {"C8", check_leftovers}, {"C9", search_order}};
+        {"C7", check_results},   {"C8", check_leftovers}, {"C9", search_order}};
     const evidence of{all, by};
-    findings found;
+    violations found;
     for (const auto& [name, run] : checkers)
         if (only.empty() || only == name)
             run(of, [&, &name = name](const std::string& lock, instant when, const std::string& text) {

@@ -40,19 +40,19 @@ struct rules {
     bool resends{false};              // replies get lost: a request sent again finds what the first one did
 };
 
-struct finding {
+struct violation {
     std::string checker;
     std::string lock;
     instant time;
     std::string text;
 
-    friend std::ostream& operator<<(std::ostream& out, const finding& what);
+    friend std::ostream& operator<<(std::ostream& out, const violation& what);
 };
 
-using findings = std::vector<finding>;
+using violations = std::vector<violation>;
 
 /// What all checkers find, or the one that is named.
-[[nodiscard]] findings check(const history& all, const rules& by, std::string_view only = {});
+[[nodiscard]] violations check(const history& all, const rules& by, std::string_view only = {});
 
 /// How much a history contains.
 struct totals {

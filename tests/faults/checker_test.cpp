@@ -19,7 +19,7 @@ struct reply_to_acquire {
     std::int64_t wall{0};
 };
 
-history two_lines(op what, const std::string& attempt, instant asked, instant answered, phase outcome) {
+history two_records(op what, const std::string& attempt, instant asked, instant replied, phase outcome) {
     record first{.time = asked * per_ms,
                  .process = 1,
                  .operation = what,
@@ -27,13 +27,13 @@ history two_lines(op what, const std::string& attempt, instant asked, instant an
                  .lock = "lock",
                  .attempt = attempt};
     record last = first;
-    last.time = answered * per_ms;
+    last.time = replied * per_ms;
     last.phase = outcome;
     return {first, last};
 }
 
-history acquire(const std::string& attempt, instant asked, instant answered, const reply_to_acquire& how = {}) {
-    auto lines = two_lines(op::acquire, attempt, asked, answered, how.outcome);
+history acquire(const std::string& attempt, instant asked, instant replied, const reply_to_acquire& how = {}) {
+    auto lines = two_records(op::acquire, attempt, asked, replied, how.outcome);
     for (auto& line : lines) {
         line.process = how.process;
         line.shared = how.shared;
@@ -48,17 +48,17 @@ history acquire(const std::string& attempt, instant asked, instant answered, con
     last.wall = how.wall;
     return lines;
 }
-history never_answered(const std::string& attempt, instant asked, const reply_to_acquire& how = {}) {
+history without_reply(const std::string& attempt, instant asked, const reply_to_acquire& how = {}) {
     return {acquire(attempt, asked, asked, how).front()};
 }
-history busy(const std::string& attempt, instant asked, instant answered) {
-    return acquire(attempt, asked, answered, {.wait = 0, .outcome = phase::failed});
+history busy(const std::string& attempt, instant asked, instant replied) {
+    return acquire(attempt, asked, replied, {.wait = 0, .outcome = phase::failed});
 }
-history release(const std::string& attempt, instant asked, instant answered, phase how = phase::ok) {
-    return two_lines(op::release, attempt, asked, answered, how);
+history release(const std::string& attempt, instant asked, instant replied, phase how = phase::ok) {
+    return two_records(op::release, attempt, asked, replied, how);
 }
-history extend(const std::string& attempt, instant asked, instant answered, instant until, phase how = phase::ok) {
-    auto lines = two_lines(op::extend, attempt, asked, answered, how);
+history extend(const std::string& attempt, instant asked, instant replied, instant until, phase how = phase::ok) {
+    auto lines = two_records(op::extend, attempt, asked, replied, how);
     lines.back().valid_until = until * per_ms;
     return lines;
 }
@@ -166,15 +166,15 @@ const std::vector<example> examples{
     accepts("C6", "ReturnInTime", joined(late), {.lateness = 700ms, .idle = 10s}),
     accepts("C6", "LateReturnOfAStoppedProcess", joined(late, fault("stop", 50, 1), fault("continue", 300, 1)),
             {.lateness = 400ms, .idle = 10s}),
-    finds("C6", "NoReturn", joined(never_answered("a", 0, {.wait = 100}), fault("cut", 2'000))),
+    finds("C6", "NoReturn", joined(without_reply("a", 0, {.wait = 100}), fault("cut", 2'000))),
     accepts("C6", "NoReturnOfAKilledProcess",
-            joined(never_answered("a", 0, {.wait = 100}), fault("kill", 50, 1), fault("cut", 2'000))),
+            joined(without_reply("a", 0, {.wait = 100}), fault("kill", 50, 1), fault("cut", 2'000))),
     finds("C6", "FreeWhileOneWaits", joined(idle), {.idle = 500ms}),
     accepts("C6", "FreeForAMoment", joined(idle), {.idle = 600ms}),
     accepts("C6", "FreeOnAMachineThatStoodStill", joined(idle, fault("stall", 50, 0, 300)), {.idle = 290ms}),
     finds("C6", "FreeForLongerThanTheMachineStoodStill", joined(idle, fault("stall", 50, 0, 300)), {.idle = 250ms}),
     accepts("C6", "PerhapsHeldByAKilledProcess",
-            joined(idle, never_answered("x", 2, {.process = 9, .lease = 600}), fault("kill", 12, 9)), {.idle = 300ms}),
+            joined(idle, without_reply("x", 2, {.process = 9, .lease = 600}), fault("kill", 12, 9)), {.idle = 300ms}),
     finds("C6", "OnePermitFreeWhileOneWaits",
           joined(acquire("a", 0, 1, {.permits = {0}}), acquire("c", 0, 1, {.permits = {1}}), release("a", 10, 11),
                  acquire("b", 5, 700, {.permits = {0}})),

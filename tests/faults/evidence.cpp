@@ -15,7 +15,7 @@ void take_acquire(attempt& one, const record& line) {
         one.wait = line.wait;
         return;
     }
-    one.answered = line.time;
+    one.replied = line.time;
     one.outcome = line.phase;
     one.busy = line.why == "busy";
     one.fence = line.fence;
@@ -56,11 +56,11 @@ void conclude(attempt& one) {
     one.held_until = std::min({one.valid_until, one.release_asked, one.died});
     const auto lease = (one.lease + 1) * per_ms;
     if (one.outcome == phase::failed) {
-        one.free_by = one.answered;
+        one.free_by = one.replied;
     } else if (one.released != never && one.release_outcome != phase::unknown) {
         one.free_by = one.released;
     } else {  // it ends with its lease, which began at the latest when its client last gave a sign
-        const auto last_sign = one.granted() ? std::max(one.valid_until, one.answered) : one.answered;
+        const auto last_sign = one.granted() ? std::max(one.valid_until, one.replied) : one.replied;
         const auto latest = std::min(last_sign, one.died);
         one.free_by = latest == never ? never : latest + lease;
     }
@@ -70,12 +70,12 @@ void conclude(attempt& one) {
 
 evidence::evidence(const history& records, const rules& judged_by) : all{records}, by{judged_by} {
     attempts made;
-    std::unordered_map<std::string, std::size_t> place;
+    std::unordered_map<std::string, std::size_t> index_of;
     std::unordered_map<std::int64_t, instant> deaths;
     for (const auto& line : all) {
         if (line.operation == op::nemesis && line.attempt == "kill") deaths.emplace(line.target, line.time);
         if (line.operation > op::check) continue;
-        const auto [found, is_new] = place.try_emplace(line.attempt, made.size());
+        const auto [found, is_new] = index_of.try_emplace(line.attempt, made.size());
         if (is_new) made.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});
         take(made[found->second], line);
     }

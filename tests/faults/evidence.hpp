@@ -25,7 +25,7 @@ struct attempt {
     std::int64_t wall{0};
 
     instant asked{0};
-    instant answered{never};
+    instant replied{never};
     phase outcome{phase::unknown};
     bool busy{false};        // failed, and not by an error
     instant valid_until{0};  // as the guard said, also later
@@ -71,7 +71,7 @@ struct idle_span {
 // The checkers of liveness.cpp and search.cpp; the others are in checker.cpp.
 using reporter = std::function<void(const std::string& lock, instant when, const std::string& text)>;
 void check_waits(const evidence& of, const reporter& report);
-void check_answers(const evidence& of, const reporter& report);
+void check_results(const evidence& of, const reporter& report);
 void search_order(const evidence& of, const reporter& report);
 
 }  // namespace tranca::faults_test

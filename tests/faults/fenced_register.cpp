@@ -56,7 +56,7 @@ void fenced_register::serve(const std::stop_token& stop) {
         if (::poll(watched.data(), watched.size(), 20) <= 0) continue;
         std::vector<unique_fd> kept;
         for (std::size_t i = 1; i < watched.size(); ++i)
-            if (watched[i].revents == 0 || answer(clients_[i - 1])) kept.push_back(std::move(clients_[i - 1]));
+            if (watched[i].revents == 0 || serve_one(clients_[i - 1])) kept.push_back(std::move(clients_[i - 1]));
         if (watched[0].revents != 0)
             if (unique_fd client{::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC)})
                 kept.push_back(std::move(client));
@@ -64,7 +64,7 @@ void fenced_register::serve(const std::stop_token& stop) {
     }
 }
 
-bool fenced_register::answer(const unique_fd& client) {
+bool fenced_register::serve_one(const unique_fd& client) {
     const auto text = receive(client);
     if (text.empty()) return false;
     auto asked = from_line(text);

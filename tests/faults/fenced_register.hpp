@@ -34,7 +34,7 @@ private:
     };
 
     void serve(const std::stop_token& stop);
-    [[nodiscard]] bool answer(const testing::unique_fd& client);  // false: it has gone
+    [[nodiscard]] bool serve_one(const testing::unique_fd& client);  // false: it has gone
 
     history_writer log_;
     fencing_checks checks_;

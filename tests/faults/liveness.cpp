@@ -23,14 +23,14 @@ std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limi
     std::vector<std::tuple<instant, std::int64_t, std::int64_t>>
         steps;  // when; by how much more is held, and waited for
     for (const auto& one : of_one_lock) {
-        const auto from = one.granted() ? one.answered : one.asked;
+        const auto from = one.granted() ? one.replied : one.asked;
         if (one.outcome != phase::failed) {
             steps.emplace_back(from, one.weight(), 0);
             if (one.free_by != never) steps.emplace_back(std::max(one.free_by, from), -one.weight(), 0);
         }
         if (one.wait == 0 || one.outcome == phase::unknown) continue;
         steps.emplace_back(one.asked, 0, 1);
-        steps.emplace_back(one.answered, 0, -1);
+        steps.emplace_back(one.replied, 0, -1);
     }
     std::ranges::sort(steps);
     std::vector<idle_span> spans;
@@ -53,7 +53,7 @@ void check_waits(const evidence& of, const reporter& report) {
         for (const auto& one : all) {
             const auto until = one.asked + (one.wait + of.by.lateness.count()) * per_ms;
             // One that never returned is late if the history goes on for long enough.
-            const auto end = std::min({one.answered, one.died, of.all.back().time});
+            const auto end = std::min({one.replied, one.died, of.all.back().time});
             if (end <= until) continue;
             const auto late = end - until - of.stopped(one.process, one.asked, end) - of.stalled(one.asked, end);
             if (late > 0) report(lock, one.asked, one.id + " returned " + in_ms(late) + " too late");
@@ -65,19 +65,19 @@ void check_waits(const evidence& of, const reporter& report) {
     }
 }
 
-void check_answers(const evidence& of, const reporter& report) {
+void check_results(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
         std::vector<const attempt*> granted;
         for (const auto& one : all)
             if (one.granted()) granted.push_back(&one);
-        std::ranges::sort(granted, {}, &attempt::answered);
+        std::ranges::sort(granted, {}, &attempt::replied);
         // Was it certainly granted to somebody else between this grant and that moment?
         const auto report_successor = [&, &lock = lock](const attempt& one, instant before, const char* what) {
-            const auto first = std::ranges::upper_bound(granted, one.answered, {}, &attempt::answered);
+            const auto first = std::ranges::upper_bound(granted, one.replied, {}, &attempt::replied);
             const auto found = std::find_if(first, granted.end(), [&](const attempt* next) {
-                return next->answered >= before || (next->fence > one.fence && exclude_each_other(one, *next));
+                return next->replied >= before || (next->fence > one.fence && exclude_each_other(one, *next));
             });
-            if (found != granted.end() && (*found)->answered < before)
+            if (found != granted.end() && (*found)->replied < before)
                 report(lock, before, one.id + what + ", after a grant to " + (*found)->id);
         };
         for (const auto* one : granted) {

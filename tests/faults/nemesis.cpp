@@ -22,9 +22,9 @@ using testing::named;
 constexpr const char* requests = "SET|EVAL|EVALSHA";
 
 // Both the requests and what tells that the connection has ended; then it is cut, or delivers them late.
-void lose(arena& in, direction way) {
+void lose(arena& in, direction flow) {
     auto& proxy = in.proxy();
-    proxy.black_hole(way);
+    proxy.black_hole(flow);
     sleep_for(in.between(20ms, 150ms));
     if (in.below(2) == 0) proxy.cut();
     proxy.pass();

@@ -40,26 +40,26 @@ struct options {
 };
 
 struct result {
-    findings found{};
+    violations found{};
     std::map<std::string, std::size_t> by_checker{};
     totals sum{};
     std::string failure{};         // a server that died, a client that hung: then there is no history
-    std::int64_t detected_ms{-1};  // from the start of the clients to the first finding
+    std::int64_t detected_ms{-1};  // from the start of the clients to the first violation
     bool is_as_expected{false};
 };
 
 history run_clients(const cell& what, std::uint64_t seed, milliseconds time, instant& begun) {
-    arena place{what.arena, seed};
-    begun = place.begun();
+    arena running{what.arena, seed};
+    begun = running.begun();
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
     while (!end.expired()) {
-        const auto pause = place.between(what.pause / 6, what.pause);
+        const auto pause = running.between(what.pause / 6, what.pause);
         std::this_thread::sleep_for(std::min<testing::steady::duration>(pause, end.left()));
-        if (!end.expired() && !what.faults.empty()) place.inject(what.faults[place.below(what.faults.size())]);
+        if (!end.expired() && !what.faults.empty()) running.inject(what.faults[running.below(what.faults.size())]);
     }
     std::this_thread::sleep_for(what.calm);
-    return place.end();
+    return running.end();
 }
 
 void keep_history(const history& all, const std::filesystem::path& folder, const std::string& name) {
@@ -81,7 +81,7 @@ result run(const cell& what, std::uint64_t seed, milliseconds time, const std::f
     }
     made.found = check(all, what.by);
     made.sum = totals_of(all, what.by);
-    const auto is_one_of = [](const std::vector<std::string>& some, const finding& one) {
+    const auto is_one_of = [](const std::vector<std::string>& some, const violation& one) {
         return std::ranges::find(some, one.checker) != some.end();
     };
     bool is_broken = what.breaks.empty(), is_worse = false;
@@ -91,7 +91,7 @@ result run(const cell& what, std::uint64_t seed, milliseconds time, const std::f
         is_worse = is_worse || !(is_one_of(what.breaks, one) || is_one_of(what.may_break, one));
     }
     if (!made.found.empty())
-        made.detected_ms = (std::ranges::min_element(made.found, {}, &finding::time)->time - begun) / per_ms;
+        made.detected_ms = (std::ranges::min_element(made.found, {}, &violation::time)->time - begun) / per_ms;
     made.is_as_expected = made.sum.grants > 0 && is_broken && !is_worse;
     if (!made.is_as_expected) keep_history(all, keep, what.name);
     return made;

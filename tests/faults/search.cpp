@@ -13,17 +13,17 @@ namespace tranca::faults_test {
 
 namespace {
 
-enum class deed { grant, refuse, release, find_gone };
+enum class action { grant, refuse, release, find_gone };
 
 struct operation {
-    deed what;
+    action what;
     std::size_t owner;
     instant asked;
-    instant answered;             // never: it may not have been executed at all
+    instant replied;              // never: it may not have been executed at all
     bool is_before_reply{false};  // executed, if at all, before the acquire that has a reply
     bool has_known_fence{true};
 
-    [[nodiscard]] bool is_optional() const { return answered == never; }
+    [[nodiscard]] bool is_optional() const { return replied == never; }
 };
 
 struct state {
@@ -47,7 +47,7 @@ public:
             add(all[owner], owner);
         std::ranges::stable_sort(todo_, {}, &operation::asked);
         for (std::size_t i = 0; i < todo_.size(); ++i)
-            if (!todo_[i].is_optional() && todo_[i].what <= deed::refuse) reply_of_.emplace(todo_[i].owner, i);
+            if (!todo_[i].is_optional() && todo_[i].what <= action::refuse) reply_of_.emplace(todo_[i].owner, i);
     }
 
     bool run() { return continue_from(0, {}); }
@@ -55,15 +55,15 @@ public:
 private:
     void add(const attempt& one, std::size_t owner) {
         if (one.outcome == phase::unknown || by_.resends)
-            for (const auto what : {deed::grant, deed::release})
+            for (const auto what : {action::grant, action::release})
                 todo_.push_back({what, owner, one.asked, never, one.outcome != phase::unknown, false});
         if (one.outcome == phase::failed && one.wait == 0 && one.busy)
-            todo_.push_back({deed::refuse, owner, one.asked, one.answered});
+            todo_.push_back({action::refuse, owner, one.asked, one.replied});
         if (!one.granted()) return;
-        todo_.push_back({deed::grant, owner, one.asked, one.answered});
+        todo_.push_back({action::grant, owner, one.asked, one.replied});
         if (one.release_asked == never) return;
         const bool is_known = one.release_outcome != phase::unknown;
-        todo_.push_back({one.release_outcome == phase::failed ? deed::find_gone : deed::release, owner,
+        todo_.push_back({one.release_outcome == phase::failed ? action::find_gone : action::release, owner,
                          one.release_asked, is_known ? one.released : never});
     }
 
@@ -72,23 +72,23 @@ private:
         const bool is_in = now.owners.contains(next.owner);
         const bool is_full = !(now.held > 0 && one.shared && now.shared) && now.held + one.weight() > by_.limit;
         switch (next.what) {
-        case deed::grant:
+        case action::grant:
             return !is_in && !is_full && (!next.has_known_fence || one.fence == 0 || one.fence >= now.fence);
-        case deed::refuse: return is_full && !is_in;
-        case deed::release: return is_in;
-        case deed::find_gone: return !is_in || by_.resends;
+        case action::refuse: return is_full && !is_in;
+        case action::release: return is_in;
+        case action::find_gone: return !is_in || by_.resends;
         }
         return false;
     }
 
     [[nodiscard]] state after(const operation& done, state now) const {
         const auto& one = all_[done.owner];
-        if (done.what == deed::grant) {
+        if (done.what == action::grant) {
             now.owners.insert(done.owner);
             now.held += one.weight();
             now.shared = one.shared;
             if (done.has_known_fence) now.fence = std::max(now.fence, one.fence);
-        } else if (done.what != deed::refuse && now.owners.erase(done.owner) > 0) {
+        } else if (done.what != action::refuse && now.owners.erase(done.owner) > 0) {
             now.held -= one.weight();
         }
         return now;
@@ -98,7 +98,7 @@ private:
         const auto is_done = [&](std::size_t i) { return (done >> i & 1U) != 0; };
         instant first_reply = never;
         for (std::size_t i = 0; i < todo_.size(); ++i)
-            if (!is_done(i)) first_reply = std::min(first_reply, todo_[i].answered);
+            if (!is_done(i)) first_reply = std::min(first_reply, todo_[i].replied);
         if (first_reply == never) return true;
         if (!seen_.emplace(done, now).second) return false;
         for (std::size_t i = 0; i < todo_.size(); ++i) {
@@ -122,7 +122,7 @@ private:
 bool may_have_expired(const attempts& all) {
     instant last = 0;
     for (const auto& one : all)
-        for (const auto end : {one.answered, one.released})
+        for (const auto end : {one.replied, one.released})
             if (end != never) last = std::max(last, end);
     return last - all.front().asked > all.front().lease * per_ms;
 }

@@ -10,7 +10,7 @@ endif()
 target_compile_options(tranca PRIVATE -fsanitize=fuzzer-no-link -fno-sanitize=function)
 
 add_custom_target(fuzzers)
-foreach(target endpoint key reply reply_stream answer)
+foreach(target endpoint key reply reply_stream lock_reply)
   add_executable(fuzz_${target} ${target}.cpp)
   target_link_libraries(fuzz_${target} PRIVATE tranca::tranca Hiredis::hiredis)
   target_include_directories(fuzz_${target} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")

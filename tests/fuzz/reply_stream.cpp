@@ -47,8 +47,8 @@ private:
     endpoint where_;
 };
 
-void send_all(int line, std::string_view bytes) {
-    if (!bytes.empty()) require(::send(line, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0, "send");
+void send_all(int accepted, std::string_view bytes) {
+    if (!bytes.empty()) require(::send(accepted, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0, "send");
 }
 
 // The kinds of all replies, then why there is no more. `cut`: the first part comes alone.
@@ -56,28 +56,28 @@ std::string replies_to(std::string_view bytes, std::size_t cut) {
     static const peer server;
     const auto deadline = clock::now() + 5s;
     reply_stream stream{server.where(), deadline};
-    const int line = server.accept();
-    std::string told;
-    send_all(line, bytes.substr(0, cut));
-    const auto hear = [&](clock::time_point until) {
+    const int accepted = server.accept();
+    std::string kinds;
+    send_all(accepted, bytes.substr(0, cut));
+    const auto read_replies = [&](clock::time_point until) {
         for (;;) {
             try {
-                told += std::to_string(static_cast<int>(stream.receive(until).what()));
+                kinds += std::to_string(static_cast<int>(stream.receive(until).what()));
             } catch (const error& failure) {
                 return failure.reason();
             }
         }
     };
     auto end = errc::timeout;
-    if (cut < bytes.size()) end = hear(clock::now());
+    if (cut < bytes.size()) end = read_replies(clock::now());
     if (end == errc::timeout) {
-        send_all(line, bytes.substr(cut));
-        ::shutdown(line, SHUT_WR);
-        end = hear(deadline);
+        send_all(accepted, bytes.substr(cut));
+        ::shutdown(accepted, SHUT_WR);
+        end = read_replies(deadline);
     }
-    ::close(line);
+    ::close(accepted);
     require(end == errc::protocol || end == errc::connection_lost, "a stream that was closed did not end");
-    return told + (end == errc::protocol ? "!" : "");
+    return kinds + (end == errc::protocol ? "!" : "");
 }
 
 }  // namespace

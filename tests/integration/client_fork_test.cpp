@@ -97,7 +97,7 @@ TEST_F(ClientFork, OfAProcessWhoseThreadsAreBusyWorks) {
 }
 
 TEST_F(ClientFork, ClosesTheSocketOfAConnectUnderWayToo) {
-    const deaf_listener nobody;
+    const full_listener nobody;
     const auto before = open_sockets();
     const std::jthread caller{[&] {
         EXPECT_EQ(error_of([&] { return connection{endpoint::parse(nobody.url() + "?connect_timeout=2s")}; }).code(),

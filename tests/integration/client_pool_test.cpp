@@ -268,21 +268,21 @@ TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
     const auto is_open = [&](std::size_t count) {
         return eventually(5s, [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
     };
-    const auto is_answered = [&] {  // the limits are short for a busy machine
+    const auto gets_reply = [&] {  // the limits are short for a busy machine
         return eventually(10s, [&] { return !thrown_by([&] { EXPECT_EQ(redis.command("PING").text(), "PONG"); }); });
     };
-    EXPECT_TRUE(is_answered() && is_open(1));
+    EXPECT_TRUE(gets_reply() && is_open(1));
     const auto before = open_sockets();
     for (int i = 0; i < 10; ++i) {
         proxy.black_hole(direction::to_client);
         EXPECT_EQ(error_of([&] { return redis.command("PING"); }).code(), errc::timeout);
         proxy.pass();
-        EXPECT_TRUE(is_answered());
+        EXPECT_TRUE(gets_reply());
         proxy.cut();
-        EXPECT_TRUE(is_answered());
+        EXPECT_TRUE(gets_reply());
     }
     proxy.cut();
-    EXPECT_TRUE(is_open(0) && is_answered() && is_open(1));
+    EXPECT_TRUE(is_open(0) && gets_reply() && is_open(1));
     EXPECT_TRUE(eventually(5s, [&] { return open_sockets() == before; }));
 }
 

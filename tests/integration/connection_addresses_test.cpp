@@ -56,15 +56,15 @@ namespace {
 using ConnectionAddresses = redis_fixture;
 
 TEST_F(ConnectionAddresses, AreTriedWhileTheFirstOneIsSilent) {
-    const deaf_listener nobody;
+    const full_listener nobody;
     ports() = {nobody.where().port, static_cast<std::uint16_t>(server.port())};
     connection redis{endpoint::parse("redis://silent-first.example?connect_timeout=10s")};
     EXPECT_EQ(redis.command(request{"PING"}).text(), "PONG");
 }
 
 TEST_F(ConnectionAddresses, ShareAShortTime) {
-    const deaf_listener nobody;
-    const deaf_listener nobody_either;
+    const full_listener nobody;
+    const full_listener nobody_either;
     ports() = {nobody.where().port, nobody_either.where().port, static_cast<std::uint16_t>(server.port())};
     const auto where = endpoint::parse("redis://short.example?connect_timeout=150ms");
     // A busy machine may need several attempts.
@@ -77,7 +77,7 @@ TEST_F(ConnectionAddresses, AreTriedAtOnceAfterARefusal) {
 }
 
 TEST_F(ConnectionAddresses, ThatAllFailEndInTime) {
-    const deaf_listener nobody;
+    const full_listener nobody;
     ports() = {nobody.where().port, static_cast<std::uint16_t>(free_port()), nobody.where().port};
     const auto where = endpoint::parse("redis://dead.example?connect_timeout=200ms");
     EXPECT_TRUE(takes_between(

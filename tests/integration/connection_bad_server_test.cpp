@@ -12,8 +12,8 @@ std::string repeated(std::string_view piece, std::size_t count) {
 }
 
 /// What a command to such a server ends with.
-void expect_error(const answering& answer, errc reason) {
-    const fake_server server{answer};
+void expect_error(const responder& respond, errc reason) {
+    const fake_server server{respond};
     const auto* const limit = reason == errc::timeout ? "150ms" : "20s";
     connection redis{endpoint::parse(server.url() + "?command_timeout=" + limit)};
     const auto failure = error_of([&] { return redis.exchange(request{"GET", "lock:a"}); });
@@ -121,9 +121,9 @@ TEST(ErrorText, ContainsNoSecretThatTheServerRepeats) {
     client redis{fresh().url()};
     for (const auto& command : {request{"NONSENSE", "lock:a", mine, password},
                                 request{"CLIENT", "NONSENSE", password, mine}, request{"EVAL", "no Lua", 0, mine}}) {
-        const std::string said = error_of([&] { return redis.run(command); }).what();
-        EXPECT_THAT(said, Not(HasSubstr(password)));
-        EXPECT_THAT(said, Not(HasSubstr(std::string{mine.text()})));
+        const std::string message = error_of([&] { return redis.run(command); }).what();
+        EXPECT_THAT(message, Not(HasSubstr(password)));
+        EXPECT_THAT(message, Not(HasSubstr(std::string{mine.text()})));
     }
 }
 
@@ -131,16 +131,16 @@ TEST(ErrorText, IsShortAndPrintableWhateverTheServerSays) {
     for (const auto& text : {"ERR " + std::string(1'000'000, 'x'), std::string{"ERR \x1b[31m\x01 red"}}) {
         const fake_server chatty{always_error(text)};
         client redis{chatty.url()};
-        const std::string said = error_of([&] { return redis.command("GET", "lock:a"); }).what();
-        EXPECT_LT(said.size(), 5'000U);
-        EXPECT_EQ(said.find('\x1b'), said.npos);
+        const std::string message = error_of([&] { return redis.command("GET", "lock:a"); }).what();
+        EXPECT_LT(message.size(), 5'000U);
+        EXPECT_EQ(message.find('\x1b'), message.npos);
     }
 }
 
 // A server that replies nonsense to a lock. Which replies are nonsense: unit/protocol_test.cpp.
 TEST(HostileServer, IsNotBelieved) {
     std::atomic<bool> lies{false};
-    const fake_server server{[&](const seen_command& command) -> fake_answer {
+    const fake_server server{[&](const seen_command& command) -> fake_reply {
         const auto& name = command.arguments.at(0);
         if (lies && name != "CLIENT") return {.bytes = "$5\r\nhello\r\n"};
         if (name == "XADD") return {.bytes = "$15\r\n1795952983206-3\r\n"};

@@ -38,12 +38,12 @@ TEST_F(ConnectionConnect, FailsAtOnceWhereNobodyListens) {
 }
 
 TEST_F(ConnectionConnect, EndsInTimeWhereNobodyAnswers) {
-    const deaf_listener nobody;
+    const full_listener nobody;
     const temporary_directory home;
-    const auto crowded = address::unix_socket(home / "crowded.sock");
-    const auto listener = listen_on(crowded, 0);
-    const auto ahead = connect_to(crowded);
-    for (const auto& url : {nobody.url(), crowded.url()}) {
+    const auto full = address::unix_socket(home / "full.sock");
+    const auto listener = listen_on(full, 0);
+    const auto ahead = connect_to(full);
+    for (const auto& url : {nobody.url(), full.url()}) {
         expect_failure(url + "?connect_timeout=200ms", 200ms, 400ms);
         expect_failure(url + "?connect_timeout=1ms", 1ms, 200ms);
     }
@@ -52,7 +52,7 @@ TEST_F(ConnectionConnect, EndsInTimeWhereNobodyAnswers) {
 // poll() cannot wait for room in the queue of a Unix socket.
 TEST_F(ConnectionConnect, WaitsItsTurnWhereAUnixSocketIsCrowded) {
     const temporary_directory home;
-    const auto where = address::unix_socket(home / "crowded.sock");
+    const auto where = address::unix_socket(home / "full.sock");
     const auto listener = listen_on(where, 0);
     const auto ahead = connect_to(where);
     const stopwatch since_start;
@@ -77,7 +77,7 @@ TEST_F(ConnectionConnect, WaitsForAHandshakeNoLongerThanItsOwnLimitOrTheCallers)
 }
 
 TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
-    const deaf_listener nobody;
+    const full_listener nobody;
     const fault secured = password_required(server, "x");
     const auto wrong = "redis://:wrong@" + server.tcp().text();
     const auto before = open_sockets();

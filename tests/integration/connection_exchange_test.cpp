@@ -56,12 +56,12 @@ TEST_F(ConnectionExchange, WorksInPiecesOverEveryKindOfSocket) {
 // Cut off at every byte: never half a reply, and in doubt, though the server cannot have run half a request.
 TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
     tcp_proxy proxy{server.tcp()};
-    for (const auto way : {direction::to_client, direction::to_server})
+    for (const auto flow : {direction::to_client, direction::to_server})
         for (std::size_t count = 0; count < 11; ++count)
             for (const auto how : {ending::close, ending::reset}) {
                 connection through{endpoint::parse(proxy.url())};
                 static_cast<void>(through.command(request{"PING"}));
-                proxy.cut_after(count, way, how);
+                proxy.cut_after(count, flow, how);
                 const auto failure = error_of([&] { return through.exchange(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());

@@ -69,7 +69,7 @@ TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
 
 // The server did not even see the command.
 TEST(ConnectionHandshakeTimeout, IsNotInDoubt) {
-    const fake_server frozen{never_answering()};
+    const fake_server frozen{never_replying()};
     auto where = endpoint::parse(frozen.url() + "/5?connect_timeout=100ms");
     client redis{where};
     for (const auto& failure : {error_of([&] { return redis.command("INCR", "x"); }), error_of([&] {

@@ -30,7 +30,7 @@ protected:
 };
 
 TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
-    const deaf_listener nobody;
+    const full_listener nobody;
     const auto next = connections(server.url() + "?command_timeout=300ms");
     const auto next_for_sending = connections(server.url() + "?command_timeout=300ms");
     const auto next_patient = connections(server.url() + "?command_timeout=20s");
@@ -53,8 +53,8 @@ TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
     });
     const auto handshake = endpoint::parse(server.url(3) + "?connect_timeout=300ms");
     expect_in_time(errc::timeout, 300ms, [&] { return error_of([&] { return connection{handshake}; }); });
-    const auto deaf = endpoint::parse(nobody.url() + "?connect_timeout=300ms");
-    expect_in_time(errc::connect_failed, 300ms, [&] { return error_of([&] { return connection{deaf}; }); });
+    const auto unresponsive = endpoint::parse(nobody.url() + "?connect_timeout=300ms");
+    expect_in_time(errc::connect_failed, 300ms, [&] { return error_of([&] { return connection{unresponsive}; }); });
     EXPECT_GT(storm.count(), 200);
 }
 
@@ -90,7 +90,7 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
         return error_of([&] { return redis.exchange(request{"GET", "text"}); });
     });
     const fake_server slow{[](const seen_command& command) {
-        return fake_answer{.bytes = "+OK\r\n", .after = 120ms * std::stoi(command.arguments.at(1))};
+        return fake_reply{.bytes = "+OK\r\n", .after = 120ms * std::stoi(command.arguments.at(1))};
     }};
     request many;
     for (int i = 1; i <= 10; ++i)

@@ -98,18 +98,18 @@ TEST_F(Tls, NamesTheServerInItsHello) {
 
 TEST_F(Tls, OnAPeerThatIsNoneSaysWhy) {
     for (const auto after : {0ms, 50ms}) {  // at once, and when the handshake is under way
-        const auto reason = [&](const answering& answer, errc code, const std::string& limit = "20s") {
+        const auto reason = [&](const responder& respond, errc code, const std::string& limit = "20s") {
             const fake_server peer{[&](const seen_command& command) {
-                auto said = answer(command);
-                said.after = after;
-                return said;
+                auto delayed = respond(command);
+                delayed.after = after;
+                return delayed;
             }};
             return refusal(peer.tls_url() + "?connect_timeout=" + limit, code);
         };
         EXPECT_THAT(reason(closing(ending::close), errc::connect_failed), AnyOf(HasSubstr("closed"), HasSubstr("eof")));
         EXPECT_THAT(reason(closing(ending::reset), errc::connect_failed), HasSubstr("reset"));
         EXPECT_THAT(reason(garbage(), errc::tls_failed), HasSubstr("wrong version number"));
-        EXPECT_THAT(reason(never_answering(), errc::connect_failed, "300ms"), HasSubstr("no reply in time"));
+        EXPECT_THAT(reason(never_replying(), errc::connect_failed, "300ms"), HasSubstr("no reply in time"));
     }
     // A Redis that speaks no TLS waits for the rest of a command.
     static_cast<void>(

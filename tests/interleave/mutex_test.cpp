@@ -79,7 +79,7 @@ TEST_F(InterleavedMutex, InOrderOfArrivalIsNoWorse) {
                       mutex_scenario("fair, one fault", times(2, wait_for_fair_mutex), one_fault)}) {
         what.locks = {};
         what.permits = {"lock:thing"};
-        what.claims = {"{lock:thing}:queue", "{lock:thing}:seen"};
+        what.reservations = {"{lock:thing}:queue", "{lock:thing}:seen"};
         what.is_free = fewer_than(1, "lock:thing");
         expect_no_flaw(what);
     }

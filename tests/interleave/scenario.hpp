@@ -36,11 +36,11 @@ struct scenario {
     fault_budget faults{};
     std::int64_t limit = 1;
 
-    // Where leases are on the server: keys with a ttl, and sorted sets of tokens by the end of each lease. Claims are keys by which
+    // Where leases are on the server: keys with a ttl, and sorted sets of tokens by the end of each lease. Reservations are keys by which
     // waiters keep others out.
     std::vector<std::string> locks{};
     std::vector<std::string> permits{};
-    std::vector<std::string> claims{};
+    std::vector<std::string> reservations{};
     std::vector<std::string> has_no_ttl{};  // by design
 
     free_check is_free{};

@@ -8,7 +8,7 @@ namespace {
 
 using kind = choice::kind;
 
-constexpr std::string_view marks = " ~^>!.?*&xf";  // in the order of choice::kind
+constexpr std::string_view symbols = " ~^>!.?*&xf";  // in the order of choice::kind
 
 constexpr int fault_budget::*budgets[choice::kinds]{nullptr,
                                                     &fault_budget::lost_replies,
@@ -27,10 +27,10 @@ constexpr std::size_t longest = 200;  // in steps; more is a client that never e
 }  // namespace
 
 std::string text(const choice& one) {
-    const auto mark = marks[static_cast<std::size_t>(one.what)];
-    if (!one.is_of_client()) return {mark};
+    const auto symbol = symbols[static_cast<std::size_t>(one.what)];
+    if (!one.is_of_client()) return {symbol};
     std::string made{static_cast<char>('A' + one.client)};
-    if (one.what != kind::step) made += mark;
+    if (one.what != kind::step) made += symbol;
     if (one.what == kind::pair) made += static_cast<char>('A' + one.other);
     return made;
 }
@@ -351,8 +351,8 @@ void scheduler::let_time_pass() {
         remark("TIME PASSES: all leases end");
         while (end_leases()) {
         }
-        for (const auto& claim : what_.claims)
-            all_.raw.del(claim);
+        for (const auto& reservation : what_.reservations)
+            all_.raw.del(reservation);
         end_sleep(**sleeper, kind::timer);
     }
     all_.holders.report("a waiter never gets it, whatever time passes");

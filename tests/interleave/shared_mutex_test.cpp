@@ -40,7 +40,7 @@ scenario clients(const std::string& letters, const std::string& faults = {}, fau
     for (const char letter : letters)
         made.clients.push_back(bodies.at(letter));
     made.permits = {"lock:thing"};
-    made.claims = {"{lock:thing}:writers"};
+    made.reservations = {"{lock:thing}:writers"};
     made.is_free = [letters](testing::raw_client& raw, std::size_t client, bool holds) {
         const auto holders = raw.must({"ZRANGEBYSCORE", "lock:thing", "2", "+inf"}).items;
         const bool reads = !holds && std::string{"Rru"}.find(letters[client]) != std::string::npos;

@@ -34,9 +34,9 @@ void worker::take_connection() {
         return;
     }
     if (only->id()) return;
-    const auto told = only->command(request{"CLIENT", "INFO"});
+    const auto received = only->command(request{"CLIENT", "INFO"});
     const auto field = [&](std::string_view name) {
-        const auto rest = told.text().substr(told.text().find(name) + name.size());
+        const auto rest = received.text().substr(received.text().find(name) + name.size());
         return std::string{rest.substr(0, rest.find(' '))};
     };
     only->id() = {std::stoll(field("id=")), field(" addr=")};
@@ -87,9 +87,9 @@ void worker::gives_up() {
 }
 
 void worker::holds(const hold& what) {
-    const bool believes = !is_over_ || all_.what.ignores_its_end;
-    note(believes ? "HOLDS IT" : "got it too late");
-    if (believes) all_.holders.enter(number_, what);
+    const bool is_valid = !is_over_ || all_.what.ignores_its_end;
+    note(is_valid ? "HOLDS IT" : "got it too late");
+    if (is_valid) all_.holders.enter(number_, what);
 }
 
 void worker::holds_until_next_request(const hold& what) {

@@ -1,6 +1,6 @@
 /* M11: with fairness::on, waiters are served in the order of their arrival (detail/semaphore_protocol.hpp; impl/acquisition.ipp).
  *
- * Each waiter has a place in the queue, the time when it last asked, and a wake list of its own. One that has not asked for its waiter
+ * Each waiter has a position in the queue, the time when it last asked, and a wake list of its own. One that has not asked for its waiter
  * lease has left. An attempt first removes those who have left from the head of the queue. Then it takes the lock if that is free and
  * nobody else is first; or it waits, and is seen. A release, also by a waiter that gives up, wakes the first of the queue. A woken waiter
  * asks only once it is awake.
@@ -45,7 +45,7 @@
 #endif
 
 byte owner = 0;                 /* 0: free; else a client + 1 */
-byte place[NW];                 /* in the queue; 0: not in it */
+byte position[NW];                 /* in the queue; 0: not in it */
 byte seen[NW];                  /* TIMED: until when it counts */
 byte list[NW];                  /* wake-ups */
 bit asleep[NW]; bit stopped[NW];
@@ -62,7 +62,7 @@ byte wakes_at[NW]; byte idle = 0; bit crashed = 0;
 #endif
 
 inline leave(i) {
-	place[i] = 0; seen[i] = 0;
+	position[i] = 0; seen[i] = 0;
 #ifndef ONE_LIST
 	list[i] = 0
 #endif
@@ -71,7 +71,7 @@ inline leave(i) {
 inline find_first() {
 	f = NONE; k = 0;
 	do
-	:: k < NW -> if :: place[k] != 0 && (f == NONE || place[k] < place[f]) -> f = k :: else fi; k++
+	:: k < NW -> if :: position[k] != 0 && (f == NONE || position[k] < position[f]) -> f = k :: else fi; k++
 	:: else -> break
 	od
 }
@@ -83,9 +83,9 @@ inline remove_those_who_left() {
 }
 inline join(i) {
 	if
-	:: place[i] == 0 ->
-	   k = 0; last = 0; do :: k < NW -> if :: place[k] > last -> last = place[k] :: else fi; k++ :: else -> break od;
-	   place[i] = last + 1; last = 0; arrivals++; arrival[i] = arrivals
+	:: position[i] == 0 ->
+	   k = 0; last = 0; do :: k < NW -> if :: position[k] > last -> last = position[k] :: else fi; k++ :: else -> break od;
+	   position[i] = last + 1; last = 0; arrivals++; arrival[i] = arrivals
 	:: else
 	fi;
 #ifdef TIMED

@@ -13,7 +13,7 @@
 #endif
 byte lock = 0; byte ctr = 0;      /* lock server */
 byte x = 0, mx = 0;               /* resource */
-byte acks = 0, fin = 0, believe = 0;
+byte acks = 0, fin = 0, inside = 0;
 
 active proctype lapse() { end: do :: atomic { lock != 0 -> lock = 0 } od }
 #ifdef RESET
@@ -22,9 +22,9 @@ active proctype flush() { end: atomic { ctr > 0 -> ctr = 0; lock = 0 } }
 
 proctype client(byte me) {
 	byte tok, v; bit ok;
-	atomic { lock == 0 -> lock = me + 1; ctr++; tok = ctr; believe++ };
+	atomic { lock == 0 -> lock = me + 1; ctr++; tok = ctr; inside++ };
 #ifdef MX
-	assert(believe <= 1);
+	assert(inside <= 1);
 #endif
 	/* read */
 	ok = 1;
@@ -56,7 +56,7 @@ proctype client(byte me) {
 	   fi
 	:: else
 	fi;
-	atomic { believe--; if :: lock == me + 1 -> lock = 0 :: else fi };
+	atomic { inside--; if :: lock == me + 1 -> lock = 0 :: else fi };
 	atomic { fin++; if :: fin == N -> assert(x == acks) :: else fi }
 }
 init { atomic { byte i = 0; do :: i < N -> run client(i); i++ :: else -> break od } }

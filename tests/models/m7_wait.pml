@@ -1,8 +1,8 @@
 /* M7: a release wakes a waiter that sleeps on the server (detail/mutex_protocol.hpp; semaphore_protocol.hpp with LIMIT > 1).
  *
- * A refused waiter leaves a mark, in one step with its attempt, and sleeps on the wake list. A release that finds the mark adds a
- * wake-up, which wakes the first sleeper or stays in the list for the next one. The mutex's mark is a character of the lock's value, and
- * ends with the lock. Hence a waiter that has slept marks its own lock: others may still sleep.
+ * A refused waiter sets the waiters flag, in one step with its attempt, and sleeps on the wake list. A release that finds the flag adds a
+ * wake-up, which wakes the first sleeper or stays in the list for the next one. The mutex's flag is a character of the lock's value, and
+ * ends with the lock. Hence a waiter that has slept flags its own lock: others may still sleep.
  *
  * Checks: a waiter never sleeps while a permit is free, unless a wake-up is in the list or on its way, or another waiter is awake. No
  * waiter sleeps for ever. There are no timers here: the library's waiters ask again after 3 seconds at the latest, or when the first
@@ -15,9 +15,9 @@
  * FORGOTTEN  the wake list may expire
  * Without a rule:
  * NO_PASS    a waiter that gives up does not run the release script
- * NO_REMARK  the release script of a waiter that gives up does not mark another's lock
- * NO_CARRY   a waiter that has slept does not mark its own lock
- * LATE_MARK  the mark is a second step after the attempt
+ * NO_REFLAG  the release script of a waiter that gives up does not flag another's lock
+ * NO_CARRY   a waiter that has slept does not flag its own lock
+ * LATE_FLAG  the flag is a second step after the attempt
  * ONE_WAKE   a semaphore's release adds a wake-up only to an empty list */
 #ifndef LIMIT
 #define LIMIT 1
@@ -26,17 +26,17 @@
 #define NW 2                    /* waiters */
 #endif
 #ifndef NB
-#define NB 1                    /* clients that only try, once; they never leave a mark */
+#define NB 1                    /* clients that only try, once; they never set the waiters flag */
 #endif
 #define NP (NW+NB)
-byte free = LIMIT; bit holds[NP]; bit mark = 0;
+byte free = LIMIT; bit holds[NP]; bit flag = 0;
 byte wakes = 0;                 /* in the list */
 chan sleepers = [NW] of { byte };
-bit woken[NW]; byte asleep = 0; byte on_way = 0; byte awake = 0;
+bit woken[NW]; byte asleep = 0; byte in_flight = 0; byte awake = 0;
 
 inline wake() {
 	if
-	:: len(sleepers) > 0 -> sleepers ? w; woken[w] = 1; on_way++; w = 0
+	:: len(sleepers) > 0 -> sleepers ? w; woken[w] = 1; in_flight++; w = 0
 	:: else -> wakes++
 	fi
 }
@@ -46,11 +46,11 @@ inline wake_one() { if :: wakes == 0 -> wake() :: else fi }
 inline release(me) {
 #if LIMIT == 1
 	if
-	:: holds[me] -> holds[me] = 0; free++; if :: mark -> wake_one() :: else fi
+	:: holds[me] -> holds[me] = 0; free++; if :: flag -> wake_one() :: else fi
 	:: !holds[me] && free > 0 -> wake_one()
 	:: else ->
-#ifndef NO_REMARK
-	   mark = 1
+#ifndef NO_REFLAG
+	   flag = 1
 #else
 	   skip
 #endif
@@ -58,9 +58,9 @@ inline release(me) {
 #else
 	if :: holds[me] -> holds[me] = 0; free++ :: else fi;
 #ifdef ONE_WAKE
-	if :: mark -> wake_one() :: else fi
+	if :: flag -> wake_one() :: else fi
 #else
-	if :: mark -> wake() :: else fi
+	if :: flag -> wake() :: else fi
 #endif
 #endif
 }
@@ -73,25 +73,25 @@ ask:	atomic {
 	  :: free > 0 -> free--; holds[me] = 1;
 #if LIMIT == 1
 #ifndef NO_CARRY
-	     mark = has_slept;
+	     flag = has_slept;
 #else
-	     mark = 0;
+	     flag = 0;
 #endif
 #endif
 	     goto has_it
 	  :: else ->
-#ifndef LATE_MARK
-	     mark = 1
+#ifndef LATE_FLAG
+	     flag = 1
 #else
 	     skip
 #endif
 	  fi }
-#ifdef LATE_MARK
-	mark = 1;
+#ifdef LATE_FLAG
+	flag = 1;
 #endif
-	atomic { has_slept = 1; asleep++; if :: wakes > 0 -> wakes--; woken[me] = 1; on_way++ :: else -> sleepers ! me fi }
+	atomic { has_slept = 1; asleep++; if :: wakes > 0 -> wakes--; woken[me] = 1; in_flight++ :: else -> sleepers ! me fi }
 	if
-	:: atomic { woken[me] -> woken[me] = 0; on_way--; asleep--; awake++ }
+	:: atomic { woken[me] -> woken[me] = 0; in_flight--; asleep--; awake++ }
 #ifdef CANCEL
 	:: atomic { me == 0 && !woken[me] -> sleepers ?? eval(me); asleep--; awake++ }; goto gives_up
 #endif
@@ -125,7 +125,7 @@ proctype other(byte me) {
 	if
 	:: atomic { free > 0 -> free--; holds[me] = 1;
 #if LIMIT == 1
-	     mark = 0
+	     flag = 0
 #endif
 	   };
 	   atomic { release(me) }
@@ -136,5 +136,5 @@ proctype other(byte me) {
 #ifdef FORGOTTEN
 active proctype expiry() { end: atomic { wakes > 0 -> wakes = 0 } }
 #endif
-active proctype checker() { end: atomic { asleep > 0 && free > 0 && wakes == 0 && on_way == 0 && awake == 0 -> assert(false) } }
+active proctype checker() { end: atomic { asleep > 0 && free > 0 && wakes == 0 && in_flight == 0 && awake == 0 -> assert(false) } }
 init { atomic { byte i = 0; do :: i < NW -> run waiter(i); i++ :: i >= NW && i < NP -> run other(i); i++ :: i == NP -> break od } }

@@ -74,11 +74,11 @@ TEST_F(LockState, OfEveryLockIsFoundSorted) {
 TEST_F(LockState, OfALockThatEndsBetweenTwoQuestionsIsNotFound) {
     const fake_server ending{after_handshake([](const seen_command& asked) {
         const auto& name = asked.arguments.at(0);
-        if (name == "SCAN") return fake_answer{"*2\r\n$1\r\n0\r\n*1\r\n$6\r\nlock:a\r\n"};
-        if (name == "TIME") return fake_answer{"*2\r\n$1\r\n1\r\n$1\r\n0\r\n"};
-        if (name == "TYPE") return fake_answer{"+string\r\n"};
-        if (name == "GET") return fake_answer{"$5\r\nvalue\r\n"};
-        return fake_answer{name == "PTTL" ? ":-2\r\n" : ":0\r\n"};
+        if (name == "SCAN") return fake_reply{"*2\r\n$1\r\n0\r\n*1\r\n$6\r\nlock:a\r\n"};
+        if (name == "TIME") return fake_reply{"*2\r\n$1\r\n1\r\n$1\r\n0\r\n"};
+        if (name == "TYPE") return fake_reply{"+string\r\n"};
+        if (name == "GET") return fake_reply{"$5\r\nvalue\r\n"};
+        return fake_reply{name == "PTTL" ? ":-2\r\n" : ":0\r\n"};
     })};
     EXPECT_THAT(find_locks(client{ending.url()}), IsEmpty());
 }
@@ -96,7 +96,7 @@ TEST_F(LockState, IsTakenAwayByForceAndTheNextIsWoken) {
 // The waiters of the holder's own process sleep in its local queue, not on the server.
 TEST_F(LockState, IsTakenAwayByForceFromAHolderOfThisProcess) {
     const auto lock = lock_with(lasting(60s));
-    const std::vector<std::function<bool()>> ways{
+    const std::vector<std::function<bool()>> cases{
         [&] { return lock.force_release(); },
         [&] { return lock_with(lasting(5s)).force_release(); },
         [&] {
@@ -104,7 +104,7 @@ TEST_F(LockState, IsTakenAwayByForceFromAHolderOfThisProcess) {
             return force_release(redis, state, state.holders.at(0));
         },
     };
-    for (const auto& release : ways) {
+    for (const auto& release : cases) {
         const auto held = lock.acquire();
         const waiter next{lock};
         ASSERT_TRUE(next.is_queued());

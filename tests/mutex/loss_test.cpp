@@ -18,11 +18,11 @@ protected:
 
 // So long a lease that only a renewal can find out in time.
 TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
-    const std::vector<std::pair<std::string, std::function<void()>>> ways{
+    const std::vector<std::pair<std::string, std::function<void()>>> cases{
         {"key was gone", [&] { raw.del(lock_key); }},
         {"another owner", [&] { occupy(); }},
         {"key was gone", [&] { make_wrong_type(server, lock_key); }}};
-    for (const auto& [reason, take] : ways) {
+    for (const auto& [reason, take] : cases) {
         log = {};
         const client own{server.url(), log.options()};
         auto held = mutex{own, "thing", lasting(60s, 200ms)}.acquire();

@@ -65,16 +65,16 @@ protected:
     [[nodiscard]] mutex lock_with(const mutex_options& options = {}) const { return mutex{redis, "thing", options}; }
 
     /// Another process: a client, and so a queue, of its own.
-    struct stranger {
-        stranger(const std::string& url, const mutex_options& options)
+    struct other_process {
+        other_process(const std::string& url, const mutex_options& options)
             : redis(url, {.sink = events}), lock(redis, "thing", options) {}
 
         std::shared_ptr<counters> events = std::make_shared<counters>();
         client redis;
         mutex lock;
     };
-    [[nodiscard]] std::unique_ptr<stranger> another(const mutex_options& options = {}) const {
-        return std::make_unique<stranger>(server.url(), options);
+    [[nodiscard]] std::unique_ptr<other_process> another(const mutex_options& options = {}) const {
+        return std::make_unique<other_process>(server.url(), options);
     }
 
     [[nodiscard]] bool exists() { return raw.exists(lock_key) == 1; }

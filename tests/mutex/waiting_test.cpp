@@ -25,7 +25,7 @@ TEST_F(MutexWaiting, IsNoPollingAndLeavesNothingButTheFence) {
 
 TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
     occupy();
-    std::vector<std::unique_ptr<stranger>> others;
+    std::vector<std::unique_ptr<other_process>> others;
     std::vector<std::unique_ptr<waiter>> waiters;
     for (int i = 0; i < 8; ++i) {
         others.push_back(another());

@@ -7,9 +7,9 @@ namespace {
 class Waking : public mutex_fixture {
 protected:
     /// The first acquisition of a client tries its rights by a release, which would wake a waiter.
-    [[nodiscard]] std::vector<std::unique_ptr<stranger>> several(std::size_t count) {
+    [[nodiscard]] std::vector<std::unique_ptr<other_process>> several(std::size_t count) {
         static_cast<void>(lock_with().try_acquire());
-        std::vector<std::unique_ptr<stranger>> all;
+        std::vector<std::unique_ptr<other_process>> all;
         while (all.size() < count) {
             all.push_back(another());
             static_cast<void>(all.back()->lock.try_acquire());

@@ -64,10 +64,10 @@ TEST_F(QuorumFaults, OfASlowOrStrangeMasterCostItsVote) {
     slow.delay_replies(2'000ms);
     tcp_proxy closed{node(0).tcp()};
     closed.refuse_connections();
-    const deaf_listener deaf;
+    const full_listener unresponsive;
     const fake_server web{always("HTTP/1.1 400 Bad Request\r\n\r\n")};
     const fake_server parrot{always("*2\r\n:1\r\n:1\r\n")};
-    for (const auto& url : {slow.url(), closed.url(), deaf.url(), web.url(), parrot.url()})
+    for (const auto& url : {slow.url(), closed.url(), unresponsive.url(), web.url(), parrot.url()})
         EXPECT_LT(longest_cycle(voters{{url, node(1).url(), node(2).url()}}), short_time) << url;
 }
 

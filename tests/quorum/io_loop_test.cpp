@@ -13,14 +13,18 @@ TEST_F(IoThread, KeepsTheConnectionOnWhichItAwaitsReplies) {
     tcp_proxy proxy{node(0).tcp()};
     client redis{proxy.url() + "?client_name=me"};
     const auto ask = [&](const std::string& word) {
-        auto answer = std::make_shared<std::promise<std::string>>();
-        auto result = answer->get_future();
+        auto promised = std::make_shared<std::promise<std::string>>();
+        auto result = promised->get_future();
         io_loop::of(*redis.pool())
-            .submit(
-                {redis.pool(), {}, request{"ECHO", word}, clock::now() + patience, [answer](const call_result& told) {
-                     const auto failure = failure_in(told);
-                     answer->set_value(std::string{failure ? failure->text() : std::get<0>(told).front().text()});
-                 }});
+            .submit({redis.pool(),
+                     {},
+                     request{"ECHO", word},
+                     clock::now() + patience,
+                     [promised](const call_result& outcome) {
+                         const auto failure = failure_in(outcome);
+                         promised->set_value(
+                             std::string{failure ? failure->text() : std::get<0>(outcome).front().text()});
+                     }});
         return result;
     };
     const auto handshake = proxy.hold("CLIENT");

@@ -24,7 +24,7 @@ TEST(OnDisk, IsWhatTheServerAndEnoughReplicasSay) {
     for (const auto& [here, replicas, wanted, text] : replies) {
         SCOPED_TRACE(std::to_string(here) + " and " + std::to_string(replicas) + " of " + std::to_string(wanted));
         const auto disks = "*2\r\n:" + std::to_string(here) + "\r\n:" + std::to_string(replicas) + "\r\n";
-        fake_server server{after_handshake([&](const seen_command& command) -> fake_answer {
+        fake_server server{after_handshake([&](const seen_command& command) -> fake_reply {
             if (named("SET")(command)) return {.bytes = "+OK\r\n"};
             return {.bytes = named("WAITAOF")(command) ? disks : ":1\r\n"};
         })};

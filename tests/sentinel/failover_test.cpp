@@ -35,8 +35,8 @@ TEST_P(SentinelFailover, IsOutlivedByHoldersAndWaits) {
     const client other{url};
     auto held = mutex{redis, "thing", {.lease = lasting}}.acquire();
     auto forgotten = mutex{redis, "forgotten", {.lease = lasting}}.acquire();
-    const semaphore places{redis, "places", 1, {.lease = lasting}};
-    auto permit = places.acquire();
+    const semaphore permits{redis, "places", 1, {.lease = lasting}};
+    auto permit = permits.acquire();
     guard next;
     std::optional<error> failure;
     std::jthread waiter{[&] {
@@ -59,7 +59,7 @@ TEST_P(SentinelFailover, IsOutlivedByHoldersAndWaits) {
         EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));
         EXPECT_TRUE(*each);
     }
-    EXPECT_TRUE(places.try_acquire().busy());
+    EXPECT_TRUE(permits.try_acquire().busy());
     EXPECT_FALSE(next);
     EXPECT_EQ(permit.release(), release_result::released);
     EXPECT_EQ(held.release(), release_result::released);

@@ -26,16 +26,16 @@ TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
 }
 
 TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatAnsweredFirst) {
-    fake_server answers{always(naming(set.master_port()))};
-    fake_server silent{never_answering()};
-    auto where = asking({silent.where().port, free_port(), answers.where().port});
+    fake_server working{always(naming(set.master_port()))};
+    fake_server silent{never_replying()};
+    auto where = asking({silent.where().port, free_port(), working.where().port});
     where.sentinel_timeout = 200ms;
     where.command_timeout = 300ms;
     client redis{where};
     redis.command("PING");
     EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // reason to ask again
     EXPECT_EQ(redis.command("PING").text(), "PONG");
-    EXPECT_GE(answers.commands().size(), 2u);
+    EXPECT_GE(working.commands().size(), 2u);
     EXPECT_EQ(silent.connections_seen(), 1u);
 }
 
@@ -86,11 +86,11 @@ TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
 }
 
 TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
-    const deaf_listener deaf;
-    fake_server frozen{never_answering()};
+    const full_listener unresponsive;
+    fake_server frozen{never_replying()};
     fake_server misled{always(naming(frozen.where().port))};
     fake_server too{always(naming(frozen.where().port))};
-    auto where = asking({deaf.where().port, misled.where().port, too.where().port});
+    auto where = asking({unresponsive.where().port, misled.where().port, too.where().port});
     where.sentinel_timeout = 100ms;
     where.connect_timeout = 200ms;
     const stopwatch since_start;
@@ -123,7 +123,7 @@ TEST_F(SentinelSearch, IsRepeatedUntilTheDeadline) {
     const client redis{asking({sentinel.where().port})};
     const std::jthread teacher{[&] {
         EXPECT_TRUE(eventually(30s, [&] { return sentinel.connections_seen() >= 3; }));
-        sentinel.answer_with(always(naming(set.master_port())));
+        sentinel.reply_with(always(naming(set.master_port())));
     }};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(60s));
 }
@@ -138,13 +138,13 @@ TEST_F(SentinelSearch, IsDoneAnewByAChild) {
         while (!stop.stop_requested())
             redis.command("PING");
     }};
-    auto sentinel = std::make_optional<fake_server>(never_answering());
+    auto sentinel = std::make_optional<fake_server>(never_replying());
     auto patient = asking({sentinel->where().port});
     patient.sentinel_timeout = 60s;
     client searching{patient};
     std::jthread waiting{[&] { EXPECT_TRUE(thrown_by([&] { searching.command("PING"); })); }};
     ASSERT_TRUE(eventually(10s, [&] { return !sentinel->commands().empty(); }));
-    sentinel->answer_with(always(naming(set.master_port())));
+    sentinel->reply_with(always(naming(set.master_port())));
     for (int i = 0; i < 10; ++i) {
         child_process child{[&] {
             EXPECT_TRUE(redis.server().host.empty());

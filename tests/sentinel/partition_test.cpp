@@ -1,7 +1,7 @@
 // The network splits while eight clients hold and wait. Where nobody reaches the old master any more, nobody is let in twice; where half
 // of them still do, two hold at a time, and their fences say who is the newer one.
 #include "sentinel/sentinel_fixture.hpp"
-#include "support/crowd.hpp"
+#include "support/contenders.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -40,12 +40,12 @@ TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
     mutex_options options;
     options.lease.ttl = 6s;
     options.replicas = {.count = 1, .within = 200ms};
-    crowd all{[&](const client& own) {
-                  return mutex{own, "thing", options}.try_acquire_for(60s);
-              },
-              {url_of(false), url_of(true)},
-              errc::too_few_replicas};
-    EXPECT_TRUE(all.gets_on());
+    contenders all{[&](const client& own) {
+                       return mutex{own, "thing", options}.try_acquire_for(60s);
+                   },
+                   {url_of(false), url_of(true)},
+                   errc::too_few_replicas};
+    EXPECT_TRUE(all.all_progress());
     all.stay(true);
     EXPECT_TRUE(eventually(10s, [&] { return all.inside() == 1; }));
     proxy().black_hole(direction::to_server);
@@ -54,9 +54,9 @@ TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
     EXPECT_TRUE(
         eventually(30s, [&] { return next.raw().info("blocked_clients") != "0"; }));  // the waits have come there
     all.stay(false);
-    EXPECT_TRUE(all.gets_on());
+    EXPECT_TRUE(all.all_progress());
     heal();
-    EXPECT_TRUE(all.gets_on());
+    EXPECT_TRUE(all.all_progress());
     all.finish();
     EXPECT_EQ(all.overlaps(), 0u);
 }
@@ -67,11 +67,11 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     const mutex_options lasting{.lease = {.ttl = 30s, .renew_every = 500ms}};
     auto careful = lasting;
     careful.replicas = {.count = 1, .within = 50ms};
-    crowd all{[&](const client& own) {
-                  return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
-              },
-              {url_of(false), url_of(true)}};
-    EXPECT_TRUE(all.gets_on());
+    contenders all{[&](const client& own) {
+                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
+                   },
+                   {url_of(false), url_of(true)}};
+    EXPECT_TRUE(all.all_progress());
     const auto numbers = std::make_shared<counters>();
     client here{url_of(false), {.sink = numbers}};
     here.command("PING");
@@ -83,7 +83,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     // One here and one there, of whom neither is on its way out.
     EXPECT_TRUE(eventually(60s, [&] { return throughout(300ms, [&] { return all.inside() == 2; }); }));
     all.stay(false);
-    EXPECT_TRUE(all.gets_on());
+    EXPECT_TRUE(all.all_progress());
     const client there{url_of(true)};
     auto newer = mutex{there, "ledger", lasting}.try_acquire_for(60s);
     ASSERT_TRUE(newer);
@@ -92,7 +92,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     EXPECT_FALSE(fenced_write(there, "resource", older.fence().value(), "of the older one"));
     // As an operator would: READONLY is all that those who stayed there are told.
     set.server_at(old).must({"REPLICAOF", "127.0.0.1", std::to_string(set.master_port())});
-    EXPECT_TRUE(all.gets_on());
+    EXPECT_TRUE(all.all_progress());
     heal();
     EXPECT_TRUE(eventually(20s, [&] { return older.lost().stop_requested(); }));
     EXPECT_EQ(older.release(), release_result::taken);

@@ -16,7 +16,7 @@ protected:
         where.check_every = time;  // 0: only after a failure
         return client{where};
     }
-    void name_master(const redis_server& master) { sentinel.answer_with(always(naming(master.port()))); }
+    void name_master(const redis_server& master) { sentinel.reply_with(always(naming(master.port()))); }
 
     replica_pair pair;
     fake_server sentinel{always(naming(pair.master().port()))};
@@ -42,8 +42,8 @@ TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
 
 // The old master lives on behind a network that carries nothing any more, and takes itself for the master all the time.
 TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
-    tcp_proxy way{pair.master().tcp()};
-    sentinel.answer_with(always(naming(way.where().port)));
+    tcp_proxy proxy{pair.master().tcp()};
+    sentinel.reply_with(always(naming(proxy.where().port)));
     auto where = asking({sentinel.where().port});
     where.command_timeout = 300ms;
     where.connect_timeout = 300ms;
@@ -52,14 +52,14 @@ TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
     const auto lost = held.lost();
     pair.wait_in_sync();
     pair.stop_replication();  // and so promoted
-    way.black_hole(direction::to_server);
-    way.black_hole(direction::to_client);
+    proxy.black_hole(direction::to_server);
+    proxy.black_hole(direction::to_client);
     name_master(pair.replica());
     EXPECT_TRUE(mutex(redis, "other").try_acquire_for(60s));
     const auto first = held.safe_until();
     EXPECT_TRUE(eventually(20s, [&] { return held.safe_until() > first || lost.stop_requested(); }));
     EXPECT_FALSE(lost.stop_requested());
-    way.pass();  // what was under way arrives there now, and is nobody's concern
+    proxy.pass();  // what was under way arrives there now, and is nobody's concern
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(pair.replica().raw().exists(lock_key), 0);
@@ -90,9 +90,9 @@ TEST_F(SentinelSwitch, IsNoticedByTheFirstReadonly) {
 TEST_F(SentinelSwitch, IsNotSeenInASilentSentinel) {
     client redis = checking_every(1ms);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
-    for (const auto& answer :
-         {never_answering(), closing(ending::reset), garbage(), always("*-1\r\n"), always_error("IDONTKNOW yet")}) {
-        sentinel.answer_with(answer);
+    for (const auto& respond :
+         {never_replying(), closing(ending::reset), garbage(), always("*-1\r\n"), always_error("IDONTKNOW yet")}) {
+        sentinel.reply_with(respond);
         const auto asked = sentinel.commands().size();
         EXPECT_TRUE(eventually(10s, [&] {
             EXPECT_EQ(redis.command("PING").text(), "PONG");

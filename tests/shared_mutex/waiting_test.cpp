@@ -18,7 +18,7 @@ TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
     EXPECT_FALSE(reader.is_done());
     EXPECT_EQ(writer.result().release(), release_result::released);
     EXPECT_TRUE(reader.is_done(soon));
-    EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's claim
+    EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's reservation
 }
 
 TEST_F(WaitingWriter, ThatGivesUpLeavesTheClaimOfAnother) {
@@ -34,14 +34,14 @@ TEST_F(WaitingWriter, ThatGivesUpLeavesTheClaimOfAnother) {
     EXPECT_TRUE(second.is_done(soon));
 }
 
-// A claim would keep readers out for 5 seconds.
-class Claim : public shared_fixture {
+// A reservation would keep readers out for 5 seconds.
+class Reservation : public shared_fixture {
 protected:
     tcp_proxy proxy{server.tcp()};
     const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
 };
 
-TEST_F(Claim, IsWithdrawnIfTheWaitEndsWithItsFirstQuestions) {
+TEST_F(Reservation, IsWithdrawnIfTheWaitEndsWithItsFirstQuestions) {
     auto held = far.shared().acquire();
     const auto other = readers.acquire();
     EXPECT_TRUE(far.try_acquire().busy());
@@ -54,7 +54,7 @@ TEST_F(Claim, IsWithdrawnIfTheWaitEndsWithItsFirstQuestions) {
     }
 }
 
-TEST_F(Claim, IsWithdrawnAfterLostConnections) {
+TEST_F(Reservation, IsWithdrawnAfterLostConnections) {
     auto held = far.shared().acquire();
     const auto other = readers.acquire();
     for (const bool upgrades : {false, true}) {
@@ -77,7 +77,7 @@ TEST_F(Claim, IsWithdrawnAfterLostConnections) {
     }
 }
 
-TEST_F(Claim, OfAProcessThatDiedEndsAfterFiveSeconds) {
+TEST_F(Reservation, OfAProcessThatDiedEndsAfterFiveSeconds) {
     const auto held = readers.acquire();
     const auto upgrading = shared_mutex{redis, "upgrading"};
     const auto beside = upgrading.shared().acquire();
@@ -100,7 +100,7 @@ TEST_F(Claim, OfAProcessThatDiedEndsAfterFiveSeconds) {
 }
 
 // Their ends lie an hour ahead, and nobody renews them.
-TEST_F(Claim, OfTheDeadEndsWhenTheClockIsSetBack) {
+TEST_F(Reservation, OfTheDeadEndsWhenTheClockIsSetBack) {
     const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
     const auto in_an_hour = std::to_string((now + 1h).count());
     raw.must({"ZADD", "{lock:thing}:writers", in_an_hour, "a dead writer", in_an_hour, "u of a dead reader"});
@@ -121,17 +121,17 @@ TEST_F(Claim, OfTheDeadEndsWhenTheClockIsSetBack) {
 class SharedWaiting : public shared_fixture {};
 
 TEST_F(SharedWaiting, OfAllReadersEndsWithOneRelease) {
-    constexpr int crowd = 40;
+    constexpr int count = 40;
     auto held = lock.acquire();
     std::atomic<int> inside{0};
     std::vector<std::jthread> all;
-    for (int i = 0; i < crowd; ++i)
+    for (int i = 0; i < count; ++i)
         all.emplace_back([&] {
             const auto mine = readers.acquire();
             ++inside;
-            EXPECT_TRUE(eventually(long_wait, [&] { return inside == crowd; }));
+            EXPECT_TRUE(eventually(long_wait, [&] { return inside == count; }));
         });
-    ASSERT_TRUE(asleep(crowd));
+    ASSERT_TRUE(asleep(count));
     const stopwatch since_then;
     held.release();
     all.clear();

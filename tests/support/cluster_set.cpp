@@ -196,7 +196,7 @@ void cluster_set::wait_in_sync() {
     }
 }
 
-void cluster_set::wait_for_heir(const redis_server& dead, unsigned slot) {
+void cluster_set::wait_for_failover(const redis_server& dead, unsigned slot) {
     wait_or_throw(40s, "no replica takes the place of a master", [&] {
         for (auto& each : servers_) {
             if (each.get() == &dead) continue;
@@ -240,7 +240,7 @@ void cluster_set::set_account(const std::string& user, const std::string& passwo
         each->must(words);
 }
 
-std::int64_t cluster_set::errors_said(std::string_view word) {
+std::int64_t cluster_set::error_count(std::string_view word) {
     std::int64_t all = 0;
     for (auto& each : servers_) {
         if (!each->running()) continue;

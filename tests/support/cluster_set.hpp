@@ -3,7 +3,7 @@
 //     cluster_set set{1'500ms};
 //     client redis{set.url()};                         // redis-cluster://127.0.0.1:A,127.0.0.1:B,127.0.0.1:C, the first three
 //     set.move_slot(866, 2);                           // to server number 2
-//     auto& dead = set.owner_of(866);  dead.kill_hard();  set.wait_for_heir(dead);
+//     auto& dead = set.owner_of(866);  dead.kill_hard();  set.wait_for_failover(dead);
 //
 // A node that is silent for the time given is taken for dead: long where none is to die, so that one that has to wait for its turn
 // on a busy machine does not look dead. Everything here asks the servers; nothing is remembered.
@@ -52,7 +52,7 @@ public:
     // Returns when each replica has what its master has now.
     void wait_in_sync();
     // Returns when another server owns what `dead` had owned, and all live nodes know.
-    void wait_for_heir(const redis_server& dead, unsigned slot);
+    void wait_for_failover(const redis_server& dead, unsigned slot);
     // Whole again, empty, every slot stable, all running.
     void clear();
 
@@ -60,7 +60,7 @@ public:
     void set_account(const std::string& user, const std::string& password, const std::string& rights);
 
     // Since clear(), by all nodes together: error replies with this first word, and calls of a command.
-    [[nodiscard]] std::int64_t errors_said(std::string_view word);
+    [[nodiscard]] std::int64_t error_count(std::string_view word);
     [[nodiscard]] std::int64_t calls(std::string_view command);
     // Connections of this name (client_name in a URL) to all nodes together.
     [[nodiscard]] std::int64_t clients_named(std::string_view name);

@@ -4,7 +4,7 @@
 //     client redis{server.url()};
 //     EXPECT_LE(server.commands(named("EVALSHA")), 2u);
 //
-// The answering function runs in the server's thread, one command at a time.
+// The responder function runs in the server's thread, one command at a time.
 #pragma once
 
 #include "support/tcp_proxy.hpp"
@@ -13,41 +13,41 @@ namespace tranca::testing {
 
 class fake_server : private tcp_proxy {
 public:
-    explicit fake_server(answering reply, transport listen = transport::tcp, fake_answer first = {})
+    explicit fake_server(responder reply, transport listen = transport::tcp, fake_reply first = {})
         : tcp_proxy{{}, listen} {
-        answer_with(std::move(reply), std::move(first));
+        reply_with(std::move(reply), std::move(first));
     }
 
     // Sends `first` to every new connection, and never replies.
-    [[nodiscard]] static fake_server greeting(fake_answer first) {
-        return fake_server{[](const seen_command&) { return fake_answer{}; }, transport::tcp, std::move(first)};
+    [[nodiscard]] static fake_server greeting(fake_reply first) {
+        return fake_server{[](const seen_command&) { return fake_reply{}; }, transport::tcp, std::move(first)};
     }
 
-    using tcp_proxy::answer_with;
     using tcp_proxy::commands;
     using tcp_proxy::connections_seen;
+    using tcp_proxy::reply_with;
     using tcp_proxy::tls_url;  // of a server that cannot speak TLS
     using tcp_proxy::url;
     using tcp_proxy::where;
 };
 
-[[nodiscard]] inline answering always(std::string bytes, ending then = ending::keep_open) {
-    return [bytes = std::move(bytes), then](const seen_command&) { return fake_answer{.bytes = bytes, .then = then}; };
+[[nodiscard]] inline responder always(std::string bytes, ending then = ending::keep_open) {
+    return [bytes = std::move(bytes), then](const seen_command&) { return fake_reply{.bytes = bytes, .then = then}; };
 }
 
-[[nodiscard]] inline answering always_error(const std::string& text) { return always("-" + text + "\r\n"); }
-[[nodiscard]] inline answering never_answering() { return always(""); }
-[[nodiscard]] inline answering closing(ending how) { return always("", how); }  // after it has read a command
+[[nodiscard]] inline responder always_error(const std::string& text) { return always("-" + text + "\r\n"); }
+[[nodiscard]] inline responder never_replying() { return always(""); }
+[[nodiscard]] inline responder closing(ending how) { return always("", how); }  // after it has read a command
 
 // Bytes that are not RESP.
-[[nodiscard]] inline answering garbage() {
+[[nodiscard]] inline responder garbage() {
     using namespace std::string_literals;
     return always("\x01\xff\x80 this is not Redis\r\n\0\r\n"s);
 }
 
 // Replies to the handshake and to PING. Everything else goes to `rest`.
-[[nodiscard]] inline answering after_handshake(answering rest) {
-    return [rest = std::move(rest)](const seen_command& command) -> fake_answer {
+[[nodiscard]] inline responder after_handshake(responder rest) {
+    return [rest = std::move(rest)](const seen_command& command) -> fake_reply {
         static const command_match greeting = named("HELLO|AUTH|SELECT|CLIENT|READONLY");
         static const command_match ping = named("PING");
         if (greeting(command)) return {.bytes = "+OK\r\n"};

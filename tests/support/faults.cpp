@@ -44,13 +44,13 @@ std::string field(const std::string& line, const std::string& name) {
 std::int64_t keys_with_ttl(redis_server& server) {
     std::int64_t sum = 0;
     for (const auto& line : server.must({"INFO", "KEYSPACE"}).lines()) {  // db0:keys=3,expires=1,avg_ttl=0
-        const auto place = line.find("expires=");
-        if (place != std::string::npos) sum += std::stoll(line.substr(place + 8));
+        const auto position = line.find("expires=");
+        if (position != std::string::npos) sum += std::stoll(line.substr(position + 8));
     }
     return sum;
 }
 
-bool answers(redis_server& server, const char* error) { return server.command({"PING"}).is_error(error); }
+bool replies(redis_server& server, const char* error) { return server.command({"PING"}).is_error(error); }
 bool is_well(redis_server& server) { return server.command({"PING"}) == "PONG"; }
 
 // With long names: while it loads, a server looks at its clients after each kilobyte.
@@ -90,8 +90,8 @@ fault loading(redis_server& server) {
     configure(server, "rdbcompression", "no");
     server.must({"SAVE"});
     server.start_again({"--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024"},
-                       readiness::answers);
-    if (!answers(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
+                       readiness::replies);
+    if (!replies(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
     return fault{[&server] {
         configure(server, "key-load-delay", "0");
         wait_or_throw(10s, "not reached: loaded", [&] { return is_well(server); });
@@ -104,7 +104,7 @@ fault busy_script(redis_server& server) {
     auto threshold = std::make_shared<fault>(configured(server, "lua-time-limit", "10"));
     auto runner = std::make_shared<raw_client>(server.raw());
     runner->send({"EVAL", "while true do end", "0"});
-    wait_or_throw(10s, "not reached: busy", [&] { return answers(server, "BUSY"); });
+    wait_or_throw(10s, "not reached: busy", [&] { return replies(server, "BUSY"); });
     return fault{[&server, threshold, runner] {
         server.must({"SCRIPT", "KILL"});
         runner->receive();

@@ -101,12 +101,12 @@ void raw_client::send(const command_text& words) {
 
 redis_value raw_client::receive() {
     const signals_blocked quiet;
-    void* answer = nullptr;
-    if (::redisGetReply(context_.get(), &answer) != REDIS_OK)
+    void* reply = nullptr;
+    if (::redisGetReply(context_.get(), &reply) != REDIS_OK)
         throw raw_error{"reply of " + server_.text() + ": " + context_->errstr};
     --awaited_;
-    const std::unique_ptr<void, void (*)(void*)> owner{answer, ::freeReplyObject};
-    return convert(*static_cast<const redisReply*>(answer));
+    const std::unique_ptr<void, void (*)(void*)> owner{reply, ::freeReplyObject};
+    return convert(*static_cast<const redisReply*>(reply));
 }
 
 redis_value raw_client::command(const command_text& words) {
@@ -115,14 +115,14 @@ redis_value raw_client::command(const command_text& words) {
 }
 
 redis_value raw_client::must(const command_text& words) {
-    auto answer = command(words);
-    if (answer.is_error()) throw raw_error{words.at(0) + ": " + answer.text};
-    return answer;
+    auto reply = command(words);
+    if (reply.is_error()) throw raw_error{words.at(0) + ": " + reply.text};
+    return reply;
 }
 
 std::optional<std::string> raw_client::get(std::string_view key) {
-    auto answer = must({"GET", std::string{key}});
-    return answer.is_nil() ? std::nullopt : std::optional{std::move(answer.text)};
+    auto reply = must({"GET", std::string{key}});
+    return reply.is_nil() ? std::nullopt : std::optional{std::move(reply.text)};
 }
 
 void raw_client::set(std::string_view key, std::string_view value) {
@@ -137,8 +137,8 @@ std::int64_t raw_client::del(std::string_view key) { return must({"DEL", std::st
 std::int64_t raw_client::exists(std::string_view key) { return must({"EXISTS", std::string{key}}).integer; }
 std::int64_t raw_client::pttl(std::string_view key) { return must({"PTTL", std::string{key}}).integer; }
 std::int64_t raw_client::expires_at(std::string_view key) {
-    const auto told = command({"PEXPIRETIME", std::string{key}});
-    if (!told.is_error()) return told.integer;
+    const auto reply = command({"PEXPIRETIME", std::string{key}});
+    if (!reply.is_error()) return reply.integer;
     // Redis 6.2 does not have it.
     return must({"EVAL",
                  "local left, time = redis.call('PTTL', KEYS[1]), redis.call('TIME') "

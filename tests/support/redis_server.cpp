@@ -33,7 +33,7 @@ std::string percent_encoded(std::string_view text) {
     return result;
 }
 
-std::filesystem::path log_shelf() {
+std::filesystem::path log_directory() {
     const char* const chosen = std::getenv("TRANCA_TEST_LOGS");
     return chosen != nullptr && *chosen != '\0' ? std::filesystem::path{chosen}
                                                 : std::filesystem::temp_directory_path() / "tranca-test-logs";
@@ -94,15 +94,15 @@ bool redis_server::launch(const std::vector<std::string>& more, readiness until)
     process_ = process::start(command_line(more), {.output = home_ / "redis.log", .directory = home_.path()});
     const bool settled = eventually(std::chrono::seconds{10}, [&] { return ready(until) || !process_.running(); });
     if (settled && process_.running()) return true;
-    const std::string said = log();
+    const std::string output = log();
     process_.kill_hard();
-    if (said.find("ddress already in use") != std::string::npos) return false;
-    throw std::runtime_error{"redis-server did not start; its log:\n" + said};
+    if (output.find("ddress already in use") != std::string::npos) return false;
+    throw std::runtime_error{"redis-server did not start; its log:\n" + output};
 }
 
 bool redis_server::ready(readiness until) const {
-    const auto said = greeting(unix_socket());
-    return !said.empty() && (until == readiness::answers || !said.starts_with("-LOADING"));
+    const auto output = greeting(unix_socket());
+    return !output.empty() && (until == readiness::replies || !output.starts_with("-LOADING"));
 }
 
 void redis_server::start_again(const std::vector<std::string>& more, readiness until) {
@@ -153,9 +153,9 @@ redis_value redis_server::command(const command_text& words) {
 }
 
 redis_value redis_server::must(const command_text& words) {
-    auto answer = command(words);
-    if (answer.is_error()) throw raw_error{words.at(0) + ": " + answer.text};
-    return answer;
+    auto reply = command(words);
+    if (reply.is_error()) throw raw_error{words.at(0) + ": " + reply.text};
+    return reply;
 }
 
 raw_client redis_server::raw() const { return raw_client{tcp(), {.password = settings_.password}}; }
@@ -190,10 +190,10 @@ void redis_server::keep_log() const noexcept {
     try {
         if (!wanted || !std::filesystem::exists(home_ / "redis.log")) return;
         const auto name = "redis-" + std::to_string(::getpid()) + "-" + std::to_string(port_) + ".log";
-        std::filesystem::create_directories(log_shelf());
-        std::filesystem::copy_file(home_ / "redis.log", log_shelf() / name,
+        std::filesystem::create_directories(log_directory());
+        std::filesystem::copy_file(home_ / "redis.log", log_directory() / name,
                                    std::filesystem::copy_options::overwrite_existing);
-        std::cerr << "log of the redis-server: " << (log_shelf() / name).string() << '\n';
+        std::cerr << "log of the redis-server: " << (log_directory() / name).string() << '\n';
     } catch (const std::exception& error) {
         std::cerr << "a server log could not be kept: " << error.what() << '\n';
     }

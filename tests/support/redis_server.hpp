@@ -34,7 +34,7 @@ struct redis_server_options {
     bool tls_client_certificate{false};    // that port insists on a client certificate
 };
 
-enum class readiness { serves, answers };  // answers: -LOADING will do
+enum class readiness { serves, replies };  // answers: -LOADING will do
 
 class redis_server {
 public:

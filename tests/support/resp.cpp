@@ -90,12 +90,12 @@ std::vector<std::string> command_words(std::string_view request) {
             words.push_back(word);
         return words;
     }
-    std::size_t place = request.find(line_end) + line_end.size();
-    while (place < request.size()) {
-        const auto end = request.find(line_end, place);
-        const auto size = to_number(request.substr(place + 1, end - place - 1)).value_or(0);
+    std::size_t position = request.find(line_end) + line_end.size();
+    while (position < request.size()) {
+        const auto end = request.find(line_end, position);
+        const auto size = to_number(request.substr(position + 1, end - position - 1)).value_or(0);
         words.emplace_back(request.substr(end + line_end.size(), static_cast<std::size_t>(size)));
-        place = end + 2 * line_end.size() + static_cast<std::size_t>(size);
+        position = end + 2 * line_end.size() + static_cast<std::size_t>(size);
     }
     return words;
 }

@@ -130,9 +130,8 @@ redis_value sentinel_set::ask(std::size_t index, const command_text& words) {
 
 std::uint16_t sentinel_set::named_by(std::size_t index) {
     try {
-        const auto answer = ask(index, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", std::string{name}});
-        return answer.items.size() == 2 ? static_cast<std::uint16_t>(std::stoi(answer.items[1].text))
-                                        : std::uint16_t{0};
+        const auto reply = ask(index, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", std::string{name}});
+        return reply.items.size() == 2 ? static_cast<std::uint16_t>(std::stoi(reply.items[1].text)) : std::uint16_t{0};
     } catch (const raw_error&) {
         return 0;
     }

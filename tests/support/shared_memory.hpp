@@ -35,9 +35,9 @@ public:
 
 private:
     static void* map() {
-        void* const place = ::mmap(nullptr, sizeof(Object), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-        if (place == MAP_FAILED) throw std::system_error{errno, std::generic_category(), "mmap"};
-        return place;
+        void* const memory = ::mmap(nullptr, sizeof(Object), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        if (memory == MAP_FAILED) throw std::system_error{errno, std::generic_category(), "mmap"};
+        return memory;
     }
 
     Object* object_;

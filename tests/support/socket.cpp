@@ -83,7 +83,7 @@ bool is_free(std::uint16_t port) {
 }
 
 // Other users run tests here, too.
-std::filesystem::path folder_of_claims() {
+std::filesystem::path reservation_folder() {
     const auto folder = std::filesystem::temp_directory_path() / "tranca-test-ports";
     std::error_code ignored;
     if (std::filesystem::create_directory(folder, ignored))
@@ -91,27 +91,27 @@ std::filesystem::path folder_of_claims() {
     return folder;
 }
 
-bool is_alive(const std::filesystem::path& claim) {
+bool is_alive(const std::filesystem::path& reservation) {
     pid_t owner = 0;
-    std::ifstream{claim} >> owner;
+    std::ifstream{reservation} >> owner;
     return owner == 0 || ::kill(owner, 0) == 0 || errno == EPERM;  // 0: it is being written
 }
 
 // Keeps tests that run side by side away from each other's ports, also while nobody listens there: a server that a test has killed still
-// has clients and neighbours who try to reach it. A claim lasts as long as the process that made it; what it leaves behind is a small
+// has clients and neighbours who try to reach it. A reservation lasts as long as the process that made it; what it leaves behind is a small
 // file. False: another process has it, or this one had it before.
-bool claim_port(std::uint16_t port) {
-    static const auto folder = folder_of_claims();
-    const auto claim = folder / std::to_string(port);
+bool reserve_port(std::uint16_t port) {
+    static const auto folder = reservation_folder();
+    const auto reservation = folder / std::to_string(port);
     for (int attempt = 0; attempt < 2; ++attempt) {
-        const unique_fd made{::open(claim.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666)};
+        const unique_fd made{::open(reservation.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666)};
         if (made.get() >= 0) {
             const auto owner = std::to_string(::getpid());
             return ::write(made.get(), owner.data(), owner.size()) > 0;
         }
-        if (errno != EEXIST) return true;  // nowhere to write it down: as it was without claims
-        if (is_alive(claim)) return false;
-        std::filesystem::remove(claim);
+        if (errno != EEXIST) return true;  // nowhere to write it down: as it was without reservations
+        if (is_alive(reservation)) return false;
+        std::filesystem::remove(reservation);
     }
     return false;
 }
@@ -123,12 +123,12 @@ unique_fd::~unique_fd() {
 }
 
 std::uint16_t free_port() {
-    static thread_local std::random_device chance;  // not the test seed: runs side by side must not meet
+    static thread_local std::random_device random;  // not the test seed: runs side by side must not meet
     // So that no port of a Cluster's bus, 10,000 above, is anybody's first port.
     std::uniform_int_distribution<int> range{10'240, 20'239};
     for (int attempt = 0; attempt < 1000; ++attempt) {
-        const auto port = static_cast<std::uint16_t>(range(chance));
-        if (claim_port(port) && is_free(port) && is_free(static_cast<std::uint16_t>(port + 10'000))) return port;
+        const auto port = static_cast<std::uint16_t>(range(random));
+        if (reserve_port(port) && is_free(port) && is_free(static_cast<std::uint16_t>(port + 10'000))) return port;
     }
     throw std::runtime_error{"no free TCP port on 127.0.0.1"};
 }

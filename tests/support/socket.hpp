@@ -73,11 +73,11 @@ void close_by_reset(unique_fd& fd);  // RST, what was not sent is lost; Unix soc
 
 // An address where connect() neither succeeds nor fails.
 //
-//     const deaf_listener nobody;
+//     const full_listener nobody;
 //     EXPECT_THROW(connection{endpoint::parse(nobody.url() + "?connect_timeout=100ms")}, error);
 //
 // A listener whose queue is full and who never accepts: the kernel drops what else wants to connect.
-class deaf_listener {
+class full_listener {
 public:
     [[nodiscard]] std::string url() const { return where_.url(); }
     [[nodiscard]] address where() const { return where_; }

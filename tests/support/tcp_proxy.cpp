@@ -57,11 +57,15 @@ struct tcp_proxy::link {
     stream to_client{};
     std::deque<seen_command> pending{};  // without a reply so far
 
-    [[nodiscard]] stream& lane(direction way) { return way == direction::to_server ? to_server : to_client; }
-    [[nodiscard]] const unique_fd& source(direction way) const { return way == direction::to_server ? client : server; }
-    [[nodiscard]] const unique_fd& target(direction way) const { return way == direction::to_server ? server : client; }
+    [[nodiscard]] stream& lane(direction flow) { return flow == direction::to_server ? to_server : to_client; }
+    [[nodiscard]] const unique_fd& source(direction flow) const {
+        return flow == direction::to_server ? client : server;
+    }
+    [[nodiscard]] const unique_fd& target(direction flow) const {
+        return flow == direction::to_server ? server : client;
+    }
 
-    void reply(fake_answer what) {
+    void reply(fake_reply what) {
         if (to_client.ended) return;
         to_client.waiting.push_back({std::move(what.bytes), steady::now() + what.after, every_hold});
         to_client.ended = what.then != ending::keep_open;
@@ -82,7 +86,7 @@ tcp_proxy::tcp_proxy(address upstream, transport listen)
       thread_{[this](auto& watched) { return prepare(watched); }, [this](const auto& watched) { handle(watched); }} {}
 tcp_proxy::~tcp_proxy() = default;
 
-void tcp_proxy::answer_with(answering reply, fake_answer greeting) {
+void tcp_proxy::reply_with(responder reply, fake_reply greeting) {
     thread_.run([&] {
         responder_ = std::move(reply);
         greeting_ = std::move(greeting);
@@ -105,9 +109,9 @@ void tcp_proxy::delay_replies(delay_span delay, command_match match) {
     thread_.run([&] { faults_.delays.push_back({direction::to_client, delay, std::move(match)}); });
 }
 
-void tcp_proxy::black_hole(direction way, std::size_t connection) {
+void tcp_proxy::black_hole(direction flow, std::size_t connection) {
     const auto hole = [=](const link& one, direction of) {
-        return of == way && (connection == every_connection || connection == one.number);
+        return of == flow && (connection == every_connection || connection == one.number);
     };
     thread_.run([&] { faults_.black_holes.emplace_back(hole); });
 }
@@ -125,8 +129,8 @@ void tcp_proxy::cut() {
     });
 }
 
-void tcp_proxy::cut_after(std::size_t bytes, direction way, ending how) {
-    thread_.run([&] { faults_.limits.push_back({way, bytes, how}); });
+void tcp_proxy::cut_after(std::size_t bytes, direction flow, ending how) {
+    thread_.run([&] { faults_.limits.push_back({flow, bytes, how}); });
 }
 
 void tcp_proxy::swallow_reply(command_match match, ending how) {
@@ -137,9 +141,9 @@ bool tcp_proxy::wait_until_swallowed(milliseconds limit) {
     return eventually(limit, [this] { return thread_.run([this] { return faults_.swallows.empty(); }); });
 }
 
-tcp_proxy::hold_id tcp_proxy::hold(command_match match, direction way) {
+tcp_proxy::hold_id tcp_proxy::hold(command_match match, direction flow) {
     return thread_.run([&] {
-        faults_.holds.push_back({++last_hold_, way, std::move(match)});
+        faults_.holds.push_back({++last_hold_, flow, std::move(match)});
         return last_hold_;
     });
 }
@@ -225,22 +229,22 @@ steady::time_point tcp_proxy::prepare(std::vector<pollfd>& watched) {
         const auto& [in, out] = std::tie(connection.to_server, connection.to_client);
         watch(watched, connection.client, may_read(in, direction::to_server), out.full);
         watch(watched, connection.server, may_read(out, direction::to_client), in.full);
-        for (const auto way : both_directions)
-            wake = std::min(wake, due(connection, way));
+        for (const auto flow : both_directions)
+            wake = std::min(wake, due(connection, flow));
     }
     return wake;
 }
 
-bool tcp_proxy::may_read(const stream& lane, direction way) const {
+bool tcp_proxy::may_read(const stream& lane, direction flow) const {
     if (lane.ended) return false;
-    return way == direction::to_client || !faults_.throttle || lane.next_read <= steady::now();
+    return flow == direction::to_client || !faults_.throttle || lane.next_read <= steady::now();
 }
 
-steady::time_point tcp_proxy::due(link& connection, direction way) const {
-    const stream& lane = connection.lane(way);
+steady::time_point tcp_proxy::due(link& connection, direction flow) const {
+    const stream& lane = connection.lane(flow);
     auto wake = never;
-    if (way == direction::to_server && faults_.throttle && !lane.ended) wake = std::min(wake, lane.next_read);
-    if (is_black_holed(connection, way) || lane.full) return wake;
+    if (flow == direction::to_server && faults_.throttle && !lane.ended) wake = std::min(wake, lane.next_read);
+    if (is_black_holed(connection, flow) || lane.full) return wake;
     if (!lane.outgoing.empty()) wake = std::min(wake, lane.next_send);
     if (!lane.waiting.empty() && lane.waiting.front().held == every_hold)
         wake = std::min(wake, lane.waiting.front().due);
@@ -253,13 +257,13 @@ void tcp_proxy::handle(const std::vector<pollfd>& watched) {
         return entry == watched.end() ? 0 : entry->revents;
     };
     for (auto& connection : connections_) {
-        for (const auto way : both_directions) {
-            const int in = happened(connection.source(way));
-            if ((in & (POLLIN | POLLHUP | POLLERR)) != 0) receive(connection, way);
+        for (const auto flow : both_directions) {
+            const int in = happened(connection.source(flow));
+            if ((in & (POLLIN | POLLHUP | POLLERR)) != 0) receive(connection, flow);
         }
-        for (const auto way : both_directions) {
-            connection.lane(way).full = false;
-            pump(connection, way);
+        for (const auto flow : both_directions) {
+            connection.lane(flow).full = false;
+            pump(connection, flow);
         }
     }
     if (listener_ && happened(listener_) != 0) accept_all();
@@ -283,12 +287,12 @@ void tcp_proxy::accept_all() {
     }
 }
 
-void tcp_proxy::receive(link& connection, direction way) {
-    stream& lane = connection.lane(way);
-    if (!connection.client || !may_read(lane, way)) return;
-    const bool slow = faults_.throttle && way == direction::to_server;
+void tcp_proxy::receive(link& connection, direction flow) {
+    stream& lane = connection.lane(flow);
+    if (!connection.client || !may_read(lane, flow)) return;
+    const bool slow = faults_.throttle && flow == direction::to_server;
     std::string buffer(slow ? faults_.throttle->size : std::size_t{65'536}, '\0');
-    const ssize_t got = ::recv(connection.source(way).get(), buffer.data(), buffer.size(), 0);
+    const ssize_t got = ::recv(connection.source(flow).get(), buffer.data(), buffer.size(), 0);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
     if (slow) lane.next_read = steady::now() + faults_.throttle->pause;
     if (got <= 0) {
@@ -297,22 +301,22 @@ void tcp_proxy::receive(link& connection, direction way) {
     } else if (!lane.shut) {
         lane.unframed.append(buffer, 0, static_cast<std::size_t>(got));
     }
-    split_messages(connection, way);
+    split_messages(connection, flow);
 }
 
-void tcp_proxy::split_messages(link& connection, direction way) {
-    stream& lane = connection.lane(way);
+void tcp_proxy::split_messages(link& connection, direction flow) {
+    stream& lane = connection.lane(flow);
     std::string rest = std::exchange(lane.unframed, {});
     std::string_view bytes = rest;
     while (!bytes.empty() && connection.client) {
-        std::size_t length = way == direction::to_server ? request_length(bytes) : frame_length(bytes);
+        std::size_t length = flow == direction::to_server ? request_length(bytes) : frame_length(bytes);
         if (responder_ && length == no_resp) length = bytes.size();  // a TLS hello counts as one command
         lane.opaque |= length == no_resp;
         const bool as_it_is = lane.opaque || (length == incomplete && lane.ended);
         if (length == incomplete && !as_it_is) break;
         const std::size_t taken = as_it_is ? bytes.size() : length;
-        if (as_it_is) enqueue(connection, way, bytes, {connection.number, {}});
-        else if (way == direction::to_server) take_request(connection, bytes.substr(0, taken));
+        if (as_it_is) enqueue(connection, flow, bytes, {connection.number, {}});
+        else if (flow == direction::to_server) take_request(connection, bytes.substr(0, taken));
         else take_reply(connection, bytes.substr(0, taken));
         bytes.remove_prefix(taken);
     }
@@ -339,17 +343,17 @@ void tcp_proxy::take_reply(link& connection, std::string_view bytes) {
     faults_.swallows.erase(rule);
 }
 
-void tcp_proxy::enqueue(link& connection, direction way, std::string_view bytes, const seen_command& command) {
-    stream& lane = connection.lane(way);
+void tcp_proxy::enqueue(link& connection, direction flow, std::string_view bytes, const seen_command& command) {
+    stream& lane = connection.lane(flow);
     auto due = steady::now();
     for (const auto& rule : faults_.delays) {
-        if (rule.way != way || !rule.match(command)) continue;
+        if (rule.flow != flow || !rule.match(command)) continue;
         std::uniform_int_distribution<std::int64_t> span{rule.span.least.count(), rule.span.most.count()};
         due = steady::now() + milliseconds{span(random_)};  // the rule made last decides
     }
     hold_id held = every_hold;
     for (auto& rule : faults_.holds) {
-        if (rule.connection != 0 || rule.way != way || held != every_hold || !rule.match(command)) continue;
+        if (rule.connection != 0 || rule.flow != flow || held != every_hold || !rule.match(command)) continue;
         rule.connection = connection.number;
         held = rule.id;
     }
@@ -359,40 +363,40 @@ void tcp_proxy::enqueue(link& connection, direction way, std::string_view bytes,
 void tcp_proxy::release_held(hold_id which) {
     std::erase_if(faults_.holds, [which](const auto& rule) { return which == every_hold || rule.id == which; });
     for (auto& connection : connections_) {
-        for (const auto way : both_directions) {
-            for (auto& message : connection.lane(way).waiting)
+        for (const auto flow : both_directions) {
+            for (auto& message : connection.lane(flow).waiting)
                 if (which == every_hold || message.held == which) message.held = every_hold;
-            pump(connection, way);
+            pump(connection, flow);
         }
     }
 }
 
-void tcp_proxy::pump(link& connection, direction way) {
-    stream& lane = connection.lane(way);
-    if (!connection.client || is_black_holed(connection, way)) return;
+void tcp_proxy::pump(link& connection, direction flow) {
+    stream& lane = connection.lane(flow);
+    if (!connection.client || is_black_holed(connection, flow)) return;
     const auto now = steady::now();
     while (!lane.waiting.empty() && lane.waiting.front().held == every_hold && lane.waiting.front().due <= now) {
         lane.outgoing += lane.waiting.front().bytes;
         lane.waiting.pop_front();
     }
     if (lane.shut) lane.outgoing.clear();
-    if (!lane.outgoing.empty() && lane.next_send <= now) send(connection, way);
+    if (!lane.outgoing.empty() && lane.next_send <= now) send(connection, flow);
     if (!connection.client || !lane.ended || !lane.empty()) return;
     // A server that closed ends the connection. A client that closed may still have a request in flight.
-    if (way == direction::to_client || responder_) connection.end(lane.broken ? ending::reset : ending::close);
+    if (flow == direction::to_client || responder_) connection.end(lane.broken ? ending::reset : ending::close);
     else if (!std::exchange(lane.shut, true)) ::shutdown(connection.server.get(), SHUT_WR);
 }
 
-void tcp_proxy::send(link& connection, direction way) {
-    stream& lane = connection.lane(way);
-    const auto limit = std::ranges::find(faults_.limits, way, &byte_limit::way);
+void tcp_proxy::send(link& connection, direction flow) {
+    stream& lane = connection.lane(flow);
+    const auto limit = std::ranges::find(faults_.limits, flow, &byte_limit::flow);
     std::size_t size =
         limit == faults_.limits.end() ? lane.outgoing.size() : std::min(lane.outgoing.size(), limit->left);
-    if (faults_.fragments && way == direction::to_client) {
+    if (faults_.fragments && flow == direction::to_client) {
         size = std::min(size, faults_.fragments->size);
         lane.next_send = steady::now() + faults_.fragments->pause;
     }
-    const ssize_t sent = ::send(connection.target(way).get(), lane.outgoing.data(), size, MSG_NOSIGNAL);
+    const ssize_t sent = ::send(connection.target(flow).get(), lane.outgoing.data(), size, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR) {
         lane.shut = true;  // the receiver has gone
         lane.outgoing.clear();
@@ -406,8 +410,8 @@ void tcp_proxy::send(link& connection, direction way) {
     faults_.limits.erase(limit);
 }
 
-bool tcp_proxy::is_black_holed(const link& connection, direction way) const {
-    return std::ranges::any_of(faults_.black_holes, [&](const auto& hole) { return hole(connection, way); });
+bool tcp_proxy::is_black_holed(const link& connection, direction flow) const {
+    return std::ranges::any_of(faults_.black_holes, [&](const auto& hole) { return hole(connection, flow); });
 }
 
 }  // namespace tranca::testing

@@ -35,12 +35,12 @@ struct delay_span {
 };
 
 // What a fake_server sends.
-struct fake_answer {
+struct fake_reply {
     std::string bytes{};  // sent as they are; empty: nothing is sent
     ending then{ending::keep_open};
     milliseconds after{0};  // how long the reply takes
 };
-using answering = std::function<fake_answer(const seen_command&)>;
+using responder = std::function<fake_reply(const seen_command&)>;
 
 class tcp_proxy {
 public:
@@ -65,14 +65,14 @@ public:
 
     // Nothing gets through that way any more, not even the end of the connection; pass() delivers it late, as TCP
     // would.
-    void black_hole(direction way, std::size_t connection = every_connection);
+    void black_hole(direction flow, std::size_t connection = every_connection);
     // The same, both ways, for those that come from this address (of IPv4), now and later: a partition with others on this side.
     void black_hole_from(const std::string& host);
 
     // Resets open connections on both sides; what was under way is lost.
     void cut();
     // Forwards `bytes` more that way, then ends the connection that sent the last of them. One shot.
-    void cut_after(std::size_t bytes, direction way, ending how = ending::reset);
+    void cut_after(std::size_t bytes, direction flow, ending how = ending::reset);
 
     // Takes away the reply to the next such command, which the server has run. One shot; wait_until_swallowed() waits.
     void swallow_reply(command_match match = any_command(), ending how = ending::reset);
@@ -80,7 +80,7 @@ public:
 
     // Holds back the next such request (or reply) and what follows it on that connection. A held request goes to the
     // server on let_go() even when its client is gone meanwhile. One shot for each call.
-    hold_id hold(command_match match, direction way = direction::to_server);
+    hold_id hold(command_match match, direction flow = direction::to_server);
     hold_id hold_reply(command_match match) { return hold(std::move(match), direction::to_client); }
     [[nodiscard]] bool wait_until_held(milliseconds limit, hold_id which = every_hold);
     void let_go(hold_id which = every_hold);  // also disarms a hold that met nothing yet
@@ -103,24 +103,24 @@ public:
 
 protected:
     // From the next command on, `reply` replaces the server. New connections receive `greeting` first.
-    void answer_with(answering reply, fake_answer greeting = {});
+    void reply_with(responder reply, fake_reply greeting = {});
 
 private:
     struct stream;
     struct link;
     struct delay_rule {
-        direction way;
+        direction flow;
         delay_span span;
         command_match match;
     };
     struct hold_rule {
         hold_id id;
-        direction way;
+        direction flow;
         command_match match;
         std::size_t connection{0};  // that met it; 0: none yet
     };
     struct byte_limit {
-        direction way;
+        direction flow;
         std::size_t left;
         ending how;
     };
@@ -142,21 +142,21 @@ private:
     steady::time_point prepare(std::vector<pollfd>& watched);
     void handle(const std::vector<pollfd>& watched);
     void accept_all();
-    void receive(link& connection, direction way);
-    void split_messages(link& connection, direction way);
+    void receive(link& connection, direction flow);
+    void split_messages(link& connection, direction flow);
     void take_request(link& connection, std::string_view bytes);
     void take_reply(link& connection, std::string_view bytes);
-    void enqueue(link& connection, direction way, std::string_view bytes, const seen_command& command);
-    void pump(link& connection, direction way);
-    void send(link& connection, direction way);
+    void enqueue(link& connection, direction flow, std::string_view bytes, const seen_command& command);
+    void pump(link& connection, direction flow);
+    void send(link& connection, direction flow);
     void release_held(hold_id which);
-    [[nodiscard]] bool is_black_holed(const link& connection, direction way) const;
-    [[nodiscard]] steady::time_point due(link& connection, direction way) const;
-    [[nodiscard]] bool may_read(const stream& lane, direction way) const;
+    [[nodiscard]] bool is_black_holed(const link& connection, direction flow) const;
+    [[nodiscard]] steady::time_point due(link& connection, direction flow) const;
+    [[nodiscard]] bool may_read(const stream& lane, direction flow) const;
 
     address upstream_;
-    answering responder_;
-    fake_answer greeting_;
+    responder responder_;
+    fake_reply greeting_;
     temporary_directory home_;  // of the Unix socket
     const address where_;
     unique_fd listener_{listen_on(where_)};

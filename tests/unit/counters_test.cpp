@@ -12,8 +12,8 @@ std::vector<event::kind> every_kind() {
     return kinds;
 }
 
-void tell(counters& numbers, event::kind what, std::chrono::nanoseconds elapsed = {}, clock::time_point since = {},
-          std::string_view key = "a:key") {
+void report(counters& numbers, event::kind what, std::chrono::nanoseconds elapsed = {}, clock::time_point since = {},
+            std::string_view key = "a:key") {
     numbers.on({.what = what, .key = key, .detail = "a \"detail\"", .elapsed = elapsed, .since = since});
 }
 
@@ -56,7 +56,7 @@ TEST(Counters, CountEveryKindByItself) {
     counters numbers;
     for (std::size_t index = 0; index < kinds.size(); ++index)
         for (std::size_t times = 0; times <= index; ++times)
-            tell(numbers, kinds[index]);
+            report(numbers, kinds[index]);
     auto samples = samples_of(numbers);
     for (std::size_t index = 0; index < kinds.size(); ++index) {
         const std::string name{to_string(kinds[index])};
@@ -70,7 +70,7 @@ TEST(Counters, CountEveryKindByItself) {
 TEST(Counters, DropAKindTheyDoNotKnow) {
     counters numbers;
     for (const int number : {14, 1'000'000, -1}) {
-        tell(numbers, static_cast<event::kind>(number), 1s);
+        report(numbers, static_cast<event::kind>(number), 1s);
         EXPECT_EQ(numbers.count(static_cast<event::kind>(number)), 0U);
     }
     EXPECT_EQ(numbers.prometheus(), counters{}.prometheus());
@@ -79,7 +79,7 @@ TEST(Counters, DropAKindTheyDoNotKnow) {
 TEST(Counters, MeasureTheWaitOfAcquisitionsAndTheHoldOfReleasesOnly) {
     counters numbers;
     for (const auto what : every_kind())
-        tell(numbers, what, what == event::kind::acquired ? 2ms : what == event::kind::released ? 5s : 1h);
+        report(numbers, what, what == event::kind::acquired ? 2ms : what == event::kind::released ? 5s : 1h);
     const auto samples = samples_of(numbers);
     EXPECT_EQ(samples.at("tranca_wait_seconds_count"), 1);
     EXPECT_EQ(samples.at("tranca_wait_seconds_sum"), 0.002);
@@ -90,12 +90,12 @@ TEST(Counters, MeasureTheWaitOfAcquisitionsAndTheHoldOfReleasesOnly) {
 TEST(Counters, SayWhoWaitsAndWhatIsHeldNow) {
     using enum event::kind;
     counters numbers;
-    for (const auto answer : {acquired, busy, failed, in_doubt}) {
-        tell(numbers, asked);
-        tell(numbers, asked);
+    for (const auto result : {acquired, busy, failed, in_doubt}) {
+        report(numbers, asked);
+        report(numbers, asked);
         EXPECT_EQ(numbers.waiting(), 2U);
-        tell(numbers, answer, 1ms, clock::now() - 1h);
-        tell(numbers, busy);
+        report(numbers, result, 1ms, clock::now() - 1h);
+        report(numbers, busy);
         EXPECT_EQ(numbers.waiting(), 0U);
     }
     EXPECT_EQ(numbers.held(), 1U);
@@ -109,16 +109,16 @@ TEST(Counters, EndAHoldOnceWhateverEndsIt) {
     for (const auto end : {released, release_expired, release_taken, release_unknown, lease_lost}) {
         counters numbers;
         const auto first = clock::now() - 2h, second = first + 1h;
-        tell(numbers, acquired, {}, first);
-        tell(numbers, acquired, {}, second);
+        report(numbers, acquired, {}, first);
+        report(numbers, acquired, {}, second);
         for (const auto other : {renewed, renewal_refused, waits_for_itself, spurious_wakeup})
-            tell(numbers, other, {}, first);
+            report(numbers, other, {}, first);
         EXPECT_EQ(numbers.held(), 2U);
         for (const auto again : {end, release_expired})
-            tell(numbers, again, 1s, first);
+            report(numbers, again, 1s, first);
         EXPECT_EQ(numbers.held(), 1U);
         EXPECT_LT(numbers.longest_hold(), 90min);
-        tell(numbers, end, 1s, second);
+        report(numbers, end, 1s, second);
         EXPECT_EQ(numbers.longest_hold(), 0s);
     }
 }
@@ -127,17 +127,17 @@ TEST(Counters, KnowThousandsOfHolds) {
     counters numbers;
     const auto start = clock::now();
     for (int hold = 0; hold < 5'000; ++hold)
-        tell(numbers, event::kind::acquired, {}, start + hold * 4'096ns);  // all for the same slot
+        report(numbers, event::kind::acquired, {}, start + hold * 4'096ns);  // all for the same slot
     EXPECT_EQ(numbers.held(), 4'096U);
     for (int hold = 0; hold < 5'000; ++hold)
-        tell(numbers, event::kind::released, {}, start + hold * 4'096ns);
+        report(numbers, event::kind::released, {}, start + hold * 4'096ns);
     EXPECT_EQ(numbers.held(), 0U);
 }
 
 TEST(Counters, TellGroupsOfKeysApart) {
     counters numbers{{"lock:invoices", "lock:"}};
     for (const std::string_view key : {"lock:invoices", "lock:invoices:7", "lock:jobs", "semaphore:invoices"})
-        tell(numbers, event::kind::asked, {}, {}, key);
+        report(numbers, event::kind::asked, {}, {}, key);
     const auto samples = samples_of(numbers);
     EXPECT_EQ(samples.at("tranca_waiting{group=\"lock:invoices\"}"), 2);
     EXPECT_EQ(samples.at("tranca_waiting{group=\"lock:\"}"), 1);
@@ -154,8 +154,8 @@ TEST(Counters, LoseNothingAndNeverGoDownWhileThreadsTell) {
         threads.emplace_back([&numbers] {
             for (int times = 0; times < 10'000; ++times) {
                 const auto since = clock::now();
-                tell(numbers, event::kind::acquired, 1ms, since);
-                tell(numbers, event::kind::released, 1us, since);
+                report(numbers, event::kind::acquired, 1ms, since);
+                report(numbers, event::kind::released, 1us, since);
             }
         });
     auto before = samples_of(numbers);
@@ -183,7 +183,7 @@ TEST(CountersPrometheus, HasAllSeriesFromTheStart) {
         EXPECT_EQ(value, 0) << sample;
     for (const auto what : every_kind())
         for (const auto elapsed : {-1ns, 0ns, 1ns, std::chrono::nanoseconds{70s}, std::chrono::nanoseconds::max()})
-            tell(numbers, what, elapsed);
+            report(numbers, what, elapsed);
     auto full = samples_of(numbers);
     EXPECT_EQ(full.size(), empty.size());
     EXPECT_EQ(full["tranca_wait_seconds_count"], 5);
@@ -192,7 +192,7 @@ TEST(CountersPrometheus, HasAllSeriesFromTheStart) {
 TEST(CountersPrometheus, HasCumulativeBucketsThatEndWithAll) {
     counters numbers;
     for (const auto elapsed : {50us, 900us, 2'000us, 2'000us, 70'000'000us})
-        tell(numbers, event::kind::acquired, elapsed);
+        report(numbers, event::kind::acquired, elapsed);
     const auto samples = samples_of(numbers);
     std::map<double, double> buckets;
     for (const auto& [sample, value] : samples)

@@ -141,7 +141,7 @@ TEST(ErrorReply, FromInsideAScriptOfRedis6IsToldByTheWordBehindItsPrefix) {
 }
 
 TEST(ErrorReply, FromInsideAScriptOfLaterServersIsToldByItsFirstWord) {
-    for (const auto* const place :
+    for (const auto* const location :
          {" script: 8b2c77ae3a6a5b6e1a0ae0b2ca2d7c50ab8b2b9c, on @user_script:2.", " script: on @user_script:1.", ""})
         expect_all(
             {{"READONLY You can't write against a read only replica.", errc::read_only},
@@ -155,7 +155,7 @@ TEST(ErrorReply, FromInsideAScriptOfLaterServersIsToldByItsFirstWord) {
              {"ERR ACL failure in script: No permissions to access a key", errc::no_permission},
              {"NOPERM No permissions to access database", errc::no_permission},
              {"ERR Unknown command called from script", errc::server}},
-            "", place);
+            "", location);
 }
 
 }  // namespace

@@ -9,10 +9,10 @@ static_assert(!std::is_copy_constructible_v<reply> && std::is_nothrow_move_const
 static_assert(std::is_trivially_copyable_v<reply_view>);
 
 /// "nil", "7", "'text'", "+status", "-error" or "[element element ]". Asking for any other kind must be a protocol error.
-std::string text_of(const reply_view& told) {
-    const auto what = told.what();
+std::string text_of(const reply_view& parsed) {
+    const auto what = parsed.what();
     const bool is_text = what == kind::text || what == kind::status || what == kind::error;
-    const auto answers = [](auto&& look) {
+    const auto succeeds = [](auto&& look) {
         try {
             look();
             return true;
@@ -21,65 +21,66 @@ std::string text_of(const reply_view& told) {
             return false;
         }
     };
-    EXPECT_EQ(answers([&] { static_cast<void>(told.integer()); }), what == kind::integer);
-    EXPECT_EQ(answers([&] { static_cast<void>(told.text()); }), is_text);
-    EXPECT_EQ(answers([&] { static_cast<void>(told.size()); }), what == kind::array);
-    EXPECT_FALSE(answers([&] { static_cast<void>(told[what == kind::array ? told.size() : 0]); })) << "no element";
-    EXPECT_EQ(told.is_nil(), what == kind::nil);
-    EXPECT_EQ(told.is_error(), what == kind::error);
-    EXPECT_EQ(told.is_ok(), what == kind::status && told.text() == "OK");
+    EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.integer()); }), what == kind::integer);
+    EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.text()); }), is_text);
+    EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.size()); }), what == kind::array);
+    EXPECT_FALSE(succeeds([&] { static_cast<void>(parsed[what == kind::array ? parsed.size() : 0]); })) << "no element";
+    EXPECT_EQ(parsed.is_nil(), what == kind::nil);
+    EXPECT_EQ(parsed.is_error(), what == kind::error);
+    EXPECT_EQ(parsed.is_ok(), what == kind::status && parsed.text() == "OK");
     switch (what) {
     case kind::nil: return "nil";
-    case kind::integer: return std::to_string(told.integer());
-    case kind::text: return "'" + std::string{told.text()} + "'";
-    case kind::status: return "+" + std::string{told.text()};
-    case kind::error: return "-" + std::string{told.text()};
+    case kind::integer: return std::to_string(parsed.integer());
+    case kind::text: return "'" + std::string{parsed.text()} + "'";
+    case kind::status: return "+" + std::string{parsed.text()};
+    case kind::error: return "-" + std::string{parsed.text()};
     case kind::array: break;
     }
     std::string all = "[";
-    for (std::size_t i = 0; i < told.size(); ++i)
-        all += text_of(told[i]) + " ";
+    for (std::size_t i = 0; i < parsed.size(); ++i)
+        all += text_of(parsed[i]) + " ";
     return all + "]";
 }
 
-struct told_bytes {
+struct reply_example {
     std::string bytes;
-    std::string told;
+    std::string parsed;
 };
 
-void expect_told(const std::vector<told_bytes>& replies) {
-    for (const auto& [bytes, told] : replies)
-        EXPECT_EQ(text_of(reply::parse(bytes)), told) << bytes;
+void expect_parsed(const std::vector<reply_example>& replies) {
+    for (const auto& [bytes, parsed] : replies)
+        EXPECT_EQ(text_of(reply::parse(bytes)), parsed) << bytes;
 }
 
 TEST(Reply, IsReadByItsKind) {
-    expect_told({{"$-1\r\n", "nil"},
-                 {"*-1\r\n", "nil"},
-                 {":0\r\n", "0"},
-                 {":9223372036854775807\r\n", "9223372036854775807"},
-                 {":-9223372036854775808\r\n", "-9223372036854775808"},
-                 {"$0\r\n\r\n", "''"},
-                 {"$6\r\na\0b\r\nc\r\n"s, "'a\0b\r\nc'"s},
-                 {"$2\r\nOK\r\n", "'OK'"},
-                 {"+OK\r\n", "+OK"},
-                 {"+ok\r\n", "+ok"},
-                 {"-WRONGTYPE Operation\r\n", "-WRONGTYPE Operation"},
-                 {"*0\r\n", "[]"},
-                 {"*3\r\n:1\r\n-ERR x\r\n*1\r\n*1\r\n+deep\r\n", "[1 -ERR x [[+deep ] ] ]"}});
+    expect_parsed({{"$-1\r\n", "nil"},
+                   {"*-1\r\n", "nil"},
+                   {":0\r\n", "0"},
+                   {":9223372036854775807\r\n", "9223372036854775807"},
+                   {":-9223372036854775808\r\n", "-9223372036854775808"},
+                   {"$0\r\n\r\n", "''"},
+                   {"$6\r\na\0b\r\nc\r\n"s, "'a\0b\r\nc'"s},
+                   {"$2\r\nOK\r\n", "'OK'"},
+                   {"+OK\r\n", "+OK"},
+                   {"+ok\r\n", "+ok"},
+                   {"-WRONGTYPE Operation\r\n", "-WRONGTYPE Operation"},
+                   {"*0\r\n", "[]"},
+                   {"*3\r\n:1\r\n-ERR x\r\n*1\r\n*1\r\n+deep\r\n", "[1 -ERR x [[+deep ] ] ]"}});
 }
 
 #ifdef TRANCA_TEST_RESP3
 TEST(Reply, OfResp3IsReadAsThatOfResp2) {
-    expect_told({{"_\r\n", "nil"},
-                 {"#t\r\n", "1"},
-                 {"#f\r\n", "0"},
-                 {",1.5\r\n", "'1.5'"},
-                 {",inf\r\n", "'inf'"},
-                 {"(3492890328409238509324850943850943825024385\r\n", "'3492890328409238509324850943850943825024385'"},
-                 {"=8\r\ntxt:a\0bc\r\n"s, "'a\0bc'"s},
-                 {"%2\r\n+a\r\n:1\r\n+b\r\n#t\r\n", "[+a 1 +b 1 ]"},
-                 {"~1\r\n+a\r\n", "[+a ]"},
-                 {">2\r\n+invalidate\r\n_\r\n", "[+invalidate nil ]"}});
+    expect_parsed(
+        {{"_\r\n", "nil"},
+         {"#t\r\n", "1"},
+         {"#f\r\n", "0"},
+         {",1.5\r\n", "'1.5'"},
+         {",inf\r\n", "'inf'"},
+         {"(3492890328409238509324850943850943825024385\r\n", "'3492890328409238509324850943850943825024385'"},
+         {"=8\r\ntxt:a\0bc\r\n"s, "'a\0bc'"s},
+         {"%2\r\n+a\r\n:1\r\n+b\r\n#t\r\n", "[+a 1 +b 1 ]"},
+         {"~1\r\n+a\r\n", "[+a ]"},
+         {">2\r\n+invalidate\r\n_\r\n", "[+invalidate nil ]"}});
 }
 #endif
 

@@ -12,24 +12,24 @@ const node asked{"10.0.0.1", 7000};
 }
 
 /// [host, port, id], with the host in the protocol's words.
-[[nodiscard]] std::string node_told(const std::string& host, const std::string& port) {
+[[nodiscard]] std::string node_reply(const std::string& host, const std::string& port) {
     return "*3\r\n" + host + ":" + port + "\r\n" + bulk("0123abcd");
 }
 
 /// [first, last, node]
-[[nodiscard]] std::string range_told(const std::string& first, const std::string& last, const std::string& nodes,
-                                     int count = 1) {
+[[nodiscard]] std::string range_reply(const std::string& first, const std::string& last, const std::string& nodes,
+                                      int count = 1) {
     return "*" + std::to_string(2 + count) + "\r\n:" + first + "\r\n:" + last + "\r\n" + nodes;
 }
 
-[[nodiscard]] slot_map map_in(const std::string& answer) { return slot_map::read(reply::parse(answer), asked); }
+[[nodiscard]] slot_map map_in(const std::string& bytes) { return slot_map::read(reply::parse(bytes), asked); }
 
 [[nodiscard]] slot_map usual() {
     return map_in(
         "*3\r\n" +
-        range_told("0", "5460", node_told(bulk("10.0.0.1"), "7000") + node_told(bulk("10.0.0.4"), "7003"), 2) +
-        range_told("5461", "10922", node_told(bulk("::1"), "7001")) +
-        range_told("16383", "16383", node_told(bulk("10.0.0.1"), "7000")));
+        range_reply("0", "5460", node_reply(bulk("10.0.0.1"), "7000") + node_reply(bulk("10.0.0.4"), "7003"), 2) +
+        range_reply("5461", "10922", node_reply(bulk("::1"), "7001")) +
+        range_reply("16383", "16383", node_reply(bulk("10.0.0.1"), "7000")));
 }
 
 [[nodiscard]] std::string at(const slot_map& map, unsigned slot) {
@@ -52,7 +52,7 @@ TEST(SlotMap, TellsTheMasterOfEachSlot) {
 
 TEST(SlotMap, TakesAnUnknownHostForTheOneThatWasAsked) {
     for (const std::string host : {"$-1\r\n", "$0\r\n\r\n", "$1\r\n?\r\n"})
-        EXPECT_EQ(at(map_in("*1\r\n" + range_told("0", "1", node_told(host, "7005"))), 1), "10.0.0.1:7005") << host;
+        EXPECT_EQ(at(map_in("*1\r\n" + range_reply("0", "1", node_reply(host, "7005"))), 1), "10.0.0.1:7005") << host;
 }
 
 TEST(SlotMap, LearnsWhatMovedAndNothingElse) {
@@ -66,38 +66,39 @@ TEST(SlotMap, LearnsWhatMovedAndNothingElse) {
 }
 
 TEST(SlotMap, RefusesWhatMakesNoSense) {
-    const auto node_a = node_told(bulk("a"), "7000");
+    const auto node_a = node_reply(bulk("a"), "7000");
     for (const auto& range :
-         {std::string{":7\r\n"}, std::string{"*0\r\n"}, range_told("0", "1", "", 0), range_told("-1", "1", node_a),
-          range_told("0", "16384", node_a), range_told("5", "4", node_a),
-          range_told("0", "9223372036854775807", node_a), range_told("0", "1", node_told(bulk("a"), "0")),
-          range_told("0", "1", node_told(bulk("a"), "65536")), range_told("0", "1", node_told(bulk("a"), "-7000")),
-          range_told("0", "1", "*0\r\n"), range_told("0", "1", "*1\r\n" + bulk("a")), range_told("0", "1", bulk("a")),
-          range_told("0", "1", "*2\r\n:1\r\n:2\r\n"), range_told("0", "1", "*2\r\n" + bulk("a") + bulk("7"))})
+         {std::string{":7\r\n"}, std::string{"*0\r\n"}, range_reply("0", "1", "", 0), range_reply("-1", "1", node_a),
+          range_reply("0", "16384", node_a), range_reply("5", "4", node_a),
+          range_reply("0", "9223372036854775807", node_a), range_reply("0", "1", node_reply(bulk("a"), "0")),
+          range_reply("0", "1", node_reply(bulk("a"), "65536")), range_reply("0", "1", node_reply(bulk("a"), "-7000")),
+          range_reply("0", "1", "*0\r\n"), range_reply("0", "1", "*1\r\n" + bulk("a")),
+          range_reply("0", "1", bulk("a")), range_reply("0", "1", "*2\r\n:1\r\n:2\r\n"),
+          range_reply("0", "1", "*2\r\n" + bulk("a") + bulk("7"))})
         EXPECT_EQ(error_of([&] { return map_in("*1\r\n" + range); }).code(), errc::protocol) << range;
-    for (const auto* answer : {"+OK\r\n", "$-1\r\n"})
-        EXPECT_EQ(error_of([&] { return map_in(answer); }).code(), errc::protocol) << answer;
+    for (const auto* bytes : {"+OK\r\n", "$-1\r\n"})
+        EXPECT_EQ(error_of([&] { return map_in(bytes); }).code(), errc::protocol) << bytes;
 }
 
 TEST(Redirection, IsReadFromMovedAndAskAndNothingElse) {
-    const auto told = [](std::string_view text) -> std::string {
+    const auto parsed = [](std::string_view text) -> std::string {
         const auto found = parse_redirect(text, asked);
         if (!found) return "";
         const bool is_ask = found->kind == redirect::kinds::ask;
         return (is_ask ? "ask " : "moved ") + std::to_string(found->slot) + " " + printable(found->to);
     };
-    EXPECT_EQ(told("MOVED 3999 10.0.0.7:6381"), "moved 3999 10.0.0.7:6381");
-    EXPECT_EQ(told("ASK 16383 n8.example.com:1"), "ask 16383 n8.example.com:1");
-    EXPECT_EQ(told("MOVED 1 ::1:6381"), "moved 1 [::1]:6381");
-    EXPECT_EQ(told("MOVED 1 [2001:db8::7]:6381"), "moved 1 [2001:db8::7]:6381");
-    EXPECT_EQ(told("MOVED 1 :6381"), "moved 1 10.0.0.1:6381");  // the host that was asked
-    EXPECT_EQ(told("ASK 1 ?:6381"), "ask 1 10.0.0.1:6381");
+    EXPECT_EQ(parsed("MOVED 3999 10.0.0.7:6381"), "moved 3999 10.0.0.7:6381");
+    EXPECT_EQ(parsed("ASK 16383 n8.example.com:1"), "ask 16383 n8.example.com:1");
+    EXPECT_EQ(parsed("MOVED 1 ::1:6381"), "moved 1 [::1]:6381");
+    EXPECT_EQ(parsed("MOVED 1 [2001:db8::7]:6381"), "moved 1 [2001:db8::7]:6381");
+    EXPECT_EQ(parsed("MOVED 1 :6381"), "moved 1 10.0.0.1:6381");  // the host that was asked
+    EXPECT_EQ(parsed("ASK 1 ?:6381"), "ask 1 10.0.0.1:6381");
     for (const auto* text :
          {"", "MOVED", "MOVED ", "MOVED 1", "MOVED 1 ", "MOVED 1 host", "MOVED 1 host:", "MOVED 1 host:0",
           "MOVED 1 host:65536", "MOVED 1 host:-1", "MOVED 16384 host:1", "MOVED -1 host:1", "MOVED x host:1",
           "MOVED 99999999999999999999 host:1", "MOVEDX 1 host:1", "ERR MOVED 1 h:1", "moved 1 host:1",
           "TRYAGAIN 1 host:1", "CLUSTERDOWN Hash slot not served"})
-        EXPECT_EQ(told(text), "") << text;
+        EXPECT_EQ(parsed(text), "") << text;
 }
 
 }  // namespace

@@ -28,19 +28,19 @@ TEST(Token, HasTwentyFourRandomHexadecimalDigits) {
         const auto mine = token::generate();
         ASSERT_EQ(mine.text().size(), 32U);
         ASSERT_EQ(mine.text().find_first_not_of(digits), std::string_view::npos) << mine.text();
-        for (std::size_t place = first; place < 32; ++place) {
-            ++seen[place][digits.find(mine.text()[place])];
-            for (std::size_t other = first; other < place; ++other)
-                alike[place][other] += mine.text()[place] == mine.text()[other] ? 1 : 0;
+        for (std::size_t position = first; position < 32; ++position) {
+            ++seen[position][digits.find(mine.text()[position])];
+            for (std::size_t other = first; other < position; ++other)
+                alike[position][other] += mine.text()[position] == mine.text()[other] ? 1 : 0;
         }
     }
     const auto expect_usual = [](int count) {
         EXPECT_GT(count, 120);
         EXPECT_LT(count, 380);
     };
-    for (std::size_t place = first; place < 32; ++place) {
-        std::ranges::for_each(seen[place], expect_usual);
-        std::for_each(alike[place].begin() + first, alike[place].begin() + static_cast<std::ptrdiff_t>(place),
+    for (std::size_t position = first; position < 32; ++position) {
+        std::ranges::for_each(seen[position], expect_usual);
+        std::for_each(alike[position].begin() + first, alike[position].begin() + static_cast<std::ptrdiff_t>(position),
                       expect_usual);
     }
 }
@@ -58,14 +58,14 @@ TEST(Token, IsUniqueOverProcessesAndThreads) {
         for (std::size_t i = first; i < first + each; ++i)
             token::generate().text().copy((*tokens)[i].data(), 32);
     };
-    std::vector<std::unique_ptr<child_process>> crowd;
+    std::vector<std::unique_ptr<child_process>> children;
     for (std::size_t process = 0; process < processes; ++process)
-        crowd.push_back(std::make_unique<child_process>([&, process] {
+        children.push_back(std::make_unique<child_process>([&, process] {
             std::vector<std::jthread> all;
             for (std::size_t thread = 0; thread < threads; ++thread)
                 all.emplace_back(generate, (process * threads + thread) * each);
         }));
-    for (const auto& child : crowd)
+    for (const auto& child : children)
         ASSERT_EQ(child->wait(60s), exited(0));
     std::vector<std::string_view> texts;
     for (const auto& text : *tokens)

@@ -1,9 +1,9 @@
-// crowd: eight threads that want one lock, each with a client of its own, while something happens to the servers.
+// contenders: eight threads that want one lock, each with a client of its own, while something happens to the servers.
 //
-//     crowd all{[&](const client& own) { return mutex{own, "thing"}.try_acquire_for(60s); }, {url}};
-//     EXPECT_TRUE(all.gets_on());
+//     contenders all{[&](const client& own) { return mutex{own, "thing"}.try_acquire_for(60s); }, {url}};
+//     EXPECT_TRUE(all.all_progress());
 //     server.kill_hard();
-//     EXPECT_TRUE(all.gets_on());                   // everybody has held it again since then
+//     EXPECT_TRUE(all.all_progress());                   // everybody has held it again since then
 //     all.finish();                                 // no wait has failed, and later holders have larger fences
 //     EXPECT_EQ(all.overlaps(), 0u);
 //
@@ -19,24 +19,24 @@ struct hold {
     std::uint64_t fence = 0;
 };
 
-class crowd {
+class contenders {
 public:
     static constexpr std::size_t size = 8;
     static constexpr milliseconds progress_limit{60'000};  // for a failover on a busy machine
     using taking = std::function<guard(const client&)>;
 
     /// `urls`: those of the clients in turn. `may_fail`: a wait that ends so is repeated.
-    crowd(taking take, std::vector<std::string> urls, std::optional<errc> may_fail = {})
+    contenders(taking take, std::vector<std::string> urls, std::optional<errc> may_fail = {})
         : take_(std::move(take)), urls_(std::move(urls)), may_fail_(may_fail) {
         for (std::size_t worker = 0; worker < size; ++worker)
             threads_.emplace_back([this, worker] { work(worker); });
     }
-    ~crowd() { stop_ = true; }
-    crowd(const crowd&) = delete;
-    crowd& operator=(const crowd&) = delete;
+    ~contenders() { stop_ = true; }
+    contenders(const contenders&) = delete;
+    contenders& operator=(const contenders&) = delete;
 
     /// From now on everybody holds it at least twice more: one hold may have been under way.
-    [[nodiscard]] bool gets_on() const {
+    [[nodiscard]] bool all_progress() const {
         std::array<std::uint64_t, size> before{};
         std::copy(done_.begin(), done_.end(), before.begin());
         return eventually(progress_limit, [&] {
