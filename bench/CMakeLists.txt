@@ -31,7 +31,7 @@ add_library(
   market/script_trader.cpp
   market/stock.cpp
   market/watch_trader.cpp
-  measure/duel.cpp
+  measure/comparison.cpp
   measure/holders.cpp
   measure/rungs.cpp
   process/child.cpp

@@ -22,37 +22,38 @@ namespace {
 
 std::string text_of(pace speed) { return speed == pace::quick ? "quick" : speed == pace::full ? "full" : "usual"; }
 
-void print(const findings& section) {
+void print(const section_result& section) {
     for (const auto& one : section.tables)
         fmt::print("\n{}", as_text(one));
     std::fflush(stdout);
 }
 
 // Keeps what the section found before it failed.
-void run_section(section& part, const stage& where, findings& found) {
+void run_section(section& part, const stage& where, section_result& found) {
     found.name = part.name();
     try {
         part.run(where, found);
     } catch (const std::exception& failure) {
         found.failures.emplace_back(failure.what());
     }
-    where.told.clear();
+    where.status.clear();
     print(found);
 }
 
 // A spoilt cell is no failure, a run without a single figure is one.
-bool measured_nothing(const std::vector<findings>& all) {
-    return !all.empty() && std::all_of(all.begin(), all.end(), [](const findings& one) { return one.rows.empty(); });
+bool measured_nothing(const std::vector<section_result>& all) {
+    return !all.empty() &&
+           std::all_of(all.begin(), all.end(), [](const section_result& one) { return one.rows.empty(); });
 }
 
-bool failed(const std::vector<findings>& all) {
+bool failed(const std::vector<section_result>& all) {
     for (const auto& section : all) {
         if (!section.failures.empty()) return true;
     }
     return false;
 }
 
-void print_end(const run_facts& facts, const std::vector<findings>& all) {
+void print_end(const run_facts& facts, const std::vector<section_result>& all) {
     fmt::print("\n");
     for (const auto& section : all) {
         for (const auto& one : section.claims)
@@ -73,7 +74,7 @@ void print_end(const run_facts& facts, const std::vector<findings>& all) {
     if (facts.interrupted) fmt::print("Interrupted: the above is what was measured until then.\n");
 }
 
-void write_files(const options& wanted, const run_facts& facts, const std::vector<findings>& all) {
+void write_files(const options& wanted, const run_facts& facts, const std::vector<section_result>& all) {
     const auto write = [](const std::string& file, const std::string& text) {
         if (!(std::ofstream(file, std::ios::trunc) << text)) fmt::print(stderr, "could not write {}\n", file);
     };
@@ -81,10 +82,10 @@ void write_files(const options& wanted, const run_facts& facts, const std::vecto
     if (!wanted.html.empty()) write(wanted.html, as_html(facts, all));
 }
 
-std::vector<findings> run_sections(const options& wanted, const target& redis) {
-    progress told;
-    const stage where{redis, usable_cores(), wanted.speed, told};
-    std::vector<findings> all;
+std::vector<section_result> run_sections(const options& wanted, const target& redis) {
+    progress status;
+    const stage where{redis, usable_cores(), wanted.speed, status};
+    std::vector<section_result> all;
     for (const auto& part : wanted.sections) {
         if (interrupt::requested() || failed(all)) break;
         run_section(*part, where, all.emplace_back());

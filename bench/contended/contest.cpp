@@ -44,27 +44,27 @@ struct arena {
 };
 
 // How many may be inside.
-int places_of(const contest& setting) {
+int permits_of(const contest& setting) {
     return setting.primitive.starts_with("semaphore") ? static_cast<int>(contested_permits) : 1;
 }
 
-void play_round(player& lock, score& mine, std::atomic<int>& inside, int places, const baton& signs) {
+void play_round(player& lock, score& mine, std::atomic<int>& inside, int permits, const run_control& control) {
     const auto since = steady::now();
     lock.acquire();
     const auto waited = static_cast<std::uint64_t>(std::chrono::nanoseconds(steady::now() - since).count());
-    if (inside.fetch_add(1) >= places) ++mine.overlaps;
+    if (inside.fetch_add(1) >= permits) ++mine.overlaps;
     inside.fetch_sub(1);
     lock.release();
-    if (!signs.stopped()) ++mine.in_time;
+    if (!control.stopped()) ++mine.in_time;
     ++mine.all;
     mine.wait.record(waited);
     mine.longest_wait = std::max(mine.longest_wait, waited);
 }
 
-void play(player& lock, arena& ground, std::size_t worker, const baton& signs) {
-    const int places = places_of(ground.setting);
-    while (!signs.stopped())
-        play_round(lock, ground.scores[worker], ground.inside[0], places, signs);
+void play(player& lock, arena& ground, std::size_t worker, const run_control& control) {
+    const int permits = permits_of(ground.setting);
+    while (!control.stopped())
+        play_round(lock, ground.scores[worker], ground.inside[0], permits, control);
 }
 
 std::unique_ptr<player> warm_player(const arena& ground, const client& redis) {
@@ -73,23 +73,23 @@ std::unique_ptr<player> warm_player(const arena& ground, const client& redis) {
     return lock;
 }
 
-void work_alone(arena& ground, int index, baton& signs) {
+void work_alone(arena& ground, int index, run_control& control) {
     const client redis(ground.where);
     const auto lock = warm_player(ground, redis);
-    signs.arrive();
-    play(*lock, ground, static_cast<std::size_t>(index), signs);
+    control.arrive();
+    play(*lock, ground, static_cast<std::size_t>(index), control);
 }
 
 // One thread of several: what it throws is kept until all have ended.
 std::exception_ptr work_beside_others(arena& ground, const client& redis, std::size_t index, std::latch& ready,
-                                      std::latch& go, const baton& signs) {
+                                      std::latch& go, const run_control& control) {
     bool counted = false;
     try {
         const auto lock = warm_player(ground, redis);
         ready.count_down();
         counted = true;
         go.wait();
-        play(*lock, ground, index, signs);
+        play(*lock, ground, index, control);
         return nullptr;
     } catch (...) {
         if (!counted) ready.count_down();
@@ -97,7 +97,7 @@ std::exception_ptr work_beside_others(arena& ground, const client& redis, std::s
     }
 }
 
-void work_in_threads(arena& ground, baton& signs) {
+void work_in_threads(arena& ground, run_control& control) {
     const client redis(ground.where);
     const auto count = static_cast<std::size_t>(ground.setting.workers);
     std::vector<std::exception_ptr> failures(count);
@@ -105,9 +105,9 @@ void work_in_threads(arena& ground, baton& signs) {
     {
         std::vector<std::jthread> threads;
         for (std::size_t i = 0; i < count; ++i)
-            threads.emplace_back([&, i] { failures[i] = work_beside_others(ground, redis, i, ready, go, signs); });
+            threads.emplace_back([&, i] { failures[i] = work_beside_others(ground, redis, i, ready, go, control); });
         ready.wait();
-        signs.arrive();
+        control.arrive();
         go.count_down();
     }
     for (const auto& each : failures) {
@@ -142,10 +142,10 @@ contest_result run_contest(const contest& setting, const target& redis, const co
     worker_plan order;
     order.length = std::chrono::duration<double>(how.seconds);
     order.where = how.workers;
-    order.work = [&](int, baton& signs) { work_in_threads(ground, signs); };
+    order.work = [&](int, run_control& control) { work_in_threads(ground, control); };
     if (setting.kind == worker_kind::process) {
         order.size = setting.workers;
-        order.work = [&](int index, baton& signs) { work_alone(ground, index, signs); };
+        order.work = [&](int index, run_control& control) { work_alone(ground, index, control); };
     }
     order.tick = [&](double elapsed) {
         if (!before) before.emplace(counter);  // as the time begins

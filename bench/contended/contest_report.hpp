@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "contended/contest.hpp"
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

@@ -20,7 +20,7 @@ constexpr int over = -1;
 std::int64_t nanoseconds_now() { return std::chrono::nanoseconds(steady::now().time_since_epoch()).count(); }
 
 // What the two processes tell each other. Each sign is the number of the round it belongs to.
-struct signs_between {
+struct shared_rounds {
     std::atomic<int> held{0};                  // the holder has the lock; or `over`
     std::atomic<int> asking{0};                // the other is about to ask for it
     std::atomic<int> passed{0};                // the other has had it and gave it back
@@ -30,9 +30,9 @@ struct signs_between {
 
 // False: the stop sign came.
 template <class Condition>
-bool wait_until(const baton& signs, const Condition& condition) {
+bool wait_until(const run_control& control, const Condition& condition) {
     while (!condition()) {
-        if (signs.stopped()) return false;
+        if (control.stopped()) return false;
         std::this_thread::sleep_for(std::chrono::microseconds(200));
     }
     return true;
@@ -43,20 +43,20 @@ void give_back(guard held) {
 }
 
 // It sleeps through the hold: the other may need its processor to get as far as waiting.
-void hold_and_release(const acquiring& acquire, signs_between& shared, const baton& signs) {
-    for (int round = 1; !signs.stopped(); ++round) {
+void hold_and_release(const acquiring& acquire, shared_rounds& shared, const run_control& control) {
+    for (int round = 1; !control.stopped(); ++round) {
         auto held = acquire();
         shared.held = round;
-        const bool asked = wait_until(signs, [&] { return shared.asking == round; });
+        const bool asked = wait_until(control, [&] { return shared.asking == round; });
         std::this_thread::sleep_for(rest);
         shared.released_at = nanoseconds_now();
         give_back(std::move(held));
-        if (!asked || !wait_until(signs, [&] { return shared.passed == round; })) break;
+        if (!asked || !wait_until(control, [&] { return shared.passed == round; })) break;
     }
     shared.held = over;
 }
 
-void wait_and_take(const acquiring& acquire, signs_between& shared, const baton& signs) {
+void wait_and_take(const acquiring& acquire, shared_rounds& shared, const run_control& control) {
     for (int round = 1;; ++round) {
         while (shared.held != round && shared.held != over)
             std::this_thread::sleep_for(std::chrono::microseconds(200));
@@ -66,7 +66,7 @@ void wait_and_take(const acquiring& acquire, signs_between& shared, const baton&
         const auto now = nanoseconds_now();
         const auto begun = shared.released_at.load();
         if (begun == 0) throw std::runtime_error("two processes held the lock at once");
-        if (round > uncounted && !signs.stopped()) shared.taken.record(static_cast<std::uint64_t>(now - begun));
+        if (round > uncounted && !control.stopped()) shared.taken.record(static_cast<std::uint64_t>(now - begun));
         give_back(std::move(held));
         shared.released_at = 0;
         shared.passed = round;
@@ -76,16 +76,16 @@ void wait_and_take(const acquiring& acquire, signs_between& shared, const baton&
 }  // namespace
 
 histogram measure_handoff(const handoff_order& order) {
-    shared_array<signs_between> shared(1);
+    shared_array<shared_rounds> shared(1);
     run_workers({.size = 2,
                  .length = std::chrono::duration<double>(order.seconds),
                  .work =
-                     [&](int index, baton& signs) {
+                     [&](int index, run_control& control) {
                          const client redis(order.where);
                          const auto acquire = order.make(redis, order.name);
-                         signs.arrive();
-                         if (index == 0) hold_and_release(acquire, shared[0], signs);
-                         else wait_and_take(acquire, shared[0], signs);
+                         control.arrive();
+                         if (index == 0) hold_and_release(acquire, shared[0], control);
+                         else wait_and_take(acquire, shared[0], control);
                      },
                  .where = order.workers,
                  .tick = order.tick});
@@ -97,11 +97,11 @@ histogram measure_round_trip(const handoff_order& order) {
     run_workers({.size = 1,
                  .length = std::chrono::duration<double>(order.seconds),
                  .work =
-                     [&](int, baton& signs) {
+                     [&](int, run_control& control) {
                          wire redis(order.where);
                          redis.ask("PING");
-                         signs.arrive();
-                         while (!signs.stopped()) {
+                         control.arrive();
+                         while (!control.stopped()) {
                              std::this_thread::sleep_for(rest);
                              const auto begun = nanoseconds_now();
                              redis.ask("PING");

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

@@ -10,10 +10,10 @@ constexpr std::chrono::milliseconds nap{1};  // before looking again at an empty
 
 }  // namespace
 
-void buyer::work(const baton& signs) {
-    while (!signs.stopped()) {
+void buyer::work(const run_control& control) {
+    while (!control.stopped()) {
         if (auto wanted = look()) {
-            acquire(std::move(*wanted), signs);
+            acquire(std::move(*wanted), control);
         } else {
             std::this_thread::sleep_for(nap);
         }
@@ -27,9 +27,9 @@ std::optional<offer> buyer::look() {
     return offer{std::string(name), seller};
 }
 
-void buyer::acquire(offer wanted, const baton& signs) {
+void buyer::acquire(offer wanted, const run_control& control) {
     const auto since = std::chrono::steady_clock::now();
-    while (!signs.stopped()) {
+    while (!control.stopped()) {
         const auto result = market_.buy(wanted, user_);
         if (result == outcome::done) {
             const auto waited = std::chrono::steady_clock::now() - since;
@@ -40,7 +40,7 @@ void buyer::acquire(offer wanted, const baton& signs) {
         if (result == outcome::retry) ++book_.retries;
         if (result == outcome::gone) {
             auto other = look();
-            while (!other && !signs.stopped())
+            while (!other && !control.stopped())
                 other = look();
             if (other) wanted = std::move(*other);
         }

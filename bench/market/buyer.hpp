@@ -11,7 +11,7 @@
 #include "market/keys.hpp"
 #include "market/ledger.hpp"
 #include "market/trader.hpp"
-#include "process/baton.hpp"
+#include "process/run_control.hpp"
 #include "raw/wire.hpp"
 
 namespace tranca::bench {
@@ -22,11 +22,11 @@ public:
         : user_(user), market_(market), redis_(redis), keys_(keys), book_(book) {}
 
     /// Until the stop sign.
-    void work(const baton& signs);
+    void work(const run_control& control);
 
 private:
     [[nodiscard]] std::optional<offer> look();
-    void acquire(offer wanted, const baton& signs);
+    void acquire(offer wanted, const run_control& control);
 
     int user_;
     trader& market_;

@@ -14,14 +14,15 @@ namespace tranca::bench {
 namespace {
 
 // A worker's own data connection serves its looks and its trades; locks have the library's connection beside it.
-void trade(int user, const cell& setting, const endpoint& where, const market_keys& keys, ledger& book, baton& signs) {
+void trade(int user, const cell& setting, const endpoint& where, const market_keys& keys, ledger& book,
+           run_control& control) {
     wire redis(where);
     const auto market = make_trader(setting.how, redis, where, keys);
-    signs.arrive();
+    control.arrive();
     if (setting.sells(user)) {
-        lister(user, *market, redis, keys, book).work(signs);
+        lister(user, *market, redis, keys, book).work(control);
     } else {
-        buyer(user, *market, redis, keys, book).work(signs);
+        buyer(user, *market, redis, keys, book).work(control);
     }
 }
 
@@ -76,8 +77,8 @@ cell_result run_cell(const cell& setting, const target& redis, const cell_run& h
         .size = setting.users(),
         .length = std::chrono::duration<double>(how.seconds),
         .work =
-            [&](int user, baton& signs) {
-                trade(user, setting, where, keys, ledgers[static_cast<std::size_t>(user)], signs);
+            [&](int user, run_control& control) {
+                trade(user, setting, where, keys, ledgers[static_cast<std::size_t>(user)], control);
             },
         .where = how.workers,
         .tick = how.tick,

@@ -12,8 +12,8 @@ constexpr std::uint64_t batch = 500;  // large enough that making items costs ne
 
 }  // namespace
 
-void lister::work(const baton& signs) {
-    while (!signs.stopped()) {
+void lister::work(const run_control& control) {
+    while (!control.stopped()) {
         if (next_ == book_.made) make_batch();
         const item piece{next_, user_};
         const auto result = market_.list(piece.name(), user_, 1 + static_cast<int>(next_ % 100));

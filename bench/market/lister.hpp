@@ -5,7 +5,7 @@
 #include "market/keys.hpp"
 #include "market/ledger.hpp"
 #include "market/trader.hpp"
-#include "process/baton.hpp"
+#include "process/run_control.hpp"
 #include "raw/wire.hpp"
 
 namespace tranca::bench {
@@ -16,7 +16,7 @@ public:
         : user_(user), market_(market), redis_(redis), keys_(keys), book_(book), next_(book.made) {}
 
     /// Until the stop sign.
-    void work(const baton& signs);
+    void work(const run_control& control);
 
 private:
     void make_batch();

@@ -3,7 +3,7 @@
 // What the marketplace must show. Pure.
 
 #include "market/results.hpp"
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

@@ -3,7 +3,7 @@
 // The marketplace as plots. Pure.
 
 #include "market/results.hpp"
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

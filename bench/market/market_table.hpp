@@ -3,7 +3,7 @@
 // The marketplace for people at a terminal and for programs. Pure.
 
 #include "market/results.hpp"
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

@@ -6,7 +6,7 @@
 
 namespace tranca::bench {
 
-void seat_holders(wire& redis, const std::string& name, int count) {
+void add_holders(wire& redis, const std::string& name, int count) {
     const std::chrono::duration<double> now = std::chrono::system_clock::now().time_since_epoch();
     for (int i = 1; i <= count; ++i) {
         const auto holder = fmt::format("{:032x}", i);
@@ -18,7 +18,7 @@ void seat_holders(wire& redis, const std::string& name, int count) {
     redis.ask("SET", name + ":counter", count);
 }
 
-void seat_permit_holders(wire& redis, const std::string& main_key, int count) {
+void add_permit_holders(wire& redis, const std::string& main_key, int count) {
     const auto over = std::chrono::duration_cast<std::chrono::milliseconds>(
                           (std::chrono::system_clock::now() + std::chrono::hours(24)).time_since_epoch())
                           .count();

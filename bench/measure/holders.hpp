@@ -9,9 +9,9 @@
 namespace tranca::bench {
 
 /// Writes them in the book's key layout, as entered just now: NAME, NAME:owner and NAME:counter.
-void seat_holders(wire& redis, const std::string& name, int count);
+void add_holders(wire& redis, const std::string& name, int count);
 
 /// The same for tranca::semaphore with that main key and a limit of one more; each holds for a day.
-void seat_permit_holders(wire& redis, const std::string& main_key, int count);
+void add_permit_holders(wire& redis, const std::string& main_key, int count);
 
 }  // namespace tranca::bench

@@ -14,8 +14,8 @@
 namespace tranca::bench {
 namespace {
 
-constexpr int lock_ttl_ms = 10'000;         // the default of lease_options
-constexpr int slot_ttl_ms = 24 * 3600'000;  // so that holders put there beforehand outlive the measurement
+constexpr int lock_ttl_ms = 10'000;           // the default of lease_options
+constexpr int permit_ttl_ms = 24 * 3600'000;  // so that holders put there beforehand outlive the measurement
 
 template <class Primitive>
 cycle cycle_of(Primitive primitive) {
@@ -38,10 +38,10 @@ template <class Semaphore>
 rung ladder_semaphore(std::string_view name, void (hand_written::*by_hand)(const std::string&, int, int)) {
     return {name, true,
             [](const client& redis, const std::string& key, int limit) {
-                return cycle_of(Semaphore(redis, key, limit, {.lease = {.ttl = milliseconds(slot_ttl_ms)}}));
+                return cycle_of(Semaphore(redis, key, limit, {.lease = {.ttl = milliseconds(permit_ttl_ms)}}));
             },
             [by_hand](hand_written& hand, const std::string& key, int limit) -> cycle {
-                return [&hand, by_hand, key, limit] { (hand.*by_hand)(key, limit, slot_ttl_ms); };
+                return [&hand, by_hand, key, limit] { (hand.*by_hand)(key, limit, permit_ttl_ms); };
             }};
 }
 

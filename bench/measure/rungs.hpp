@@ -2,7 +2,7 @@
 
 // The ladder and the mutex as cycles of acquire and release: by the library, and by hand.
 //
-//     for (const auto& what : ladder_rungs()) duel(what.by_hand(hand, key, 5), what.by_library(redis, key, 5), 1, signs);
+//     for (const auto& what : ladder_rungs()) compare(what.by_hand(hand, key, 5), what.by_library(redis, key, 5), 1, control);
 
 #include <functional>
 #include <string>

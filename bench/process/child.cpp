@@ -68,8 +68,8 @@ bool child::ended() {
         return true;
     }
     int status = 0;
-    const auto answer = ::waitpid(pid_, &status, WNOHANG);
-    if (answer == pid_) {
+    const auto ended = ::waitpid(pid_, &status, WNOHANG);
+    if (ended == pid_) {
         status_ = status;
     }
     return status_.has_value();

@@ -38,7 +38,7 @@ struct note {
 class workers {
 public:
     explicit workers(const worker_plan& order)
-        : order_(order), signs_(1), notes_(static_cast<std::size_t>(order.size)) {
+        : order_(order), control_(1), notes_(static_cast<std::size_t>(order.size)) {
         for (int i = 0; i < order.size; ++i) {
             workers_.push_back(child::fork([this, i] { return work(i); }));
         }
@@ -47,11 +47,11 @@ public:
     double run() {
         wait_for_arrivals();
         const auto begin = steady::now();
-        signs_[0].go();
+        control_[0].go();
         while (!over(steady::now() - begin)) {
             std::this_thread::sleep_for(look_every);
         }
-        signs_[0].stop();
+        control_[0].stop();
         const std::chrono::duration<double> worked = steady::now() - begin;
         reap();
         return worked.count();
@@ -63,7 +63,7 @@ private:
         if (!order_.where.empty()) pin(0, order_.where);
         auto& left = notes_[static_cast<std::size_t>(index)];
         try {
-            order_.work(index, signs_[0]);
+            order_.work(index, control_[0]);
             return 0;
         } catch (const error& failure) {
             left.write(failure);
@@ -76,9 +76,9 @@ private:
 
     void wait_for_arrivals() {
         const auto deadline = steady::now() + start_limit;
-        while (signs_[0].arrived() < order_.size) {
+        while (control_[0].arrived() < order_.size) {
             check_for_dead();
-            if (interrupt::requested()) signs_[0].stop();
+            if (interrupt::requested()) control_[0].stop();
             if (steady::now() > deadline) throw cell_spoilt("the workers did not get ready in time");
             std::this_thread::sleep_for(1ms);
         }
@@ -121,7 +121,7 @@ private:
     }
 
     const worker_plan& order_;
-    shared_array<baton> signs_;
+    shared_array<run_control> control_;
     shared_array<note> notes_;
     std::chrono::duration<double> next_tick_{0};
     std::vector<child> workers_;  // last: they are killed before the memory they use is unmapped

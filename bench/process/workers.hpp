@@ -2,10 +2,10 @@
 
 // A number of worker processes that start together, work for some time and stop together.
 //
-//     const auto seconds = run_workers({.size = 10, .length = 5s, .work = [&](int index, baton& signs) {
+//     const auto seconds = run_workers({.size = 10, .length = 5s, .work = [&](int index, run_control& control) {
 //         wire redis(endpoint);
-//         signs.arrive();
-//         while (!signs.stopped()) { ... }
+//         control.arrive();
+//         while (!control.stopped()) { ... }
 //     }});
 //
 // Each worker is a fork of the caller, which must not have started a thread. Results travel through shared memory that
@@ -16,15 +16,15 @@
 #include <functional>
 #include <stdexcept>
 
-#include "process/baton.hpp"
 #include "process/placement.hpp"
+#include "process/run_control.hpp"
 
 namespace tranca::bench {
 
 struct worker_plan {
     int size = 1;
     std::chrono::duration<double> length{};  ///< Zero: until the workers come to an end by themselves.
-    std::function<void(int index, baton& signs)> work;
+    std::function<void(int index, run_control& control)> work;
     cores where;                                       ///< Empty: anywhere.
     std::function<void(double elapsed_seconds)> tick;  ///< Called a few times a second in the parent; may be empty.
 };

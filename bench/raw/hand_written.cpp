@@ -54,11 +54,11 @@ void expect(bool held, const char* what) {
 hand_written::hand_written(wire& redis)
     : redis_(redis),
       release_lock_sha_(redis.ask("SCRIPT", "LOAD", detail::scripts::release_lock.text).text()),
-      release_slot_sha_(redis.ask("SCRIPT", "LOAD", detail::scripts::release_slot.text).text()),
+      release_permit_sha_(redis.ask("SCRIPT", "LOAD", detail::scripts::release_slot.text).text()),
       count_sha_(redis.ask("SCRIPT", "LOAD", count_and_insert).text()) {}
 
 template <class... Arguments>
-answer hand_written::command(const char* format, Arguments... arguments) {
+raw_reply hand_written::command(const char* format, Arguments... arguments) {
     append(format, arguments...);
     return redis_.next();
 }
@@ -68,7 +68,7 @@ void hand_written::append(const char* format, Arguments... arguments) {
     redisAppendCommand(redis_.context(), format, arguments...);
 }
 
-answer hand_written::last_of(int replies) {
+raw_reply hand_written::last_of(int replies) {
     for (int i = 1; i < replies; ++i)
         redis_.next();
     return redis_.next();
@@ -101,14 +101,14 @@ void hand_written::clock_semaphore(const std::string& name, int limit, int ttl_m
     append("ZRANK %s %s", name.c_str(), mine.data());
     append("EXEC");
     expect(last_of(5).integer(2) < limit, "clock semaphore: full");
-    expect(command("EVALSHA %s 1 %s %s", release_slot_sha_.c_str(), name.c_str(), mine.data()).integer() == 1,
-           "clock semaphore: slot lost");
+    expect(command("EVALSHA %s 1 %s %s", release_permit_sha_.c_str(), name.c_str(), mine.data()).integer() == 1,
+           "clock semaphore: permit lost");
 }
 
 void hand_written::fair_semaphore(const std::string& name, int limit, int ttl_ms) {
     const auto mine = fresh_token();
     enter_fair(name, mine, limit, ttl_ms);
-    release_slot(name, mine);
+    release_permit(name, mine);
 }
 
 void hand_written::guarded_semaphore(const std::string& name, int limit, int ttl_ms) {
@@ -118,7 +118,7 @@ void hand_written::guarded_semaphore(const std::string& name, int limit, int ttl
     const auto mine = fresh_token();
     enter_fair(name, mine, limit, ttl_ms);
     release_lock(helper.c_str(), entrance);
-    release_slot(name, mine);
+    release_permit(name, mine);
 }
 
 hand_written::token hand_written::wait_for_px_lock(const std::string& key, int ttl_ms,
@@ -167,10 +167,10 @@ void hand_written::enter_fair(const std::string& name, const token& mine, int li
     expect(last_of(5).integer(2) < limit, "fair semaphore: full");
 }
 
-void hand_written::release_slot(const std::string& name, const token& mine) {
-    expect(command("EVALSHA %s 2 %s %s:owner %s", release_slot_sha_.c_str(), name.c_str(), name.c_str(), mine.data())
+void hand_written::release_permit(const std::string& name, const token& mine) {
+    expect(command("EVALSHA %s 2 %s %s:owner %s", release_permit_sha_.c_str(), name.c_str(), name.c_str(), mine.data())
                    .integer() == 1,
-           "fair semaphore: slot lost");
+           "fair semaphore: permit lost");
 }
 
 }  // namespace tranca::bench

@@ -38,20 +38,20 @@ public:
 
 private:
     template <class... Arguments>
-    answer command(const char* format, Arguments... arguments);
+    raw_reply command(const char* format, Arguments... arguments);
     template <class... Arguments>
     void append(const char* format, Arguments... arguments);
-    answer last_of(int replies);
+    raw_reply last_of(int replies);
 
     [[nodiscard]] bool ask_for_px(const char* key, const token& mine, int ttl_ms);
     void take_px(const char* key, const token& mine, int ttl_ms);
     void release_lock(const char* key, const token& mine);
     void enter_fair(const std::string& name, const token& mine, int limit, int ttl_ms);
-    void release_slot(const std::string& name, const token& mine);
+    void release_permit(const std::string& name, const token& mine);
 
     wire& redis_;
     std::string release_lock_sha_;
-    std::string release_slot_sha_;
+    std::string release_permit_sha_;
     std::string count_sha_;
 };
 

@@ -41,13 +41,13 @@ void wire::append(const request& commands) {
     redisAppendFormattedCommand(context_.get(), bytes.data(), bytes.size());
 }
 
-answer wire::next() {
+raw_reply wire::next() {
     void* reply = nullptr;
     if (redisGetReply(context_.get(), &reply) != REDIS_OK) {
         throw error(errc::connection_lost, context_->errstr);  // spoils a cell on a busy machine, not the run
     }
     auto* raw = static_cast<redisReply*>(reply);
-    answer result(raw);
+    raw_reply result(raw);
     if (raw->type == REDIS_REPLY_ERROR) throw std::runtime_error(fmt::format("Redis says: {}", result.text()));
     return result;
 }

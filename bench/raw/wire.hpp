@@ -23,9 +23,9 @@
 
 namespace tranca::bench {
 
-class answer {
+class raw_reply {
 public:
-    explicit answer(redisReply* reply) noexcept : reply_(reply) {}
+    explicit raw_reply(redisReply* reply) noexcept : reply_(reply) {}
 
     [[nodiscard]] bool is_nil() const noexcept { return reply_->type == REDIS_REPLY_NIL; }
     [[nodiscard]] long long integer() const noexcept { return reply_->integer; }
@@ -50,7 +50,7 @@ public:
 
     /// One command, one round trip.
     template <class... Words>
-    answer ask(const Words&... words) {
+    raw_reply ask(const Words&... words) {
         send(words...);
         return next();
     }
@@ -63,7 +63,7 @@ public:
     void append(const request& commands);
 
     /// The reply to the oldest command that has not been answered.
-    answer next();
+    raw_reply next();
 
     [[nodiscard]] redisContext* context() const noexcept { return context_.get(); }
 

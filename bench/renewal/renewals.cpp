@@ -71,10 +71,10 @@ std::vector<guard> acquire_all(const client& redis, const renewal_load& setting,
     return held;
 }
 
-void watch(const std::vector<guard>& held, renewals_result& found, const endpoint& where, const baton& signs) {
+void watch(const std::vector<guard>& held, renewals_result& found, const endpoint& where, const run_control& control) {
     const auto begin = clock::now();
     const auto used = processor_seconds();
-    while (clock::now() - begin < length_of(found.setting) && !signs.stopped()) {
+    while (clock::now() - begin < length_of(found.setting) && !control.stopped()) {
         std::this_thread::sleep_for(sample_every);
         found.least_left_ms = std::min(found.least_left_ms, least_left_ms(held));
     }
@@ -85,15 +85,15 @@ void watch(const std::vector<guard>& held, renewals_result& found, const endpoin
     found.connections = connection_count(where);
 }
 
-void keep_vigil(const endpoint& where, const std::string& prefix, renewals_result& found, baton& signs) {
+void measure_renewals(const endpoint& where, const std::string& prefix, renewals_result& found, run_control& control) {
     const auto numbers = std::make_shared<counters>();
     client_options options;
     options.sink = numbers;
     const client redis(where, options);
-    signs.arrive();
+    control.arrive();
     auto held = acquire_all(redis, found.setting, prefix);
     const auto renewed_before = numbers->count(event::kind::renewed);
-    watch(held, found, where, signs);
+    watch(held, found, where, control);
     found.renewals = numbers->count(event::kind::renewed) - renewed_before;
     for (auto& each : held) {
         if (!each) ++found.missed;
@@ -119,7 +119,7 @@ renewals_result run_renewals(const renewal_load& setting, const target& redis, c
     }};
     run_workers({.size = 1,
                  .length = {},
-                 .work = [&](int, baton& signs) { keep_vigil(where, redis.prefix(), found[0], signs); },
+                 .work = [&](int, run_control& control) { measure_renewals(where, redis.prefix(), found[0], control); },
                  .where = how.workers,
                  .tick = how.tick});
     return found[0];

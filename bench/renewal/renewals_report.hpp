@@ -3,7 +3,7 @@
 // The renewals of a run, for people and for programs. Pure.
 
 #include "renewal/renewals.hpp"
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

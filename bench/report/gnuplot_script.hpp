@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

@@ -115,7 +115,7 @@ std::string html_of(const table& shown) {
     return made;
 }
 
-std::string html_of(const findings& section) {
+std::string html_of(const section_result& section) {
     std::string made;
     for (const auto& one : section.failures) {
         made += fmt::format("<div class='claim missed'><b>FAILED</b>{}</div>\n", escaped(one));
@@ -132,7 +132,7 @@ std::string html_of(const findings& section) {
 
 }  // namespace
 
-std::string as_html(const run_facts& facts, const std::vector<findings>& all) {
+std::string as_html(const run_facts& facts, const std::vector<section_result>& all) {
     std::string made = fmt::format(
         "<!DOCTYPE html>\n<html lang='en'><head><meta charset='utf-8'><meta name='viewport' "
         "content='width=device-width'>\n"

@@ -2,7 +2,7 @@
 
 namespace tranca::bench {
 
-nlohmann::ordered_json as_json(const run_facts& facts, const std::vector<findings>& all) {
+nlohmann::ordered_json as_json(const run_facts& facts, const std::vector<section_result>& all) {
     nlohmann::ordered_json made{
         {"tranca", facts.version},    {"date", facts.date}, {"redis", facts.redis}, {"processor", facts.processor},
         {"compiler", facts.compiler}, {"pace", facts.pace}, {"load", facts.load},   {"interrupted", facts.interrupted}};

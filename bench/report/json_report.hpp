@@ -6,11 +6,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "report/findings.hpp"
 #include "report/run_facts.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 
-[[nodiscard]] nlohmann::ordered_json as_json(const run_facts& facts, const std::vector<findings>& all);
+[[nodiscard]] nlohmann::ordered_json as_json(const run_facts& facts, const std::vector<section_result>& all);
 
 }  // namespace tranca::bench

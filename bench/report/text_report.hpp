@@ -1,10 +1,10 @@
 #pragma once
 
-// The findings as plain text for a terminal.
+// The results as plain text for a terminal.
 
 #include <string>
 
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 
 namespace tranca::bench {
 

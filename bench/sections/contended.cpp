@@ -20,7 +20,7 @@ public:
         return "one lock or semaphore and 2 to 256 processes or threads that want it";
     }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         where.redis.pin_server({where.machine.back()});
         std::vector<contest_result> all;
         for (const auto& setting : contests(where)) {
@@ -48,17 +48,17 @@ private:
     static contest_result run_one(const contest& setting, const stage& where) {
         // Many take their turns more slowly, and fairness is a matter of many turns.
         const auto seconds = where.seconds(0.6, 2, 10) * (setting.workers > 64 ? 3 : 1);
-        where.told.begin(
+        where.status.begin(
             fmt::format("contended {}, {} of kind {}", setting.primitive, setting.workers, name_of(setting.kind)),
             seconds);
         where.redis.check_alive();
         return run_contest(setting, where.redis,
                            {.seconds = seconds,
                             .workers = where.redis.is_private() ? cores{where.machine.back()} : cores{},
-                            .tick = [&where](double elapsed) { where.told.tick(elapsed); }});
+                            .tick = [&where](double elapsed) { where.status.tick(elapsed); }});
     }
 
-    static void record(const std::vector<contest_result>& all, const stage& where, findings& found) {
+    static void record(const std::vector<contest_result>& all, const stage& where, section_result& found) {
         const auto& last = all.back();
         found.rows.push_back(contest_row(last));
         found.tables = {contest_table(all)};

@@ -49,18 +49,18 @@ public:
     std::string_view name() const override { return "handoff"; }
     std::string_view summary() const override { return "from one process's release to the next one's guard"; }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         where.redis.pin_server({where.machine.back()});
         std::vector<handoff_result> all;
-        const auto& way = route_of(where.redis);
-        measure(way.where, {"", way.transport, 0}, where, all, found);
-        const delaying_proxy network(way.where, added / 2);
+        const auto& via = route_of(where.redis);
+        measure(via.where, {"", via.transport, 0}, where, all, found);
+        const delaying_proxy network(via.where, added / 2);
         measure(network.where(), {"", "tcp", static_cast<int>(added.count())}, where, all, found);
     }
 
 private:
     static void measure(const endpoint& server, handoff_result result, const stage& where,
-                        std::vector<handoff_result>& all, findings& found) {
+                        std::vector<handoff_result>& all, section_result& found) {
         for (const auto& what : contenders()) {
             if (interrupt::requested()) return;
             where.redis.check_alive();
@@ -82,16 +82,16 @@ private:
                                   .make = what.make,
                                   .seconds = where.seconds(2.5, 10, 30),
                                   .workers = where.redis.is_private() ? cores{where.machine.back()} : cores{},
-                                  .tick = [&where](double elapsed) { where.told.tick(elapsed); }};
-        where.told.begin(fmt::format("hand-over of {} with {} us of network", what.name, result.delay_us),
-                         order.seconds);
+                                  .tick = [&where](double elapsed) { where.status.tick(elapsed); }};
+        where.status.begin(fmt::format("hand-over of {} with {} us of network", what.name, result.delay_us),
+                           order.seconds);
         if (!what.make) return measure_round_trip(order);
         wire redis(route_of(where.redis).where);
         const at_scope_end clean{[&] { clear_key(redis, "lock:" + order.name); }};
         return measure_handoff(order);
     }
 
-    static void record(const std::vector<handoff_result>& all, const stage& where, findings& found) {
+    static void record(const std::vector<handoff_result>& all, const stage& where, section_result& found) {
         found.rows.push_back(handoff_row(all.back()));
         found.tables = {handoff_table(all)};
         found.tables.front().notes = {

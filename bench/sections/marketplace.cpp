@@ -42,7 +42,7 @@ public:
             ->check(CLI::IsMember(names));
     }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         place_server(where);
         results measured;
         for (const auto& setting : cells()) {
@@ -71,16 +71,16 @@ private:
 
     [[nodiscard]] cell_result run_one(const cell& setting, const stage& where) const {
         const auto seconds = seconds_ > 0 ? seconds_ : where.seconds(3, 5, 60);
-        where.told.begin(fmt::format("marketplace {}/{} {}", setting.listers, setting.buyers, name_of(setting.how)),
-                         seconds);
+        where.status.begin(fmt::format("marketplace {}/{} {}", setting.listers, setting.buyers, name_of(setting.how)),
+                           seconds);
         where.redis.check_alive();
         return run_cell(setting, where.redis,
                         {.seconds = seconds, .workers = worker_cores(where), .tick = [&where](double elapsed) {
-                             where.told.tick(elapsed);
+                             where.status.tick(elapsed);
                          }});
     }
 
-    static void record(const results& measured, const stage& where, findings& found) {
+    static void record(const results& measured, const stage& where, section_result& found) {
         const auto& last = measured.back();
         found.rows.push_back(market_row(last));
         found.tables = {market_table(measured)};

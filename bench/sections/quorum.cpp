@@ -16,7 +16,7 @@
 #include <tranca/client.hpp>
 #include <tranca/quorum_mutex.hpp>
 
-#include "measure/duel.hpp"
+#include "measure/comparison.hpp"
 #include "measure/median.hpp"
 #include "process/interrupt.hpp"
 #include "process/shared_array.hpp"
@@ -53,9 +53,9 @@ public:
     void at_once() {
         const auto mine = detail::token::generate();
         each([&](wire& node) { node.send("SET", "raw", mine, "NX", "PX", ttl_ms), flush(node); });
-        require_majority([](const answer& one) { return !one.is_nil(); });
+        require_majority([](const raw_reply& one) { return !one.is_nil(); });
         each([&](wire& node) { node.send("EVALSHA", hash_, 1, "raw", mine), flush(node); });
-        require_majority([](const answer& one) { return one.integer() == 1; });
+        require_majority([](const raw_reply& one) { return one.integer() == 1; });
     }
 
     /// One round trip to all of them.
@@ -72,9 +72,9 @@ public:
             node.send("PEXPIRE", "{raw}:fence", 900'000);
             flush(node);
         });
-        require_majority([](const answer& one) { return !one.is_nil(); }, 2);
+        require_majority([](const raw_reply& one) { return !one.is_nil(); }, 2);
         each([&](wire& node) { node.send("EVALSHA", hash_, 1, "raw", mine), flush(node); });
-        require_majority([](const answer& one) { return one.integer() == 1; });
+        require_majority([](const raw_reply& one) { return one.integer() == 1; });
     }
 
     void one_after_another() {
@@ -165,7 +165,7 @@ public:
     std::string_view name() const override { return "quorum"; }
     std::string_view summary() const override { return "acquire and release over five masters"; }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         for (std::size_t i = 0; i < masters; ++i)
             nodes_.push_back(std::make_unique<private_server>());
         for (const auto& each : nodes_)
@@ -194,35 +194,35 @@ private:
 
     /// In a process of its own; the library's first cycles connect. Records what it found.
     void in_a_child(const stage& where, quorum_case one, const endpoints& nodes,
-                    const std::function<void(library_quorum&, quorum_figures&, baton&)>& work, double seconds,
-                    findings& found) {
+                    const std::function<void(library_quorum&, quorum_figures&, run_control&)>& work, double seconds,
+                    section_result& found) {
         if (interrupt::requested()) return;
-        where.told.begin(fmt::format("quorum: {}", one.name), seconds);
+        where.status.begin(fmt::format("quorum: {}", one.name), seconds);
         shared_array<quorum_figures> shared(1);
         const worker_plan order{
             .size = 1,
             .length = {},
             .work =
-                [&](int, baton& signs) {
+                [&](int, run_control& control) {
                     library_quorum library(nodes, one.fencing);
-                    signs.arrive();
-                    work(library, shared[0], signs);
+                    control.arrive();
+                    work(library, shared[0], control);
                 },
             .where = {one.delay_us == 0 && !one.own_core ? where.machine.back() : where.machine.front()},
-            .tick = [&where](double elapsed) { where.told.tick(elapsed); }};
+            .tick = [&where](double elapsed) { where.status.tick(elapsed); }};
         if (!where.measures(found, [&] { run_workers(order); })) return;
         one.figures = shared[0];
         record(std::move(one), found);
     }
 
     void measure(quorum_case one, const endpoints& nodes, void (raw_quorum::*by_hand)(), const stage& where,
-                 findings& found) {
+                 section_result& found) {
         const auto seconds = where.seconds(2, 4, 12);
         in_a_child(
             where, std::move(one), nodes,
-            [&](library_quorum& library, quorum_figures& figures, baton& signs) {
+            [&](library_quorum& library, quorum_figures& figures, run_control& control) {
                 raw_quorum raw(nodes);
-                const auto result = duel([&] { (raw.*by_hand)(); }, [&] { library.cycle(); }, seconds, signs);
+                const auto result = compare([&] { (raw.*by_hand)(); }, [&] { library.cycle(); }, seconds, control);
                 figures.baseline_us = result.baseline_us;
                 figures.us = result.contender_us;
                 figures.ratio = result.ratio;
@@ -231,7 +231,7 @@ private:
     }
 
     // Against a bare round trip to all five over the same proxies.
-    void measure_far(const endpoints& nodes, const stage& where, findings& found) {
+    void measure_far(const endpoints& nodes, const stage& where, section_result& found) {
         std::vector<std::unique_ptr<delaying_proxy>> network;
         endpoints far;
         for (const auto& each : nodes) {
@@ -243,9 +243,9 @@ private:
         const auto seconds = where.seconds(2, 4, 12);
         in_a_child(
             where, std::move(one), far,
-            [&](library_quorum& library, quorum_figures& figures, baton& signs) {
+            [&](library_quorum& library, quorum_figures& figures, run_control& control) {
                 raw_quorum bare(far);
-                const auto result = duel([&] { bare.ping(); }, [&] { library.cycle(); }, seconds, signs);
+                const auto result = compare([&] { bare.ping(); }, [&] { library.cycle(); }, seconds, control);
                 figures.baseline_us = result.baseline_us;
                 figures.us = result.contender_us;
                 figures.ratio = result.ratio;
@@ -254,17 +254,17 @@ private:
     }
 
     // The same cycle before and after one of the nodes is frozen.
-    void measure_frozen(const endpoints& nodes, const stage& where, findings& found) {
+    void measure_frozen(const endpoints& nodes, const stage& where, section_result& found) {
         quorum_case one{"one of five frozen", "none frozen", fencing::on, 1, 0, 0};
         const auto victim = nodes_.back()->pid();
         const auto seconds = where.seconds(2, 4, 12);
         in_a_child(
             where, std::move(one), nodes,
-            [&](library_quorum& library, quorum_figures& figures, baton& signs) {
+            [&](library_quorum& library, quorum_figures& figures, run_control& control) {
                 const auto median_for = [&](double length) {
                     std::vector<double> blocks;
                     const auto end = clock::now() + std::chrono::duration<double>(length);
-                    while (clock::now() < end && !signs.stopped())
+                    while (clock::now() < end && !control.stopped())
                         blocks.push_back(time_block([&] { library.cycle(); }, 20));
                     return median_of(std::move(blocks));
                 };
@@ -280,7 +280,7 @@ private:
         ::kill(victim, SIGCONT);  // also after an interrupt
     }
 
-    void record(quorum_case one, findings& found) {
+    void record(quorum_case one, section_result& found) {
         found.rows.push_back({{"nodes", masters},
                               {"fenced", one.fencing == fencing::on},
                               {"dead", one.dead},

@@ -19,18 +19,18 @@ public:
     std::string_view name() const override { return "renewal"; }
     std::string_view summary() const override { return "thousands of mutexes held and renewed by one process"; }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         if (interrupt::requested()) return;
         where.redis.check_alive();
         const auto setting = setting_for(where.speed);
         const std::chrono::duration<double> length = length_of(setting);
-        where.told.begin(fmt::format("renewal of {} guards", setting.guards), length.count());
+        where.status.begin(fmt::format("renewal of {} guards", setting.guards), length.count());
         where.redis.pin_server({where.machine.back()});
         renewals_result measured;
         const bool is_measured = where.measures(found, [&] {
             measured = run_renewals(setting, where.redis,
                                     {.workers = where.redis.is_private() ? cores{where.machine.front()} : cores{},
-                                     .tick = [&where](double elapsed) { where.told.tick(elapsed); }});
+                                     .tick = [&where](double elapsed) { where.status.tick(elapsed); }});
         });
         if (!is_measured || interrupt::requested()) return;  // interrupted: too short to say anything
         found.rows.push_back(renewals_row(measured));

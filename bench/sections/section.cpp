@@ -25,10 +25,10 @@ std::vector<std::shared_ptr<section>> all_sections() {
     return in_order;
 }
 
-bool stage::measures(findings& found, const std::function<void()>& cell) const {
+bool stage::measures(section_result& found, const std::function<void()>& cell) const {
     const auto spoil = [&](const std::exception& failure) {
-        found.spoilt.push_back(told.name() + ": " + failure.what());
-        told.note("spoilt: " + found.spoilt.back());
+        found.spoilt.push_back(status.name() + ": " + failure.what());
+        status.note("spoilt: " + found.spoilt.back());
         return false;
     };
     try {

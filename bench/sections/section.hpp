@@ -5,7 +5,7 @@
 //     class handoff final : public section {
 //         std::string_view name() const override { return "handoff"; }
 //         std::string_view summary() const override { return "from release to the next holder"; }
-//         void run(const stage& where, findings& found) override { ... }
+//         void run(const stage& where, section_result& found) override { ... }
 //     };
 //     const enlisted<handoff> handoff_is_enlisted{40};     // sections run in the order of these numbers
 //
@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "report/findings.hpp"
+#include "report/section_result.hpp"
 #include "sections/stage.hpp"
 
 namespace CLI {
@@ -33,7 +33,7 @@ public:
     [[nodiscard]] virtual std::string_view summary() const = 0;
     /// Command line options of its own.
     virtual void add_options(CLI::App&) {}
-    virtual void run(const stage& where, findings& found) = 0;
+    virtual void run(const stage& where, section_result& found) = 0;
 };
 
 /// All sections in order.

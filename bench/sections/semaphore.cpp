@@ -30,34 +30,34 @@ struct cost {
     double us;
 };
 
-double median_cycle(const cycle& one, double seconds, const baton& signs) {
+double median_cycle(const cycle& one, double seconds, const run_control& control) {
     static_cast<void>(time_block(one, 3));
     std::vector<double> taken;
     const auto end = std::chrono::steady_clock::now() + std::chrono::duration<double>(seconds);
     do {
         taken.push_back(time_block(one, 5));
-    } while (std::chrono::steady_clock::now() < end && !signs.stopped());
+    } while (std::chrono::steady_clock::now() < end && !control.stopped());
     return median_of(std::move(taken));
 }
 
 double measure(const rung& what, int holders, const stage& where, double seconds) {
-    const auto& way = where.redis.usual_route();
+    const auto& via = where.redis.usual_route();
     const auto name = fmt::format("{}semaphore:{}:{}", where.redis.prefix(), what.name, holders);
-    wire redis(way.where);
-    if (what.name == semaphore_rung().name) seat_permit_holders(redis, "semaphore:" + name, holders);
-    else seat_holders(redis, name, holders);
+    wire redis(via.where);
+    if (what.name == semaphore_rung().name) add_permit_holders(redis, "semaphore:" + name, holders);
+    else add_holders(redis, name, holders);
     const at_scope_end clean{[&] { clear_rung(redis, name); }};
     shared_array<double> us(1);
     run_workers({.size = 1,
                  .length = {},
                  .work =
-                     [&](int, baton& signs) {
-                         const client library(way.where);
-                         signs.arrive();
-                         us[0] = median_cycle(what.by_library(library, name, holders + 1), seconds, signs);
+                     [&](int, run_control& control) {
+                         const client library(via.where);
+                         control.arrive();
+                         us[0] = median_cycle(what.by_library(library, name, holders + 1), seconds, control);
                      },
                  .where = where.redis.is_private() ? cores{where.machine.back()} : cores{},
-                 .tick = [&where](double elapsed) { where.told.tick(elapsed); }});
+                 .tick = [&where](double elapsed) { where.status.tick(elapsed); }});
     return us[0];
 }
 
@@ -66,7 +66,7 @@ public:
     std::string_view name() const override { return "semaphore"; }
     std::string_view summary() const override { return "acquire and release against 10 to 100,000 holders"; }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         where.redis.pin_server({where.machine.back()});
         std::vector<cost> all;
         run_one(semaphore_rung(), where, all, found);
@@ -75,11 +75,11 @@ public:
     }
 
 private:
-    static void run_one(const rung& what, const stage& where, std::vector<cost>& all, findings& found) {
+    static void run_one(const rung& what, const stage& where, std::vector<cost>& all, section_result& found) {
         for (const int holders : crowds) {
             if (interrupt::requested()) return;
             const auto seconds = where.seconds(1, 2, 10);
-            where.told.begin(fmt::format("{} with {} holders", what.name, holders), seconds);
+            where.status.begin(fmt::format("{} with {} holders", what.name, holders), seconds);
             where.redis.check_alive();
             all.push_back({what.name, holders, unknown});
             static_cast<void>(where.measures(found, [&] { all.back().us = measure(what, holders, where, seconds); }));
@@ -98,7 +98,7 @@ private:
                  fmt::format("{:.2f}: {} against {}", many.us / few.us, time_text(many.us), time_text(few.us))}};
     }
 
-    static void record(const std::vector<cost>& all, const stage& where, findings& found) {
+    static void record(const std::vector<cost>& all, const stage& where, section_result& found) {
         const auto& last = all.back();
         found.rows.push_back({{"primitive", last.primitive}, {"holders", last.holders}, {"us", last.us}});
         found.tables = {table_of(all, where)};

@@ -177,7 +177,7 @@ public:
         return "instructions of redis-server for each operation; needs valgrind";
     }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         found.tables = {
             {"What an operation costs the server",
              {{"acquire and release", true, ""},
@@ -197,16 +197,16 @@ public:
         double unit = 0;
         for (const auto& one : cases()) {
             if (interrupt::requested()) return;
-            where.told.begin("server: " + std::string(one.name), 3);
+            where.status.begin("server: " + std::string(one.name), 3);
             shared_array<server_cost> cost(1);
-            const auto work = [&](int, baton& signs) {
-                signs.arrive();
+            const auto work = [&](int, run_control& control) {
+                control.arrive();
                 server_meter meter(server);
                 cost[0] = one.measure(meter, server.over_unix());
             };
             if (!where.measures(found, [&] {
                     run_workers({.size = 1, .length = {}, .work = work, .where = {}, .tick = [&](double elapsed) {
-                                     where.told.tick(elapsed);
+                                     where.status.tick(elapsed);
                                  }});
                 }))
                 continue;
@@ -216,7 +216,7 @@ public:
     }
 
 private:
-    static void record(const char* name, const server_cost& cost, double ratio, findings& found) {
+    static void record(const char* name, const server_cost& cost, double ratio, section_result& found) {
         found.rows.push_back({{"operation", name},
                               {"instructions", cost.instructions},
                               {"ratio", ratio},

@@ -5,8 +5,8 @@
 #include <functional>
 
 #include "process/placement.hpp"
-#include "report/findings.hpp"
 #include "report/progress.hpp"
+#include "report/section_result.hpp"
 #include "server/target.hpp"
 
 namespace tranca::bench {
@@ -18,11 +18,11 @@ struct stage {
     const target& redis;
     cores machine;  ///< The cores the benchmark may use.
     pace speed = pace::usual;
-    progress& told;
+    progress& status;
 
     /// Measures one cell. False: an error of the library, such as a time-out, spoilt it, which is noted in `found`. Any other
     /// exception passes.
-    [[nodiscard]] bool measures(findings& found, const std::function<void()>& cell) const;
+    [[nodiscard]] bool measures(section_result& found, const std::function<void()>& cell) const;
 
     /// Picks by pace.
     [[nodiscard]] double seconds(double quick, double usual, double full) const noexcept {

@@ -9,7 +9,7 @@
 
 #include <tranca/client.hpp>
 
-#include "measure/duel.hpp"
+#include "measure/comparison.hpp"
 #include "measure/rungs.hpp"
 #include "process/at_scope_end.hpp"
 #include "process/interrupt.hpp"
@@ -32,11 +32,11 @@ struct cost_limit {
 constexpr cost_limit cost_limits[] = {
     {"mutex", "a mutex", 1.15}, {"mutex unfenced", "a mutex without a fence", 1.05}, {"semaphore", "a semaphore", 1.2}};
 
-struct outcome_of_duel {
+struct compared_lock {
     const rung* what;
     bool is_production;
     std::string transport;
-    duel_result figures;
+    comparison_result figures;
 };
 
 // The hand-written px_lock is the common baseline, called just "raw"; the other rungs' twins are variants of it.
@@ -44,25 +44,25 @@ std::string baseline_name(const rung& what) {
     return what.name == "px_lock" ? "raw" : fmt::format("raw {}", what.name);
 }
 
-duel_result fight(const rung& what, const route& way, const stage& where, double seconds) {
+comparison_result run_comparison(const rung& what, const route& via, const stage& where, double seconds) {
     const auto key = fmt::format("{}uncontended:{}", where.redis.prefix(), what.name);
-    shared_array<duel_result> shared(1);
-    wire cleaner(way.where);
+    shared_array<comparison_result> shared(1);
+    wire cleaner(via.where);
     const at_scope_end clean{[&] { clear_rung(cleaner, key); }};
     run_workers({.size = 1,
                  .length = {},
                  .work =
-                     [&](int, baton& signs) {
+                     [&](int, run_control& control) {
                          constexpr int limit = 5;
-                         wire redis(way.where);
+                         wire redis(via.where);
                          hand_written hand(redis);
-                         const client library(way.where);
-                         signs.arrive();
-                         shared[0] =
-                             duel(what.by_hand(hand, key, limit), what.by_library(library, key, limit), seconds, signs);
+                         const client library(via.where);
+                         control.arrive();
+                         shared[0] = compare(what.by_hand(hand, key, limit), what.by_library(library, key, limit),
+                                             seconds, control);
                      },
                  .where = where.redis.is_private() ? cores{where.machine.front()} : cores{},
-                 .tick = [&where](double elapsed) { where.told.tick(elapsed); }});
+                 .tick = [&where](double elapsed) { where.status.tick(elapsed); }});
     return shared[0];
 }
 
@@ -73,34 +73,34 @@ public:
         return "acquire and release of the mutex and every rung against hand-written hiredis";
     }
 
-    void run(const stage& where, findings& found) override {
+    void run(const stage& where, section_result& found) override {
         where.redis.pin_server({where.machine.back()});
-        std::vector<outcome_of_duel> all;
-        for (const auto& way : where.redis.routes()) {
+        std::vector<compared_lock> all;
+        for (const auto& via : where.redis.routes()) {
             for (const auto& what : ladder_rungs())
-                measure({&what, false, way.transport, {}}, way, where, all, found);
+                measure({&what, false, via.transport, {}}, via, where, all, found);
             for (const auto& what : mutex_rungs())
-                measure({&what, true, way.transport, {}}, way, where, all, found);
-            measure({&semaphore_rung(), true, way.transport, {}}, way, where, all, found);
+                measure({&what, true, via.transport, {}}, via, where, all, found);
+            measure({&semaphore_rung(), true, via.transport, {}}, via, where, all, found);
             for (const auto& what : shared_rungs())
-                measure({&what, true, way.transport, {}}, way, where, all, found);
+                measure({&what, true, via.transport, {}}, via, where, all, found);
         }
     }
 
 private:
-    static void measure(outcome_of_duel one, const route& way, const stage& where, std::vector<outcome_of_duel>& all,
-                        findings& found) {
+    static void measure(compared_lock one, const route& via, const stage& where, std::vector<compared_lock>& all,
+                        section_result& found) {
         if (interrupt::requested()) return;
         const auto seconds = where.seconds(1.5, 3, 10);
-        where.told.begin(fmt::format("uncontended {} over {}", one.what->name, way.transport), seconds);
+        where.status.begin(fmt::format("uncontended {} over {}", one.what->name, via.transport), seconds);
         where.redis.check_alive();
-        if (!where.measures(found, [&] { one.figures = fight(*one.what, way, where, seconds); }))
+        if (!where.measures(found, [&] { one.figures = run_comparison(*one.what, via, where, seconds); }))
             one.figures = {.baseline_us = unknown, .contender_us = unknown, .ratio = unknown, .pairs = 0};
         all.push_back(std::move(one));
         record(all, where, found);
     }
 
-    static void record(const std::vector<outcome_of_duel>& all, const stage& where, findings& found) {
+    static void record(const std::vector<compared_lock>& all, const stage& where, section_result& found) {
         const auto& last = all.back();
         // Their baselines are told in their own rows: the mutex shares that of px_lock.
         if (!last.is_production)
@@ -111,7 +111,7 @@ private:
         found.plots = {plot_of(all)};
     }
 
-    static nlohmann::json row(const std::string& name, const outcome_of_duel& one, double us, double ratio) {
+    static nlohmann::json row(const std::string& name, const compared_lock& one, double us, double ratio) {
         return {{"primitive", name}, {"transport", one.transport}, {"us", us}, {"ratio", ratio}};
     }
 
@@ -120,7 +120,7 @@ private:
         return machine.size() > 1 ? "Client and server have a core each." : "Client and server share one core.";
     }
 
-    static table table_of(const std::vector<outcome_of_duel>& all, const stage& where) {
+    static table table_of(const std::vector<compared_lock>& all, const stage& where) {
         table made{"Uncontended acquire and release",
                    {{"primitive", true, ""},
                     {"transport", true, ""},
@@ -141,8 +141,8 @@ private:
         return made;
     }
 
-    static std::vector<claim> claims_of(std::vector<outcome_of_duel> all) {
-        std::erase_if(all, [](const outcome_of_duel& one) { return std::isnan(one.figures.ratio); });
+    static std::vector<claim> claims_of(std::vector<compared_lock> all) {
+        std::erase_if(all, [](const compared_lock& one) { return std::isnan(one.figures.ratio); });
         if (all.empty()) return {};
         std::vector<claim> claims{claim_of_rungs(all)};
         for (const auto& limit : cost_limits) {
@@ -160,8 +160,8 @@ private:
         return claims;
     }
 
-    static claim claim_of_rungs(const std::vector<outcome_of_duel>& all) {
-        const outcome_of_duel* worst = &all.front();  // a rung: they come first
+    static claim claim_of_rungs(const std::vector<compared_lock>& all) {
+        const compared_lock* worst = &all.front();  // a rung: they come first
         for (const auto& one : all) {
             if (!one.is_production && one.figures.ratio > worst->figures.ratio) worst = &one;
         }
@@ -170,7 +170,7 @@ private:
                 fmt::format("{:.3f} at worst ({} over {})", worst->figures.ratio, worst->what->name, worst->transport)};
     }
 
-    static plot plot_of(const std::vector<outcome_of_duel>& all) {
+    static plot plot_of(const std::vector<compared_lock>& all) {
         plot made{
             "What the library adds to an uncontended acquire and release",
             "Time as a multiple of the same by hand; further left is better. The line at 1.10 is the limit of a rung.",

@@ -37,7 +37,7 @@ struct piece {
 struct lane {
     int from;
     int to;
-    std::deque<piece> on_the_way{};
+    std::deque<piece> in_flight{};
     bool ended = false;  // nothing more comes in
     bool shut = false;   // and everything has left
 };
@@ -73,16 +73,16 @@ int connect_to(const endpoint& server) {
 
 class forwarder {
 public:
-    forwarder(int listener, endpoint server, std::chrono::microseconds each_way)
-        : listener_(listener), server_(std::move(server)), each_way_(each_way) {}
+    forwarder(int listener, endpoint server, std::chrono::microseconds one_way_delay)
+        : listener_(listener), server_(std::move(server)), one_way_delay_(one_way_delay) {}
 
     [[noreturn]] void run() {
         for (;;) {
             wait();
             for (auto& one : links_) {
-                for (auto& way : one.lanes) {
-                    if (happened(way.from)) take_in(way);
-                    send_due(way);
+                for (auto& stream : one.lanes) {
+                    if (happened(stream.from)) take_in(stream);
+                    send_due(stream);
                 }
             }
             if (happened(listener_)) accept_one();
@@ -95,9 +95,9 @@ private:
         watched_ = {{listener_, POLLIN, 0}};
         auto wake = steady::time_point::max();
         for (const auto& one : links_) {
-            for (const auto& way : one.lanes) {
-                if (!way.ended) watched_.push_back({way.from, POLLIN, 0});
-                if (!way.on_the_way.empty()) wake = std::min(wake, way.on_the_way.front().due);
+            for (const auto& stream : one.lanes) {
+                if (!stream.ended) watched_.push_back({stream.from, POLLIN, 0});
+                if (!stream.in_flight.empty()) wake = std::min(wake, stream.in_flight.front().due);
             }
         }
         const auto left = std::max(wake - steady::now(), steady::duration::zero());
@@ -124,23 +124,23 @@ private:
         links_.push_back({{lane{.from = client, .to = server}, lane{.from = server, .to = client}}});
     }
 
-    void take_in(lane& way) const {
+    void take_in(lane& stream) const {
         std::array<char, 16'384> room{};
-        const auto size = way.ended ? -1 : ::recv(way.from, room.data(), room.size(), MSG_DONTWAIT);
-        if (way.ended || (size < 0 && (errno == EAGAIN || errno == EINTR))) return;
-        way.ended = size <= 0;
+        const auto size = stream.ended ? -1 : ::recv(stream.from, room.data(), room.size(), MSG_DONTWAIT);
+        if (stream.ended || (size < 0 && (errno == EAGAIN || errno == EINTR))) return;
+        stream.ended = size <= 0;
         const auto length = static_cast<std::size_t>(std::max<ssize_t>(size, 0));
-        way.on_the_way.push_back({steady::now() + each_way_, std::string(room.data(), length)});
+        stream.in_flight.push_back({steady::now() + one_way_delay_, std::string(room.data(), length)});
     }
 
-    static void send_due(lane& way) {
-        while (!way.on_the_way.empty() && way.on_the_way.front().due <= steady::now()) {
-            const auto bytes = std::move(way.on_the_way.front().bytes);
-            way.on_the_way.pop_front();
-            if (!bytes.empty() && send_all(way.to, bytes)) continue;
-            ::shutdown(way.to, SHUT_WR);
-            way.shut = way.ended = true;
-            way.on_the_way.clear();
+    static void send_due(lane& stream) {
+        while (!stream.in_flight.empty() && stream.in_flight.front().due <= steady::now()) {
+            const auto bytes = std::move(stream.in_flight.front().bytes);
+            stream.in_flight.pop_front();
+            if (!bytes.empty() && send_all(stream.to, bytes)) continue;
+            ::shutdown(stream.to, SHUT_WR);
+            stream.shut = stream.ended = true;
+            stream.in_flight.clear();
         }
     }
 
@@ -166,21 +166,21 @@ private:
 
     int listener_;
     endpoint server_;
-    std::chrono::microseconds each_way_;
+    std::chrono::microseconds one_way_delay_;
     std::list<link> links_;
     std::vector<pollfd> watched_;
 };
 
 }  // namespace
 
-delaying_proxy::delaying_proxy(const endpoint& server, std::chrono::microseconds each_way) : where_(server) {
+delaying_proxy::delaying_proxy(const endpoint& server, std::chrono::microseconds one_way_delay) : where_(server) {
     where_.kind = endpoint::transport::tcp;
     where_.host = "127.0.0.1";
     const int listener = listen_on_loopback(where_.port);
     process_.emplace(child::fork([=]() -> int {
         interrupt::ignore_in_child();
         ::prctl(PR_SET_TIMERSLACK, 1UL);  // or the kernel may add 50 us to each delay
-        forwarder(listener, server, each_way).run();
+        forwarder(listener, server, one_way_delay).run();
     }));
     ::close(listener);  // it is the child's now
 }

@@ -6,7 +6,7 @@
 //     wire far(network.where());                    // each answer takes 1 ms more than over the loopback
 //
 // What is measured through it has a known distance to the server, whatever the machine's own loopback costs.
-// Promises: bytes keep their order and none is lost; each piece leaves `each_way` after it came, however many follow it; a
+// Promises: bytes keep their order and none is lost; each piece leaves `one_way_delay` after it came, however many follow it; a
 // connection that ends is ended on the other side, after the same delay. One process of its own, ended with the object.
 // Does not promise less than the time that process needs to wake up: that is part of what a measurement sees, for a bare
 // round trip as for a lock.
@@ -24,7 +24,7 @@ namespace tranca::bench {
 class delaying_proxy {
 public:
     /// Listens on a free loopback port. Throws std::system_error.
-    delaying_proxy(const endpoint& server, std::chrono::microseconds each_way);
+    delaying_proxy(const endpoint& server, std::chrono::microseconds one_way_delay);
 
     /// The same server, reached over the proxy.
     [[nodiscard]] const endpoint& where() const noexcept { return where_; }

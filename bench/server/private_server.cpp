@@ -94,7 +94,7 @@ private_server::private_server(bool is_counted)
           return become_server(folder_, port_, is_counted ? count_folder() : std::filesystem::path{});
       })) {
     try {
-        wait_until_it_answers();
+        wait_until_ready();
     } catch (...) {
         std::filesystem::remove_all(folder_);
         throw;
@@ -121,7 +121,7 @@ endpoint private_server::over_tcp() const {
     return where;
 }
 
-void private_server::wait_until_it_answers() {
+void private_server::wait_until_ready() {
     const auto deadline = std::chrono::steady_clock::now() + 120s;  // valgrind on a busy machine
     for (;;) {
         try {

@@ -37,7 +37,7 @@ public:
 
 private:
     explicit private_server(bool is_counted);
-    void wait_until_it_answers();
+    void wait_until_ready();
     [[nodiscard]] std::string last_words() const;
 
     std::filesystem::path folder_;

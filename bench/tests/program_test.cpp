@@ -112,7 +112,7 @@ TEST_F(Program, SaysForHelpWhatTheFileSays) {
 }
 
 TEST_F(Program, RefusesABadCommandLineWithTwo) {
-    const std::vector<std::vector<std::string>> bad{{"--modes", "wish"},
+    const std::vector<std::vector<std::string>> bad{{"--modes", "nonsense"},
                                                     {"--seconds", "0"},
                                                     {"--seconds", "many"},
                                                     {"--listers", "3"},

@@ -10,8 +10,8 @@
 namespace tranca::bench {
 namespace {
 
-findings some_findings() {
-    findings found;
+section_result some_result() {
+    section_result found;
     found.name = "something";
     found.rows = {{{"us", 1.5}}};
     found.tables = {{"A <table>",
@@ -44,7 +44,7 @@ TEST(Median, IsTheMiddleOfWhateverOrder) {
 }
 
 TEST(TextReport, KeepsColumnsUnderTheirHeads) {
-    EXPECT_EQ(as_text(some_findings().tables[0]),
+    EXPECT_EQ(as_text(some_result().tables[0]),
               "A <table>\n\n"
               "          | here\n"
               "name      |   us\n"
@@ -56,32 +56,32 @@ TEST(TextReport, KeepsColumnsUnderTheirHeads) {
 }
 
 TEST(TextReport, SaysMissedWhenAClaimDoesNotHold) {
-    EXPECT_EQ(as_text(some_findings().claims[0]), "ok      it is fast: 1 us\n");
-    EXPECT_EQ(as_text(some_findings().claims[1]), "MISSED  it is free: 23 us\n");
+    EXPECT_EQ(as_text(some_result().claims[0]), "ok      it is fast: 1 us\n");
+    EXPECT_EQ(as_text(some_result().claims[1]), "MISSED  it is free: 23 us\n");
 }
 
 TEST(JsonReport, HasRowsUnderTheSectionsName) {
-    const auto made = as_json({}, {some_findings()});
+    const auto made = as_json({}, {some_result()});
     EXPECT_EQ(made["something"][0]["us"], 1.5);
     EXPECT_EQ(made["claims"][1]["holds"], false);
 }
 
 TEST(HtmlReport, EscapesWhatItShows) {
-    const auto made = as_html({}, {some_findings()});
+    const auto made = as_html({}, {some_result()});
     EXPECT_NE(made.find("A &lt;table&gt;"), std::string::npos);
     EXPECT_EQ(made.find("<table>A"), std::string::npos);
     EXPECT_NE(made.find("MISSED"), std::string::npos);
 }
 
 TEST(HtmlReport, NeedsNothingBesideItself) {
-    const auto made = as_html({}, {some_findings()});
+    const auto made = as_html({}, {some_result()});
     for (const char* outside : {"<script", "<link", "src=", "@import"}) {
         EXPECT_EQ(made.find(outside), std::string::npos) << outside;
     }
 }
 
 TEST(GnuplotScript, QuotesNames) {
-    auto shown = some_findings().plots[0];
+    auto shown = some_result().plots[0];
     shown.data[0].name = "say \"hi\" \\";
     EXPECT_NE(gnuplot_script(shown).find(R"(title "say \"hi\" \\")"), std::string::npos);
 }

@@ -29,9 +29,9 @@ TEST(Workers, WorkersStartTogetherAndStopTogether) {
     const auto seconds = run_workers({.size = 3,
                                       .length = std::chrono::milliseconds(200),
                                       .work =
-                                          [&](int index, baton& signs) {
-                                              signs.arrive();
-                                              while (!signs.stopped()) {
+                                          [&](int index, run_control& control) {
+                                              control.arrive();
+                                              while (!control.stopped()) {
                                                   ++rounds[static_cast<std::size_t>(index)];
                                                   ::usleep(1000);
                                               }
@@ -44,20 +44,22 @@ TEST(Workers, WorkersStartTogetherAndStopTogether) {
 }
 
 TEST(Workers, EndsWhenTheWorkersDo) {
-    EXPECT_EQ(
-        failure_of(
-            {.size = 2, .length = {}, .work = [](int, baton& signs) { signs.arrive(); }, .where = {}, .tick = {}}),
-        "");
+    EXPECT_EQ(failure_of({.size = 2,
+                          .length = {},
+                          .work = [](int, run_control& control) { control.arrive(); },
+                          .where = {},
+                          .tick = {}}),
+              "");
 }
 
 TEST(Workers, AWorkersExceptionFailsTheRunWithItsWords) {
     const auto why = failure_of({.size = 2,
                                  .length = std::chrono::seconds(20),
                                  .work =
-                                     [](int index, baton& signs) {
-                                         signs.arrive();
+                                     [](int index, run_control& control) {
+                                         control.arrive();
                                          if (index == 1) throw std::runtime_error("out of items");
-                                         while (!signs.stopped())
+                                         while (!control.stopped())
                                              ::usleep(1000);
                                      },
                                  .where = {},
@@ -69,8 +71,8 @@ TEST(Workers, AnErrorOfTheLibrarySpoilsTheCell) {
     const worker_plan order{.size = 1,
                             .length = std::chrono::seconds(20),
                             .work =
-                                [](int, baton& signs) {
-                                    signs.arrive();
+                                [](int, run_control& control) {
+                                    control.arrive();
                                     throw error(errc::timeout, "GET \"a\"");
                                 },
                             .where = {},
@@ -82,8 +84,8 @@ TEST(Workers, AKilledWorkerFailsTheRun) {
     const auto why = failure_of({.size = 1,
                                  .length = std::chrono::seconds(20),
                                  .work =
-                                     [](int, baton& signs) {
-                                         signs.arrive();
+                                     [](int, run_control& control) {
+                                         control.arrive();
                                          ::raise(SIGKILL);
                                      },
                                  .where = {},
@@ -94,7 +96,7 @@ TEST(Workers, AKilledWorkerFailsTheRun) {
 TEST(Workers, AWorkerThatFailsBeforeItArrivesFailsTheRunToo) {
     const auto why = failure_of({.size = 2,
                                  .length = std::chrono::seconds(20),
-                                 .work = [](int, baton&) { throw std::runtime_error("cannot connect"); },
+                                 .work = [](int, run_control&) { throw std::runtime_error("cannot connect"); },
                                  .where = {},
                                  .tick = {}});
     EXPECT_NE(why.find("cannot connect"), std::string::npos);

@@ -54,7 +54,7 @@ struct plot {
     std::string partner;         ///< Plots with the same partner stand side by side; empty: alone.
 };
 
-struct findings {
+struct section_result {
     std::string name;  ///< Of the section: the key of its rows in the JSON file.
     nlohmann::json rows = nlohmann::json::array();
     std::vector<table> tables;

@@ -7,11 +7,11 @@
 // quarter did, do not count.
 
 #include "measure/block.hpp"
-#include "process/baton.hpp"
+#include "process/run_control.hpp"
 
 namespace tranca::bench {
 
-struct duel_result {
+struct comparison_result {
     double baseline_us = 0;  ///< Medians.
     double contender_us = 0;
     double ratio = 0;  ///< Of contender to baseline.
@@ -19,6 +19,7 @@ struct duel_result {
 };
 
 /// For so many seconds, or until the stop sign.
-[[nodiscard]] duel_result duel(const cycle& baseline, const cycle& contender, double seconds, const baton& signs);
+[[nodiscard]] comparison_result compare(const cycle& baseline, const cycle& contender, double seconds,
+                                        const run_control& control);
 
 }  // namespace tranca::bench

@@ -1,4 +1,4 @@
-#include "measure/duel.hpp"
+#include "measure/comparison.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -39,7 +39,7 @@ std::vector<pair> undisturbed(const std::vector<pair>& pairs) {
     return kept.empty() ? pairs : kept;
 }
 
-duel_result judge(const std::vector<pair>& pairs) {
+comparison_result judge(const std::vector<pair>& pairs) {
     std::vector<double> baseline, contender, ratios;
     for (const auto& [one, other] : undisturbed(pairs)) {
         baseline.push_back(one);
@@ -51,12 +51,12 @@ duel_result judge(const std::vector<pair>& pairs) {
 
 }  // namespace
 
-duel_result duel(const cycle& baseline, const cycle& contender, double seconds, const baton& signs) {
+comparison_result compare(const cycle& baseline, const cycle& contender, double seconds, const run_control& control) {
     static_cast<void>(time_block(baseline, warm_up));
     static_cast<void>(time_block(contender, warm_up));
     std::vector<pair> pairs;
     const auto end = std::chrono::steady_clock::now() + std::chrono::duration<double>(seconds);
-    while (std::chrono::steady_clock::now() < end && !signs.stopped()) {
+    while (std::chrono::steady_clock::now() < end && !control.stopped()) {
         const bool baseline_first = pairs.size() % 2 == 0;
         const auto first = time_block(baseline_first ? baseline : contender, cycles);
         const auto second = time_block(baseline_first ? contender : baseline, cycles);
