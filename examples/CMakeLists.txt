@@ -9,8 +9,8 @@ set(examples
     marketplace
     five_at_a_time
     ladder_five_at_a_time
-    streaming_slot
-    ladder_streaming_slot
+    streaming_permit
+    ladder_streaming_permit
     two_items_in_order
     transfer_at_once
     cluster_slots

@@ -32,7 +32,7 @@ awaitable<void> pause(std::chrono::microseconds time) {
     co_await timer.async_wait(use_awaitable);
 }
 
-// Each line names an item. The answer is "sold" or "busy".
+// Each line names an item. The reply is "sold" or "busy".
 awaitable<void> serve(tcp::socket socket, const tranca::client& redis) {
     std::string input;
     for (;;) {
@@ -45,8 +45,8 @@ awaitable<void> serve(tcp::socket socket, const tranca::client& redis) {
             --at_once;
             ++sold;
         });
-        const std::string answer = done ? "sold\n" : "busy\n";
-        co_await asio::async_write(socket, asio::buffer(answer), use_awaitable);
+        const std::string reply = done ? "sold\n" : "busy\n";
+        co_await asio::async_write(socket, asio::buffer(reply), use_awaitable);
     }
 }
 
@@ -59,10 +59,10 @@ awaitable<void> accept(tcp::acceptor& acceptor, const tranca::client& redis) {
 awaitable<void> buy(tcp::endpoint server, int times) {
     tcp::socket socket{co_await asio::this_coro::executor};
     co_await socket.async_connect(server, use_awaitable);
-    std::string answer;
+    std::string reply;
     for (int i = 0; i < times; ++i) {
         co_await asio::async_write(socket, asio::buffer("lamp\n", 5), use_awaitable);
-        answer.erase(0, co_await asio::async_read_until(socket, asio::dynamic_buffer(answer), '\n', use_awaitable));
+        reply.erase(0, co_await asio::async_read_until(socket, asio::dynamic_buffer(reply), '\n', use_awaitable));
     }
 }
 

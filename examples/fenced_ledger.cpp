@@ -47,7 +47,7 @@ int main(int argc, char** argv) try {
     std::cout << "the fence grew: " << (*successor.fence() > *sleeper.fence() ? "yes" : "no") << '\n';
     std::cout << "successor's write: " << (add(elsewhere, *successor.fence(), 10) ? "done" : "refused") << '\n';
 
-    std::cout << "sleeper believes it holds: " << (sleeper ? "yes" : "no") << '\n';
+    std::cout << "sleeper's guard is valid: " << (sleeper ? "yes" : "no") << '\n';
     std::cout << "sleeper's late write: " << (add(here, *sleeper.fence(), 1) ? "done" : "refused") << '\n';
 
     here.command("DEL", "example:ledger");

@@ -15,12 +15,12 @@ namespace {
 
 // Puts one through, if there is room.
 void put_through(const tranca::semaphore& lines, const std::string& who, std::vector<tranca::guard>& running) {
-    auto place = lines.try_acquire();
-    std::cout << who << (place ? ": put through on line" : ": refused");
-    if (place) {
-        for (const auto number : place.permits())
+    auto held = lines.try_acquire();
+    std::cout << who << (held ? ": put through on line" : ": refused");
+    if (held) {
+        for (const auto number : held.permits())
             std::cout << ' ' << number;
-        running.push_back(std::move(place));
+        running.push_back(std::move(held));
     }
     std::cout << '\n';
 }

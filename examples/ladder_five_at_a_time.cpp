@@ -20,10 +20,10 @@ int main(int argc, char** argv) try {
 
     std::vector<tranca::guard> running;
     for (int call = 1; call <= 9; ++call) {
-        if (call == 8) running.pop_back();  // one hangs up: its guard gives the slot back
-        auto slot = calls.try_acquire();
-        std::cout << "call " << call << (slot ? ": put through\n" : ": refused, five are running\n");
-        if (slot) running.push_back(std::move(slot));
+        if (call == 8) running.pop_back();  // one hangs up: its guard gives the permit back
+        auto permit = calls.try_acquire();
+        std::cout << "call " << call << (permit ? ": put through\n" : ": refused, five are running\n");
+        if (permit) running.push_back(std::move(permit));
     }
 
     running.clear();

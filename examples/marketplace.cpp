@@ -25,7 +25,7 @@ std::string account(const std::string& user) { return "example:user:" + user; }
 // Fine-grained: who trades another item does not wait.
 tranca::mutex lock_of(const tranca::client& redis, const std::string& offer) { return {redis, market + ":" + offer}; }
 
-int number(const tranca::reply& answer) { return answer.is_nil() ? -1 : std::stoi(std::string{answer.text()}); }
+int number(const tranca::reply& value) { return value.is_nil() ? -1 : std::stoi(std::string{value.text()}); }
 
 bool list_item(tranca::client& redis, const std::string& item, const std::string& seller, int price) {
     const std::string offer = item + "." + seller;

@@ -1,6 +1,6 @@
-// A slot for as long as the work lasts: it is renewed behind the scenes, and the work stops when it is lost all the same.
+// A permit for as long as the work lasts: it is renewed behind the scenes, and the work stops when it is lost all the same.
 //
-//     streaming_slot [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     streaming_permit [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 
 #include <chrono>
 #include <cstdlib>
@@ -14,10 +14,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Sends chunks while it has the slot; returns how many.
-int stream(const tranca::guard& slot, int chunks) {
+// Sends chunks while it has the permit; returns how many.
+int stream(const tranca::guard& permit, int chunks) {
     for (int sent = 0; sent < chunks; ++sent) {
-        if (!slot) return sent;
+        if (!permit) return sent;
         std::this_thread::sleep_for(100ms);  // sends a chunk
     }
     return chunks;
@@ -28,7 +28,7 @@ int stream(const tranca::guard& slot, int chunks) {
 int main(int argc, char** argv) try {
     const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
-    // A stream that crashes gives its slot back after the ttl; one that runs keeps it, renewed three times as often.
+    // A stream that crashes gives its permit back after the ttl; one that runs keeps it, renewed three times as often.
     const tranca::semaphore streams{redis, "example:streams", 2, {.lease = {.ttl = 1s}}};
 
     const auto film = streams.acquire();
@@ -37,7 +37,7 @@ int main(int argc, char** argv) try {
     const auto match = streams.acquire();
     std::cout << "match: " << stream(match, 5) << " chunks of 5\n";
     redis.command("DEL", "semaphore:example:streams");  // an operator throws everybody out
-    std::cout << "match: " << (stream(match, 25) < 25 ? "stopped" : "went on") << ", its slot is lost\n";
+    std::cout << "match: " << (stream(match, 25) < 25 ? "stopped" : "went on") << ", its permit is lost\n";
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

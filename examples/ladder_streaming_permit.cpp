@@ -1,6 +1,6 @@
-// A slot kept by hand: the work loop extends it, and stops when it is lost. streaming_slot leaves that to tranca::semaphore.
+// A permit kept by hand: the work loop extends it, and stops when it is lost. streaming_permit leaves that to tranca::semaphore.
 //
-//     ladder_streaming_slot [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     ladder_streaming_permit [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 
 #include <chrono>
 #include <cstdlib>
@@ -14,21 +14,21 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr auto ttl = 2s;  // a stream that crashes gives its slot back after that
+constexpr auto ttl = 2s;  // a stream that crashes gives its permit back after that
 
-// Asks for the whole ttl again. False: lost, somebody else may have the slot.
-bool keep(tranca::guard& slot) {
+// Asks for the whole ttl again. False: lost, somebody else may have the permit.
+bool keep(tranca::guard& permit) {
     try {
-        return slot.extend();
+        return permit.extend();
     } catch (const tranca::error&) {
-        return static_cast<bool>(slot);  // no answer: the lease runs on as it was
+        return static_cast<bool>(permit);  // no reply: the lease runs on as it was
     }
 }
 
-// Sends chunks while it has the slot; returns how many.
-int stream(tranca::guard& slot, int chunks) {
+// Sends chunks while it has the permit; returns how many.
+int stream(tranca::guard& permit, int chunks) {
     for (int sent = 0; sent < chunks; ++sent) {
-        const bool ours = sent % 5 == 0 ? keep(slot) : static_cast<bool>(slot);  // asks four times in a ttl
+        const bool ours = sent % 5 == 0 ? keep(permit) : static_cast<bool>(permit);  // asks four times in a ttl
         if (!ours) return sent;
         std::this_thread::sleep_for(100ms);  // sends a chunk
     }
@@ -48,7 +48,7 @@ int main(int argc, char** argv) try {
     auto match = streams.acquire();
     std::cout << "match: " << stream(match, 5) << " chunks of 10\n";
     redis.command("DEL", "example:streams");  // an operator throws everybody out
-    std::cout << "match: " << stream(match, 5) << " more, its slot is lost\n";
+    std::cout << "match: " << stream(match, 5) << " more, its permit is lost\n";
 
     redis.command("DEL", "example:streams:owner", "example:streams:counter");
     return EXIT_SUCCESS;
