@@ -2,7 +2,7 @@
 //
 //     std_scoped_lock [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 //
-// std::scoped_lock cannot tell that a lease ran out while it was held. require() can.
+// std::scoped_lock cannot detect that a lease ran out while it was held. require() can.
 
 #include <chrono>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-// Counters for everything that happens to locks, and a loss that is told while the work runs.
+// Counters for everything that happens to locks, and a loss that is reported while the work runs.
 //
 //     watched_lock [URL]         or REDIS_URL; redis://localhost:6379 if neither is given
 
@@ -39,7 +39,7 @@ int main(int argc, char** argv) try {
     }
     {
         const auto held = report.acquire();
-        const auto watched = held.lost();  // from here on a loss is counted before it is told
+        const auto watched = held.lost();  // from here on a loss is counted before it is reported
         report.force_release();            // what an operator may do
         std::cout << "taken away: " << (work(held, 10s) ? "done" : "lost") << '\n';
     }

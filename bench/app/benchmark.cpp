@@ -66,7 +66,7 @@ void print_end(const run_facts& facts, const std::vector<section_result>& all) {
         is_spoilt = is_spoilt || !section.spoilt.empty();
     }
     if (is_spoilt)
-        fmt::print("A spoilt cell has no figures: the machine was too busy to answer in time. The others are valid.\n");
+        fmt::print("A spoilt cell has no figures: the machine was too busy to reply in time. The others are valid.\n");
     for (const auto& section : all) {
         for (const auto& one : section.failures)
             fmt::print("FAILED  {}: {}\n", section.name, one);

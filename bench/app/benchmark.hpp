@@ -6,7 +6,7 @@
 
 namespace tranca::bench {
 
-/// The exit code. What was measured is told however the run ends.
+/// The exit code. What was measured is reported however the run ends.
 int run_benchmark(const options& wanted);
 
 }  // namespace tranca::bench

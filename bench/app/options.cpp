@@ -17,7 +17,7 @@ constexpr const char* about =
     "for\n"
     "a bad command line; 128 + signal if interrupted. A claim that is MISSED does not change it, since machines "
     "differ,\n"
-    "nor does a cell that is SPOILT, because the machine was too busy to answer in time.";
+    "nor does a cell that is SPOILT, because the machine was too busy to reply in time.";
 
 std::vector<std::shared_ptr<section>> chosen_from(const std::vector<std::string>& names) {
     auto sections = all_sections();

@@ -51,8 +51,7 @@ claim few_requests(const contest_result& one) {
 
 claim fair(const contest_result& one) {
     constexpr double most = 1.5;
-    return {"of those who want a mutex nobody gets it more than 1.5 times as often as anybody else",
-            fairness(one) <= most,
+    return {"no client gets a mutex more than 1.5 times as often as any other client", fairness(one) <= most,
             fmt::format("{:.2f} at worst ({}: {} to {})", fairness(one), size_of(one.setting), one.most, one.fewest)};
 }
 

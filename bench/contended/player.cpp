@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view name_of(release_result result) noexcept {
     if (result == release_result::expired) return "no longer held";
-    return result == release_result::taken ? "somebody else's" : "in doubt (no answer)";
+    return result == release_result::taken ? "somebody else's" : "in doubt (no reply)";
 }
 
 // As the ladder's px_lock does it, whose defaults these are.

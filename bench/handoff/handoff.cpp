@@ -19,7 +19,7 @@ constexpr int over = -1;
 
 std::int64_t nanoseconds_now() { return std::chrono::nanoseconds(steady::now().time_since_epoch()).count(); }
 
-// What the two processes tell each other. Each sign is the number of the round it belongs to.
+// State that the two processes share. Each value is the number of the round it belongs to.
 struct shared_rounds {
     std::atomic<int> held{0};                  // the holder has the lock; or `over`
     std::atomic<int> asking{0};                // the other is about to ask for it

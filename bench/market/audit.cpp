@@ -31,7 +31,7 @@ public:
 private:
     template <class... Values>
     void violated(fmt::format_string<Values...> text, Values&&... values) {
-        // A broken market would break a thousand times: the first few tell the story.
+        // A broken market would break a thousand times: the first few are enough.
         if (violations_.size() < 10) violations_.push_back(fmt::format(text, std::forward<Values>(values)...));
     }
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // The whole trade as one Lua script: one round trip, no lock, no retry. Redis runs a script alone, so this is the floor
-// the other modes are seen against - and the right answer wherever everything that is touched lies on one Redis.
+// the other modes are seen against - and the right choice wherever everything that is touched lies on one Redis.
 
 #include "market/trader.hpp"
 #include "raw/wire.hpp"

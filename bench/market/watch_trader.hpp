@@ -1,7 +1,7 @@
 #pragma once
 
 // Optimistic: WATCH what the trade depends on, look at it, MULTI/EXEC; EXEC does nothing if it was touched meanwhile.
-// The commands and round trips of a purchase are those of the book's listing 4.6 (each question travels alone, the
+// The commands and round trips of a purchase are those of the book's listing 4.6 (each request travels alone, the
 // transaction as one pipeline). All buyers watch the one market key, which every listing touches: that is the collapse
 // table 6.1 shows.
 

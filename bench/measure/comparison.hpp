@@ -3,7 +3,7 @@
 // Two ways to do the same, timed against each other so that what the machine does meanwhile hits both alike.
 //
 // Short blocks of one and of the other alternate, and so does who goes first; each pair of blocks gives one ratio, and the
-// median of the ratios is the answer. Pairs that another process disturbed, which took half as long again as the faster
+// median of the ratios is the result. Pairs that another process disturbed, which took half as long again as the faster
 // quarter did, do not count.
 
 #include "measure/block.hpp"

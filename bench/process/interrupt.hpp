@@ -1,8 +1,8 @@
 #pragma once
 
-// Ctrl-C, SIGTERM and a closed terminal turned into a question that the benchmark asks between two steps.
+// Ctrl-C, SIGTERM and a closed terminal turned into a flag that the benchmark reads between two steps.
 //
-// The first signal sets the answer to yes; the signal's default action is restored by it, so that a second one
+// The first signal sets the flag; the signal's default action is restored by it, so that a second one
 // ends the process at once (its children die with it). Children call interrupt::ignore_in_child(): the terminal
 // sends Ctrl-C to the whole group, but only the parent decides what ends when.
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The start and stop control that a workers of worker processes shares with its parent, in shared memory.
+// The start and stop control that a group of worker processes shares with its parent, in shared memory.
 //
 // A worker calls arrive() when it is connected and returns from it when all of its workers are; it works until stopped().
 // Promises no more than that: no ordering between workers.

@@ -62,7 +62,7 @@ public:
     }
     void append(const request& commands);
 
-    /// The reply to the oldest command that has not been answered.
+    /// The reply to the oldest command that has no reply yet.
     raw_reply next();
 
     [[nodiscard]] redisContext* context() const noexcept { return context_.get(); }

@@ -33,7 +33,7 @@ struct renewals_result {
     int threads = 0;
     int connections = 0;
     std::uint64_t renewals = 0;
-    std::uint64_t lost = 0;      ///< Told by the library as lost, or not ours any more when they were released.
+    std::uint64_t lost = 0;      ///< Reported by the library as lost, or not ours any more when they were released.
     std::uint64_t missed = 0;    ///< Guards that did not hold at the end.
     double least_left_ms = 0;    ///< Of any lease, at any moment; below zero: it was over.
     double processor_share = 0;  ///< Of one core, for all renewals together.

@@ -28,24 +28,23 @@ nlohmann::json renewals_row(const renewals_result& measured) {
 }
 
 table renewals_table(const renewals_result& measured) {
-    return {
-        fmt::format("Many locks held by one process, renewed every {} ms for {:.1f} s",
-                    measured.setting.ttl.count() / 3, measured.seconds),
-        {{"guards", false, ""},
-         {"threads", false, ""},
-         {"connections", false, ""},
-         {"renewals", false, ""},
-         {"lost", false, ""},
-         {"missed", false, ""},
-         {"least left", false, ""},
-         {"processor", false, ""}},
-        {{whole(measured.setting.guards), whole(measured.threads), whole(measured.connections),
-          whole(measured.renewals), whole(measured.lost), whole(measured.missed),
-          fmt::format("{:.0f} ms of {}", measured.least_left_ms, measured.setting.ttl.count()),
-          fmt::format("{:.0f} %", 100 * measured.processor_share)}},
-        {"threads: of the process, with the one that acquired. missed: guards that did not hold at the end.",
-         "least left: how near any lease came to the end its holder believes in, a tenth of the ttl before Redis may "
-         "expire the key. processor: of one core, for the renewals."}};
+    return {fmt::format("Many locks held by one process, renewed every {} ms for {:.1f} s",
+                        measured.setting.ttl.count() / 3, measured.seconds),
+            {{"guards", false, ""},
+             {"threads", false, ""},
+             {"connections", false, ""},
+             {"renewals", false, ""},
+             {"lost", false, ""},
+             {"missed", false, ""},
+             {"least left", false, ""},
+             {"processor", false, ""}},
+            {{whole(measured.setting.guards), whole(measured.threads), whole(measured.connections),
+              whole(measured.renewals), whole(measured.lost), whole(measured.missed),
+              fmt::format("{:.0f} ms of {}", measured.least_left_ms, measured.setting.ttl.count()),
+              fmt::format("{:.0f} %", 100 * measured.processor_share)}},
+            {"threads: of the process, with the one that acquired. missed: guards that did not hold at the end.",
+             "least left: how near any lease came to its holder's safe_until(), a tenth of the ttl before Redis may "
+             "expire the key. processor: of one core, for the renewals."}};
 }
 
 claim renewals_claim(const renewals_result& measured) {

@@ -10,7 +10,7 @@
 namespace tranca::bench {
 namespace {
 
-// Colours that people with any colour vision tell apart (Okabe and Ito).
+// Colours that people with any colour vision can distinguish (Okabe and Ito).
 constexpr std::array<const char*, 6> colours{"#d55e00", "#e69f00", "#009e73", "#0072b2", "#cc79a7", "#56b4e9"};
 
 const char* colour(std::size_t i) { return colours[i % colours.size()]; }

@@ -1,6 +1,6 @@
 #pragma once
 
-// Tells on stderr what is being measured: on a terminal one line that is rewritten, otherwise a line for each step.
+// Reports on stderr what is being measured: on a terminal one line that is rewritten, otherwise a line for each step.
 
 #include <string>
 

@@ -40,7 +40,7 @@ constexpr auto time_limit = 50ms;
 using endpoints = std::vector<endpoint>;
 
 /// Redlock by hand, as short as it can be: SET NX PX (fenced: and XADD) and a compare-and-delete on every
-/// node, written to all before any answer is read, every answer looked at.
+/// node, written to all before any reply is read, every reply checked.
 class raw_quorum {
 public:
     explicit raw_quorum(const endpoints& where) {
@@ -300,7 +300,7 @@ private:
                     {"tranca", false, ""},
                     {"ratio", false, ""}},
                    {},
-                   {"By hand: plain hiredis, every answer looked at, a fresh token each. All masters and the client "
+                   {"By hand: plain hiredis, every reply checked, a fresh token each. All masters and the client "
                     "share one core; "
                     "the network is five proxies that run anywhere."}};
         for (const auto& one : cases)

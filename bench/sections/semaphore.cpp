@@ -1,4 +1,4 @@
-// What a semaphore's acquire and release costs against the number of those who hold it already.
+// What a semaphore's acquire and release costs against the number of its holders.
 
 #include <cmath>
 #include <iterator>
@@ -107,7 +107,7 @@ private:
     }
 
     static table table_of(const std::vector<cost>& all, const stage& where) {
-        table made{"Semaphore: acquire and release against those who hold it", {{"primitive", true, ""}}, {}, {}};
+        table made{"Semaphore: acquire and release against the number of holders", {{"primitive", true, ""}}, {}, {}};
         for (const int holders : crowds)
             made.columns.push_back({with_commas(static_cast<unsigned>(holders)) + " holders", false, ""});
         for (const auto& one : all) {

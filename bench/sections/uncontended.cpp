@@ -102,7 +102,7 @@ private:
 
     static void record(const std::vector<compared_lock>& all, const stage& where, section_result& found) {
         const auto& last = all.back();
-        // Their baselines are told in their own rows: the mutex shares that of px_lock.
+        // Their baselines are reported in their own rows: the mutex shares that of px_lock.
         if (!last.is_production)
             found.rows.push_back(row(baseline_name(*last.what), last, last.figures.baseline_us, 1.0));
         found.rows.push_back(row(std::string(last.what->name), last, last.figures.contender_us, last.figures.ratio));

@@ -27,7 +27,7 @@ namespace {
 
 using steady = std::chrono::steady_clock;
 
-// A piece that is on its way; an empty one is the end of the stream.
+// A piece in flight; an empty one is the end of the stream.
 struct piece {
     steady::time_point due;
     std::string bytes;

@@ -3,7 +3,7 @@
 // A network that takes its time: passes connections on to a server and keeps every piece for a while in each direction.
 //
 //     const delaying_proxy network(redis.over_tcp(), 500us);
-//     wire far(network.where());                    // each answer takes 1 ms more than over the loopback
+//     wire far(network.where());                    // each reply takes 1 ms more than over the loopback
 //
 // What is measured through it has a known distance to the server, whatever the machine's own loopback costs.
 // Promises: bytes keep their order and none is lost; each piece leaves `one_way_delay` after it came, however many follow it; a

@@ -16,7 +16,7 @@ namespace tranca::bench {
 
 class private_server {
 public:
-    /// Starts it and waits until it answers. Throws std::runtime_error with the server's own words.
+    /// Starts it and waits until it replies. Throws std::runtime_error with the server's own words.
     private_server() : private_server(false) {}
 
     /// One whose instructions valgrind counts. It is some fifty times slower.

@@ -45,7 +45,7 @@ TEST(Cell, FailsWhenTheServerDies) {
         try {
             wire(redis.usual_route().where).ask("SHUTDOWN", "NOSAVE");
         } catch (const std::runtime_error&) {
-            // It hangs up without an answer.
+            // It hangs up without a reply.
         }
     };
     EXPECT_ANY_THROW(run_cell({1, 1, mode::fine}, redis, {.seconds = 5, .workers = {}, .tick = kill_it}));

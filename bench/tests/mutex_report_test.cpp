@@ -1,4 +1,4 @@
-// What the sections about the mutex tell people and programs.
+// What the sections about the mutex report to people and programs.
 
 #include <gtest/gtest.h>
 

@@ -118,7 +118,7 @@ TEST_F(Async, AThousandCoroutinesThatWantOneNameShareAConnection) {
     for (int i = 0; i < count; ++i)
         use();
     EXPECT_TRUE(events.run_until(60s, [&] { return served == count; }));
-    EXPECT_LE(server.foreign_connections(), 2) << "one for those who wait, one that is idle";
+    EXPECT_LE(server.foreign_connections(), 2) << "one for the waiters, one that is idle";
 }
 
 // Whatever it was doing: nothing is held afterwards, nobody sleeps on the server, and the next one gets the lock at once.

@@ -22,8 +22,7 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
                            held.push_back(std::move(mine));
                        });
     ASSERT_TRUE(asleep(count));
-    EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; }))
-        << "I/O, and who tells of a lost lease";
+    EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; })) << "I/O, and the notifier";
 
     // At rest: a long wait asks less often.
     const auto sent = [&] { return raw.calls("blpop") + raw.calls("evalsha"); };

@@ -1,5 +1,5 @@
 // A master dies or falls silent, and a replica takes its place: waits go on, what was replicated is renewed there, and where
-// asynchronous replication lets two in, their fences tell them apart.
+// asynchronous replication lets two in, their fences show which is newer.
 #include "cluster/cluster_fixture.hpp"
 
 namespace tranca::testing {
@@ -48,7 +48,7 @@ TEST_P(ClusterFailover, IsOutlivedByHoldersAndWaits) {
     EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(master); }));
     set.wait_in_sync();
     GetParam().begin(master);
-    EXPECT_TRUE(late.try_acquire_for(120s));  // by who comes in the middle of it
+    EXPECT_TRUE(late.try_acquire_for(120s));  // a client that starts during the failover
     set.wait_for_failover(master, hash_slot(name));
     for (auto* const each : {&held, &permit, &reader, &apart}) {
         const auto until = each->safe_until();
@@ -71,7 +71,7 @@ INSTANTIATE_TEST_SUITE_P(OfAMaster, ClusterFailover,
                                            loss{"Replaced", replace}),
                          [](const auto& shown) { return shown.param.name; });
 
-// The replica has not heard of the grant when it is promoted: two hold one name, for a while.
+// The replica has not received the grant when it is promoted: two hold one name, for a while.
 TEST_F(ClusterFailover, WithoutTheLastWritesIsToldByTheFences) {
     const auto name = name_at(0);
     auto& master = owner_of(name);

@@ -66,7 +66,7 @@ TEST_F(ClusterPrimitives, AreRenewedThoughOneNodeIsSilent) {
     EXPECT_TRUE(is_renewed(held[0]));
 }
 
-// Nobody answers is not the same as somebody holds it, and ends in time.
+// Without any reply the wait ends in time, with an error and not with "busy".
 TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
     const client hasty{set.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     const mutex lock{hasty, name_at(0), {.lease = {.ttl = 60s}}};

@@ -127,7 +127,7 @@ TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
     EXPECT_LT(since.elapsed(), 3s);  // six times a second otherwise
 }
 
-/// Serves all slots, and answers `word` to everything else.
+/// Serves all slots, and replies `word` to everything else.
 class ClusterNonsense : public ::testing::Test {
 protected:
     void reply_with(const std::string& word, std::uint16_t owner) {

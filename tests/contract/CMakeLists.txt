@@ -31,7 +31,7 @@ tranca_warnings(contract_exit_program)
 add_dependencies(contract_test contract_exit_program)
 target_compile_definitions(contract_test PRIVATE TRANCA_EXIT_PROGRAM="$<TARGET_FILE:contract_exit_program>")
 
-# What goes wrong outside: the server and the way to it.
+# What goes wrong outside: the server and the connection to it.
 tranca_add_test(
   contract_faults_test
   $<TARGET_OBJECTS:contract_models>

@@ -10,7 +10,7 @@
 
 namespace tranca::testing {
 
-/// The events a client told of.
+/// The events that a client reported.
 class event_log {
 public:
     [[nodiscard]] client_options options() {

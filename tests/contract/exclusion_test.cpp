@@ -101,7 +101,7 @@ TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
     for (const auto ttl : {1ms, 5ms, 300ms, 999ms, 1500ms}) {
         raw.flush();
         guard held;
-        // A very short lease may be over when its answer comes; that is said as a failure, never as a guard.
+        // A very short lease may be over when its reply comes. That is an error, never a guard.
         if (const auto late = thrown_by([&] { held = make({.ttl = ttl}).try_acquire(); })) {
             EXPECT_EQ(late->reason(), errc::timeout);
             EXPECT_LE(ttl, 5ms);
@@ -129,7 +129,7 @@ TEST_P(Expiry, IsOverForItsHolderBeforeAnotherGetsIn) {
     while (!end.expired()) {
         guard held;
         guard next;
-        // An answer may come too late.
+        // A reply may come too late.
         static_cast<void>(thrown_by([&] { held = mine.try_acquire(); }));
         while (!next && !end.expired())
             static_cast<void>(thrown_by([&] { next = rivals.try_acquire(); }));

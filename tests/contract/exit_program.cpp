@@ -48,7 +48,7 @@ int main(int argc, char** argv) {
     if (argc != 3) return 2;
     auto& where = redis(argv[1]);
     held() = tranca::ladder::px_lock{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
-    if (held().lost().stop_requested()) return 3;  // starts the timer thread, which must not be in the way
+    if (held().lost().stop_requested()) return 3;  // starts the timer thread, which must not block the exit
     const std::string_view how = argv[2];
     for (const auto* const command : {"NOSUCHCOMMAND", "SHUTDOWN"})
         try {

@@ -1,4 +1,4 @@
-// The loss of a lease is told before the key can expire, even by a server that says nothing; once, and only then.
+// The loss of a lease is reported once, before the key can expire, even if the server never replies.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {

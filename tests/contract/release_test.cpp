@@ -1,4 +1,4 @@
-// Every way a release can go, told apart, and none of them twice.
+// Every result of a release. No lock is released twice.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -69,7 +69,7 @@ TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
         EXPECT_LT(since_start.elapsed(), 1s);
     }
     EXPECT_EQ(log.count(event::kind::release_unknown), 1) << log.text();
-    // What was sent first runs when the server goes on, so that the second finds nothing left: once it is answered in
+    // What was sent first runs when the server goes on, so that the second finds nothing left: once a reply comes in
     // so short a time.
     EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
     EXPECT_THAT(keys_left(), IsEmpty());

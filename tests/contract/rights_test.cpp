@@ -6,7 +6,7 @@ namespace {
 
 class Rights : public contract {
 protected:
-    /// Such an account either gets everything done or is told so by the first attempt, which leaves nothing behind.
+    /// Such an account either gets everything done or gets an error from the first attempt, which leaves nothing behind.
     void works_or_fails_early(const account& user, const std::string& lacking) {
         const client limited{user.url()};
         guard held;
@@ -17,7 +17,7 @@ protected:
             EXPECT_EQ(std::string{failure->what()}.find(user.password()), std::string::npos);
         } else {
             ASSERT_TRUE(held) << lacking;
-            // The ladder's are renewed by hand only, and then told.
+            // The ladder's are renewed by hand only, and extend() then throws.
             if (!of.polls) {
                 EXPECT_FALSE(thrown_by([&] { EXPECT_TRUE(held.extend()); })) << "lost without " << lacking;
             }
@@ -46,7 +46,7 @@ TEST_P(Rights, WithoutAnyOneCommandAreEnoughOrToldAtOnce) {
         works_or_fails_early(without(server, {command}), command);
 }
 
-// Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which does not tell.
+// Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which cannot check rights in a script.
 TEST_P(Rights, ToGiveBackAndToRenewAreTriedWhileAnotherHoldsToo) {
     const bool can_check = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
     if (of.polls || !can_check) return;
@@ -137,7 +137,7 @@ TEST_F(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
     EXPECT_LE(raw.pttl("lock:thing"), 5'000);
 }
 
-// TTL answers 0 in the last half second of a lock: that one has a time, though the book's first printing renewed it.
+// TTL returns 0 in the last half second of a lock: that one has a time, though the book's first printing renewed it.
 TEST_F(KeyWithoutTtl, IsNotTakenForOneThatIsAboutToExpire) {
     client redis{server.url()};
     const ladder::timeout_lock lock{redis, "thing", {.lease = {.ttl = 60s}}};

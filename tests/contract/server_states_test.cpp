@@ -1,4 +1,4 @@
-// A server that is not well: what passes is waited out, what does not is told, nothing is left behind.
+// A wait outlasts a temporary server error, and any other error is thrown. Nothing is left behind.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -11,7 +11,7 @@ protected:
         return call_after(100ms, [&state] { state.end(); });
     }
 
-    /// A wait outlives the state; without time it is told as what it is, and leaves nothing.
+    /// A wait outlives the state. A short attempt fails with `reason`, and leaves nothing.
     void passes(fault (*begin)(redis_server&), errc reason) {
         const auto primitive = make();
         warm_up(primitive);

@@ -94,7 +94,7 @@ TEST_P(ManyThreads, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
         const deadline end{20s};
         for (int entered = 0; entered < 15 && !end.expired();) {
             guard held;
-            // Cut twice in a row is an error that is told; what matters is that nobody is let in beside another.
+            // Cut twice in a row is an error. What matters is that nobody is let in beside another.
             static_cast<void>(thrown_by([&] { held = primitive.try_acquire_for(60s); }));
             if (!held) continue;
             const overlap_scope inside{overlap};
@@ -127,7 +127,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
 
 SUITE_OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
-// Timers, tellers, releases and destructions of guards and clients in every order.
+// Timers, notifiers, releases and destructions of guards and clients in every order.
 TEST_P(WatchedByThreads, GuardsMayGoAtTheMomentTheyAreLost) {
     on_threads([&](std::size_t worker) {
         std::mt19937_64 random{seed("loss " + std::to_string(worker))};
@@ -158,7 +158,7 @@ TEST_P(WatchedByThreads, ManyLeasesCostTwoThreadsAndNoMoreConnectionsThanThreads
     std::string line;
     while (std::getline(status, line) && !line.starts_with("Threads:")) {
     }
-    EXPECT_LE(std::stoi(line.substr(8)), 8) << "the kit's own threads included";
+    EXPECT_LE(std::stoi(line.substr(8)), 8) << "the test's own threads included";
     EXPECT_LE(server.foreign_connections(), 2);
 }
 

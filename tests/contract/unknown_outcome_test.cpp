@@ -1,4 +1,4 @@
-// An attempt whose answer is lost: a guard or an error, never "busy", and nothing is left behind.
+// An attempt whose reply is lost: a guard or an error, never "busy", and nothing is left behind.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -38,7 +38,7 @@ protected:
         raw.flush();
     }
 
-    /// 32 hexadecimal digits in a row: whoever knows a token can release.
+    /// 32 hexadecimal digits in a row: a token, with which any client could release the lock.
     [[nodiscard]] static bool contains_token(const std::string& text) {
         constexpr int digits = 32;
         const auto is_digit = [](char byte) { return std::isxdigit(static_cast<unsigned char>(byte)) != 0; };

@@ -53,7 +53,7 @@ INSTANTIATE_TEST_SUITE_P(, Fairness, ::testing::ValuesIn(models), [](const auto&
 
 TEST_P(Fairness, ServesWaitersInTheOrderOfTheirArrival) {
     constexpr int count = 6;
-    const auto lock = made(10s, 4s);  // a waiter asks again after a quarter of the ttl, and keeps its place
+    const auto lock = made(10s, 4s);  // a waiter asks again after a quarter of the ttl, and keeps its position
     auto held = lock.acquire();
     std::mutex mutex;
     std::vector<int> order;

@@ -1,4 +1,4 @@
-// C6 and C7: waits end, and what a client is told about its hold is true.
+// C6 and C7: waits end, and the results that a holder gets are true.
 #include <algorithm>
 #include <tuple>
 

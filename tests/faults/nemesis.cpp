@@ -21,7 +21,7 @@ using testing::named;
 // What acquires, extends or releases.
 constexpr const char* requests = "SET|EVAL|EVALSHA";
 
-// Both the requests and what tells that the connection has ended; then it is cut, or delivers them late.
+// Both the requests and the end of the stream; then it is cut, or delivers them late.
 void lose(arena& in, direction flow) {
     auto& proxy = in.proxy();
     proxy.black_hole(flow);

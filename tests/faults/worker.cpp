@@ -231,7 +231,7 @@ void run(const workload_settings& settings) {
     for (const testing::deadline warm_up{1s}; !is_to_end && !warm_up.expired();)
         sleep_for(1ms);
     const auto memory = testing::resident_bytes();
-    threads.clear();  // they end when the process is told to
+    threads.clear();  // they end on SIGTERM
     if (testing::resident_bytes() > memory + (4U << 20U)) report_leftover(settings, "memory that grows");
 }
 

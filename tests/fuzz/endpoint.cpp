@@ -40,7 +40,7 @@ void read_account(std::string_view text) {
     require(where.user == user && where.password == password, "an account that was encoded is another");
     require(where.host == "cache.example" && where.port == 7000 && where.database == 3, "an account changes the rest");
     require(user.find(marked) != std::string::npos || where.printable().find(marked) == std::string::npos,
-            "a password is told");
+            "a password is shown");
 }
 
 // However it goes wrong after the password, the text of the refusal does not have it.
@@ -50,9 +50,9 @@ void refuse_with_password(std::string_view text) {
         const auto where = endpoint::parse("redis://u:" + std::string{marked} + std::string{text});
         require(where.printable().find(marked) == std::string::npos || where.host.find(marked) != std::string::npos ||
                     where.user.find(marked) != std::string::npos,
-                "a password is told");
+                "a password is shown");
     } catch (const error& failure) {
-        require(std::string_view{failure.what()}.find(marked) == std::string_view::npos, "a refusal tells a password");
+        require(std::string_view{failure.what()}.find(marked) == std::string_view::npos, "a refusal shows a password");
     }
 }
 

@@ -17,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using namespace detail;
 
-// Listens on a Unix socket; what it accepts sends what it is told to.
+// Listens on a Unix socket; what it accepts sends the given bytes.
 class peer {
 public:
     peer() : path_("/tmp/tranca-fuzz-" + std::to_string(::getpid())) {

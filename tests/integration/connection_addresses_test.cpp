@@ -1,4 +1,4 @@
-// A host name with several addresses, of which some do not answer.
+// A host name with several addresses, of which some do not reply.
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>

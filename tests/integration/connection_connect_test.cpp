@@ -91,7 +91,7 @@ TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
         connection second{endpoint::parse(server.url())};
         first = std::move(second);
         EXPECT_EQ(open_sockets(), before + 1);
-        EXPECT_FALSE(second.usable());  // NOLINT: that is the question
+        EXPECT_FALSE(second.usable());  // NOLINT: used after a move on purpose
         EXPECT_EQ(error_of([&] { return second.exchange(request{"PING"}); }).code(), errc::connection_lost);
         first.retire();
         EXPECT_EQ(error_of([&] { return first.exchange(request{"PING"}); }).code(), errc::connection_lost);
@@ -99,7 +99,7 @@ TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
     EXPECT_EQ(open_sockets(), before);
 }
 
-// Or else what the program prints, as it believes to nobody, would be sent to the server. And a program that this one starts would keep
+// Or else what the program prints to a closed stream would be sent to the server. And a program that this one starts would keep
 // the connection alive.
 TEST_F(ConnectionConnect, IsNeverAStandardStreamNorPassedOn) {
     child_process detached{[&] {

@@ -16,7 +16,7 @@ protected:
     connection redis{endpoint::parse(server.url())};
 };
 
-// The server refuses while most of the argument is still on its way, and hangs up.
+// The server refuses while most of the argument is still in flight, and hangs up.
 TEST_F(ConnectionExchange, OfMoreThanTheServerTakesIsAnError) {
     redis_server narrow{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
     const request large{"SET", "large", bytes(std::size_t{32} << 20U)};

@@ -153,7 +153,7 @@ TEST_F(Tls, CarriesLargeArgumentsAndRepliesInPiecesAlsoUnderSignals) {
 }
 
 TEST_F(Tls, ConnectionsAreUsedAgainReplacedWhenKilledAndClosed) {
-    kill_connections(server);  // by a connection of the kit's own, which stays
+    kill_connections(server);  // by a connection of the test, which stays
     const auto before = open_sockets();
     {
         client redis{server.tls_url() + trusting};

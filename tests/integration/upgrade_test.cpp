@@ -116,7 +116,7 @@ TEST_F(Upgrade, AMultiMutexAndOldMutexesExcludeEachOther) {
 TEST_F(Upgrade, ASemaphoreIsRefusedToTheOtherVersionWhileItIsHeld) {
     ASSERT_EQ(acquire_old_permit(), 1);
     EXPECT_TRUE(is_refused(permits));
-    raw.must({"ZREM", "semaphore:thing", old_token});  // its books stay there for a day
+    raw.must({"ZREM", "semaphore:thing", old_token});  // its state stays there for a day
 
     auto held = permits.try_acquire();
     ASSERT_TRUE(held);

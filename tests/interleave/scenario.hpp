@@ -20,7 +20,7 @@ struct fault_budget {
     int expiries = 0;       // a lease ends
     int script_flushes = 0;
     int timers = 0;   // a sleep ends without a wake-up
-    int stops = 0;    // a sleeping client is told to stop
+    int stops = 0;    // a sleeping client gets a stop request
     int freezes = 0;  // a sleeping client never runs again, and its connection stays
     int pairs = 0;    // no fault: the server finds two requests at once, or a request and the end of a connection
     int together = 1;

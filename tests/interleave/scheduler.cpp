@@ -274,7 +274,7 @@ void scheduler::end(worker& who, kind how) {
 
 void scheduler::end_sleep(worker& who, kind how) {
     who.note(how == kind::timer        ? "(its timer fires)"
-             : how == kind::stop       ? "(is told to stop)"
+             : how == kind::stop       ? "(gets a stop request)"
              : how == kind::lost_reply ? "(its connection breaks)"
                                        : "(is woken)");
     who.before_step();

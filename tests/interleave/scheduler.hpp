@@ -9,7 +9,7 @@
 // with the first one, and executes what the sleeper has sent only after the second one. Such pairs are choices of their own.
 //
 // Time stands still, unless a choice lets it pass: leases last for a minute, and end on the server alone. Whose lease has ended no
-// longer counts as a holder, since its guard would tell it, unless the scenario says that it does not ask.
+// longer counts as a holder, since its guard would be false, unless the scenario says that it does not ask.
 //
 // These are flaws, besides those of holders.hpp:
 // - Somebody sleeps while the lock is free, and only sleepers and holders are left. Not if a lease has ended or a client that did not
@@ -35,9 +35,9 @@ struct choice {
         late_reply,    // A>   it sends, and receives the reply with its next step, when its lease has ended
         crash,         // A!
         timer,         // A.   it has slept for as long as it wanted
-        stop,          // A?   it is told to stop while it sleeps
+        stop,          // A?   it gets a stop request while it sleeps
         freeze,        // A*   it never runs again, and its connection stays open
-        pair,          // A&B  both requests arrive together, A's first; or B is told to stop while it sleeps
+        pair,          // A&B  both requests arrive together, A's first; or B gets a stop request while it sleeps
         expiry,        // x    time passes: a lease ends
         script_flush,  // f    SCRIPT FLUSH
     };

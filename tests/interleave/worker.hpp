@@ -1,4 +1,4 @@
-// One client of a schedule: its thread, its connections, and what it believes to hold.
+// One client of a schedule: its thread, its connections, and what it holds according to its guard.
 //
 //     void try_mutex(worker& me) {
 //         auto held = mutex{me.redis(), "thing"}.try_acquire();

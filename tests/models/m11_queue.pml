@@ -1,11 +1,11 @@
 /* M11: with fairness::on, waiters are served in the order of their arrival (detail/semaphore_protocol.hpp; impl/acquisition.ipp).
  *
  * Each waiter has a position in the queue, the time when it last asked, and a wake list of its own. One that has not asked for its waiter
- * lease has left. An attempt first removes those who have left from the head of the queue. Then it takes the lock if that is free and
+ * lease has left. An attempt first removes waiters that have left from the head of the queue. Then it takes the lock if that is free and
  * nobody else is first; or it waits, and is seen. A release, also by a waiter that gives up, wakes the first of the queue. A woken waiter
  * asks only once it is awake.
  *
- * Checks: one holder; in the order of arrival, also for those who only try; and, without TIMED or TIMERS, never is the lock free and the
+ * Checks: one holder; in the order of arrival, also for clients that only try; and, without TIMED or TIMERS, never is the lock free and the
  * first one asleep with no wake-up in its list and nobody awake.
  *
  * CANCEL    waiter 0 may give up, asleep or awake
@@ -18,7 +18,7 @@
  * NO_TURN   a free lock is taken by anybody
  * NO_WAKE   a release wakes nobody
  * NO_LEAVE  a waiter that gives up runs no script
- * KEEP      those who have left stay in the queue
+ * KEEP      waiters that have left stay in the queue
  * ONE_LIST  one wake list for all
  * PIPED     the next attempt is sent together with the BLPOP: the server executes it also for a waiter that has stopped */
 #ifndef NW

@@ -1,9 +1,9 @@
 /* M6: a resource that checks fences (fenced_read, fenced_write; detail/script.hpp). The lease may end at any time, and each client does
- * x := x + 1 in two steps, as long as it believes that it holds the lock.
+ * x := x + 1 in two steps, as long as it assumes that it holds the lock.
  * FENCE  0: none; 1: the resource checks the fence on writes; 2: on reads and writes, and both raise it (the library);
  *        3: the client asks the lock "still mine?" just before it writes; 5: no fence, the write compares the value it read
  * RESET  the counter of the fences is lost once
- * MX     also assert that two never believe at once
+ * MX     also assert that two are never inside at once
  * Checks: x is the number of acknowledged increments. */
 #ifndef N
 #define N 2

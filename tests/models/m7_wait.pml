@@ -4,7 +4,7 @@
  * wake-up, which wakes the first sleeper or stays in the list for the next one. The mutex's flag is a character of the lock's value, and
  * ends with the lock. Hence a waiter that has slept flags its own lock: others may still sleep.
  *
- * Checks: a waiter never sleeps while a permit is free, unless a wake-up is in the list or on its way, or another waiter is awake. No
+ * Checks: a waiter never sleeps while a permit is free, unless a wake-up is in the list or in flight, or another waiter is awake. No
  * waiter sleeps for ever. There are no timers here: the library's waiters ask again after 3 seconds at the latest, or when the first
  * lease ends. That is what helps after the faults below.
  *

@@ -172,7 +172,7 @@ TEST_P(LocalQueueTurns, EndAfterSixtyFourForOtherProcesses) {
         EXPECT_TRUE(eventually(10s, [&] { return next.done() || raw.info("blocked_clients") != "0"; }));
         const auto at_sleep = turns.load();
         EXPECT_TRUE(next.done_within(20s));
-        // 64 passed on, the one before them, and whoever comes first when those are over.
+        // 64 passed on, the one before them, and the thread that acquires first after them.
         EXPECT_LE(at_grant - std::min(at_grant.load(), at_sleep), 2u * 65);
     }
 }

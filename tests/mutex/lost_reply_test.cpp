@@ -31,7 +31,7 @@ TEST_F(LostReply, ToAWaiterIsSettledThoughTheNextConnectionBreaks) {
     EXPECT_FALSE(exists());
 }
 
-// However often it is cut off on its way, and whether the server has run it or not.
+// However often it is cut off in flight, and whether the server has run it or not.
 TEST_F(LostReply, ToAReleaseIsSettledByAskingAgain) {
     const client patient{proxy.url() + "?command_timeout=20s", {.sink = events}};
     const mutex mine{patient, "thing", lasting(60s)};

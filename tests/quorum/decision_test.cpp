@@ -91,7 +91,7 @@ TEST_F(QuorumMutex, GivesLargerFencesThoughAMinorityForgets) {
     }
 }
 
-// What a clock that was an hour ahead has left costs each client a second question, but not every time.
+// What a clock that was an hour ahead has left costs each client a second request, but not every time.
 TEST_F(QuorumMutex, GetsOverAClockThatWasWrong) {
     const voters others{urls(3)};
     const std::array locks{mine.lock(), others.lock()};
@@ -103,7 +103,7 @@ TEST_F(QuorumMutex, GetsOverAClockThatWasWrong) {
     constexpr int grants = 60;
     for (int i = 0; i < grants; ++i)
         EXPECT_TRUE(locks[static_cast<std::size_t>(i % 2)].acquire());
-    EXPECT_LT(node(0).raw().calls("xadd"), 2 * grants);  // a grant has one, or three with a second question
+    EXPECT_LT(node(0).raw().calls("xadd"), 2 * grants);  // a grant has one, or three with a second request
 }
 
 TEST_F(QuorumMutex, StoresNoFenceIfNoneIsWanted) {

@@ -45,7 +45,7 @@ TEST_P(MinorityOfAQuorum, CostsItsVoteUntilItIsWellAgain) {
     EXPECT_TRUE(mine.lock().try_acquire_for(patience));
 }
 
-// The contract has every error that a server can answer with.
+// The contract has every error that a server can reply with.
 INSTANTIATE_TEST_SUITE_P(That, MinorityOfAQuorum,
                          ::testing::Values(state{"IsDead", unreachable}, state{"IsFrozen", frozen},
                                            state{"HasNoReplicas", no_replicas},
@@ -101,7 +101,7 @@ TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
         EXPECT_EQ(failure.reason(), errc::timeout);
         EXPECT_TRUE(failure.in_doubt());
     }
-    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));  // it was released behind the question
+    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));  // it was released behind the acquire
 }
 
 TEST_F(QuorumFaults, OfAMajoritySilentForAMomentAreOutlivedByAWait) {

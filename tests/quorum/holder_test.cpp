@@ -78,7 +78,7 @@ TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
              trouble{"frozen", [&] { node(0).freeze(); }, [&] { node(0).resume(); }},
              trouble{"unreachable", [&] { proxy.refuse_connections(), proxy.cut(); },
                      [&] { proxy.accept_connections(); }},
-             trouble{"lost on its way", [&] { proxy.hold("EVALSHA|EVAL"); },
+             trouble{"request is lost", [&] { proxy.hold("EVALSHA|EVAL"); },
                      [&] { EXPECT_TRUE(proxy.wait_until_held(patience)), proxy.cut_held(); }},
          }) {
         auto held = held_on_all(own.lock(by_hand(60s)), 3);

@@ -1,4 +1,4 @@
-// A grant that has to be on a disk: what each answer of WAITAOF means, and that nothing stays held where a server cannot say.
+// A grant that has to be on a disk: what each reply of WAITAOF means, and that nothing stays held where a server cannot say.
 
 namespace tranca::testing {
 namespace {

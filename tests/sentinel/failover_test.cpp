@@ -1,5 +1,5 @@
 // Real sentinels replace the master: killed, frozen, or demoted by an operator. Waits go on, holders keep what the next master has, and
-// are told of the loss of what it has not.
+// are notified of the loss of what it has not.
 #include "sentinel/sentinel_fixture.hpp"
 
 namespace tranca::testing {
@@ -45,7 +45,7 @@ TEST_P(SentinelFailover, IsOutlivedByHoldersAndWaits) {
     EXPECT_TRUE(eventually(10s, [&] { return set.master().raw().info("blocked_clients") == "1"; }));
     set.wait_in_sync();
     lose_the_master();
-    EXPECT_TRUE(mutex(client{url}, "late").try_acquire_for(120s));  // by who comes in the middle of it
+    EXPECT_TRUE(mutex(client{url}, "late").try_acquire_for(120s));  // a client that starts during the failover
     wait_for_the_next();
     const auto end = forgotten.safe_until();
     EXPECT_TRUE(eventually(30s, [&] {
@@ -53,7 +53,7 @@ TEST_P(SentinelFailover, IsOutlivedByHoldersAndWaits) {
             at_master([](auto& raw) { return raw.del("lock:forgotten"); }));  // as if it had not been replicated
         return forgotten.lost().stop_requested();
     }));
-    EXPECT_LT(clock::now(), end);  // it was told by the server's answer, not by the time
+    EXPECT_LT(clock::now(), end);  // the server's reply caused the loss, not the timer
     for (auto* const each : {&held, &permit}) {
         const auto until = each->safe_until();
         EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));

@@ -62,7 +62,7 @@ TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
 }
 
 // Servers and sentinels no longer reach the master, but clients do, and half of them have no reason to ask anybody: each side has a
-// holder of its own. Whoever asks for replicas gets nothing from a master without any.
+// holder of its own. A client that asks for replicas gets nothing from a master without any.
 TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     const mutex_options lasting{.lease = {.ttl = 30s, .renew_every = 500ms}};
     auto careful = lasting;
@@ -80,7 +80,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return mutex(here, "other", careful).try_acquire(); }));
     set.wait_for_another_master(old);
     all.stay(true);
-    // One here and one there, of whom neither is on its way out.
+    // One here and one there, of whom neither is about to release.
     EXPECT_TRUE(eventually(60s, [&] { return throughout(300ms, [&] { return all.inside() == 2; }); }));
     all.stay(false);
     EXPECT_TRUE(all.all_progress());
@@ -90,7 +90,7 @@ TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
     EXPECT_TRUE(older);
     EXPECT_TRUE(fenced_write(there, "resource", newer.fence().value(), "of the newer one"));
     EXPECT_FALSE(fenced_write(there, "resource", older.fence().value(), "of the older one"));
-    // As an operator would: READONLY is all that those who stayed there are told.
+    // As an operator would: READONLY is the only sign for the clients that stayed there.
     set.server_at(old).must({"REPLICAOF", "127.0.0.1", std::to_string(set.master_port())});
     EXPECT_TRUE(all.all_progress());
     heal();

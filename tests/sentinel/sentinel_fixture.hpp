@@ -40,7 +40,7 @@ protected:
         set.wait_in_sync();
     }
 
-    /// Asks the master of this moment; -1 if it does not answer. Sentinels may change their minds once more.
+    /// Asks the master of this moment; -1 if it does not reply. Sentinels may change their minds once more.
     [[nodiscard]] std::int64_t at_master(const std::function<std::int64_t(raw_client&)>& ask) {
         try {
             auto master = set.master().raw();

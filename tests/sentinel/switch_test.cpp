@@ -86,7 +86,7 @@ TEST_F(SentinelSwitch, IsNoticedByTheFirstReadonly) {
     EXPECT_EQ(pair.replica().raw().exists(lock_key), 0);
 }
 
-// A sentinel that is silent or does not know is no reason to leave a master that answers.
+// A sentinel that is silent or does not know is no reason to leave a master that replies.
 TEST_F(SentinelSwitch, IsNotSeenInASilentSentinel) {
     client redis = checking_every(1ms);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
@@ -130,7 +130,7 @@ TEST_F(SentinelSwitch, LeadsToAMasterWhoseRightsAreTriedAnew) {
     EXPECT_EQ(refusal_after([&] { static_cast<void>(lock.try_acquire_for(60s)); }), errc::no_permission);
 }
 
-// One thread is still told by the old master what it may do there, while another one has found the next master.
+// One thread still checks its rights at the old master, while another one has found the next master.
 TEST_F(SentinelSwitch, KeepsTheRightsAtBothMastersApart) {
     redis_server next;
     next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});

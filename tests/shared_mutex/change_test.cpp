@@ -119,7 +119,7 @@ TEST_F(Change, IsRenewedBeforeAndAfter) {
     EXPECT_EQ(mode(), lock_mode::exclusive);
 }
 
-// What found the loss is over only when those who listen for it know.
+// The call that finds the loss returns only after the listeners have run.
 TEST_F(Change, OfALostLeaseReportsTheLossAndMayDestroyTheGuard) {
     for (const bool upgrades : {true, false}) {
         auto held = std::make_unique<guard>(upgrades ? readers.acquire() : lock.acquire());

@@ -16,7 +16,7 @@ inline constexpr milliseconds soon = 2500ms;    // a waiter that nobody wakes sl
     return {.lease = {.ttl = ttl, .renew_every = 0ms}, .label = "me"};
 }
 
-/// Something that waits on a thread of its own. It is told to stop when this is destroyed.
+/// Something that waits on a thread of its own. It gets a stop request when this is destroyed.
 template <class Result>
 class pending {
 public:

@@ -1,4 +1,4 @@
-// Who waits is woken. A writer that waits keeps new readers out; one that gives up does not, and one that died not for long.
+// A release wakes the waiters. A writer that waits keeps new readers out; one that gives up does not, and one that died not for long.
 #include "shared_mutex/shared_fixture.hpp"
 
 namespace tranca::testing {
@@ -138,7 +138,7 @@ TEST_F(SharedWaiting, OfAllReadersEndsWithOneRelease) {
     EXPECT_LT(since_then.elapsed(), soon);
 }
 
-// Nobody is woken in the place of those who died: the last one alive wakes who can be served.
+// Dead clients release nothing, so the last living holder must wake the next waiter.
 TEST_F(SharedWaiting, IsNotProlongedByTheDead) {
     readers.acquire().abandon();
     const auto dead = holders().front();

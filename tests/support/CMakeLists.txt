@@ -1,4 +1,4 @@
-# The test support kit: servers, proxies, clocks and children for tests. Does not use the library it helps to test.
+# Servers, proxies and child processes for tests. What is compiled here does not use the library it helps to test.
 add_library(
   tranca_test_support STATIC
   cluster_set.cpp

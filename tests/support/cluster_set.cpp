@@ -135,14 +135,14 @@ void cluster_set::move_keys(unsigned slot, redis_server& from, redis_server& to,
 void cluster_set::end_move(unsigned slot, redis_server& from, redis_server& to) {
     const auto number = std::to_string(slot);
     const auto owner = id_of(to);
-    // What is left must have gone before anybody hears of the new owner: the old one then deletes what it has.
+    // What is left must have gone before any node learns of the new owner: the old one then deletes what it has.
     wait_or_throw(10s, "a slot does not become empty", [&] {
         move_keys(slot, from, to);
         return from.must({"CLUSTER", "COUNTKEYSINSLOT", number}) == 0;
     });
     to.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
     from.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
-    for (auto& each : servers_)  // a replica refuses, and hears of it
+    for (auto& each : servers_)  // a replica refuses, and learns it from its master
         if (each->running()) static_cast<void>(each->command({"CLUSTER", "SETSLOT", number, "NODE", owner}));
 }
 

@@ -40,8 +40,8 @@ private:
     steady::time_point end_;
 };
 
-// Asks `predicate` until it answers true (-> true) or `limit` is over (-> its last answer): every millisecond, and less often after
-// a while, since a question to a server takes processor time from the tests beside this one.
+// Calls `predicate` until it is true or `limit` is over, and returns its last result: every millisecond, and less often after
+// a while, since a request to a server takes processor time from the tests beside this one.
 template <typename Predicate>
 [[nodiscard]] bool eventually(steady::duration limit, Predicate&& predicate) {
     const deadline end{limit};

@@ -1,10 +1,10 @@
-// fake_server: a listener whose every answer is decided by the test.
+// fake_server: a listener whose every reply is decided by the test.
 //
 //     fake_server server{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
 //     client redis{server.url()};
 //     EXPECT_LE(server.commands(named("EVALSHA")), 2u);
 //
-// The responder function runs in the server's thread, one command at a time.
+// The responder runs in the server's thread, one command at a time.
 #pragma once
 
 #include "support/tcp_proxy.hpp"

@@ -39,9 +39,9 @@ private:
 };
 
 // The process.
-fault frozen(redis_server& server);       // SIGSTOP: accepts connections, answers nothing
+fault frozen(redis_server& server);       // SIGSTOP: accepts connections, never replies
 fault unreachable(redis_server& server);  // SIGKILL: refuses connections; undo starts it again, empty
-fault loading(redis_server& server);      // restarts with its keys, answers -LOADING to everything
+fault loading(redis_server& server);      // restarts with its keys, replies -LOADING to everything
 fault busy_script(redis_server& server);  // -BUSY to everything; undo is SCRIPT KILL
 
 // The role.
@@ -69,7 +69,7 @@ void make_wrong_type(redis_server& server, const std::string& key);  // a list s
 
 // Rights.
 fault password_required(redis_server& server,
-                        const std::string& password);  // of new connections; server.url() tells it
+                        const std::string& password);  // of new connections; server.url() contains it
 
 // An ACL user, deleted (and its connections closed) with the object.
 class account {

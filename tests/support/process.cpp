@@ -113,7 +113,7 @@ constexpr bool thread_sanitizer = __has_feature(thread_sanitizer);
 constexpr bool thread_sanitizer = false;
 #endif
 
-// In the child. The thread sanitizer believes that the parent's threads live on here, and refuses a thread of the child
+// In the child. The thread sanitizer assumes that the parent's threads live on here, and refuses a thread of the child
 // that gets the stack of one of them; larger stacks are always new ones.
 void use_new_stacks() {
     pthread_attr_t attributes;

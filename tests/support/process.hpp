@@ -61,7 +61,7 @@ public:
 
 private:
     explicit process(pid_t pid);
-    void look(int flags);              // takes in what the kernel has to tell about the child
+    void look(int flags);              // waitpid() with these flags
     [[nodiscard]] bool alive() const;  // of this very process, and not known to have ended
 
     pid_t pid_{-1};

@@ -6,7 +6,7 @@
 //
 // A transport error throws raw_error, an error reply is a value; the helpers below `command` throw on both. A
 // connection that the server has closed meanwhile is made anew before a command. One thread at a time. Neither SIGPIPE
-// nor another signal disturbs it. Named "tranca-test", so that the kit can tell its own connections from the library's.
+// nor another signal disturbs it. Named "tranca-test", so that a test can distinguish its own connections from the library's.
 #pragma once
 
 #include <chrono>
@@ -105,7 +105,7 @@ public:
 
     std::string info(std::string_view field);      // of any section, empty when absent: info("role")
     std::int64_t calls(std::string_view command);  // of commandstats, in lower case: "set", "client|unblock"
-    std::int64_t calls();                          // of all commands together, the kit's own included
+    std::int64_t calls();                          // of all commands together, the test's own included
     std::int64_t connections_received();
     void reset_stats();
 

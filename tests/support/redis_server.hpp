@@ -34,7 +34,7 @@ struct redis_server_options {
     bool tls_client_certificate{false};    // that port insists on a client certificate
 };
 
-enum class readiness { serves, replies };  // answers: -LOADING will do
+enum class readiness { serves, replies };  // replies: -LOADING will do
 
 class redis_server {
 public:
@@ -71,7 +71,7 @@ public:
     redis_value command(const command_text& words);
     redis_value must(const command_text& words);
     [[nodiscard]] raw_client raw() const;            // a new direct connection over TCP, logged in
-    std::int64_t foreign_connections();              // connections that are not the kit's: the library's
+    std::int64_t foreign_connections();              // connections that are not the test's: the library's
     void set_password(const std::string& password);  // CONFIG SET requirepass, and of the URLs; empty: none
     void clear();                                    // no keys, no scripts, counters at zero, running, not paused
 

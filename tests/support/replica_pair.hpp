@@ -1,7 +1,7 @@
 // replica_pair: a master and its replica behind one address, for failovers that lose writes.
 //
 //     replica_pair pair;
-//     client redis{pair.url()};                          // leads to whoever is the master
+//     client redis{pair.url()};                          // leads to the current master
 //     pair.stop_replication();                           // from here on writes never reach the replica
 //     auto held = lock.acquire();
 //     pair.fail_over();                                  // master killed, replica promoted: it knows no such lock

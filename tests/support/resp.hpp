@@ -4,7 +4,7 @@
 //     frame_length("$5\r\nab");                                   // 0: not complete
 //     command_words("*1\r\n$4\r\nPING\r\n");                      // {"PING"}
 //
-// Knows RESP2, RESP3 and inline commands. Bytes that cannot be RESP make frame_length answer `no_resp`.
+// Knows RESP2, RESP3 and inline commands. Bytes that cannot be RESP make frame_length return `no_resp`.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +29,7 @@ inline constexpr std::size_t no_resp = static_cast<std::size_t>(-1);
 //     proxy.hold(nth(2, named("SET|EVALSHA")));            // the second of them, counted from now on
 struct seen_command {
     std::size_t connection{0};           // 1: the first that was accepted
-    std::vector<std::string> arguments;  // empty: a message that answers no command
+    std::vector<std::string> arguments;  // empty: a message that is no reply to a command
 
     [[nodiscard]] std::string text() const;  // arguments with blanks between
 };

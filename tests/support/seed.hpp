@@ -1,4 +1,4 @@
-// seed: the one source of chance in the tests; printed at the start, repeatable.
+// seed: the one source of randomness in the tests; printed at the start, repeatable.
 //
 //     std::mt19937_64 random{seed("kill worker")};       // a stream of its own for each purpose
 //     // TRANCA_TEST_SEED=12345 repeats a run

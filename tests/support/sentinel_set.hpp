@@ -5,9 +5,9 @@
 //     set.master().kill_hard();
 //     set.wait_for_another_master(old_port);             // until the sentinels name another one, and it says it is
 //
-// The sentinels know one another from the start and take a server for dead after 300 ms without an answer. With
+// The sentinels know one another from the start and take a server for dead after 300 ms without a reply. With
 // `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's port.
-// Servers and sentinels then come from an address of their own, so that a proxy can tell them from the clients:
+// Servers and sentinels then come from an address of their own, so that a proxy can distinguish them from the clients:
 //
 //     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // only clients still reach the master
 #pragma once
@@ -93,7 +93,7 @@ private:
     [[nodiscard]] std::string settings_of(std::size_t index) const;
     [[nodiscard]] bool is_whole();
     [[nodiscard]] bool sees_replicas(std::size_t index);
-    [[nodiscard]] std::uint16_t named_by(std::size_t index);  // 0: it does not answer
+    [[nodiscard]] std::uint16_t named_by(std::size_t index);  // 0: it does not reply
 
     options settings_;
     temporary_directory home_;

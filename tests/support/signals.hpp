@@ -1,4 +1,4 @@
-// signals: keeps signals away from a piece of the kit's own work.
+// signals: keeps signals away from the support code.
 //
 //     const signals_blocked quiet;     // until the end of the scope, on this thread
 //
@@ -59,7 +59,7 @@ private:
 //     EXPECT_TRUE(lock.try_acquire_for(1s));
 //     EXPECT_GT(storm.count(), 0u);
 //
-// One at a time. The kit's own threads and calls are not disturbed by it.
+// One at a time. The threads and calls of the support code are not disturbed by it.
 class signal_storm {
 public:
     signal_storm() {

@@ -1,4 +1,4 @@
-// socket: the few socket calls the kit needs, none of which raises SIGPIPE.
+// socket: the few socket calls that tests need, none of which raises SIGPIPE.
 //
 //     const unique_fd listener = listen_on(address::tcp(free_port()));
 //     const unique_fd link = connect_to(server.tcp());

@@ -4,9 +4,9 @@
 //     client redis{proxy.url()};
 //     proxy.swallow_reply("SET");                          // the server runs it, the client gets a reset instead
 //
-// Passes everything until told otherwise. A call returns when it is in force; what an earlier fault has begun (a delay
-// that runs) is not taken back. Connections count from 1 in the order of their arrival. Knows RESP, so that it tells
-// commands and replies apart; what is not RESP (TLS) passes in the pieces in which it came. Thread-safe.
+// Passes everything until a fault is set. A call returns when it is in force; what an earlier fault has begun (a delay
+// that runs) is not taken back. Connections count from 1 in the order of their arrival. Knows RESP, so that it finds
+// single commands and replies; what is not RESP (TLS) passes in the pieces in which it came. Thread-safe.
 #pragma once
 
 #include <chrono>

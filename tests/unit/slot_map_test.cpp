@@ -1,4 +1,4 @@
-// Which node of a Cluster has a slot: what CLUSTER SLOTS, MOVED and ASK tell, and what makes no sense.
+// Which node of a Cluster has a slot: what CLUSTER SLOTS, MOVED and ASK contain, and what makes no sense.
 
 namespace tranca::testing {
 namespace {

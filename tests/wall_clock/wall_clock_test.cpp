@@ -51,7 +51,7 @@ TEST_F(WallClock, ThatIsHereReallyJumps) {
     EXPECT_LT(std::chrono::system_clock::now() - before, -299s);
 }
 
-// Renewed on time, and told of no loss: over more than two ttls after each jump.
+// Renewed on time, and no loss is reported: over more than two ttls after each jump.
 TEST_F(WallClock, DoesNotMoveALease) {
     for (const int jump : {300, -300}) {
         auto held = acquire_all(redis);
