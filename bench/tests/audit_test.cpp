@@ -96,7 +96,7 @@ TEST_F(Audit, FindsACounterThatDisagrees) {
     EXPECT_NE(violations().find("user 2 owns 1 items, but counted 2 purchases"), std::string::npos);
 }
 
-TEST_F(Audit, TellsTheFirstFewOfManyViolations) {
+TEST_F(Audit, ReportsTheFirstFewOfManyViolations) {
     redis_.ask("DEL", keys_.market());
     EXPECT_EQ(audit_market(redis_, keys_, setting_, ledgers_).size(), 10U);
 }

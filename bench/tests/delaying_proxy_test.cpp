@@ -46,7 +46,7 @@ TEST_F(DelayingProxy, DelaysAPipelineOnceAndKeepsItsOrder) {
     EXPECT_LT(steady::now() - begin, 50 * 100ms) << "as many delays as commands";
 }
 
-TEST_F(DelayingProxy, LosesNothingOfALongAnswer) {
+TEST_F(DelayingProxy, LosesNothingOfALongReply) {
     const delaying_proxy network(server_.over_unix(), 1ms);
     wire redis(network.where());
     const std::string value(1'000'000, 'x');

@@ -12,7 +12,7 @@
 namespace tranca::bench {
 namespace {
 
-TEST(Histogram, EmptyAnswersZero) {
+TEST(Histogram, EmptyReturnsZero) {
     const auto empty = std::make_unique<histogram>();
     EXPECT_EQ(empty->count(), 0U);
     EXPECT_EQ(empty->mean(), 0.0);

@@ -128,7 +128,7 @@ TEST_F(Program, RefusesABadCommandLineWithTwo) {
     }
 }
 
-TEST_F(Program, TellsWhatItMeasuredWhenInterrupted) {
+TEST_F(Program, ReportsWhatItMeasuredWhenInterrupted) {
     std::filesystem::create_directories(path("tmp"));
     auto program = start(
         {"--sections", "marketplace", "--listers", "1", "--buyers", "1", "--seconds", "2", "--json", path("m.json")});

@@ -122,7 +122,7 @@ TEST_F(Async, AThousandCoroutinesThatWantOneNameShareAConnection) {
 }
 
 // Whatever it was doing: nothing is held afterwards, nobody sleeps on the server, and the next one gets the lock at once.
-TEST_F(Async, StoppedAtAnyMomentLeavesNothing) {
+TEST_F(Async, StoppedAtAnyTimeLeavesNothing) {
     const client other{server.url()};
     std::minstd_rand random{1};
     for (int round = 0; round < 200; ++round) {

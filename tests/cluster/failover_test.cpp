@@ -29,7 +29,7 @@ protected:
     const lease_options lasting{.ttl = 60s, .renew_every = 1s};
 };
 
-TEST_P(ClusterFailover, IsOutlivedByHoldersAndWaits) {
+TEST_P(ClusterFailover, HoldersAndWaitersSurvive) {
     const client redis{url};
     const client other{url};
     const auto name = name_at(0);
@@ -72,7 +72,7 @@ INSTANTIATE_TEST_SUITE_P(OfAMaster, ClusterFailover,
                          [](const auto& shown) { return shown.param.name; });
 
 // The replica has not received the grant when it is promoted: two hold one name, for a while.
-TEST_F(ClusterFailover, WithoutTheLastWritesIsToldByTheFences) {
+TEST_F(ClusterFailover, FenceRejectsAHolderThatWasNotReplicated) {
     const auto name = name_at(0);
     auto& master = owner_of(name);
     const auto port = static_cast<std::uint16_t>(std::stoi(master.must({"ROLE"})[2][0][1].text));

@@ -31,7 +31,7 @@ protected:
     const client other{url};
 };
 
-TEST_F(ClusterMigration, IsOutlivedByHolders) {
+TEST_F(ClusterMigration, HoldersSurvive) {
     auto held = mutex{redis, name, {.lease = renewed_often}}.acquire();
     const semaphore permits{redis, name, 1, {.lease = renewed_often}};
     auto permit = permits.acquire();
@@ -47,7 +47,7 @@ TEST_F(ClusterMigration, IsOutlivedByHolders) {
     EXPECT_EQ(to->raw().exists("lock:" + name), 0);
 }
 
-TEST_F(ClusterMigration, IsOutlivedByAWaitAtTheOldNode) {
+TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
     auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
     guard next;
     std::jthread waiter{[&] { next = mutex{other, name, {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
@@ -62,7 +62,7 @@ TEST_F(ClusterMigration, IsOutlivedByAWaitAtTheOldNode) {
 }
 
 // By ASK, and stopped there.
-TEST_F(ClusterMigration, IsOutlivedByAWaitAtTheNextNode) {
+TEST_F(ClusterMigration, WaiterAtTheNewNodeCanBeStopped) {
     auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
@@ -101,7 +101,7 @@ TEST_F(ClusterMigration, LeavesAReleaseUnknownThatCanBeRepeatedAfterwards) {
     EXPECT_TRUE(mutex(redis, name).try_acquire());
 }
 
-TEST_F(ClusterMigration, ToAndFroLetsNobodyInTwice) {
+TEST_F(ClusterMigration, RepeatedMovesKeepExclusion) {
     const std::vector<contenders::taking> primitives{
         [&](const client& own) { return mutex(own, name).try_acquire_for(60s); },
         [&](const client& own) { return mutex(own, name, {.fencing = fencing::off}).try_acquire_for(60s); },

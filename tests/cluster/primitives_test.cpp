@@ -86,7 +86,7 @@ TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
 }
 
 // One of the parent's threads is hardly ever outside the router's lock, one asks for the map, one takes connections and gives them back.
-TEST_F(ClusterPrimitives, AreAChildsOwnWhateverItsParentDoes) {
+TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
     std::vector<std::string> names;
     std::vector<guard> held;
     for (std::size_t node = 0; node < cluster_set::masters; ++node) {

@@ -52,7 +52,7 @@ TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByAFewRedirections) {
         set.move_slot(hash_slot(each), set.index_of(*from));
 }
 
-TEST_F(ClusterRouting, FollowsASlotOnItsWay) {
+TEST_F(ClusterRouting, FollowsAMigratingSlot) {
     const auto gone = name + "gone";
     const auto here = name + "here";
     redis.command("SET", gone, "gone");
@@ -165,7 +165,7 @@ TEST_F(ClusterNonsense, IsNotFollowed) {
     }
 }
 
-TEST_F(ClusterNonsense, IsNotAskedForInAHurry) {
+TEST_F(ClusterNonsense, SlotMapRequestsAreRateLimited) {
     reply_with("", free_port());  // its map leads nowhere
     client redis{url};
     const stopwatch since;

@@ -20,14 +20,14 @@ protected:
     client redis{server.url()};
 };
 
-TEST_F(Concept, TellsTheMainKey) {
+TEST_F(Concept, MainKeyIsPrefixAndName) {
     EXPECT_EQ(ladder::px_lock(redis, "a").main_key(), key{"lock:a"});
     EXPECT_EQ(ladder::px_lock(redis, "a", {.prefix = ""}).main_key(), key{"a"});
     EXPECT_EQ(ladder::fair_semaphore(redis, "a", 1).main_key(), key{"a"});
 }
 
 // An automatic renewal is what the ladder does not have.
-TEST_F(Concept, OfTheLadderHasNoRenewal) {
+TEST_F(Concept, LadderRefusesRenewalOptions) {
     const auto is_refused = [](const auto& make) { return fails_with(errc::invalid_argument, make); };
     for (const lease_options lease : {lease_options{.renew_every = 1s}, lease_options{.max_hold = 1s}}) {
         EXPECT_TRUE(is_refused([&] { ladder::timeout_lock(redis, "a", {.lease = lease}); }));

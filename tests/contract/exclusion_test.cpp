@@ -16,14 +16,14 @@ TEST_P(Exclusion, KeepsASecondClientOut) {
     EXPECT_EQ(holders(), 1);
 }
 
-TEST_P(Exclusion, OfOtherNamesIsIndependent) {
+TEST_P(Exclusion, DifferentNamesAreIndependent) {
     const auto held = make({.name = "thing"}).try_acquire();
     const auto other = make({.name = "thing2"}).try_acquire();
     ASSERT_TRUE(held && other);
     EXPECT_TRUE(held && other);
 }
 
-TEST_P(Exclusion, LeavesTheHolderAsItWas) {
+TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
     const milliseconds ttl = 10s;
     const auto held = make({.ttl = ttl}).try_acquire();
     ASSERT_TRUE(held);
@@ -83,7 +83,7 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
 
 SUITE_OVER_MODELS_WHERE(of.has_ttl, Expiry);
 
-TEST_P(Expiry, LetsTheNextInAndTheLateReleaseAlone) {
+TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     auto late = make().try_acquire();
     ASSERT_TRUE(late);
     expire();
@@ -121,7 +121,7 @@ TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
 }
 
 // A server counts whole milliseconds, and may take a key out when the last of them begins.
-TEST_P(Expiry, IsOverForItsHolderBeforeAnotherGetsIn) {
+TEST_P(Expiry, GuardIsFalseBeforeAnotherClientAcquires) {
     const auto other = another_client();
     const auto mine = make({.ttl = 3ms, .margin = 0ms});
     const auto rivals = rival_on(other, {.ttl = 3ms, .margin = 0ms});
@@ -146,7 +146,7 @@ TEST_P(Expiry, FreesWhatADeadHolderHeld) {
     EXPECT_LT(since_start.elapsed(), ttl + 1s);
 }
 
-TEST_P(Expiry, IsToldExactlyForLongTtls) {
+TEST_P(Expiry, LongTtlsAreSetExactly) {
     for (const milliseconds ttl : {milliseconds{24h * 24}, milliseconds{24h * 3650}, longest_duration}) {
         raw.flush();
         const auto held = make({.ttl = ttl}).try_acquire();

@@ -6,7 +6,7 @@ namespace {
 
 SUITE_OVER_EVERY_MODEL(Extending);
 
-TEST_P(Extending, AnswersTrueWhileHeld) {
+TEST_P(Extending, ReturnsTrueWhileHeld) {
     auto held = make().acquire();
     const auto token = owner();
     for (int i = 0; i < 100; ++i)
@@ -16,7 +16,7 @@ TEST_P(Extending, AnswersTrueWhileHeld) {
     EXPECT_EQ(holders(), 1);
 }
 
-TEST_P(Extending, OfWhatAnotherHoldsIsLostAndLeavesItAlone) {
+TEST_P(Extending, FailsAndChangesNothingIfAnotherClientHolds) {
     auto held = make().acquire();
     occupy();
     const auto left = of.has_ttl ? milliseconds_left(10s) : 0;
@@ -42,7 +42,7 @@ TEST_P(Extending, NeverBringsBackWhatIsGone) {
     EXPECT_TRUE(eventually(5s, [&] { return events.count(event::kind::lease_lost) == 1; })) << events.text();
 }
 
-TEST_P(Extending, AfterAReleaseAnswersFalseAndTellsOfNoLoss) {
+TEST_P(Extending, AfterAReleaseReturnsFalseAndReportsNoLoss) {
     auto held = make().acquire();
     const auto lost = held.lost();
     EXPECT_EQ(held.release(), release_result::released);
@@ -52,7 +52,7 @@ TEST_P(Extending, AfterAReleaseAnswersFalseAndTellsOfNoLoss) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(Extending, ThatGetsNoAnswerThrowsAndChangesNothing) {
+TEST_P(Extending, ThatGetsNoReplyThrowsAndChangesNothing) {
     const client hasty = another_client("?command_timeout=100ms&connect_timeout=100ms");
     auto held = make_on(hasty, {.ttl = 30s}).acquire();
     const auto until = held.safe_until();
@@ -73,7 +73,7 @@ TEST_P(Extending, ThatGetsNoAnswerThrowsAndChangesNothing) {
     EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
 }
 
-TEST_P(Extending, OfWhatHasAnotherTypeIsLost) {
+TEST_P(Extending, FailsIfTheKeyHasAnotherType) {
     auto held = make().acquire();
     make_wrong_type(server, of.key_of(name));
     EXPECT_FALSE(held.extend());
@@ -93,7 +93,7 @@ TEST_P(ExtendingTtl, SetsAndNeverAdds) {
     }
 }
 
-TEST_P(ExtendingTtl, CountsTheLeaseFromTheSendingThatWasAnswered) {
+TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
     auto held = make({.ttl = 2s}).acquire();
     auto state = no_replicas(server);
     auto well_again = clock::time_point::max();

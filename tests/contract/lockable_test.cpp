@@ -92,7 +92,7 @@ TEST_P(Lockable, WaitsUntilTheClockOfItsDeadlineSaysSo) {
     EXPECT_GE(slow_clock::now(), deadline);
 }
 
-TEST_P(Lockable, TellsOfEveryReleaseResult) {
+TEST_P(Lockable, ReportsEveryReleaseResult) {
     const auto result_after = [&](auto&& meanwhile) {
         lock.lock();
         meanwhile();
@@ -106,7 +106,7 @@ TEST_P(Lockable, TellsOfEveryReleaseResult) {
     EXPECT_TRUE(is_foreign());
 }
 
-TEST_P(Lockable, RequiresWhatIsHeld) {
+TEST_P(Lockable, RequireThrowsUnlessLocked) {
     EXPECT_THROW(lock.require(), lease_lost);
     EXPECT_FALSE(lock.lost().stop_possible());
     lock.lock();
@@ -145,7 +145,7 @@ TEST_P(Lockable, TakenTogetherGivesTheFirstBackWhenTheSecondIsBusy) {
     EXPECT_EQ(holders(), 0);
 }
 
-TEST_P(Lockable, ThatCannotAskThrowsAndStaysUsable) {
+TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
     const client hasty = another_client("?command_timeout=50ms&connect_timeout=50ms");
     lockable unlucky{make_on(hasty)};
     {

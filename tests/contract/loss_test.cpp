@@ -6,7 +6,7 @@ namespace {
 
 SUITE_OVER_MODELS_WHERE(of.has_ttl, Loss);
 
-TEST_P(Loss, IsToldBeforeTheKeyCanExpireEvenByAFrozenServer) {
+TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     const milliseconds ttl = 1s;
     const auto before = clock::now();
     auto held = make({.ttl = ttl, .margin = 600ms}).acquire();
@@ -19,7 +19,7 @@ TEST_P(Loss, IsToldBeforeTheKeyCanExpireEvenByAFrozenServer) {
     EXPECT_TRUE(eventually(1s, [&] { return events.count(event::kind::lease_lost) == 1; }));
 }
 
-TEST_P(Loss, IsToldOnceWhoeverFindsOut) {
+TEST_P(Loss, IsReportedOnceIfTimerAndExtendBothDetectIt) {
     constexpr int leases = 10;
     std::vector<guard> held;
     std::vector<std::unique_ptr<loss_watch>> losses;
@@ -39,7 +39,7 @@ TEST_P(Loss, IsToldOnceWhoeverFindsOut) {
     }
 }
 
-TEST_P(Loss, IsMovedOnByAnExtension) {
+TEST_P(Loss, IsPostponedByAnExtension) {
     auto held = make({.ttl = 1s}).acquire();
     const loss_watch loss{held};
     const auto first_end = held.safe_until();
@@ -51,7 +51,7 @@ TEST_P(Loss, IsMovedOnByAnExtension) {
     EXPECT_TRUE(!is_lost || clock::now() >= held.safe_until()) << "unless the machine stood still";
 }
 
-TEST_P(Loss, IsNotToldAfterARelease) {
+TEST_P(Loss, IsNotReportedAfterARelease) {
     auto released = make({.name = "released", .ttl = 300ms}).acquire();
     auto left = make({.name = "left", .ttl = 300ms}).acquire();
     const loss_watch loss{released};
@@ -64,7 +64,7 @@ TEST_P(Loss, IsNotToldAfterARelease) {
     EXPECT_EQ(events.count(event::kind::lease_lost), 0);
 }
 
-TEST_P(Loss, IsKnownAtOnceToWhoAsksLate) {
+TEST_P(Loss, TokenTakenAfterTheLossIsAlreadyStopped) {
     auto held = make({.ttl = 200ms}).acquire();
     EXPECT_TRUE(eventually(2s, [&] { return !held; }));
     EXPECT_TRUE(held.lost().stop_requested());
@@ -78,7 +78,7 @@ TEST_P(Loss, OutlivesTheClient) {
     EXPECT_TRUE(loss.reported_within(5s));
 }
 
-TEST_P(Loss, MayBeAnsweredByUsingTheGuard) {
+TEST_P(Loss, CallbackMayUseTheGuard) {
     auto held = make({.ttl = 200ms}).acquire();
     std::atomic<int> calls{0};
     std::atomic<int> extended{0};
@@ -93,7 +93,7 @@ TEST_P(Loss, MayBeAnsweredByUsingTheGuard) {
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(Loss, MayBeAnsweredByDestroyingGuardAndClient) {
+TEST_P(Loss, CallbackMayDestroyGuardAndClient) {
     auto owned = std::make_unique<client>(server.url());
     auto held = std::make_unique<guard>(make_on(*owned, {.ttl = 200ms}).acquire());
     std::atomic<bool> done{false};

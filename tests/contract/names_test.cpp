@@ -55,7 +55,7 @@ TEST_P(Names, WithAProperHashTagAreTaken) {
     }
 }
 
-TEST_P(Names, StandInErrorsShortAndReadable) {
+TEST_P(Names, AreShortenedAndEscapedInErrors) {
     const std::string odd = "a\r\nb\0c\x1b[31m"s + std::string(5'000, 'z');
     const auto orphan = make_on(another_client(), {.name = odd});  // its client is gone
     const auto failure = error_of([&] { return orphan.acquire(); });
@@ -81,7 +81,7 @@ TEST_P(LongNames, MayBeAMegabyteLong) {
 
 SUITE_OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 
-TEST_P(AnyNames, MayHaveLonelyBraces) {
+TEST_P(AnyNames, MayHaveUnmatchedBraces) {
     for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {
         auto held = make({.name = odd}).acquire();
         EXPECT_EQ(raw.exists(of.key_of(odd)), 1);

@@ -6,7 +6,7 @@ namespace {
 
 SUITE_OVER_EVERY_MODEL(Release);
 
-TEST_P(Release, AnswersReleasedExactlyOnce) {
+TEST_P(Release, ReturnsReleasedExactlyOnce) {
     auto held = make().acquire();
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_FALSE(held);
@@ -29,7 +29,7 @@ TEST_P(Release, IsOneRoundTripAndNothingAfterwards) {
     EXPECT_THAT(monitor.take_names(), IsEmpty());
 }
 
-TEST_P(Release, OfWhatIsGoneAnswersExpired) {
+TEST_P(Release, ReturnsExpiredIfTheKeyIsGone) {
     auto held = make().acquire();
     raw.flush();
     EXPECT_EQ(held.release(), release_result::expired);
@@ -38,7 +38,7 @@ TEST_P(Release, OfWhatIsGoneAnswersExpired) {
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(Release, OfWhatAnotherHoldsLeavesItAlone) {
+TEST_P(Release, KeepsTheLockOfAnotherOwner) {
     auto held = make().acquire();
     occupy();
     const auto result = of.recognises_others() ? release_result::taken : release_result::expired;
@@ -49,7 +49,7 @@ TEST_P(Release, OfWhatAnotherHoldsLeavesItAlone) {
     EXPECT_EQ(events.size(), 1u) << events.text();
 }
 
-TEST_P(Release, OfWhatIsNoLongerOursByTypeAnswersTaken) {
+TEST_P(Release, ReturnsTakenIfTheKeyHasAnotherType) {
     auto held = make().acquire();
     make_wrong_type(server, of.key_of(name));
     EXPECT_EQ(held.release(), release_result::taken);
@@ -101,7 +101,7 @@ TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
 }
 
 // A deadlock would hang this process: it is a child that tries.
-TEST_P(Release, TellsItsEventsWithNothingLocked) {
+TEST_P(Release, EventHandlerMayUseTheGuard) {
     child_process child{[&] {
         guard held;
         std::atomic<int> calls{0};

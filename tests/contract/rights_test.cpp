@@ -28,14 +28,14 @@ protected:
     }
 };
 
-TEST_P(Rights, WithoutScriptsAreToldAtOnceAndTakeNothing) {
+TEST_P(Rights, AccountWithoutScriptsFailsAndAcquiresNothing) {
     const auto user = without(server, {"@scripting"});
     const client limited{user.url()};
     EXPECT_TRUE(fails_with(errc::no_permission, "NOPERM", [&] { return make_on(limited).acquire(); }));
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(Rights, WithoutAnyOneCommandAreEnoughOrToldAtOnce) {
+TEST_P(Rights, AccountWithoutOneCommandWorksOrFailsAtOnce) {
     EXPECT_TRUE(make().acquire().extend());  // the server knows the scripts
     raw.flush();
     for (const std::string command :
@@ -47,7 +47,7 @@ TEST_P(Rights, WithoutAnyOneCommandAreEnoughOrToldAtOnce) {
 }
 
 // Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which cannot check rights in a script.
-TEST_P(Rights, ToGiveBackAndToRenewAreTriedWhileAnotherHoldsToo) {
+TEST_P(Rights, AreCheckedEvenIfTheLockIsBusy) {
     const bool can_check = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
     if (of.polls || !can_check) return;
     for (const std::string command : {"del", "pexpire"}) {
@@ -80,13 +80,13 @@ TEST_P(Rights, WithoutClientCommandsOrChannelsAreEnough) {
     }
 }
 
-TEST_P(Rights, ToTheMainKeyAloneAreEnoughOrToldAtOnce) {
+TEST_P(Rights, AccountWithFewKeysWorksOrFailsAtOnce) {
     works_or_fails_early(rights(server, {"~" + of.key_of(name), "&*", "+@all"}), "other keys");
     works_or_fails_early(rights(server, {"~elsewhere:*", "&*", "+@all"}), "its key");
 }
 
 // Every command a primitive needs is one it sends: an account with these and no other gets all done.
-TEST_P(Rights, AreAllUsedThatAreDocumented) {
+TEST_P(Rights, DocumentedCommandsAreEnough) {
     std::istringstream rules{
         "~* +evalsha +eval +script|load +set +setnx +get +mget +del +pexpire +ttl +multi +exec +zadd +zrem "
         "+zrank +zremrangebyscore +zinterstore +incr +time +pttl +exists +llen +lpush +blpop +zcard "

@@ -50,15 +50,15 @@ protected:
     }
 };
 
-TEST_P(ServerState, WithoutReplicasPasses) { passes(no_replicas, errc::no_replicas); }
-TEST_P(ServerState, OfAReplicaPasses) { passes(demoted, errc::read_only); }
-TEST_P(ServerState, BusyWithAScriptPasses) { passes(busy_script, errc::busy_script); }
-TEST_P(ServerState, LoadingPasses) { passes(loading, errc::loading); }
-TEST_P(ServerState, WithoutMemoryPasses) { passes(out_of_memory, errc::out_of_memory); }
-TEST_P(ServerState, WithoutDiskPasses) { passes(disk_error, errc::misconf); }
-TEST_P(ServerState, OfAbsencePasses) { passes(unreachable, errc::connect_failed); }
+TEST_P(ServerState, WaitSurvivesNoreplicas) { passes(no_replicas, errc::no_replicas); }
+TEST_P(ServerState, WaitSurvivesReadonly) { passes(demoted, errc::read_only); }
+TEST_P(ServerState, WaitSurvivesBusy) { passes(busy_script, errc::busy_script); }
+TEST_P(ServerState, WaitSurvivesLoading) { passes(loading, errc::loading); }
+TEST_P(ServerState, WaitSurvivesOom) { passes(out_of_memory, errc::out_of_memory); }
+TEST_P(ServerState, WaitSurvivesMisconf) { passes(disk_error, errc::misconf); }
+TEST_P(ServerState, WaitSurvivesAnOutage) { passes(unreachable, errc::connect_failed); }
 
-TEST_P(ServerState, OfAbsenceIsOutlivedByAWaitWithoutEnd) {
+TEST_P(ServerState, WaitWithoutADeadlineSurvivesAnOutage) {
     const auto primitive = make();
     warm_up(primitive);
     auto gone = unreachable(server);
@@ -68,8 +68,8 @@ TEST_P(ServerState, OfAbsenceIsOutlivedByAWaitWithoutEnd) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_P(ServerState, WithoutReplicasIsOutlivedByAHolder) { holder_outlives(no_replicas); }
-TEST_P(ServerState, OfAReplicaIsOutlivedByAHolder) { holder_outlives(demoted); }
+TEST_P(ServerState, HolderSurvivesNoreplicas) { holder_outlives(no_replicas); }
+TEST_P(ServerState, HolderSurvivesReadonly) { holder_outlives(demoted); }
 
 TEST_P(ServerState, WithoutMemoryLetsAHolderExtendAndRelease) {
     auto held = make().acquire();
@@ -79,7 +79,7 @@ TEST_P(ServerState, WithoutMemoryLetsAHolderExtendAndRelease) {
     EXPECT_EQ(holders(), 0);
 }
 
-TEST_P(ServerState, ThatFailsAReleaseForTooLongIsUnknown) {
+TEST_P(ServerState, ReleaseIsUnknownIfTheErrorLasts) {
     const client hasty{server.url() + "?command_timeout=150ms", events.options()};
     auto held = make_on(hasty, {.ttl = 60s}).acquire();
     {
@@ -92,7 +92,7 @@ TEST_P(ServerState, ThatFailsAReleaseForTooLongIsUnknown) {
     EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
 }
 
-TEST_P(ServerState, WithoutItsScriptsIsSentThemAgain) {
+TEST_P(ServerState, FlushedScriptsAreSentAgain) {
     for (int i = 0; i < 3; ++i) {
         flush_scripts(server);
         auto held = make().acquire();
@@ -106,7 +106,7 @@ TEST_P(ServerState, WithoutItsScriptsIsSentThemAgain) {
     }
 }
 
-TEST_P(ServerState, WithTooManyClientsPasses) {
+TEST_P(ServerState, WaitSurvivesMaxclients) {
     const client newcomer = another_client();
     const auto primitive = make_on(newcomer);
     auto full = too_many_clients(server);
@@ -115,7 +115,7 @@ TEST_P(ServerState, WithTooManyClientsPasses) {
     EXPECT_TRUE(primitive.try_acquire_for(20s));
 }
 
-TEST_P(ServerState, RestartedMeanwhileIsNoticed) {
+TEST_P(ServerState, ExtendDetectsARestart) {
     const auto primitive = make();
     auto held = primitive.acquire();
     server.restart();
@@ -124,14 +124,14 @@ TEST_P(ServerState, RestartedMeanwhileIsNoticed) {
     EXPECT_TRUE(primitive.try_acquire());
 }
 
-TEST_P(ServerState, ThatNeverKeepsAScriptIsAnErrorAndNoLoop) {
+TEST_P(ServerState, RepeatedNoscriptIsAnError) {
     fake_server forgetful{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
     const client newcomer{forgetful.url()};
     EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomer).try_acquire_for(10s); }));
     EXPECT_LE(forgetful.commands("EVAL|EVALSHA|SCRIPT"), 12u);
 }
 
-TEST_P(ServerState, ThatEvictedTheKeyIsNoticed) {
+TEST_P(ServerState, ExtendDetectsAnEviction) {
     auto held = make().acquire();
     const auto evicted = evict_keys_with_ttl(server);
     EXPECT_EQ(held.extend(), evicted == 0);  // what has no ttl stays
@@ -144,8 +144,8 @@ OVER_EVERY_MODEL(ServerState);
 /// These take a second each.
 class SlowServerState : public ServerState {};
 
-TEST_P(SlowServerState, BusyWithAScriptIsOutlivedByAHolder) { holder_outlives(busy_script); }
-TEST_P(SlowServerState, WithoutDiskIsOutlivedByAHolder) { holder_outlives(disk_error); }
+TEST_P(SlowServerState, HolderSurvivesBusy) { holder_outlives(busy_script); }
+TEST_P(SlowServerState, HolderSurvivesMisconf) { holder_outlives(disk_error); }
 
 TEST_P(SlowServerState, SwitchedOverToAnotherMasterIsFollowed) {
     replica_pair pair;
@@ -167,7 +167,7 @@ OVER_MODELS_WHERE(of.is_sample, SlowServerState);
 
 SUITE_OVER_EVERY_MODEL(DeathOfTheServer);
 
-TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
+TEST_P(DeathOfTheServer, DestructorReturnsInTimeAndReportsOnce) {
     event_log log;
     const client hasty{server.url() + "?command_timeout=200ms&connect_timeout=200ms", log.options()};
     guard held = make_on(hasty, {.ttl = 60s}).acquire();
@@ -179,7 +179,7 @@ TEST_P(DeathOfTheServer, LetsTheDestructorEndInTimeAndSayItOnce) {
     EXPECT_EQ(log.size(), 1u) << log.text();
 }
 
-TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServerAndIsTold) {
+TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServer) {
     const client hasty = another_client("?command_timeout=200ms&connect_timeout=200ms");
     const auto gone = unreachable(server);
     const auto failure = error_of([&] { return make_on(hasty).acquire(); });
@@ -190,7 +190,7 @@ TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServerAndIsTold) {
 
 SUITE_OVER_MODELS_WHERE(of.has_ttl, DeathWithinTheLease);
 
-TEST_P(DeathWithinTheLease, BoundsTheDestructorByWhatIsLeft) {
+TEST_P(DeathWithinTheLease, DestructorWaitsNoLongerThanTheLease) {
     const client patient = another_client("?command_timeout=30s");
     guard held = make_on(patient, {.ttl = 400ms}).acquire();
     const auto freeze = frozen(server);

@@ -33,7 +33,7 @@ TEST_P(Stopping, BeforehandSendsNothing) {
     EXPECT_THAT(monitor.take_names(), IsEmpty());
 }
 
-TEST_P(Stopping, EndsAWaitWithoutLimitByAnError) {
+TEST_P(Stopping, MakesAcquireThrow) {
     occupy();
     raw.reset_stats();
     const auto primitive = make({.poll = 1h});
@@ -43,7 +43,7 @@ TEST_P(Stopping, EndsAWaitWithoutLimitByAnError) {
     EXPECT_TRUE(is_foreign());
 }
 
-TEST_P(Stopping, EndsAWaitWithALimitByNothing) {
+TEST_P(Stopping, MakesATimedWaitReturnBusy) {
     occupy();
     raw.reset_stats();
     const auto primitive = make({.poll = 1h});

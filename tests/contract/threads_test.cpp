@@ -31,7 +31,7 @@ TEST_P(SharedByThreads, AGuardIsReleasedByExactlyOneOfThem) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(SharedByThreads, AClientMayGoAtAnyMomentOfTheirWaits) {
+TEST_P(SharedByThreads, AClientMayBeDestroyedDuringTheirWaits) {
     std::mt19937_64 random{seed("closing")};
     occupy();
     for (int round = 0; round < 10; ++round) {
@@ -53,7 +53,7 @@ TEST_P(SharedByThreads, AClientMayGoAtAnyMomentOfTheirWaits) {
 
 SUITE_OVER_MODELS_WHERE(of.is_exact, ManyThreads);
 
-TEST_P(ManyThreads, IsLetInOneAtATimeByALockable) {
+TEST_P(ManyThreads, HoldALockableOneAtATime) {
     lockable lock{make({.ttl = 60s})};
     overlap_counter overlap{1};
     on_threads([&](std::size_t) {
@@ -67,7 +67,7 @@ TEST_P(ManyThreads, IsLetInOneAtATimeByALockable) {
     EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
-TEST_P(ManyThreads, IsLetInUpToTheLimit) {
+TEST_P(ManyThreads, NeverExceedTheLimit) {
     const auto primitive = make({.ttl = 60s, .limit = 3});
     overlap_counter overlap{of.has_limit ? 3u : 1u};
     on_threads([&](std::size_t) {
@@ -80,7 +80,7 @@ TEST_P(ManyThreads, IsLetInUpToTheLimit) {
     EXPECT_EQ(overlap.overruns(), 0u);
 }
 
-TEST_P(ManyThreads, IsLetInOneAtATimeWhileItsConnectionsAreCut) {
+TEST_P(ManyThreads, ExcludeEachOtherWhileConnectionsAreKilled) {
     const auto primitive = make({.ttl = 60s});
     overlap_counter overlap{1};
     std::atomic<bool> done{false};
@@ -128,7 +128,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
 SUITE_OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
 // Timers, notifiers, releases and destructions of guards and clients in every order.
-TEST_P(WatchedByThreads, GuardsMayGoAtTheMomentTheyAreLost) {
+TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
     on_threads([&](std::size_t worker) {
         std::mt19937_64 random{seed("loss " + std::to_string(worker))};
         for (int i = 0; i < 30; ++i) {

@@ -65,7 +65,7 @@ protected:
     std::size_t commands{0};  // of one attempt that succeeds
 };
 
-TEST_P(UnknownOutcome, OfAnyAnswerThatIsLostWithItsConnection) {
+TEST_P(UnknownOutcome, AnyReplyLostWithItsConnectionLeavesNothing) {
     for (const auto how : {ending::reset, ending::close})
         for (std::size_t i = 1; i <= commands; ++i) {
             proxy.swallow_reply(nth(i, any_command()), how);
@@ -73,14 +73,14 @@ TEST_P(UnknownOutcome, OfAnyAnswerThatIsLostWithItsConnection) {
         }
 }
 
-TEST_P(UnknownOutcome, OfAnyAnswerThatNeverComes) {
+TEST_P(UnknownOutcome, AnyReplyThatTimesOutLeavesNothing) {
     for (std::size_t i = 1; i <= commands; ++i) {
         proxy.swallow_reply(nth(i, any_command()), ending::keep_open);
         attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
     }
 }
 
-TEST_P(UnknownOutcome, OfAnyCommandThatIsLostOnItsWay) {
+TEST_P(UnknownOutcome, AnyLostRequestLeavesNothing) {
     for (std::size_t i = 1; i <= commands; ++i) {
         proxy.hold(nth(i, any_command()));
         const std::jthread cutter{[&] {
@@ -91,7 +91,7 @@ TEST_P(UnknownOutcome, OfAnyCommandThatIsLostOnItsWay) {
     }
 }
 
-TEST_P(UnknownOutcome, OfCommandsCutInTheMiddle) {
+TEST_P(UnknownOutcome, TruncatedRequestLeavesNothing) {
     for (std::size_t bytes = 1; bytes < 200; bytes += 23) {
         proxy.cut_after(bytes, direction::to_server);
         attempt("after " + std::to_string(bytes) + " bytes");
@@ -105,7 +105,7 @@ TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
     EXPECT_TRUE(failure.in_doubt());
 }
 
-TEST_P(UnknownOutcome, IsInDoubtWhenItsUndoingIsNotAnswered) {
+TEST_P(UnknownOutcome, IsInDoubtIfTheCleanupGetsNoReply) {
     proxy.swallow_reply(granting(), ending::keep_open);
     proxy.swallow_reply("EVAL|EVALSHA", ending::keep_open);
     const auto failure = error_of([&] { return primitive.try_acquire(); });
@@ -126,7 +126,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerIsAnErrorAndUndoneWhenItGoesOn) {
     EXPECT_TRUE(primitive.try_acquire_for(5s));
 }
 
-TEST_P(UnknownOutcome, OnAFrozenServerOfAWaitEndsInTime) {
+TEST_P(UnknownOutcome, WaitOnAFrozenServerEndsInTime) {
     const auto freeze = frozen(server);
     const stopwatch since_start;
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire_for(300ms); }));
@@ -146,7 +146,7 @@ TEST_P(UnknownOutcome, OnAFrozenServerEndsWaitsWithoutADeadline) {
 }
 
 // Nothing was asked for yet but whether the account may release: that can have no effect.
-TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
+TEST_P(UnknownOutcome, TimeoutOfTheRightsCheckIsNotInDoubt) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     const auto first = make_on(newcomer);
     const auto freeze = frozen(server);
@@ -155,7 +155,7 @@ TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsNotInDoubt) {
     EXPECT_FALSE(failure.in_doubt());
 }
 
-TEST_P(UnknownOutcome, OfTheVeryFirstQuestionIsRepeatedByAWait) {
+TEST_P(UnknownOutcome, WaitRepeatsTheRightsCheck) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     auto freeze = frozen(server);
     const auto thaw = call_after(450ms, [&] { freeze.end(); });  // longer than the time limit
@@ -172,7 +172,7 @@ TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
     EXPECT_TRUE(eventually(5s, [&] { return keys_left().empty(); }));
 }
 
-TEST_P(UnknownOutcome, LeavesNoAnswerForTheNextCommand) {
+TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
     of.occupy(raw, "other");
     const auto other = make_on(through, {.name = "other"});
     auto freeze = frozen(server);

@@ -66,7 +66,7 @@ TEST_P(Waiting, ForANegativeTimeIsRefusedBeforeAnythingIsSent) {
     EXPECT_THAT(monitor.take_names(), IsEmpty());
 }
 
-TEST_P(Waiting, ForMoreThanForEverIsForEver) {
+TEST_P(Waiting, HugeDurationsDoNotOverflow) {
     const auto primitive = make();
     using limits = std::numeric_limits<double>;
     EXPECT_TRUE(primitive.try_acquire_for(milliseconds::max()));

@@ -60,7 +60,7 @@ TEST_P(With, ThrowsWhenALossWasFoundOut) {
                  lease_lost);
 }
 
-TEST_P(With, TakesABodyThatReleasedByItselfToKnowWhatItDoes) {
+TEST_P(With, LetsTheBodyRelease) {
     bool went_on = false;
     with(make(), [&](guard& held) {
         EXPECT_EQ(held.release(), release_result::released);
@@ -99,7 +99,7 @@ TEST_P(WithTtl, ThrowsWhenTheLeaseRanOutMeanwhile) {
     EXPECT_TRUE(ran);
 }
 
-TEST_P(WithTtl, ForgivesABodyThatReleasedInTimeAndWentOnForLonger) {
+TEST_P(WithTtl, DoesNotThrowIfTheBodyReleasedInTime) {
     with(make({.ttl = 500ms}), [&](guard& held) {
         const auto until = held.safe_until();
         EXPECT_EQ(held.release(), release_result::released);

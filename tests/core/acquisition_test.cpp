@@ -148,7 +148,7 @@ action happens(acquisition& one, const step& what) {
 
 class Acquisition : public ::testing::TestWithParam<conversation> {};
 
-TEST_P(Acquisition, Answers) {
+TEST_P(Acquisition, ChoosesTheNextAction) {
     const auto& script = GetParam();
     test_protocol lock;
     lock.has_plain = script.has_plain;
@@ -469,7 +469,7 @@ const std::vector<conversation> cancellations{
 INSTANTIATE_TEST_SUITE_P(Cancelled, Acquisition, ::testing::ValuesIn(cancellations),
                          [](const auto& each) { return each.param.title; });
 
-TEST(AcquisitionTimes, GiveTheServerTimeToAnswer) {
+TEST(AcquisitionTimes, GiveTheServerTimeToReply) {
     const test_protocol lock;
     acquisition one{lock, plain_token(), {.lease = lease_times{{.ttl = 10s}}, .command_timeout = 1s}, start + 60s};
     const auto until = [](const action& what) { return std::get<exchange>(what).until - start; };

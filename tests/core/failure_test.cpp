@@ -26,7 +26,7 @@ TEST(Failure, OfAConnectionAsksForAnotherOne) {
 }
 
 // A timeout of one server must not hide that the others refuse for good.
-TEST(Tally, TellsWhyNoMajorityIsPossible) {
+TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     tally votes{.servers = 3, .needed = 2};
     votes.add(error{errc::no_permission, ""});
     votes.add(error{errc::timeout, ""});

@@ -33,7 +33,7 @@ void for_every_lease(Check&& check) {
         }
 }
 
-TEST(LeaseTimes, TellsTheServerTheTtlAsItIs) {
+TEST(LeaseTimes, SendsTheTtlUnchanged) {
     for_every_lease([](const lease_options& options) { EXPECT_EQ(lease_times{options}.ttl(), options.ttl); });
 }
 
@@ -124,7 +124,7 @@ TEST(LeaseTimes, TakesOptionsUpToTheirBounds) {
     EXPECT_NO_THROW((lease_times{{.ttl = 1ms}}));
 }
 
-TEST(Renewal, IsAThirdOfTheTtlUnlessToldOtherwise) {
+TEST(Renewal, IsAThirdOfTheTtlByDefault) {
     EXPECT_EQ(lease_times{{.ttl = 30s}}.renew_every(), 10s);
     EXPECT_EQ((lease_times{{.ttl = 30s, .renew_every = 0ms}}.renew_every()), 0ms);
     EXPECT_EQ((lease_times{{.ttl = 30s, .renew_every = 7s}}.renew_every()), 7s);

@@ -80,7 +80,7 @@ TEST_P(Fairness, ServesWaitersInTheOrderOfTheirArrival) {
     EXPECT_TRUE(std::ranges::is_sorted(fences)) << ::testing::PrintToString(fences);
 }
 
-TEST_P(Fairness, GrantsNothingToAFrozenWaiterAndKeepsItsPlace) {
+TEST_P(Fairness, GrantsNothingToAFrozenWaiterAndKeepsItsPosition) {
     auto held = made().acquire();
     const auto frozen = waiting_process();
     ASSERT_TRUE(queued(1));

@@ -71,7 +71,7 @@ TEST_F(ClientPool, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
     EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; }));
 }
 
-TEST_F(ClientPool, ClosesEverythingWithItsClientButWorksForThoseWhoHoldIt) {
+TEST_F(ClientPool, ClosesConnectionsWithItsClientAndStaysUsable) {
     const auto before = open_sockets();
     auto redis = std::optional<client>{std::in_place, server.url()};
     const auto pool = redis->pool();

@@ -23,7 +23,7 @@ void expect_error(const responder& respond, errc reason) {
     EXPECT_THAT(failure.text(), HasSubstr("GET \"lock:a\" on redis://" + server.where().text()));
 }
 
-TEST(BadServer, ThatSendsNoReplyIsAnError) {
+TEST(BadServer, InvalidRespIsAProtocolError) {
     const std::vector<std::string> garbage{
         "HTTP/1.1 400 Bad Request\r\n\r\n"s, "\x16\x03\x03\0\x02"s, "\r\n"s, "\0"s, ":12x\r\n"s, "$-7\r\n"s, "*-7\r\n"s,
         "$1x\r\n"s, "*1\r\n?\r\n"s, "$99999999999999999999\r\n"s, "$-2147483648\r\n"s,
@@ -74,7 +74,7 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
     }
 }
 
-TEST(BadServer, ThatSendsALargeReplyIsNone) {
+TEST(BadServer, LargeReplyIsAccepted) {
     const fake_server strings{always("$67108864\r\n" + std::string(std::size_t{64} << 20U, 'x') + "\r\n")};
     connection redis{endpoint::parse(strings.url() + "?command_timeout=30s")};
     EXPECT_EQ(redis.exchange(request{"GET", "a"}).text().size(), std::size_t{64} << 20U);
@@ -138,7 +138,7 @@ TEST(ErrorText, IsShortAndPrintableWhateverTheServerSays) {
 }
 
 // A server that replies nonsense to a lock. Which replies are nonsense: unit/protocol_test.cpp.
-TEST(HostileServer, IsNotBelieved) {
+TEST(HostileServer, InvalidRepliesAreProtocolErrors) {
     std::atomic<bool> lies{false};
     const fake_server server{[&](const seen_command& command) -> fake_reply {
         const auto& name = command.arguments.at(0);

@@ -37,7 +37,7 @@ TEST_F(ConnectionConnect, FailsAtOnceWhereNobodyListens) {
     expect_failure("redis://no-such-host.invalid", 0ms, 30s);
 }
 
-TEST_F(ConnectionConnect, EndsInTimeWhereNobodyAnswers) {
+TEST_F(ConnectionConnect, TimesOutIfNobodyAccepts) {
     const full_listener nobody;
     const temporary_directory home;
     const auto full = address::unix_socket(home / "full.sock");
@@ -50,7 +50,7 @@ TEST_F(ConnectionConnect, EndsInTimeWhereNobodyAnswers) {
 }
 
 // poll() cannot wait for room in the queue of a Unix socket.
-TEST_F(ConnectionConnect, WaitsItsTurnWhereAUnixSocketIsCrowded) {
+TEST_F(ConnectionConnect, WaitsWhileTheBacklogOfAUnixSocketIsFull) {
     const temporary_directory home;
     const auto where = address::unix_socket(home / "full.sock");
     const auto listener = listen_on(where, 0);

@@ -69,7 +69,7 @@ TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
             }
 }
 
-TEST_F(ConnectionExchange, OfSeveralCommandsReturnsErrorsInTheirPlaces) {
+TEST_F(ConnectionExchange, PipelineReturnsErrorsAtTheirPositions) {
     raw.set("text", "x");
     const auto replies = redis.pipeline(request{"GET", "text"}.add("LPUSH", "text", "y").add("NONSENSE").add("PING"));
     ASSERT_EQ(replies.size(), 4U);

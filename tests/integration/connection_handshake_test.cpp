@@ -10,7 +10,7 @@ protected:
     }
 };
 
-TEST_F(ConnectionHandshake, WithAWrongPasswordIsAnErrorWithoutIt) {
+TEST_F(ConnectionHandshake, WrongPasswordFailsAndIsNotShown) {
     auto where = endpoint::parse(server.url());
     where.password = "the-wrong-one";
     EXPECT_EQ(refusal(where).code(), errc::authentication) << "none is needed";

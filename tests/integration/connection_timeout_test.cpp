@@ -58,7 +58,7 @@ TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
     EXPECT_GT(storm.count(), 200);
 }
 
-TEST_F(ConnectionTimeout, ComesNotBeforeItsTimeThoughSignalsDo) {
+TEST_F(ConnectionTimeout, SignalsDoNotShortenIt) {
     tcp_proxy proxy{server.tcp()};
     proxy.throttle_requests(64U << 10U, 2ms);
     const signal_storm storm;

@@ -96,7 +96,7 @@ TEST_F(Tls, NamesTheServerInItsHello) {
     EXPECT_THAT(hello_to("127.0.0.1", ""), Not(HasSubstr("127.0.0.1"))) << "an address is no name";
 }
 
-TEST_F(Tls, OnAPeerThatIsNoneSaysWhy) {
+TEST_F(Tls, PeerWithoutTlsFailsWithAReason) {
     for (const auto after : {0ms, 50ms}) {  // at once, and when the handshake is under way
         const auto reason = [&](const responder& respond, errc code, const std::string& limit = "20s") {
             const fake_server peer{[&](const seen_command& command) {

@@ -34,7 +34,7 @@ TEST_F(InterleavedMultiMutex, TakesAllNamesOrNone) {
     expect_no_flaw(clients_for("tried, one fault", pair, false, one_fault));
 }
 
-TEST_F(InterleavedMultiMutex, IsGrantedToThoseWhoWait) {
+TEST_F(InterleavedMultiMutex, IsGrantedToEveryWaiter) {
     expect_no_flaw(clients_for("a ring, waited for", ring, true));
     expect_no_flaw(clients_for("beside two mutexes", beside_two, true));
 }

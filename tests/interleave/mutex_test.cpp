@@ -25,13 +25,13 @@ scenario mutex_scenario(const std::string& name, std::vector<body> clients, faul
     return made;
 }
 
-TEST_F(InterleavedMutex, IsHeldByOneOfThoseWhoTry) {
+TEST_F(InterleavedMutex, HasOneHolderAmongSingleAttempts) {
     expect_no_flaw(mutex_scenario("tried", times(3, try_mutex)));
     expect_no_flaw(mutex_scenario("tried, one fault", times(3, try_mutex), one_fault));
     expect_no_flaw(mutex_scenario("tried, two faults", times(2, try_mutex), two_faults));
 }
 
-TEST_F(InterleavedMutex, IsGrantedToThoseWhoWait) {
+TEST_F(InterleavedMutex, IsGrantedToEveryWaiter) {
     expect_no_flaw(mutex_scenario("waited for", times(3, wait_for_mutex)));
     expect_no_flaw(mutex_scenario("waited for twice", times(2, twice(wait_for_mutex))));
     auto tried =
@@ -51,7 +51,7 @@ TEST_F(InterleavedMutex, SurvivesFaultsWhileSomebodyWaits) {
 }
 
 // What it was granted meanwhile is released.
-TEST_F(InterleavedMutex, IsNotKeptByAWaiterThatIsToldToStop) {
+TEST_F(InterleavedMutex, IsNotKeptByAWaiterThatIsStopped) {
     auto what = mutex_scenario("waited for, a stop when woken", times(3, wait_for_mutex), {.stops = 1});
     what.stops_when_woken = true;
     expect_no_flaw(what);
@@ -61,7 +61,7 @@ TEST_F(InterleavedMutex, IsNotKeptByAWaiterThatIsToldToStop) {
 }
 
 // The server wakes it, and then finds its connection closed: it never executes the acquire that was to follow.
-TEST_F(InterleavedMutex, PassesOnTheWakeUpOfAWaiterThatIsToldToStop) {
+TEST_F(InterleavedMutex, PassesOnTheWakeUpOfAWaiterThatIsStopped) {
     expect_no_flaw(mutex_scenario("waited for, a stop at once", times(3, wait_for_mutex), {.stops = 1, .pairs = 1}));
     auto tried = mutex_scenario("tried twice, a stop at once", {twice(try_mutex), wait_for_mutex, wait_for_mutex},
                                 {.stops = 1, .pairs = 1});
@@ -69,12 +69,12 @@ TEST_F(InterleavedMutex, PassesOnTheWakeUpOfAWaiterThatIsToldToStop) {
     expect_no_flaw_in_a_sample(tried, 3'000);
 }
 
-TEST_F(InterleavedMutex, WithoutFencesIsNoWorse) {
+TEST_F(InterleavedMutex, IsCorrectWithoutFences) {
     expect_no_flaw(mutex_scenario("unfenced, waited for", times(3, wait_for_unfenced_mutex)));
     expect_no_flaw(mutex_scenario("unfenced, one fault", times(2, wait_for_unfenced_mutex), one_fault));
 }
 
-TEST_F(InterleavedMutex, InOrderOfArrivalIsNoWorse) {
+TEST_F(InterleavedMutex, IsCorrectWithFairness) {
     for (auto what : {mutex_scenario("fair, waited for", times(3, wait_for_fair_mutex)),
                       mutex_scenario("fair, one fault", times(2, wait_for_fair_mutex), one_fault)}) {
         what.locks = {};

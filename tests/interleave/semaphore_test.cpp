@@ -33,7 +33,7 @@ TEST_F(InterleavedSemaphore, KeepsItsLimit) {
     expect_no_flaw(semaphore_scenario(2, "tried, one fault", times(3, try_permit(2)), one_fault));
 }
 
-TEST_F(InterleavedSemaphore, GrantsItsPermitsToThoseWhoWait) {
+TEST_F(InterleavedSemaphore, GrantsItsPermitsToEveryWaiter) {
     expect_no_flaw(semaphore_scenario(1, "waited for", times(3, wait_for_permits(1))));
     expect_no_flaw(semaphore_scenario(2, "waited for", times(3, wait_for_permits(2))));
     expect_no_flaw_in_a_sample(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2)), {.pairs = 1}));
@@ -55,13 +55,13 @@ TEST_F(InterleavedSemaphore, GrantsEachNumberToOne) {
 }
 
 // See the mutex's.
-TEST_F(InterleavedSemaphore, PassesOnTheWakeUpOfAWaiterThatIsToldToStop) {
+TEST_F(InterleavedSemaphore, PassesOnTheWakeUpOfAWaiterThatIsStopped) {
     const auto what =
         semaphore_scenario(1, "waited for, a stop at once", times(3, wait_for_permits(1)), {.stops = 1, .pairs = 1});
     expect_no_flaw_in_a_sample(what);
 }
 
-TEST_F(InterleavedSemaphore, GrantsTwoPermitsBesideThoseWhoWantOne) {
+TEST_F(InterleavedSemaphore, ServesRequestsForOneAndForTwoPermits) {
     const auto one = wait_for_permits(2), two = wait_for_permits(2, 2);
     const auto two_at_once = [](const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
         auto made = semaphore_scenario(2, "two at once" + name, std::move(clients), faults);

@@ -57,7 +57,7 @@ TEST_F(InterleavedSharedMutex, HasReadersOrOneWriter) {
     expect_no_flaw(clients("RW", ", one fault", one_fault));
 }
 
-TEST_F(InterleavedSharedMutex, IsGrantedToThoseWhoWait) {
+TEST_F(InterleavedSharedMutex, IsGrantedToEveryWaiter) {
     expect_no_flaw(clients("rrw", ", two requests at once", {.pairs = 1}));
     expect_no_flaw(clients("rww", ", two requests at once", {.pairs = 1}));
 }
@@ -70,7 +70,7 @@ TEST_F(InterleavedSharedMutex, ChangesItsModeWithNobodyInBetween) {
 }
 
 // See the mutex's.
-TEST_F(InterleavedSharedMutex, PassesOnTheWakeUpOfAWaiterThatIsToldToStop) {
+TEST_F(InterleavedSharedMutex, PassesOnTheWakeUpOfAWaiterThatIsStopped) {
     for (const auto* const three : {"wrr", "www", "urw"})
         expect_no_flaw_in_a_sample(clients(three, ", a stop at once", {.stops = 1, .pairs = 1}));
 }

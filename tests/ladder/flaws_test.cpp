@@ -64,7 +64,7 @@ TEST_F(Flaw, OfTimeoutLockIsThatItsTtlIsSetByASecondCommand) {
     EXPECT_EQ(holders(px_lock{slow, "thing", brief}, px_lock{redis, "thing", lasting}), 1);
 }
 
-TEST_F(Flaw, OfPxLockIsThatAResourceCannotTellALateHolderFromTheNext) {
+TEST_F(Flaw, OfPxLockIsThatItHasNoFence) {
     const auto fences = [&](const acquirable& lock) {
         const auto late = lock.acquire().fence();  // released, or expired while its holder was paused
         return std::pair{late, lock.acquire().fence()};

@@ -19,7 +19,7 @@ Semaphore make(const client& redis, std::int64_t limit, ladder::wall_clock now =
 using Counter = ladder_fixture;
 
 // Scores are doubles: beyond 2^53 two numbers can be one. The server refuses to count beyond 2^63, and what is no number.
-TEST_F(Counter, ThatCannotGoOnIsAnErrorThatLeavesNothing) {
+TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
     const auto is_held_by_one_at_most = [&](const std::string& start) {
         raw.flush();
         raw.set("thing:counter", start);

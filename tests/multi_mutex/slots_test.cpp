@@ -82,7 +82,7 @@ TEST_F(Slots, AreRenewedAndLostTogether) {
     }
 }
 
-TEST_F(Slots, OfASilentNodeKeepNoOtherAndAreReleasedInTheEnd) {
+TEST_F(Slots, FrozenNodeDoesNotBlockTheReleaseOfOtherNames) {
     auto held = all().acquire();
     for (const bool is_held : {true, false}) {
         auto& silent = owner_of(wanted[1]);

@@ -70,7 +70,7 @@ TEST_F(Elector, ALeaderThatIsStoppedIsFollowedAtOnce) {
     EXPECT_LT(since_stop.elapsed(), 4s) << "not by the ttl";
 }
 
-TEST_F(Elector, StandsAgainAfterALoss) {
+TEST_F(Elector, CampaignsAgainAfterALoss) {
     const elector brief{redis, "cleanup", "one:1", {.ttl = 1s}};
     std::atomic<int> terms = 0;
     std::jthread one{[&](const std::stop_token& stop) {

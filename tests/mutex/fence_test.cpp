@@ -70,7 +70,7 @@ TEST_F(FencedResource, RefusesEveryHolderButTheNewest) {
     EXPECT_FALSE(fenced_write(redis, "ledger", largest - 1, "one less"));
 }
 
-TEST_F(FencedResource, ThatCannotBeAskedAgainIsInDoubt) {
+TEST_F(FencedResource, WriteIsInDoubtIfItCannotBeRepeated) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     ASSERT_TRUE(fenced_write(through, "ledger", 1, "one"));

@@ -123,7 +123,7 @@ TEST_F(LocalQueue, GivesNobodyALeaseItDidNotAskFor) {
 }
 
 // Its reply would come seconds later, when the first thread asks again.
-TEST_F(LocalQueue, AnswersAnAttemptWhileAnotherThreadSleeps) {
+TEST_F(LocalQueue, AttemptReturnsInTimeWhileAnotherThreadSleeps) {
     const auto lock = lock_with();
     raw.set(lock_key, "foreign", 60s);
     const waiter sleeping{lock};
@@ -133,7 +133,7 @@ TEST_F(LocalQueue, AnswersAnAttemptWhileAnotherThreadSleeps) {
 }
 
 // The last reply to the sleeping thread says nothing about a server that froze afterwards.
-TEST_F(LocalQueue, TellsAnAttemptOfAFrozenServerWhileAnotherThreadSleeps) {
+TEST_F(LocalQueue, AttemptFailsOnAFrozenServerWhileAnotherThreadSleeps) {
     const client own{server.url() + "?command_timeout=300ms"};
     const mutex lock{own, "thing"};
     occupy();
@@ -224,7 +224,7 @@ TEST_F(LocalQueue, IsEmptyInAForkedChild) {
     EXPECT_EQ(child.wait(20s), exited(0));
 }
 
-TEST_F(LocalQueue, TellsEveryThreadOfAServerThatIsGoneOrSilent) {
+TEST_F(LocalQueue, EveryThreadFailsIfTheServerIsDownOrFrozen) {
     const client own{server.url() + "?command_timeout=300ms"};
     const mutex lock{own, "thing"};
     occupy();
@@ -261,7 +261,7 @@ TEST_F(LocalQueue, PassesNothingOnThatAnotherProcessHasTakenAway) {
 }
 
 // A container that is asked to stop has 10 s.
-TEST_F(LocalQueue, OfManyGuardsWaitsForAFrozenServerOnce) {
+TEST_F(LocalQueue, ManyReleasesWaitForAFrozenServerOnlyOnce) {
     std::vector<guard> all;
     for (int i = 0; i < 30; ++i)
         all.push_back(mutex{redis, "of many " + std::to_string(i), lasting(60s)}.acquire());

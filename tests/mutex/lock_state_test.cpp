@@ -55,7 +55,7 @@ TEST_F(LockState, OfALockWithoutTtlLastsForEver) {
     }
 }
 
-TEST_F(LockState, OfEveryLockIsFoundSorted) {
+TEST_F(LockState, FindLocksListsAllSorted) {
     const auto second = mutex{redis, "b"}.acquire();
     const auto first = mutex{redis, "a"}.acquire();
     raw.set("lock:c", "");
@@ -71,7 +71,7 @@ TEST_F(LockState, OfEveryLockIsFoundSorted) {
 }
 
 // It is not taken for a lock without a ttl.
-TEST_F(LockState, OfALockThatEndsBetweenTwoQuestionsIsNotFound) {
+TEST_F(LockState, LockThatExpiresDuringTheScanIsNotListed) {
     const fake_server ending{after_handshake([](const seen_command& asked) {
         const auto& name = asked.arguments.at(0);
         if (name == "SCAN") return fake_reply{"*2\r\n$1\r\n0\r\n*1\r\n$6\r\nlock:a\r\n"};
@@ -83,7 +83,7 @@ TEST_F(LockState, OfALockThatEndsBetweenTwoQuestionsIsNotFound) {
     EXPECT_THAT(find_locks(client{ending.url()}), IsEmpty());
 }
 
-TEST_F(LockState, IsTakenAwayByForceAndTheNextIsWoken) {
+TEST_F(LockState, ForceReleaseWakesAWaiter) {
     auto held = lock_with(lasting(60s, 0ms)).acquire();
     const auto other = another();
     const waiter next{other->lock};
@@ -94,7 +94,7 @@ TEST_F(LockState, IsTakenAwayByForceAndTheNextIsWoken) {
 }
 
 // The waiters of the holder's own process sleep in its local queue, not on the server.
-TEST_F(LockState, IsTakenAwayByForceFromAHolderOfThisProcess) {
+TEST_F(LockState, ForceReleaseWakesTheLocalQueue) {
     const auto lock = lock_with(lasting(60s));
     const std::vector<std::function<bool()>> cases{
         [&] { return lock.force_release(); },
@@ -114,7 +114,7 @@ TEST_F(LockState, IsTakenAwayByForceFromAHolderOfThisProcess) {
     }
 }
 
-TEST_F(LockState, IsTakenAwayByForceWhoeverMadeIt) {
+TEST_F(LockState, ForceReleaseDeletesAnyValue) {
     for (const std::string value : {"", "foreign", "0123456789abcdef0123456789abcdef and much more of it"}) {
         raw.set(lock_key, value);
         EXPECT_TRUE(lock_with().force_release()) << value;

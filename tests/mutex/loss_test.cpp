@@ -65,7 +65,7 @@ TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(std::to_string(server.port())));
 }
 
-TEST_F(MutexLoss, IsForetoldWhenTheServerRefusesToRenew) {
+TEST_F(MutexLoss, RefusedRenewalIsReportedBeforeTheLoss) {
     const auto other = rights(server, {"~*", "&*", "+@all"});
     const client own{other.url(), log.options()};
     const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
@@ -79,7 +79,7 @@ TEST_F(MutexLoss, IsForetoldWhenTheServerRefusesToRenew) {
 // Holders that leave the lock taken.
 using Holder = mutex_fixture;
 
-TEST_F(Holder, CanLeaveTheLockTakenForATime) {
+TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
     const auto lock = lock_with(lasting(300ms));
     auto held = lock.acquire();
     const loss_watch loss{held};
@@ -95,7 +95,7 @@ TEST_F(Holder, CanLeaveTheLockTakenForATime) {
     EXPECT_FALSE(exists());
 }
 
-TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItIsLost) {
+TEST_F(Holder, ReleaseAfterReportsADeletedKey) {
     auto held = lock_with(lasting(60s)).acquire();
     const loss_watch loss{held};
     raw.del(lock_key);
@@ -104,7 +104,7 @@ TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItIsLost) {
     EXPECT_FALSE(exists());
 }
 
-TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItsLeaseIsOver) {
+TEST_F(Holder, ReleaseAfterReportsAnExpiredLease) {
     auto held = lock_with({.lease = {.ttl = 100ms, .renew_every = 0ms}}).acquire();
     ASSERT_TRUE(eventually(5s, [&] { return !held; }));
     const auto lost = held.lost();
@@ -117,7 +117,7 @@ TEST_F(Holder, LearnsThatItCannotLeaveTheLockTakenSinceItsLeaseIsOver) {
     EXPECT_TRUE(holder);
 }
 
-TEST_F(Holder, ThatCannotLeaveTheLockTakenHasItStill) {
+TEST_F(Holder, KeepsTheLockIfReleaseAfterFails) {
     const client own{server.url() + "?command_timeout=200ms&connect_timeout=200ms"};
     auto held = mutex{own, "thing", lasting(30s)}.acquire();
     {

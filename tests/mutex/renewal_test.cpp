@@ -112,7 +112,7 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
 }
 
 // They give up sooner, and must not take the connection away from the others.
-TEST_F(Renewal, IsNotCutShortByLeasesInAHurry) {
+TEST_F(Renewal, IsNotDisturbedByShortLeases) {
     const client slow{proxy.url()};
     const auto held = mutex{slow, "thing", lasting(3s)}.acquire();
     std::atomic<bool> done{false};

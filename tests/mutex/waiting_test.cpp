@@ -6,7 +6,7 @@ namespace {
 
 using MutexWaiting = mutex_fixture;
 
-TEST_F(MutexWaiting, IsNoPollingAndLeavesNothingButTheFence) {
+TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFence) {
     const auto other = another();
     other->lock.acquire().release();  // its rights are known
     for (const bool never_expires : {false, true}) {
@@ -23,7 +23,7 @@ TEST_F(MutexWaiting, IsNoPollingAndLeavesNothingButTheFence) {
         << ::testing::PrintToString(raw.keys());
 }
 
-TEST_F(MutexWaiting, OfManyGoesOnOverLostConnectionsAndARestart) {
+TEST_F(MutexWaiting, ManyWaitersSurviveLostConnectionsAndARestart) {
     occupy();
     std::vector<std::unique_ptr<other_process>> others;
     std::vector<std::unique_ptr<waiter>> waiters;
@@ -51,7 +51,7 @@ TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return mutex{fresh, "thing"}.acquire(); }));
 }
 
-TEST_F(MutexWaiting, OfANewClientOutlastsAServerWithoutRoom) {
+TEST_F(MutexWaiting, NewClientSurvivesMaxclients) {
     auto full = too_many_clients(server);
     const client fresh{server.url()};
     const auto end = call_after(300ms, [&] { full.end(); });

@@ -19,7 +19,7 @@ protected:
     }
 };
 
-TEST_F(Waking, IsOfOneForEachRelease) {
+TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
     const auto others = several(5);
     auto held = lock_with(lasting(60s)).acquire();
     std::vector<std::unique_ptr<waiter>> waiters;
@@ -40,7 +40,7 @@ TEST_F(Waking, IsOfOneForEachRelease) {
 }
 
 // Neighbours that ask again at once may be faster a few times, not for ever.
-TEST_F(Waking, ReachesAPoliteWaiterAmongGreedyOnes) {
+TEST_F(Waking, ClientsThatAcquireInALoopDoNotStarveAWaiter) {
     std::vector<std::jthread> greedy;
     for (int i = 0; i < 3; ++i)
         greedy.emplace_back([own = another()](const std::stop_token& stop) {

@@ -104,7 +104,7 @@ TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
     EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));  // it was released behind the acquire
 }
 
-TEST_F(QuorumFaults, OfAMajoritySilentForAMomentAreOutlivedByAWait) {
+TEST_F(QuorumFaults, WaitSurvivesABrieflyFrozenMajority) {
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     std::array silence{frozen(node(0)), frozen(node(1))};
     const std::jthread end{[&] {

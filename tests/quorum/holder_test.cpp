@@ -89,7 +89,7 @@ TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
     }
 }
 
-TEST_F(QuorumHolder, IsToldThatItsReleaseIsUnknownToASilentMajority) {
+TEST_F(QuorumHolder, ReleaseIsUnknownIfAMajorityIsFrozen) {
     auto held = mine.lock().acquire();
     {
         const std::array silence{frozen(node(0)), frozen(node(1))};
@@ -131,7 +131,7 @@ TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
     EXPECT_LT(next.safe_until(), clock::now() + 10s);
 }
 
-TEST_F(QuorumHolder, IsToldOfItsReleaseByAMajorityThoughAnotherMasterFailsFirst) {
+TEST_F(QuorumHolder, ReleaseSucceedsThoughOneMasterFailsFirst) {
     tcp_proxy slow{node(1).tcp()};
     const voters own{{node(0).url(), slow.url(), node(2).url()}};
     async::guard held{held_on_all(own.lock(), 3)};

@@ -11,7 +11,7 @@ namespace {
              .replicas = {.count = replicas, .within = 10s, .on_disk = true}}};
 }
 
-TEST(OnDisk, IsWhatTheServerAndEnoughReplicasSay) {
+TEST(OnDisk, GrantDependsOnTheReplyToWaitaof) {
     struct reply {
         int here, replicas, wanted;
         std::string failure;
@@ -42,7 +42,7 @@ TEST(OnDisk, IsWhatTheServerAndEnoughReplicasSay) {
 }
 
 // Without an append-only file; before Redis 7.2 without WAITAOF, too.
-TEST(OnDisk, IsRefusedByAServerThatCannotSay) {
+TEST(OnDisk, FailsWithoutAnAppendOnlyFile) {
     replica_pair pair;
     const client redis{pair.url()};
     const auto lock = on_disk(redis, 1);

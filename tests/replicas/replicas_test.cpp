@@ -146,7 +146,7 @@ TEST_F(Replicas, KeepTheLockWhenTheMasterDies) {
     EXPECT_TRUE(mutex(redis, "thing").try_acquire().busy());
 }
 
-TEST_F(Replicas, AreRefusedInNonsense) {
+TEST_F(Replicas, InvalidOptionsAreRefused) {
     const std::vector<replicas> nonsense{{.count = -1},
                                          {.count = 1'001},
                                          {.count = 1, .within = 0ms},

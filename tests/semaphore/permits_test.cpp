@@ -109,7 +109,7 @@ TEST_F(Holder, KeepsItsTimeWhateverTtlAContenderHas) {
     EXPECT_TRUE(held);
 }
 
-TEST_F(Holder, LeavesNothingForEver) {
+TEST_F(Holder, LeavesNoKeyWithoutATtl) {
     for (const bool has_numbers : {false, true}) {
         raw.flush();
         const auto calls = has_numbers ? numbered(2) : limited_to(2);
@@ -156,7 +156,7 @@ TEST_F(Numbers, AreNoneUnlessAskedFor) {
 }
 
 // Whatever happens in whatever order: nobody has another's number, and what is free can be had.
-TEST_F(Numbers, AreRightWhateverHappens) {
+TEST_F(Numbers, StayUniqueUnderRandomOperations) {
     std::mt19937_64 random{seed("numbers of permits")};
     const auto calls = numbered(8);
     std::vector<guard> held;

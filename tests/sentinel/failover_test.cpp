@@ -28,7 +28,7 @@ protected:
     std::uint16_t old = 0;
 };
 
-TEST_P(SentinelFailover, IsOutlivedByHoldersAndWaits) {
+TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     // A lease outlasts a failover that takes its time: sentinels of a machine that stood still for two seconds wait for half a minute.
     const lease_options lasting{.ttl = 90s, .renew_every = 1s};
     client redis{url};

@@ -25,7 +25,7 @@ TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     EXPECT_EQ(set.master().must({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
 }
 
-TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatAnsweredFirst) {
+TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatRepliedFirst) {
     fake_server working{always(naming(set.master_port()))};
     fake_server silent{never_replying()};
     auto where = asking({silent.where().port, free_port(), working.where().port});
@@ -51,7 +51,7 @@ TEST_F(SentinelSearch, PassesOverASentinelThatIsBehind) {
     EXPECT_THAT(failure.what(), AllOf(HasSubstr(std::to_string(replica)), HasSubstr("slave")));
 }
 
-TEST_F(SentinelSearch, TakesNonsenseForNoAnswer) {
+TEST_F(SentinelSearch, SkipsASentinelWithAnInvalidReply) {
     fake_server knows{always(naming(set.master_port()))};
     for (const auto* nonsense :
          {"+OK\r\n", "*0\r\n", "*2\r\n$1\r\nh\r\n$1\r\nx\r\n", "*2\r\n$1\r\nh\r\n$5\r\n99999\r\n",
@@ -85,7 +85,7 @@ TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
                                       HasSubstr(std::string{sentinel_set::name}), Not(HasSubstr("hunter"))));
 }
 
-TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
+TEST_F(SentinelSearch, TimesOutOnUnresponsiveSentinelsAndMasters) {
     const full_listener unresponsive;
     fake_server frozen{never_replying()};
     fake_server misled{always(naming(frozen.where().port))};
@@ -99,7 +99,7 @@ TEST_F(SentinelSearch, DoesNotWaitLongForDeafSentinelsAndASilentMaster) {
     EXPECT_EQ(frozen.connections_seen(), 1u);  // the same address is not tried twice
 }
 
-TEST_F(SentinelSearch, IsDoneByOneThreadForAllAndNotInAHurry) {
+TEST_F(SentinelSearch, IsSharedByThreadsAndRateLimited) {
     fake_server sentinel{always(naming(set.master_port()))};
     client redis{asking({sentinel.where().port})};
     fake_server ignorant{always_error("IDONTKNOW yet")};
@@ -158,7 +158,7 @@ TEST_F(SentinelSearch, IsDoneAnewByAChild) {
     EXPECT_TRUE(held);
 }
 
-TEST(SentinelPasswords, AreGivenToWhomTheyAreFor) {
+TEST(SentinelPasswords, SentinelsAndServersGetTheirOwn) {
     sentinel_set guarded{{.server_password = "server-secret", .sentinel_password = "sentinel-secret"}};
     client redis{guarded.url(":server-secret@") + "?sentinel_password=sentinel-secret"};
     EXPECT_EQ(redis.command("ROLE")[0].text(), "master");

@@ -36,7 +36,7 @@ protected:
 };
 
 // A grant that a replica has acknowledged is known to the next master, so its holder is alone for as long as its guard says yes.
-TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
+TEST_F(SentinelPartition, IsolatedMasterKeepsExclusion) {
     mutex_options options;
     options.lease.ttl = 6s;
     options.replicas = {.count = 1, .within = 200ms};
@@ -63,7 +63,7 @@ TEST_F(SentinelPartition, FromEverybodyLetsNobodyInTwice) {
 
 // Servers and sentinels no longer reach the master, but clients do, and half of them have no reason to ask anybody: each side has a
 // holder of its own. A client that asks for replicas gets nothing from a master without any.
-TEST_F(SentinelPartition, FromItsReplicasIsToldByTheFences) {
+TEST_F(SentinelPartition, FencesOrderTheHoldersOfASplitBrain) {
     const mutex_options lasting{.lease = {.ttl = 30s, .renew_every = 500ms}};
     auto careful = lasting;
     careful.replicas = {.count = 1, .within = 50ms};

@@ -87,7 +87,7 @@ TEST_F(SentinelSwitch, IsNoticedByTheFirstReadonly) {
 }
 
 // A sentinel that is silent or does not know is no reason to leave a master that replies.
-TEST_F(SentinelSwitch, IsNotSeenInASilentSentinel) {
+TEST_F(SentinelSwitch, ClientKeepsItsMasterIfASentinelFails) {
     client redis = checking_every(1ms);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     for (const auto& respond :

@@ -82,7 +82,7 @@ protected:
     std::mt19937_64 random{seed("sides of a shared_mutex")};
 };
 
-TEST_F(SharedModel, AgreesWithTheServerWhateverHappens) {
+TEST_F(SharedModel, AgreesWithTheServerUnderRandomOperations) {
     for (int step = 0; step < 2'000 && !HasFailure(); ++step) {
         SCOPED_TRACE(step);
         do_something();

@@ -21,7 +21,7 @@ TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
     EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's reservation
 }
 
-TEST_F(WaitingWriter, ThatGivesUpLeavesTheClaimOfAnother) {
+TEST_F(WaitingWriter, ThatGivesUpLeavesTheReservationOfAnother) {
     auto held = readers.acquire();
     auto first = wait_for(another());
     ASSERT_TRUE(asleep(1));
@@ -41,7 +41,7 @@ protected:
     const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
 };
 
-TEST_F(Reservation, IsWithdrawnIfTheWaitEndsWithItsFirstQuestions) {
+TEST_F(Reservation, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
     auto held = far.shared().acquire();
     const auto other = readers.acquire();
     EXPECT_TRUE(far.try_acquire().busy());

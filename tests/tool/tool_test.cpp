@@ -134,7 +134,7 @@ protected:
     }
 };
 
-TEST_F(ToolLoss, OfTheWayToRedisEndsTheCommandBeforeTheNextOneStarts) {
+TEST_F(ToolLoss, OfTheConnectionEndsTheCommandBeforeTheNextOneStarts) {
     tcp_proxy proxy{server.tcp()};
     expect_no_overlap(proxy.url(), [&](std::vector<process>& holders) {
         proxy.black_hole(direction::to_server);

@@ -134,7 +134,7 @@ TEST(Counters, KnowThousandsOfHolds) {
     EXPECT_EQ(numbers.held(), 0U);
 }
 
-TEST(Counters, TellGroupsOfKeysApart) {
+TEST(Counters, CountGroupsOfKeysSeparately) {
     counters numbers{{"lock:invoices", "lock:"}};
     for (const std::string_view key : {"lock:invoices", "lock:invoices:7", "lock:jobs", "semaphore:invoices"})
         report(numbers, event::kind::asked, {}, {}, key);
@@ -147,7 +147,7 @@ TEST(Counters, TellGroupsOfKeysApart) {
         EXPECT_EQ(error_of([&] { return std::make_unique<counters>(names); }).code(), errc::invalid_argument);
 }
 
-TEST(Counters, LoseNothingAndNeverGoDownWhileThreadsTell) {
+TEST(Counters, LoseNothingAndNeverDecreaseUnderThreads) {
     counters numbers;
     std::vector<std::jthread> threads;
     for (int thread = 0; thread < 4; ++thread)

@@ -69,7 +69,7 @@ void expect_all(const std::vector<known_reply>& replies, const std::string& befo
 }
 
 // Each as Redis 7.0.15 sends it.
-TEST(ErrorReply, IsToldByItsFirstWord) {
+TEST(ErrorReply, IsClassifiedByItsFirstWord) {
     expect_all({
         {"NOAUTH Authentication required.", errc::authentication},
         {"WRONGPASS invalid username-password pair or user is disabled.", errc::authentication},
@@ -102,7 +102,7 @@ TEST(ErrorReply, IsToldByItsFirstWord) {
     });
 }
 
-TEST(ErrorReply, OfTheGeneralKindIsToldByItsPhrase) {
+TEST(ErrorReply, OfTheGeneralKindIsClassifiedByItsPhrase) {
     expect_all({
         {"ERR max number of clients reached", errc::max_clients},
         {"ERR max number of clients + cluster connections reached", errc::max_clients},
@@ -125,7 +125,7 @@ TEST(ErrorReply, OfATransactionThatWasGivenUpNamesTheReason) {
 }
 
 // Redis 6.2 checks some commands of a script itself (with a dash), and hands on what the others said (without one).
-TEST(ErrorReply, FromInsideAScriptOfRedis6IsToldByTheWordBehindItsPrefix) {
+TEST(ErrorReply, FromInsideAScriptOfRedis6IsClassifiedByTheWordBehindItsPrefix) {
     const std::string call = "ERR Error running script (call to f_83e03ec05d6a3b6fb48483accf5e594597b6058f): ";
     expect_all({{"READONLY You can't write against a read only replica.", errc::read_only},
                 {"OOM command not allowed when used memory > 'maxmemory'.", errc::out_of_memory},
@@ -140,7 +140,7 @@ TEST(ErrorReply, FromInsideAScriptOfRedis6IsToldByTheWordBehindItsPrefix) {
     expect_all({{"@user_script: 1: -READONLY You can't write against a read only replica.", errc::read_only}});
 }
 
-TEST(ErrorReply, FromInsideAScriptOfLaterServersIsToldByItsFirstWord) {
+TEST(ErrorReply, FromInsideAScriptOfLaterServersIsClassifiedByItsFirstWord) {
     for (const auto* const location :
          {" script: 8b2c77ae3a6a5b6e1a0ae0b2ca2d7c50ab8b2b9c, on @user_script:2.", " script: on @user_script:1.", ""})
         expect_all(

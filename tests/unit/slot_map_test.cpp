@@ -37,7 +37,7 @@ const node asked{"10.0.0.1", 7000};
     return found == nullptr ? "nobody" : printable(*found);
 }
 
-TEST(SlotMap, TellsTheMasterOfEachSlot) {
+TEST(SlotMap, FindsTheMasterOfEachSlot) {
     const auto map = usual();
     for (const unsigned slot : {0U, 5460U, 16383U})
         EXPECT_EQ(at(map, slot), "10.0.0.1:7000");

@@ -8,7 +8,7 @@ static_assert(!std::is_default_constructible_v<token>, "a token that nobody gene
 static_assert(!std::is_constructible_v<token, std::string> && !std::is_constructible_v<token, const char*>);
 static_assert(!std::is_constructible_v<token, key> && !std::is_convertible_v<token, std::string_view>);
 
-TEST(Token, TellsWhenItWasMade) {
+TEST(Token, ContainsItsCreationTime) {
     const auto before = std::chrono::system_clock::now();
     const auto mine = token::generate();
     EXPECT_GT(mine.made_at(), before - 2s);

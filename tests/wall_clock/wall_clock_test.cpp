@@ -43,7 +43,7 @@ protected:
     const client other{server.url()};
 };
 
-TEST_F(WallClock, ThatIsHereReallyJumps) {
+TEST_F(WallClock, ReplacedClockJumps) {
     const auto before = std::chrono::system_clock::now();
     seconds_ahead = 300;
     EXPECT_GT(std::chrono::system_clock::now() - before, 299s);
