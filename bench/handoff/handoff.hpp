@@ -13,8 +13,8 @@
 #include <functional>
 #include <string>
 
+#include <tranca/acquirable.hpp>
 #include <tranca/client.hpp>
-#include <tranca/guard.hpp>
 
 #include "histogram/histogram.hpp"
 #include "process/placement.hpp"

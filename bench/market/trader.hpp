@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 #include "market/keys.hpp"
 #include "market/mode.hpp"

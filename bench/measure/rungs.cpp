@@ -3,7 +3,8 @@
 #include <stdexcept>
 #include <utility>
 
-#include <tranca/key.hpp>
+#include <tranca/command.hpp>
+#include <tranca/detail/text.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>
 #include <tranca/multi_mutex.hpp>

@@ -2,7 +2,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 namespace {
 

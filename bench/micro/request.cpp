@@ -2,10 +2,9 @@
 
 #include <benchmark/benchmark.h>
 
+#include <tranca/command.hpp>
 #include <tranca/detail/token.hpp>
-#include <tranca/key.hpp>
-#include <tranca/request.hpp>
-#include <tranca/time.hpp>
+#include <tranca/options.hpp>
 
 namespace {
 

@@ -8,7 +8,7 @@
 #include <stdexcept>
 #include <thread>
 
-#include <tranca/detail/script.hpp>
+#include <tranca/detail/ladder_scripts.hpp>
 
 namespace tranca::bench {
 namespace {
@@ -54,7 +54,7 @@ void expect(bool held, const char* what) {
 hand_written::hand_written(wire& redis)
     : redis_(redis),
       release_lock_sha_(redis.ask("SCRIPT", "LOAD", detail::scripts::release_lock.text).text()),
-      release_permit_sha_(redis.ask("SCRIPT", "LOAD", detail::scripts::release_slot.text).text()),
+      release_permit_sha_(redis.ask("SCRIPT", "LOAD", detail::scripts::release_permit.text).text()),
       count_sha_(redis.ask("SCRIPT", "LOAD", count_and_insert).text()) {}
 
 template <class... Arguments>

@@ -18,8 +18,8 @@
 #include <memory>
 #include <string_view>
 
-#include <tranca/endpoint.hpp>
-#include <tranca/request.hpp>
+#include <tranca/client.hpp>
+#include <tranca/command.hpp>
 
 namespace tranca::bench {
 

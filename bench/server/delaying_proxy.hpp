@@ -15,7 +15,7 @@
 #include <cstdint>
 #include <optional>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 #include "process/child.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <filesystem>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 #include "process/child.hpp"
 

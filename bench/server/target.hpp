@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 #include "process/placement.hpp"
 #include "server/private_server.hpp"

@@ -1,19 +1,110 @@
 #pragma once
 
+// The guard that holds a lock, and the four ways to acquire one. All locks and semaphores share them.
+
 #include <chrono>
 #include <memory>
+#include <optional>
+#include <span>
 #include <stop_token>
 #include <utility>
 
-#include <tranca/guard.hpp>
-#include <tranca/key.hpp>
-#include <tranca/time.hpp>
+#include <tranca/command.hpp>
+#include <tranca/error.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca {
 
 namespace detail {
+class lease;
 class lock;
-}
+}  // namespace detail
+
+/// How a release went.
+enum class release_result {
+    released,  ///< It was ours and is free now.
+    expired,   ///< There was nothing left to release: the lease had ended, or it was released before.
+    taken,     ///< The key is another owner's, and was left alone.
+    unknown,   ///< No reply in time. The release is repeated in the background; at the latest the ttl ends the lock.
+};
+
+/// Holds a lock or a permit, and releases it at the end of the scope.
+///
+///     tranca::guard held = invoices.acquire();
+///     work();
+///     if (held) commit();                       // false once the lease has expired, and from then on
+///
+/// Guarantees
+/// - lost() is requested before the key can expire, even if Redis hangs.
+/// - The destructor never throws, and takes at most as long as the command time limit.
+///
+/// Not guaranteed
+/// - Exclusion for a process that is paused between `if (held)` and the next line. Pass fence() to the resource, and let the
+///   resource refuse smaller numbers.
+///
+/// To hold it longer, call extend(). `held = lock.acquire()` waits for the lock that `held` still has, which is
+/// reported as event::kind::waits_for_itself.
+/// Thread-safe but for moving and destroying. Any thread may release it.
+class [[nodiscard("a guard that is dropped releases at once")]] guard {
+public:
+    /// Holds nothing.
+    guard() noexcept = default;
+    explicit guard(std::shared_ptr<detail::lease> held) noexcept;
+    guard(guard && other) noexcept = default;
+    guard& operator=(guard&& other) noexcept;
+    guard(const guard&) = delete;
+    guard& operator=(const guard&) = delete;
+
+    /// Releases, unless nothing is left to release. Up to one round trip.
+    ~guard();
+
+    /// True while it is held and the lease lasts. No I/O.
+    [[nodiscard]] explicit operator bool() const& noexcept;
+    explicit operator bool() const&& = delete;  // give the guard a name: a temporary one releases at once
+
+    /// True if it never held anything: what try_acquire() returns when the lock is taken. No I/O.
+    [[nodiscard]] bool busy() const noexcept { return lease_ == nullptr; }
+
+    /// True if it was released or abandoned, or never held anything. No I/O.
+    [[nodiscard]] bool is_released() const noexcept;
+
+    /// When `if (held)` turns false, unless the lease is renewed. No I/O.
+    [[nodiscard]] clock::time_point safe_until() const noexcept;
+
+    /// Requested when the lease is lost, but not by a release. Its callbacks run on a thread of the library, or in the call that
+    /// finds the loss, such as extend(). They may destroy the guard if no other thread is using it. No I/O.
+    [[nodiscard]] std::stop_token lost() const noexcept;
+
+    /// Larger for every later holder. Empty: the primitive has none. No I/O.
+    [[nodiscard]] std::optional<std::uint64_t> fence() const noexcept;
+
+    /// The numbers of the permits of a numbered semaphore. No I/O.
+    [[nodiscard]] std::span<const std::int64_t> permits() const noexcept;
+
+    /// How many replicas had acknowledged it when it was granted; of a quorum how many servers. No I/O.
+    [[nodiscard]] std::int64_t replicas() const noexcept;
+
+    /// Starts the lease anew. False: it is lost for good. Throws error if Redis cannot be asked; the lease then runs on as it was.
+    /// One round trip.
+    bool extend();
+
+    /// Up to one round trip, and at most as long as the command time limit.
+    release_result release() noexcept;
+
+    /// Leaves it to its ttl. No I/O.
+    void abandon() noexcept;
+
+    /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
+    /// Reports a loss if the lock is gone. Throws error if Redis cannot be asked, or if the lock has no ttl. One round trip.
+    void release_after(milliseconds time);
+
+    /// For the library.
+    [[nodiscard]] const std::shared_ptr<detail::lease>& lease() const noexcept { return lease_; }
+    [[nodiscard]] std::shared_ptr<detail::lease> take()&& noexcept { return std::move(lease_); }
+
+private:
+    std::shared_ptr<detail::lease> lease_;
+};
 
 /// What every lock and semaphore can do.
 ///

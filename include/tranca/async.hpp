@@ -8,7 +8,6 @@
 #include <utility>
 
 #include <tranca/acquirable.hpp>
-#include <tranca/guard.hpp>
 
 /// Locks for programs that must not block: for any event loop, and for any coroutine. With Asio see tranca/asio.hpp.
 ///

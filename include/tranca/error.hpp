@@ -100,13 +100,6 @@ public:
     explicit lease_lost(const std::string& text) : error(errc::lease_lost, text) {}
 };
 
-namespace detail {
-
-/// The kind of a Redis error reply, by its first word ("NOPERM this user ..." is no_permission). Pure.
-[[nodiscard]] errc classify_error_reply(std::string_view reply_text) noexcept;
-
-}  // namespace detail
-
 }  // namespace tranca
 
 template <>

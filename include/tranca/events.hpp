@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include <tranca/time.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca {
 

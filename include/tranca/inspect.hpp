@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include <tranca/time.hpp>
+#include <tranca/options.hpp>
 
 /// Locks and semaphores as they are found on the server, for operators. They may have changed already.
 ///
@@ -68,17 +68,5 @@ struct lock_state {
 /// Takes a lock from a holder that was found, who may be in the middle of its work and learns of it by its next renewal. For an operator
 /// who knows that the holder is gone. Nobody else loses anything. False: it was gone. Up to three round trips.
 bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder);
-
-namespace detail {
-
-class connection_pool;
-
-/// See inspect().
-[[nodiscard]] lock_state read_state(connection_pool& pool, std::string_view key);
-
-/// See force_release().
-bool release_holder(connection_pool& pool, const lock_state& lock, const lock_holder& holder);
-
-}  // namespace detail
 
 }  // namespace tranca

@@ -21,7 +21,6 @@
 #include <tranca/impl/error.ipp>
 #include <tranca/impl/events.ipp>
 #include <tranca/impl/inspect.ipp>
-#include <tranca/impl/interrupt.ipp>
 #include <tranca/impl/io_loop.ipp>
 #include <tranca/impl/key.ipp>
 #include <tranca/impl/ladder.ipp>
@@ -41,6 +40,6 @@
 #include <tranca/impl/semaphore.ipp>
 #include <tranca/impl/shared_mutex.ipp>
 #include <tranca/impl/slot_map.ipp>
-#include <tranca/impl/socket.ipp>
+#include <tranca/impl/stream.ipp>
 #include <tranca/impl/testing.ipp>
 #include <tranca/impl/tls.ipp>

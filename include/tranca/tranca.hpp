@@ -6,11 +6,8 @@
 #include <tranca/async.hpp>
 #include <tranca/client.hpp>
 #include <tranca/elector.hpp>
-#include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 #include <tranca/events.hpp>
-#include <tranca/fenced.hpp>
-#include <tranca/guard.hpp>
 #include <tranca/inspect.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <tranca/client.hpp>
-#include <tranca/time.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca::tool {
 

@@ -16,7 +16,7 @@
 #include <cstdint>
 #include <system_error>
 
-#include <tranca/time.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca::tool {
 

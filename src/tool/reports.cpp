@@ -13,6 +13,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <tranca/detail/text.hpp>
 #include <tranca/inspect.hpp>
 #include <tranca/mutex.hpp>
 #include <tranca/semaphore.hpp>

@@ -1,6 +1,7 @@
 // The one thing that owns: moved, replaced, dropped, handed over, kept in containers, left by an exception.
 #include <deque>
 
+#include <tranca/detail/ladder_scripts.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
 #include <tranca/detail/script.hpp>
 #include <tranca/detail/semaphore_protocol.hpp>
@@ -19,9 +20,9 @@ static_assert(noexcept(std::declval<guard&>().release()) && noexcept(std::declva
 
 bool is_release(const std::string& sha1) {
     using namespace detail::scripts;
-    constexpr std::array all{
-        release_mutex.sha1(),  release_multi.sha1(), release_permits.sha1(), release_queued_permits.sha1(),
-        release_shared.sha1(), release_lock.sha1(),  release_slot.sha1()};
+    constexpr std::array all{release_mutex.sha1(),          release_multi.sha1(),  release_permits.sha1(),
+                             release_queued_permits.sha1(), release_shared.sha1(), release_lock.sha1(),
+                             release_permit.sha1()};
     return std::ranges::find(all, sha1) != all.end();
 }
 

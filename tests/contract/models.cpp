@@ -9,11 +9,12 @@ namespace {
 /// Acquires by tranca::async, and waits for the completion: the asynchronous front keeps the same contract.
 class async_lock final : public detail::lock {
 public:
-    explicit async_lock(acquirable behind) : behind_(std::move(behind)), context_(behind_.impl()->context()) {
-        // What is acquired is reported by the lock behind it, once. Nothing is sent to this one.
-        const auto nowhere = endpoint::parse("redis://localhost");
-        context_.servers = {std::make_shared<detail::connection_pool>(nowhere, client_options{})};
-    }
+    // Its own pool is never used, so only the lock behind it reports events.
+    explicit async_lock(const acquirable& behind)
+        : lock({{std::make_shared<connection_pool>(endpoint{}, client_options{})},
+                behind.impl()->context().commands,
+                behind.impl()->context().rules}),
+          behind_(behind) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::caller& who, clock::time_point deadline) const override {
         auto wait = milliseconds::max();
@@ -29,11 +30,9 @@ public:
             who.stop());
         co_return outcome.get_future().get().take();
     }
-    [[nodiscard]] const detail::lock_context& context() const noexcept override { return context_; }
 
 private:
     acquirable behind_;
-    detail::lock_context context_;
 };
 
 class async_front : public acquirable {

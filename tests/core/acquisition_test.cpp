@@ -18,19 +18,19 @@ const clock::time_point start{1'000h};
 ///   +INCOMPLETE  see protocol.hpp
 class test_protocol final : public protocol {
 public:
+    test_protocol() : protocol(kinds::mutex, key{"lock:a"}) {}
+
     bool has_plain = false;
     bool has_queue = false;
     bool asks_awake = false;
 
-    [[nodiscard]] request acquire(const token&, attempt how, script_form form) const override {
+    [[nodiscard]] request acquire(const token&, attempt how) const override {
         constexpr std::string_view names[]{"first", "waiting", "after-sleep"};
-        return command("ACQUIRE", form, names[static_cast<int>(how)]);
+        return command("ACQUIRE", names[static_cast<int>(how)]);
     }
-    [[nodiscard]] request release(const token&, const grant&, script_form form) const override {
-        return command("RELEASE", form, {});
-    }
-    [[nodiscard]] request extend(const token&, const grant&, milliseconds, script_form form) const override {
-        return command("EXTEND", form, {});
+    [[nodiscard]] request release(const token&, const grant&) const override { return command("RELEASE", {}); }
+    [[nodiscard]] request extend(const token&, const grant&, milliseconds) const override {
+        return command("EXTEND", {});
     }
     [[nodiscard]] acquire_result read(std::span<const reply> replies) const override {
         const auto& received = replies.front();
@@ -47,20 +47,10 @@ public:
     [[nodiscard]] bool has_plain_attempt() const noexcept override { return has_plain; }
     [[nodiscard]] bool leaves_entry() const noexcept override { return has_queue; }
     [[nodiscard]] bool asks_when_awake() const noexcept override { return asks_awake; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::mutex; }
 
 private:
-    static request command(std::string_view name, script_form form, std::string_view how) {
-        std::vector<std::string_view> words{name};
-        if (!how.empty()) words.push_back(how);
-        if (form == script_form::by_text) words.emplace_back("text");
-        request made;
-        made.add_all(words);
-        return made;
-    }
-
-    const key name_{"lock:a"};
+    static constexpr script any_script{"return 1"};
+    static request command(std::string_view name, std::string_view how) { return any_script.call({name, how}); }
 };
 
 /// One whose waits are not spread, so that their times are known.
@@ -74,7 +64,10 @@ std::string words_of(const request& commands) {
     for (auto rest = commands.bytes(); !rest.empty();) {
         const auto length = testing::frame_length(rest);
         std::string one;
-        for (const auto& word : testing::command_words(rest.substr(0, length)))
+        auto words = testing::command_words(rest.substr(0, length));
+        if (words[0] == "EVAL") words.emplace_back("text");
+        if (words[0].starts_with("EVAL")) words.erase(words.begin(), words.begin() + 3);
+        for (const auto& word : words)
             one += (one.empty() ? "" : " ") + word;
         all += (all.empty() ? "" : ", ") + one;
         rest.remove_prefix(length);

@@ -11,21 +11,15 @@ using namespace std::chrono_literals;
 /// A lock whose commands are ACQUIRE, RELEASE and EXTEND.
 class simple_protocol final : public protocol {
 public:
-    [[nodiscard]] request acquire(const token&, attempt, script_form) const override { return request{"ACQUIRE"}; }
-    [[nodiscard]] request release(const token&, const grant&, script_form) const override { return request{"RELEASE"}; }
-    [[nodiscard]] request extend(const token&, const grant&, milliseconds, script_form) const override {
-        return request{"EXTEND"};
-    }
+    simple_protocol() : protocol(kinds::mutex, key{"lock:a"}) {}
+    [[nodiscard]] request acquire(const token&, attempt) const override { return request{"ACQUIRE"}; }
+    [[nodiscard]] request release(const token&, const grant&) const override { return request{"RELEASE"}; }
+    [[nodiscard]] request extend(const token&, const grant&, milliseconds) const override { return request{"EXTEND"}; }
     [[nodiscard]] acquire_result read(std::span<const reply> replies) const override {
         if (replies.front().is_ok()) return grant{.fence = 7};
         return refusal{.retry_after = 60s};
     }
     [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return "wake"; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::mutex; }
-
-private:
-    const key name_{"lock:a"};
 };
 
 enum class owner { nobody, us, others };

@@ -7,8 +7,8 @@ namespace {
 TEST(Failure, OfAServerStateThatPassesIsNeverTheEnd) {
     for (int code = 1; code <= static_cast<int>(errc::no_resources); ++code)
         if (is_temporary(static_cast<errc>(code))) {
-            EXPECT_NE(diagnose(static_cast<errc>(code)).what, remedy::give_up) << code;
-            EXPECT_GT(diagnose(static_cast<errc>(code)).pause, milliseconds{0}) << code;
+            EXPECT_NE(remedy_for(static_cast<errc>(code)), remedy::give_up) << code;
+            EXPECT_GT(retry_delay(static_cast<errc>(code)), milliseconds{0}) << code;
         }
 }
 
@@ -16,13 +16,14 @@ TEST(Failure, ThatNoOtherAttemptCanMendIsTheEnd) {
     for (const auto code :
          {errc::invalid_argument, errc::authentication, errc::no_permission, errc::wrong_type, errc::protocol,
           errc::server, errc::stopped, errc::forked, errc::limit_differs, errc::tls_failed})
-        EXPECT_EQ(diagnose(code).what, remedy::give_up) << make_error_code(code).message();
+        EXPECT_EQ(remedy_for(code), remedy::give_up) << make_error_code(code).message();
 }
 
 TEST(Failure, OfAConnectionAsksForAnotherOne) {
-    for (const auto code :
-         {errc::connection_lost, errc::timeout, errc::connect_failed, errc::read_only, errc::moved, errc::ask})
-        EXPECT_EQ(diagnose(code).what, remedy::reconnect) << make_error_code(code).message();
+    for (const auto code : {errc::connection_lost, errc::timeout, errc::connect_failed, errc::read_only})
+        EXPECT_EQ(remedy_for(code), remedy::reconnect) << make_error_code(code).message();
+    for (const auto code : {errc::moved, errc::ask})
+        EXPECT_EQ(remedy_for(code), remedy::redirect);
 }
 
 // A timeout of one server must not hide that the others refuse for good.

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 #include "fuzz.hpp"
 

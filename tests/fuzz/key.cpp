@@ -3,8 +3,9 @@
 #include <string>
 #include <vector>
 
+#include <tranca/command.hpp>
 #include <tranca/detail/slot_map.hpp>
-#include <tranca/key.hpp>
+#include <tranca/detail/text.hpp>
 
 #include "fuzz.hpp"
 

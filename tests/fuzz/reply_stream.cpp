@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/detail/reply_stream.hpp>
+#include <tranca/detail/connection.hpp>
 
 #include "fuzz.hpp"
 
@@ -55,16 +55,19 @@ void send_all(int accepted, std::string_view bytes) {
 std::string replies_to(std::string_view bytes, std::size_t cut) {
     static const peer server;
     const auto deadline = clock::now() + 5s;
-    reply_stream stream{server.where(), deadline};
+    connection redis{server.where(), deadline};
     const int accepted = server.accept();
     std::string kinds;
     send_all(accepted, bytes.substr(0, cut));
     const auto read_replies = [&](clock::time_point until) {
         for (;;) {
             try {
-                kinds += std::to_string(static_cast<int>(stream.receive(until).what()));
+                const auto received = redis.try_receive(until);
+                if (!received) return errc::timeout;
+                kinds += std::to_string(static_cast<int>(received->what()));
             } catch (const error& failure) {
-                return failure.reason();
+                if (failure.in_doubt()) return failure.reason();
+                kinds += "r";  // a reply that refuses the connection
             }
         }
     };

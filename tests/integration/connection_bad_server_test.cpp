@@ -49,8 +49,10 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
     struct stream {
         std::string head;
         std::string rest;
+        bool may_be_long = false;  // as the reply to a command of the user
     };
-    for (const auto& [head, rest] : {stream{"$536870912\r\n", "x"}, {"+", "x"}, {"*16777216\r\n", ":1\r\n"}}) {
+    for (const auto& [head, rest, may_be_long] :
+         {stream{"$536870912\r\n", "x"}, {"+", "x", true}, {"+", "x"}, {"*16777216\r\n", ":1\r\n"}}) {
         const auto where = address::tcp(free_port());
         const auto listener = listen_on(where);
         const std::jthread sender{[&, head = head, rest = rest](const std::stop_token& stop) {
@@ -66,21 +68,22 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
             }
         }};
         const auto before = resident_bytes();
-        connection redis{endpoint::parse(where.url() + "?command_timeout=200ms")};
+        connection redis{endpoint::parse(where.url() + "?command_timeout=" + (may_be_long ? "200ms" : "20s"))};
+        redis.mode.allows_long_replies = may_be_long;
         const stopwatch since_start;
-        EXPECT_EQ(error_of([&] { return redis.exchange(request{"GET", "a"}); }).code(), errc::timeout);
+        const auto failure = error_of([&] { return redis.exchange(request{"GET", "a"}); });
+        EXPECT_EQ(failure.code(), may_be_long ? errc::timeout : errc::protocol);
         EXPECT_LT(since_start.elapsed(), 5s);
-        EXPECT_LT(resident_bytes(), before + (std::size_t{2} << 30U));
+        EXPECT_LT(resident_bytes(), before + (std::size_t{400} << 20U));
     }
 }
 
 TEST(BadServer, LargeReplyIsAccepted) {
     const fake_server strings{always("$67108864\r\n" + std::string(std::size_t{64} << 20U, 'x') + "\r\n")};
-    connection redis{endpoint::parse(strings.url() + "?command_timeout=30s")};
-    EXPECT_EQ(redis.exchange(request{"GET", "a"}).text().size(), std::size_t{64} << 20U);
+    client redis{strings.url() + "?command_timeout=30s"};
+    EXPECT_EQ(redis.command("GET", "a").text().size(), std::size_t{64} << 20U);
     const fake_server arrays{always("*500000\r\n" + repeated(":7\r\n", 500'000))};
-    EXPECT_EQ(connection{endpoint::parse(arrays.url() + "?command_timeout=30s")}.exchange(request{"GET", "a"}).size(),
-              500'000U);
+    EXPECT_EQ(client{arrays.url() + "?command_timeout=30s"}.command("GET", "a").size(), 500'000U);
 }
 
 TEST(BadServer, ThatHangsUpOnEveryCallerIsCalledOnceForEachCommand) {

@@ -63,6 +63,7 @@ TEST_F(ConnectionTimeout, SignalsDoNotShortenIt) {
     proxy.throttle_requests(64U << 10U, 2ms);
     const signal_storm storm;
     connection redis{endpoint::parse(proxy.url() + "?command_timeout=20s&client_name=stormy")};
+    redis.mode.allows_long_replies = true;
     EXPECT_TRUE(redis.command(request{"SET", "k", std::string(std::size_t{8} << 20U, 'x')}).is_ok());
     EXPECT_EQ(redis.command(request{"GET", "k"}).text().size(), std::size_t{8} << 20U);
     const stopwatch since_start;

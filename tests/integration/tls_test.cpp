@@ -145,6 +145,7 @@ TEST_F(Tls, CarriesLargeArgumentsAndRepliesInPiecesAlsoUnderSignals) {
     tcp_proxy proxy{server.tls()};
     const signal_storm storm;
     connection redis{endpoint::parse(proxy.tls_url() + trusting + "&command_timeout=20s&connect_timeout=20s")};
+    redis.mode.allows_long_replies = true;
     proxy.throttle_requests(256U << 10U, 1ms);
     EXPECT_TRUE(redis.command(request{"SET", "large", large}).is_ok());
     EXPECT_TRUE(redis.command(request{"GET", "large"}).text() == large);

@@ -1,7 +1,7 @@
 #include "interleave/diagram.hpp"
 
+#include <tranca/detail/ladder_scripts.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
-#include <tranca/detail/script.hpp>
 #include <tranca/detail/semaphore_protocol.hpp>
 #include <tranca/detail/shared_protocol.hpp>
 
@@ -18,28 +18,14 @@ struct named_script {
 
 #define NAMED(name) \
     named_script { #name, detail::scripts::name }
-const named_script all_scripts[]{NAMED(release_lock),
-                                 NAMED(check_lock),
-                                 NAMED(release_slot),
-                                 NAMED(refresh_slot),
-                                 NAMED(fenced_read),
-                                 NAMED(fenced_write),
-                                 NAMED(announce_leader),
-                                 NAMED(acquire_mutex),
-                                 NAMED(acquire_multi),
-                                 NAMED(raise_fences),
-                                 NAMED(extend_mutex),
-                                 NAMED(release_mutex),
-                                 NAMED(release_multi),
-                                 NAMED(acquire_permits),
-                                 NAMED(acquire_numbered),
-                                 NAMED(extend_permits),
-                                 NAMED(release_queued_permits),
-                                 NAMED(release_permits),
-                                 NAMED(acquire_shared),
-                                 NAMED(extend_shared),
-                                 NAMED(release_shared),
-                                 NAMED(upgrade_shared),
+const named_script all_scripts[]{NAMED(release_lock),           NAMED(check_lock),       NAMED(release_permit),
+                                 NAMED(refresh_permit),         NAMED(fenced_read),      NAMED(fenced_write),
+
+                                 NAMED(acquire_mutex),          NAMED(acquire_multi),    NAMED(raise_fences),
+                                 NAMED(extend_mutex),           NAMED(release_mutex),    NAMED(release_multi),
+                                 NAMED(acquire_permits),        NAMED(acquire_numbered), NAMED(extend_permits),
+                                 NAMED(release_queued_permits), NAMED(release_permits),  NAMED(acquire_shared),
+                                 NAMED(extend_shared),          NAMED(release_shared),   NAMED(upgrade_shared),
                                  NAMED(downgrade_shared)};
 #undef NAMED
 

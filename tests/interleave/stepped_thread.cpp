@@ -66,7 +66,7 @@ void stepped_thread::only_send() {
 
 void stepped_thread::break_connection() noexcept {
     try {
-        while (connection_->receive_now()) {
+        while (connection_->try_receive(clock::now())) {
         }
     } catch (const error&) {
         // There is nothing more.

@@ -1,4 +1,4 @@
-// The I/O thread of a client: each reply goes to the request that it answers.
+// The I/O thread of a client: each reply goes to the request that it belongs to.
 #include <tranca/detail/io_loop.hpp>
 
 #include "quorum/quorum_fixture.hpp"
@@ -15,16 +15,11 @@ TEST_F(IoThread, KeepsTheConnectionOnWhichItAwaitsReplies) {
     const auto ask = [&](const std::string& word) {
         auto promised = std::make_shared<std::promise<std::string>>();
         auto result = promised->get_future();
-        io_loop::of(*redis.pool())
-            .submit({redis.pool(),
-                     {},
-                     request{"ECHO", word},
-                     clock::now() + patience,
-                     [promised](const call_result& outcome) {
-                         const auto failure = failure_in(outcome);
-                         promised->set_value(
-                             std::string{failure ? failure->text() : std::get<0>(outcome).front().text()});
-                     }});
+        redis.pool()->io().submit(
+            {redis.pool(), {}, request{"ECHO", word}, clock::now() + patience, [promised](const call_result& outcome) {
+                 const auto failure = failure_in(outcome);
+                 promised->set_value(std::string{failure ? failure->text() : std::get<0>(outcome).front().text()});
+             }});
         return result;
     };
     const auto handshake = proxy.hold("CLIENT");

@@ -1,5 +1,4 @@
 // Another master, without a failure that would say so: what the client notices by itself, one sentinel and two servers at a time.
-#include <tranca/detail/driver.hpp>
 #include <tranca/detail/lock.hpp>
 
 #include "sentinel/sentinel_fixture.hpp"

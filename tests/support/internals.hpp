@@ -40,6 +40,7 @@
 #include <variant>
 #include <vector>
 
+#include <tranca/detail/acquisition.hpp>
 #include <tranca/detail/connection_pool.hpp>
 
 #include "support/deadline.hpp"

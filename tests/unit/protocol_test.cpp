@@ -31,7 +31,7 @@ std::string result_of_attempt(const model& of, attempt how, const std::string& b
     const auto& lock = dynamic_cast<const protocol&>(*of.primitive.impl()->context().commands);
     static const auto owner = token::generate();
     std::vector<reply> replies;
-    for (auto i = lock.acquire(owner, how, script_form::by_hash).size(); i > 0; --i)
+    for (auto i = lock.acquire(owner, how).size(); i > 0; --i)
         replies.push_back(reply::parse(bytes));
     try {
         constexpr const char* outcomes[]{"grant", "refusal", "incomplete"};

@@ -67,21 +67,21 @@ TEST(Request, RefusesACommandOfNothing) {
 }
 
 TEST(Request, CanPutAnotherCommandBeforeEach) {
-    const auto mixed = request{"GET", "a"}.add("PTTL", "*1\r\n$1\r\nb\r\n").each_after(request{"ASKING"});
+    const auto mixed = with_asking(request{"GET", "a"}.add("PTTL", "*1\r\n$1\r\nb\r\n"));
     EXPECT_EQ(mixed.size(), 4U);
     EXPECT_EQ(mixed.bytes(), request{"ASKING"}.add("GET", "a").add("ASKING").add("PTTL", "*1\r\n$1\r\nb\r\n").bytes());
-    EXPECT_EQ(request{}.each_after(request{"ASKING"}).size(), 0U);
+    EXPECT_EQ(with_asking(request{}).size(), 0U);
 }
 
 TEST(Request, KnowsCommandsThatChangeTheConnection) {
     for (const auto* name : {"SELECT", "select", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
                              "SSUBSCRIBE", "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"})
-        EXPECT_TRUE((request{name, "x"}.changes_connection())) << name;
+        EXPECT_TRUE((changes_connection(request{name, "x"}))) << name;
     for (const auto* name : {"SETNAME", "setname", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"})
-        EXPECT_TRUE((request{"CLIENT", name, "x"}.changes_connection())) << name;
+        EXPECT_TRUE((changes_connection(request{"CLIENT", name, "x"}))) << name;
     for (const auto& other : {request{}, request{"PING"}, request{"SET", "SELECT", "MULTI"}, request{"SELECTED"},
                               request{""}, request{"CLIENT"}, request{"CLIENT", "KILL", "SETNAME"}})
-        EXPECT_FALSE(other.changes_connection()) << other.describe();
+        EXPECT_FALSE(changes_connection(other)) << other.describe();
 }
 
 struct described {
@@ -106,7 +106,7 @@ TEST(Request, IsDescribedByItsNameAndItsFirstKey) {
         {request{"INFO", "server"}, "", "INFO"},
     };
     for (const auto& [command, first_key, text] : all) {
-        EXPECT_EQ(command.first_key(), first_key) << text;
+        EXPECT_EQ(detail::first_key(command), first_key) << text;
         EXPECT_EQ(command.describe(), text);
     }
     EXPECT_EQ(request{"multi"}.add("set", "k", "v").add("EXEC").describe(), "set \"k\"");

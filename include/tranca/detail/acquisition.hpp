@@ -1,79 +1,5 @@
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <optional>
-#include <string>
-#include <variant>
-#include <vector>
-
-#include <tranca/detail/protocol.hpp>
-#include <tranca/error.hpp>
-#include <tranca/options.hpp>
-#include <tranca/time.hpp>
-
-namespace tranca::detail {
-
-// Computes lease times, such as until when a holder may rely on its lock. Reads no clock, and does no I/O.
-//
-//     lease_times rules{lease_options{.ttl = 10s}};
-//     auto until = rules.safe_until(sent);           // sent + 10 s - 1 ms (precision) - 10 ms (drift) - 1 s (margin)
-//
-// A lease counts from before its request was sent. The server starts to count later, so its key lives longer.
-// Subtracted are the precision (the server counts whole milliseconds), the drift (two clocks may differ by a thousandth
-// of the ttl) and the margin. A ttl of 1 ms leaves nothing: such a grant always comes too late.
-// Not guaranteed: exclusion for a process that is paused. What it has sent may still arrive. Only a fence that the
-// resource checks covers that.
-
-/// A value; thread-safe.
-class lease_times {
-public:
-    /// Throws errc::invalid_argument, with both numbers, if the options contradict each other. No I/O.
-    explicit lease_times(const lease_options& options);
-
-    /// The interval between renewals; zero: it is not renewed.
-    [[nodiscard]] milliseconds renew_every() const noexcept { return renew_every_; }
-
-    /// Until when a lease that began at `begun` is renewed.
-    [[nodiscard]] clock::time_point renewed_until(clock::time_point begun) const noexcept {
-        return max_hold_ == milliseconds::zero() ? clock::time_point::max() : deadline_after(max_hold_, begun);
-    }
-
-    /// A lease without an end, as of a lock without ttl.
-    [[nodiscard]] static lease_times endless() noexcept { return lease_times{}; }
-
-    /// The ttl for the server; meaningless for an endless lease.
-    [[nodiscard]] milliseconds ttl() const noexcept { return ttl_; }
-
-    [[nodiscard]] bool is_endless() const noexcept { return endless_; }
-
-    /// Until when a holder may rely on a lease requested at `sent`.
-    [[nodiscard]] clock::time_point safe_until(clock::time_point sent) const noexcept {
-        return endless_ ? clock::time_point::max() : sent + ttl_ - precision - drift() - margin_;
-    }
-
-    /// By when the server has expired a key that was set before `now`.
-    [[nodiscard]] clock::time_point expired_by(clock::time_point now) const noexcept {
-        return endless_ ? clock::time_point::max() : now + ttl_ + precision + drift();
-    }
-
-    /// By how much a key's life may differ from its ttl. The server counts from the start of the current millisecond.
-    /// Since Redis 7.2, active expiry removes a key when its last millisecond starts.
-    static constexpr milliseconds precision{1};
-
-private:
-    lease_times() noexcept : endless_(true) {}
-
-    // Between two clocks, during the ttl.
-    [[nodiscard]] clock::duration drift() const noexcept { return clock::duration{ttl_} / 1'000; }
-
-    milliseconds ttl_{0};
-    milliseconds renew_every_{0};
-    milliseconds max_hold_{0};
-    clock::duration margin_{0};
-    bool endless_ = false;
-};
-
 // The state machine of one acquisition: what to send next, and what each reply or failure means.
 //
 //     acquisition one{lock, owner, rules, deadline};
@@ -85,6 +11,12 @@ private:
 // sleep; confirming replicas; and cleaning up, which releases what may have been granted without a reply.
 // If a reply is lost, the request may have been executed. So the next write goes over another connection and starts
 // with a release by the same token. No lock is left without an owner.
+
+#include <tranca/detail/failure.hpp>
+#include <tranca/detail/lease_times.hpp>
+#include <tranca/detail/protocol.hpp>
+
+namespace tranca::detail {
 
 /// Over which connection to send.
 enum class connection_choice {
@@ -98,6 +30,7 @@ struct exchange {
     request commands;
     clock::time_point until;
     connection_choice over = connection_choice::current;
+    bool is_retry = false;  ///< Attempts keep failing, and there is time for another one after this.
 };
 
 /// Wait, then call on_timer().
@@ -171,6 +104,9 @@ private:
     [[nodiscard]] action clean_up(std::optional<error> failure, clock::time_point now);
     [[nodiscard]] action end(const error& failure, clock::time_point now);
     [[nodiscard]] action send(request commands, clock::time_point now, clock::time_point until);
+    [[nodiscard]] request in_known_form(request call) const {
+        return needs_text_ ? script::with_text(call) : std::move(call);
+    }
     [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return cancelled_ || now >= deadline_; }
 
     const protocol& lock_;
@@ -182,7 +118,7 @@ private:
 
     state state_ = state::asking;
     attempt next_attempt_ = attempt::first;
-    script_form form_ = script_form::by_hash;
+    bool needs_text_ = false;  // the server does not know a script by its hash
     connection_choice next_connection_ = connection_choice::current;
     std::size_t replies_before_attempt_ = 0;  // to commands in front of the attempt in one write
     bool must_release_ = false;  // the server may hold something for this token: release it before the next attempt

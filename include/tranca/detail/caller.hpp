@@ -1,23 +1,18 @@
 #pragma once
 
+// One code for threads and coroutines. Everything that may wait is a task, and waits through its caller.
+
 #include <condition_variable>
 #include <coroutine>
-#include <cstdint>
 #include <exception>
-#include <memory>
 #include <mutex>
-#include <optional>
-#include <stop_token>
 #include <utility>
-#include <variant>
 
-#include <tranca/detail/acquisition.hpp>
 #include <tranca/detail/process.hpp>
-#include <tranca/time.hpp>
 
 namespace tranca::detail {
 
-/// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended. See caller.hpp.
+/// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended.
 ///
 ///     task<int> sum(caller& who) { co_await who.wait_until(noon); co_return 1 + co_await rest(who); }
 ///     int all = sum(this_thread).get();
@@ -30,7 +25,6 @@ public:
     using frame = std::coroutine_handle<promise_type>;
 
     task(task&& other) noexcept : frame_(std::exchange(other.frame_, {})) {}
-    task& operator=(task&&) = delete;
     ~task() {
         if (frame_) frame_.destroy();
     }
@@ -50,12 +44,10 @@ public:
         std::optional<T> result{};
         std::exception_ptr failure{};
 
-        struct end {
-            [[nodiscard]] bool await_ready() const noexcept { return false; }
+        struct end : std::suspend_always {
             void await_suspend(frame ended) const noexcept {
                 if (const auto next = ended.promise().caller) next.resume();
             }
-            void await_resume() const noexcept {}
         };
 
         [[nodiscard]] task get_return_object() noexcept { return task{frame::from_promise(*this)}; }
@@ -71,9 +63,6 @@ private:
     frame frame_;
 };
 
-class local_queue;
-struct lock_context;
-
 /// Ends the waits of a caller. Shared, so that it can be used with nothing locked, when the caller may have left.
 class waker {
 public:
@@ -88,12 +77,10 @@ public:
 ///     while (!is_decided() && !who.is_stopped()) co_await who.wait_until(deadline);      // its waker ends the wait
 class caller {
 public:
-    /// Either token ends its waits: that of the user, and that of the client.
-    caller(std::stop_token stop, std::stop_token closing) noexcept
+    /// Either token ends its waits: the user's, and the client's.
+    explicit caller(std::stop_token stop = {}, std::stop_token closing = {}) noexcept
         : stop_(std::move(stop)), closing_(std::move(closing)) {}
     virtual ~caller() = default;
-    caller(const caller&) = delete;
-    caller& operator=(const caller&) = delete;
 
     [[nodiscard]] const std::stop_token& stop() const noexcept { return stop_; }
 
@@ -103,85 +90,65 @@ public:
     /// Has the user given up, or was the client destroyed?
     [[nodiscard]] bool is_stopped() const noexcept { return stop_.stop_requested() || closing_.stop_requested(); }
 
+    [[nodiscard]] virtual bool is_thread() const noexcept = 0;
     [[nodiscard]] virtual std::shared_ptr<waker> get_waker() = 0;
 
-    /// For co_await: returns at `when`, or earlier if woken.
-    struct wait {
+    /// For co_await: returns at `when`, or earlier if it is woken or stopped.
+    struct wait : std::suspend_always {
         caller& requester;
         clock::time_point when;
-
-        [[nodiscard]] bool await_ready() const { return requester.block_until(when); }
+        bool await_ready() const noexcept { return requester.is_thread(); }
         void await_suspend(std::coroutine_handle<> waiting) const { requester.suspend_until(when, waiting); }
-        void await_resume() const noexcept {}
     };
-    [[nodiscard]] wait wait_until(clock::time_point when) noexcept { return {*this, when}; }
-
-    /// Does what an acquisition asks for, until it ends. `queue`: notified of each result, for the other threads that want the
-    /// lock. May be null.
-    [[nodiscard]] virtual task<std::variant<granted, ended>> perform(acquisition& one, const lock_context& lock,
-                                                                     local_queue* queue) = 0;
-
-protected:
-    /// False: it does not block. Then suspend_until() is called.
-    [[nodiscard]] virtual bool block_until(clock::time_point when) = 0;
-    virtual void suspend_until(clock::time_point when, std::coroutine_handle<> waiting) = 0;
-
-    /// Has a stop request end the waits. Called before each of them.
-    void wake_on_stop(waker& mine) {
-        if (on_stop_) return;
-        on_stop_.emplace(stop_, stop_handler{.to_wake = &mine});
-        on_closing_.emplace(closing_, stop_handler{.to_wake = &mine});
+    [[nodiscard]] wait wait_until(clock::time_point when) {
+        if (!listener_) listener_.emplace(stop_, closing_, [mine = get_waker().get()] { mine->wake(); });
+        block_until(when);
+        return {{}, *this, when};
     }
 
-    /// To be called before the waker is destroyed.
-    void ignore_stop() noexcept {
-        on_stop_.reset();
-        on_closing_.reset();
-    }
+    /// Call this before the waker is destroyed.
+    void ignore_stop() noexcept { listener_.reset(); }
+
+private:
+    virtual void block_until(clock::time_point) {}                             // for a thread
+    virtual void suspend_until(clock::time_point, std::coroutine_handle<>) {}  // for a coroutine
 
     std::stop_token stop_;
     std::stop_token closing_;
-
-private:
-    struct stop_handler {
-        waker* to_wake;
-        std::uint64_t generation = fork_generation();
-        void operator()() const noexcept {
-            if (generation == fork_generation()) to_wake->wake();  // a child must not wake its parent's callers
-        }
-    };
-    std::optional<std::stop_callback<stop_handler>> on_stop_;
-    std::optional<std::stop_callback<stop_handler>> on_closing_;
+    std::optional<stop_listener> listener_;
 };
 
-/// The thread that makes it.
+/// The thread that constructs it.
 class thread_caller final : public caller {
 public:
-    explicit thread_caller(std::stop_token stop = {}, std::stop_token closing = {}) noexcept
-        : caller(std::move(stop), std::move(closing)) {}
+    using caller::caller;
     ~thread_caller() override { ignore_stop(); }
 
-    [[nodiscard]] std::shared_ptr<waker> get_waker() override { return sleeper_of_this(); }
-    [[nodiscard]] task<std::variant<granted, ended>> perform(acquisition& one, const lock_context& lock,
-                                                             local_queue* queue) override;
+    bool is_thread() const noexcept override { return true; }
+    std::shared_ptr<waker> get_waker() override { return signal_ ? signal_ : signal_ = std::make_shared<signal>(); }
 
 private:
-    struct sleeper final : waker {
-        void wake() noexcept override;
+    struct signal final : waker {
+        void wake() noexcept override {
+            std::unique_lock lock{mutex};
+            is_woken = true;
+            lock.unlock();
+            changed.notify_one();
+        }
 
         std::mutex mutex;
-        std::condition_variable wakes;
+        std::condition_variable changed;
         bool is_woken = false;
     };
 
-    [[nodiscard]] const std::shared_ptr<sleeper>& sleeper_of_this() {
-        if (!sleeper_) sleeper_ = std::make_shared<sleeper>();
-        return sleeper_;
+    void block_until(clock::time_point when) override {
+        std::unique_lock lock{signal_->mutex};
+        const auto take_signal = [&] { return std::exchange(signal_->is_woken, false); };
+        if (when == clock::time_point::max()) signal_->changed.wait(lock, take_signal);
+        else signal_->changed.wait_until(lock, when, take_signal);
     }
-    [[nodiscard]] bool block_until(clock::time_point when) override;
-    void suspend_until(clock::time_point, std::coroutine_handle<>) override {}
 
-    std::shared_ptr<sleeper> sleeper_;  // made when it first waits
+    std::shared_ptr<signal> signal_;  // made when it first waits
 };
 
 }  // namespace tranca::detail

@@ -1,22 +1,11 @@
 #pragma once
 
-#include <atomic>
-#include <cstddef>
-#include <cstdint>
+// The connections of the I/O thread, and the requests that wait for them.
+
 #include <deque>
-#include <functional>
-#include <memory>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <thread>
 #include <variant>
-#include <vector>
 
 #include <tranca/detail/connection_pool.hpp>
-#include <tranca/error.hpp>
-#include <tranca/reply.hpp>
-#include <tranca/request.hpp>
 
 namespace tranca::detail {
 
@@ -25,9 +14,6 @@ using call_result = std::variant<std::vector<reply>, error>;
 
 /// Why there are no replies, or the error that is the first of them.
 [[nodiscard]] std::optional<error> failure_in(const call_result& received);
-
-/// For where there is no memory to make an error. In doubt.
-[[nodiscard]] const error& no_memory();
 
 /// Commands for the server of `slot_key`.
 struct submission {
@@ -38,30 +24,41 @@ struct submission {
     std::function<void(call_result)> on_result;  ///< Called once, on the I/O thread. Must neither throw nor wait.
     clock::time_point not_before = clock::time_point::min();  ///< When to send it.
     std::uint64_t session = 0;  ///< Of a caller that needs a connection of its own; see io_loop::new_session().
-    bool needs_open_connection =
-        false;                  ///< Fails if there is none now: another one knows nothing of what was sent before.
-    bool is_redirected = true;  ///< Sent again to the node that a MOVED or ASK names. False: the caller does that.
-    redirect_state redirects{};
+    bool needs_open_connection = false;  ///< See connection_choice::current_or_fail.
+    bool may_resend = true;              ///< After MOVED, ASK and NOSCRIPT. False: the caller does that.
+    routing route{};
     std::vector<reply> replies{};
-    std::size_t awaited = 0;
 
     /// Calls `on_result` once. Later replies are dropped.
     void finish(call_result received) noexcept;
 };
 
-/// A server; in a Cluster one of its nodes.
+/// Requests with equal targets share a channel.
 struct target {
-    std::weak_ptr<connection_pool> server;
-    std::string node{};
+    target(const std::shared_ptr<connection_pool>& server, std::string_view slot_key)
+        : pool(server), node(server->is_cluster() ? server->address_for(slot_key) : endpoint::address{}) {}
+    explicit target(const submission& one) : target(one.server, one.slot_key) {
+        session = one.session;
+        if (one.route.ask) node = *one.route.ask;
+        sends_asking = one.route.ask.has_value();
+    }
 
     [[nodiscard]] bool operator==(const target& other) const noexcept {
-        return node == other.node && !server.owner_before(other.server) && !other.server.owner_before(server);
+        const bool is_same_pool = !pool.owner_before(other.pool) && !other.pool.owner_before(pool);
+        return session == other.session && is_same_pool && node == other.node && sends_asking == other.sends_asking;
     }
+
+    std::weak_ptr<connection_pool> pool;
+    endpoint::address node;  ///< Only in a Cluster.
+    std::uint64_t session = 0;
+    bool sends_asking = false;
 };
 
-/// To which node the commands for a key go. No I/O.
-[[nodiscard]] target target_of(const std::shared_ptr<connection_pool>& server, std::string_view slot_key,
-                               const redirect_state& redirects = {});
+/// What an I/O thread shares with the threads that connect for it.
+struct io_signals {
+    interrupt wake;
+    std::atomic<int> connecting_sessions{0};
+};
 
 /// Sends the I/O thread's requests to one server, pipelined over a shared connection.
 ///
@@ -71,20 +68,17 @@ struct target {
 /// For the I/O thread alone.
 class channel {
 public:
-    /// `wake` is raised when connecting has ended.
-    channel(target to, std::uint64_t session, std::shared_ptr<const interrupt> wake)
-        : target_(std::move(to)), session_(session), wake_(std::move(wake)) {}
+    channel(target to, std::shared_ptr<io_signals> signals) : target_(std::move(to)), signals_(std::move(signals)) {}
     ~channel();
-    channel(const channel&) = delete;
-    channel& operator=(const channel&) = delete;
 
     [[nodiscard]] const target& server() const noexcept { return target_; }
-    [[nodiscard]] std::uint64_t session() const noexcept { return session_; }
-    [[nodiscard]] bool takes_requests(const target& to, std::uint64_t session) const noexcept {
-        return !is_closed_to_requests_ && session_ == session && target_ == to;
+    [[nodiscard]] bool takes_requests(const target& to) const noexcept {
+        return !is_closed_to_requests_ && target_ == to;
     }
-    /// Does it have a connection for the requests of all?
-    [[nodiscard]] bool is_connected() const noexcept { return redis_ && takes_requests(target_, 0); }
+    [[nodiscard]] bool has_shared_connection() const noexcept {
+        return redis_ && !is_closed_to_requests_ && target_.session == 0;
+    }
+
     /// See io_loop::end_session().
     bool end_session() noexcept;
 
@@ -104,7 +98,7 @@ public:
     }
     /// It will not be used again.
     [[nodiscard]] bool can_be_removed() const noexcept {
-        return is_idle() && (is_closed_to_requests_ || target_.server.expired());
+        return is_idle() && (is_closed_to_requests_ || target_.pool.expired());
     }
 
     /// The descriptor on which a reply may arrive; -1: none. serve() receives once it is known to be readable.
@@ -130,12 +124,11 @@ private:
     void send(clock::time_point now);
     void close_to_requests(std::vector<submission>& elsewhere);
     void fail(const error& failure);
-    [[nodiscard]] bool must_follow(submission& answered);
+    [[nodiscard]] bool prepare_resend(submission& one);
     [[nodiscard]] error no_reply_to(const submission& one, effect outcome = effect::none) const noexcept;
 
     target target_;
-    std::uint64_t session_;
-    std::shared_ptr<const interrupt> wake_;
+    std::shared_ptr<io_signals> signals_;
     std::optional<connection> redis_;
     std::deque<submission> waiting_;
     std::deque<submission> sent_;

@@ -15,28 +15,31 @@
 // It does not reconnect: connection_pool does. A name lookup may block for as long as the system's resolver does.
 // Not thread-safe.
 
-#include <atomic>
-#include <cstddef>
-#include <cstdint>
-#include <memory>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include <tranca/detail/interrupt.hpp>
+#include <tranca/detail/failure.hpp>
 #include <tranca/detail/slot_map.hpp>
-#include <tranca/endpoint.hpp>
-#include <tranca/error.hpp>
-#include <tranca/reply.hpp>
-#include <tranca/request.hpp>
+#include <tranca/detail/stream.hpp>
+
+struct redisReader;
 
 namespace tranca::detail {
 
-class reply_stream;
+/// Turns bytes into replies. No I/O.
+class reply_parser {
+public:
+    reply_parser();
+    void feed(std::string_view bytes);
 
-/// How a wait for a reply ended.
-enum class arrival { ready, timed_out, interrupted };
+    /// Empty: more bytes are needed. Throws errc::protocol.
+    [[nodiscard]] std::optional<reply> next();
+    [[nodiscard]] bool was_push() const noexcept { return was_push_; }
+    [[nodiscard]] bool has_bytes() const noexcept;
+    [[nodiscard]] std::size_t unfinished_bytes() const noexcept { return unfinished_; }
+
+private:
+    std::unique_ptr<redisReader, void (*)(redisReader*)> reader_;
+    std::size_t unfinished_ = 0;  // fed since the last reply
+    bool was_push_ = false;       // the last reply was a RESP3 message, which belongs to no command
+};
 
 /// What a server must be. By Sentinel a known master may have become a replica.
 enum class server_role { any, master };
@@ -50,16 +53,12 @@ public:
     explicit connection(const endpoint& where, clock::time_point until = clock::time_point::max(),
                         server_role expected = server_role::any);
 
-    connection(connection&&) noexcept;
-    connection& operator=(connection&&) noexcept;
-    ~connection();
-
     /// Sends one command and returns its reply; an error reply is returned as such. One round trip.
     /// `deadline`: when to give up; default: command_timeout from now. Throws timeout, connection_lost, protocol;
     /// invalid_argument, before anything is sent, for anything but one command and while replies to a send() are awaited.
     [[nodiscard]] reply exchange(const request& command, std::optional<clock::time_point> deadline = {});
 
-    /// The same, but an error reply is thrown, with the command, its key and the server's text. One round trip.
+    /// The same, but an error reply is thrown, with the command, its key and the server's text. After NOSCRIPT it sends the script's text.
     reply command(const request& command, std::optional<clock::time_point> deadline = {});
 
     /// Sends several commands in one write and returns as many replies; error replies are returned. One round trip.
@@ -75,20 +74,16 @@ public:
     /// The next reply to what was sent.
     [[nodiscard]] reply receive(std::optional<clock::time_point> deadline = {});
 
-    /// The next reply to what was sent, if all of it has arrived. Does not wait. Throws as receive().
-    [[nodiscard]] std::optional<reply> receive_now();
+    /// The same, but returns nothing at the deadline or when `stop` is raised. The connection stays usable then.
+    [[nodiscard]] std::optional<reply> try_receive(clock::time_point deadline, const interrupt* stop = nullptr);
 
-    /// Waits until something of the next reply is there, or the connection has failed; then receive(). Unlike a receive()
-    /// that times out, this leaves the connection as it was. Throws as receive().
-    [[nodiscard]] arrival await_reply(clock::time_point deadline, const interrupt& cut);
-
-    /// For poll() over several of them: the socket, and whether something of the next reply was read already. No I/O.
-    [[nodiscard]] int descriptor() const noexcept;
-    [[nodiscard]] bool has_bytes() const noexcept;
+    /// For poll(): the socket, and whether a part of the next reply was read already. No I/O.
+    [[nodiscard]] int descriptor() const noexcept { return stream_->descriptor(); }
+    [[nodiscard]] bool has_bytes() const noexcept { return parser_.has_bytes(); }
 
     /// How the server knows this connection, for CLIENT KILL. A number alone may be another connection's after a restart.
     struct identity {
-        std::int64_t number = 0;  ///< 0: it does not tell.
+        std::int64_t number = 0;  ///< 0: unknown.
         std::string address{};    ///< Of this end, as the server sees it.
     };
 
@@ -98,19 +93,18 @@ public:
     /// The node of a Cluster that the last MOVED or ASK on this connection named. No I/O.
     [[nodiscard]] const std::optional<redirect>& redirected() const noexcept { return redirected_; }
 
-    /// Turns on or off: sends ASKING before each command and drops its reply; in a transaction only before MULTI. Not
-    /// while replies are awaited. No I/O.
-    void send_asking(bool on) noexcept {
-        sends_asking_ = on;
-        has_asking_reply_ = false;
-    }
-    [[nodiscard]] bool sends_asking() const noexcept { return sends_asking_; }
+    /// Settings of the current user; the pool resets them. Not to be changed while replies are awaited.
+    struct settings {
+        bool sends_asking = false;         ///< Sends ASKING before each command, and drops its reply.
+        bool allows_long_replies = false;  ///< Up to 1 GB instead of 4 MB, which no reply to a lock's command reaches.
+    };
+    settings mode{};
 
     /// How many replies to send() are still to come. No I/O.
     [[nodiscard]] std::size_t awaited() const noexcept { return awaited_; }
 
     /// False for ever after a transport error, a time-out or retire(). No I/O.
-    [[nodiscard]] bool usable() const noexcept;
+    [[nodiscard]] bool usable() const noexcept { return can_receive() && !retired_; }
 
     /// True after a transport error or a time-out, and if the server replied that it is demoted, loading, without its
     /// master, or refusing. Not after retire(). No I/O.
@@ -126,33 +120,32 @@ public:
     [[nodiscard]] const endpoint& where() const noexcept { return *where_; }
 
 private:
-    [[nodiscard]] bool can_receive() const noexcept;  // also after retire()
-    [[noreturn]] void fail(const error& why, const std::string& operation, effect outcome);
-    [[noreturn]] void throw_unusable(const std::string& operation) const;
+    [[nodiscard]] bool can_receive() const noexcept { return stream_ && !broken_ && !stream_->inherited(); }
     [[nodiscard]] clock::time_point until(std::optional<clock::time_point> deadline) const noexcept;
-    [[nodiscard]] reply next_reply(clock::time_point deadline);
-    [[nodiscard]] reply on_reply(reply received);
-    [[nodiscard]] std::optional<reply> last_reply() noexcept;
-    [[nodiscard]] std::string awaited_command() const;
+    [[nodiscard]] std::optional<reply> read_reply(clock::time_point deadline, const interrupt* stop);
+    [[nodiscard]] std::optional<reply> closing_message() noexcept;
+    void on_error_reply(const reply& received, std::size_t index);
+    [[nodiscard]] std::size_t awaited_index() const noexcept;
+    [[noreturn]] void fail(const error& why, const std::string& operation, bool in_doubt);
+    [[noreturn]] void throw_unusable(const std::string& operation) const;
 
-    std::unique_ptr<const endpoint> where_;  // not in here, so that a connection is cheap to move
-    std::unique_ptr<reply_stream> stream_;
-    bool broken_ = false;      // nothing more can come, or what comes is not to be trusted
-    bool retired_ = false;     // nothing more is to be sent
-    bool refused_ = false;     // the server replied that it does not serve us
-    std::size_t awaited_ = 0;  // replies
-    request last_sent_;        // for error texts
+    std::unique_ptr<const endpoint> where_;  // a pointer, so that a connection is cheap to move
+    std::unique_ptr<stream> stream_;
+    reply_parser parser_;
+    bool broken_ = false;            // further replies cannot be trusted
+    bool retired_ = false;           // nothing more may be sent
+    bool refused_ = false;           // the server replied that it does not serve us
+    bool has_asking_reply_ = false;  // the reply to ASKING was read, but not yet the next one
+    std::size_t awaited_ = 0;        // replies
+    request last_sent_;              // for error texts
     std::optional<identity> id_;
     std::optional<redirect> redirected_;
-    bool sends_asking_ = false;
-    bool has_asking_reply_ = false;  // the reply to ASKING has been read
 };
 
-/// Where this leads to. Pure.
 [[nodiscard]] inline endpoint::address address_of(const endpoint& where) { return {where.host, where.port}; }
 
-/// If `answer` is an error reply, throws it as the error of command number `index` in `commands`. No I/O.
-void throw_if_error(const reply_view& answer, const request& commands, const endpoint& where, std::size_t index = 0);
+/// If `received` is an error reply, throws it as the error of command number `index` in `commands`. No I/O.
+void throw_if_error(const reply_view& received, const request& commands, const endpoint& where, std::size_t index = 0);
 
 /// For the library's own tests: called on the thread that uses a connection, before a request is written, after all of it was written, and
 /// before a wait for a blocking command. May block.

@@ -2,41 +2,34 @@
 
 // What a guard points to: a held lock or permit, and its lease.
 
-#include <algorithm>
-#include <atomic>
-#include <cstdint>
-#include <exception>
-#include <functional>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include <tranca/detail/acquisition.hpp>
-#include <tranca/detail/connection_pool.hpp>
+#include <tranca/acquirable.hpp>
+#include <tranca/detail/local_queue.hpp>
 #include <tranca/detail/operation.hpp>
-#include <tranca/detail/process.hpp>
-#include <tranca/detail/protocol.hpp>
-#include <tranca/guard.hpp>
 
 namespace tranca::detail {
 
-class io_loop;
-class local_queue;
+/// How the threads of a process share a lock.
+enum class sharing {
+    none,       ///< Each one waits on the server.
+    one_waits,  ///< Each one tries once; then one at a time waits on the server: a semaphore, a writer.
+    one_asks,   ///< One at a time asks the server, and they pass on the lock: a mutex.
+};
 
 /// What all acquisitions of one lock have in common. Immutable.
 struct lock_context {
     std::vector<std::shared_ptr<connection_pool>> servers;  ///< One, or the nodes of a quorum.
     std::shared_ptr<const lease_commands> commands;
     lease_times rules;
-    std::shared_ptr<local_queue> queue{};  ///< Of the threads of this process; may be empty.
+    tranca::replicas replicas{};
+    sharing threads = sharing::none;
+    std::shared_ptr<per_process<local_queue>> queues{};  ///< Null for sharing::none.
     /// What to hold on each server, if it differs. Then all parts are needed, not a majority.
     std::vector<std::shared_ptr<const lease_commands>> parts{};
-    std::function<lock_result()> stand_in{};  ///< Replies in place of the servers; see testing.hpp.
+    std::function<lock_result()> fake_server{};  ///< Replies in place of the servers; see testing.hpp.
 
+    [[nodiscard]] local_queue& queue() const { return queues->get(); }
+    [[nodiscard]] bool is_passed_on() const noexcept { return threads == sharing::one_asks; }
+    [[nodiscard]] clock::time_point command_deadline() const { return deadline_after(pool().where().command_timeout); }
     [[nodiscard]] connection_pool& pool() const noexcept { return *servers.front(); }
     [[nodiscard]] const key& name() const noexcept { return commands->name(); }
     [[nodiscard]] const lease_commands& part(std::size_t server) const noexcept {
@@ -44,7 +37,12 @@ struct lock_context {
     }
     [[nodiscard]] std::size_t majority() const noexcept { return servers.size() / 2 + 1; }
     [[nodiscard]] std::size_t needed() const noexcept { return parts.empty() ? majority() : servers.size(); }
-    /// Do too many of its servers not reply?
+    [[nodiscard]] tally new_tally() const noexcept { return {.servers = servers.size(), .needed = needed()}; }
+
+    /// The same error, with the operation and the key in its text: `cannot extend "lock:a": ...`.
+    [[nodiscard]] error cannot(std::string_view operation, const error& why) const;
+
+    /// Are too many of its servers silent?
     [[nodiscard]] bool is_silent() const noexcept {
         const auto silent = std::ranges::count_if(servers, [](const auto& each) { return each->is_silent(); });
         return static_cast<std::size_t>(silent) > servers.size() - needed();
@@ -56,8 +54,6 @@ class lease final : public std::enable_shared_from_this<lease> {
 public:
     lease(std::shared_ptr<const lock_context> lock, const token& owner, granted acquired);
     ~lease();
-    lease(const lease&) = delete;
-    lease& operator=(const lease&) = delete;
 
     /// Starts the renewals, if the options ask for them. Throws errc::no_resources if no thread or descriptor is left.
     void start_renewals();
@@ -80,7 +76,7 @@ public:
 
     /// See guard.
     bool extend();
-    release_result release() noexcept;
+    release_result release() noexcept { return release_until(context_->command_deadline()); }
     void release_after(milliseconds time);
     void abandon() noexcept;
 
@@ -113,41 +109,29 @@ public:
 
     void notify_loss() noexcept;
 
-    std::shared_ptr<lease> next_in_list{};  ///< Of those that are lost.
+    std::shared_ptr<lease> next_in_list{};  ///< For the list of lost leases.
 
 private:
     friend class io_loop;
     enum class state { held, lost, ended };
 
     [[nodiscard]] bool inherited() const noexcept { return generation_ != fork_generation(); }
-    [[nodiscard]] clock::time_point next_event() const noexcept;
+    [[nodiscard]] clock::time_point next_event() const noexcept { return std::min(renew_at_.load(), safe_until()); }
     bool lose(const char* why) noexcept;
     void confirm(clock::time_point sent) noexcept;
-    struct release_report {
-        release_report(release_result how, const char* why = "") noexcept : result(how) {
-            try {
-                detail = why;
-            } catch (const std::exception&) {
-                // No memory for the reason.
-            }
-        }
-
-        release_result result;
-        std::string detail{};
-    };
+    void schedule_renewal(clock::time_point when) noexcept;
+    [[nodiscard]] lock_command extend_command(milliseconds ttl) const;
+    [[nodiscard]] lock_command release_command() const;
+    [[nodiscard]] std::int64_t set_last_ttl(milliseconds left);
     release_result release_until(clock::time_point until) noexcept;
     [[nodiscard]] bool begin_release() noexcept;
-    void end_release() noexcept;
+    [[nodiscard]] release_result end_release(const lock_result& found) noexcept;
     void end_now() noexcept;
-    [[nodiscard]] std::int64_t set_last_ttl(milliseconds left);
-    [[nodiscard]] lock_command release_command();
-    [[nodiscard]] release_report read_release(const lock_result& found) noexcept;
-    void report(const release_report& how) const noexcept;
+    void report(release_result result, const lock_result& found) const noexcept;
     void report(event::kind what, std::string_view detail = {}) const noexcept;
-    [[nodiscard]] error cannot_extend(const error& why) const;
 
     const std::shared_ptr<const lock_context> context_;
-    io_loop& io_;  // of the client; its pool keeps it
+    io_loop& io_;  // owned by the pool
     const token owner_;
     const granted acquired_;
     const std::uint64_t generation_;
@@ -160,7 +144,7 @@ private:
     std::atomic<state> state_{state::held};
     std::atomic<bool> is_releasing_{false};
     std::atomic<clock::time_point> valid_until_;  // until when its holder may rely on it
-    std::atomic<clock::time_point> renew_at_;
+    std::atomic<clock::time_point> renew_at_{clock::time_point::max()};
     std::atomic<clock::time_point> expired_by_;  // when the server has surely expired it
 
     std::mutex request_mutex_;          // held by extend() and release()

@@ -13,37 +13,20 @@
 // only if this process holds the lock, or if the server has just refused it: an older reply says nothing about a server
 // that may be gone since.
 
-#include <atomic>
-#include <cstdint>
 #include <deque>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <string_view>
+#include <map>
 
+#include <tranca/command.hpp>
 #include <tranca/detail/caller.hpp>
-#include <tranca/detail/connection_pool.hpp>
 #include <tranca/error.hpp>
-#include <tranca/time.hpp>
 
 namespace tranca::detail {
 
-class caller;
 class lease;
-class waker;
 
 /// See the top of this file. Thread-safe.
 class local_queue {
 public:
-    local_queue();
-    ~local_queue();
-    local_queue(const local_queue&) = delete;
-    local_queue& operator=(const local_queue&) = delete;
-
-    /// The queue of a name in this process. Threads pass on leases of the same `kind` only.
-    [[nodiscard]] static std::shared_ptr<local_queue> of(connection_pool& pool, std::string_view name,
-                                                         std::string_view kind);
-
     struct entry {
         bool turn = false;
         bool must_ask = false;
@@ -55,9 +38,10 @@ public:
     [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline);
 
     /// Was the lock taken at the last attempt?
-    [[nodiscard]] bool is_contended() noexcept { return of_this_process().is_contended_; }
+    [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
 
-    [[nodiscard]] bool is_held_by_this_thread() noexcept;
+    /// The lease of the thread that holds the lock. Null: there is none.
+    [[nodiscard]] std::shared_ptr<lease> holder();
 
     /// A thread that asked the server, with or without a turn, reports: the lock is taken, or the attempt failed.
     void on_refusal() noexcept;
@@ -72,9 +56,6 @@ public:
     /// Instead of a release: gives the lock to the first waiting thread. False: none waits, or other processes are due.
     [[nodiscard]] bool pass_on(lease& holder) noexcept;
 
-    /// An operator released this token's lock, whose holder may be a thread here.
-    static void on_forced_release(connection_pool& pool, std::string_view name, std::string_view owner);
-
     /// This lease holds nothing any more.
     void end(const lease& holder) noexcept;
 
@@ -83,25 +64,37 @@ private:
         const caller& requester;
         std::shared_ptr<waker> to_wake;
         clock::time_point deadline;
-        bool is_served = false;
-        entry got{};
+        std::optional<entry> got{};
     };
 
-    [[nodiscard]] local_queue& of_this_process();
     [[nodiscard]] bool is_held() const noexcept;
     [[nodiscard]] bool leave_if_over(waiter& mine) noexcept;
     void end_waits(clock::time_point first, clock::time_point last, const std::optional<error>& failure) noexcept;
     void assign_turn(std::unique_lock<std::mutex> lock) noexcept;
+    void serve_first(std::unique_lock<std::mutex> lock, entry got) noexcept;
     void set_holder(const std::shared_ptr<lease>& held) noexcept;
 
-    const std::uint64_t generation_;               // of this process
-    std::atomic<local_queue*> of_child_{nullptr};  // after fork()
     std::mutex mutex_;
     std::deque<waiter*> waiters_;
     bool is_turn_taken_ = false;  // a thread has its turn
     bool is_refused_ = false;     // the lock was taken: it may sleep until that changes
     std::atomic<bool> is_contended_{false};
     std::weak_ptr<lease> holder_;
+};
+
+/// The queues of a client. Thread-safe.
+class queue_registry {
+public:
+    /// Threads share a queue if their locks have the same name and `kind`, which describes the options that must be equal.
+    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const key& name, std::string kind);
+
+    /// The leases that threads of this process have on a name.
+    [[nodiscard]] std::vector<std::shared_ptr<lease>> holders(std::string_view name);
+
+private:
+    std::mutex mutex_;
+    std::map<std::pair<std::string, std::string>, std::weak_ptr<per_process<local_queue>>> queues_;
+    std::size_t made_ = 0;  // since unused queues were last erased
 };
 
 }  // namespace tranca::detail

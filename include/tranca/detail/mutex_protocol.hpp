@@ -11,12 +11,7 @@
 // While a waiter sleeps, the lock's value has '+', or a waiter that is awake will write it. Checked by model m7.
 // A waiter that finds the lock taken writes '+'. A holder that slept before its grant sets '+' at once: others may still sleep.
 
-#include <algorithm>
-#include <string>
-#include <vector>
-
 #include <tranca/detail/protocol.hpp>
-#include <tranca/detail/script.hpp>
 
 namespace tranca::detail {
 
@@ -134,73 +129,124 @@ return result
 
 }  // namespace scripts
 
-/// See lease_commands::probe(). Uses a key that is never held: if another owner held it, the script would return before DEL and LPUSH,
-/// and would not check the right to use them.
-[[nodiscard]] request probe_mutex(const key& name, const token& nobody, script_form form);
-
-/// One name.
-class mutex_protocol final : public protocol {
+/// What a mutex and a multi_mutex have in common.
+class mutex_protocol_base : public protocol {
 public:
-    /// `is_fenced`: does each grant get a fencing number?
-    mutex_protocol(key name, milliseconds ttl, std::string label, bool is_fenced);
+    mutex_protocol_base(kinds kind, key name, milliseconds ttl, std::string label)
+        : protocol(kind, std::move(name)), ttl_(ttl), label_(std::move(label)) {}
 
-    [[nodiscard]] request acquire(const token& owner, attempt how, script_form form) const override;
-    [[nodiscard]] acquire_result read(std::span<const reply> replies) const override;
-    [[nodiscard]] request release(const token& owner, const grant& held, script_form form) const override;
-    [[nodiscard]] request extend(const token& owner, const grant& held, milliseconds ttl,
-                                 script_form form) const override;
-    [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return wake_; }
-    [[nodiscard]] bool has_plain_attempt() const noexcept override { return true; }
-    /// A waiter oversleeps only if a wake-up is lost. Long sleeps after a long wait cost the server less.
-    [[nodiscard]] clock::duration longest_sleep(clock::duration waited) const noexcept override {
-        return std::clamp<clock::duration>(waited / 2, milliseconds{3'000}, milliseconds{15'000});
+    /// Uses a key that is never held. Otherwise the script could return before DEL and LPUSH, and not check those rights.
+    request probe(const token& nobody) const override {
+        return scripts::release_mutex.call({key_for("probe"), key_for("wake")}, nobody);
     }
-    [[nodiscard]] request restore(const token& owner) const override;
-    [[nodiscard]] request probe(const token& nobody, script_form form) const override {
-        return probe_mutex(name_, nobody, form);
-    }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::mutex; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
 
-private:
-    key name_;
-    std::string fence_;  // empty: none is wanted
-    std::string wake_;
+protected:
+    std::string value_for(const token& owner, attempt how) const {
+        return std::string{owner.text()} + (how == attempt::after_sleep ? "+" : "-") + label_;
+    }
+    static milliseconds time_left(const reply_view& ttl) {
+        return ttl.integer() < 0 ? milliseconds::max() : milliseconds{ttl.integer()};
+    }
+
     milliseconds ttl_;
     std::string label_;
 };
 
-/// Several names, all or none, in one Cluster slot. Each is a mutex of that name.
-class multi_mutex_protocol final : public protocol {
+/// One name.
+class mutex_protocol final : public mutex_protocol_base {
 public:
-    /// At least one name.
-    multi_mutex_protocol(const std::vector<key>& names, milliseconds ttl, std::string label);
+    mutex_protocol(key name, milliseconds ttl, std::string label, fencing fences)
+        : mutex_protocol_base(kinds::mutex, std::move(name), ttl, std::move(label)),
+          fence_(fences == fencing::on ? key_for("fences") : "") {}
 
-    [[nodiscard]] request acquire(const token& owner, attempt how, script_form form) const override;
-    [[nodiscard]] acquire_result read(std::span<const reply> replies) const override;
-    [[nodiscard]] request release(const token& owner, const grant& held, script_form form) const override;
-    [[nodiscard]] request extend(const token& owner, const grant& held, milliseconds ttl,
-                                 script_form form) const override;
-
-    /// For names in several Cluster slots: later holders of each name get fences larger than `fence`. One command; the reply is 1.
-    [[nodiscard]] request raise_fences(std::uint64_t fence, script_form form) const;
-
-    [[nodiscard]] std::string wake_list(const token&, const refusal& why) const override {
-        return locks_and_wakes_[locks_.size() + why.which];
+    request acquire(const token& owner, attempt how) const override {
+        if (how != attempt::first)
+            return scripts::acquire_mutex.call({main_key(), fence_}, value_for(owner, how), ttl_);
+        auto made = set_if_free(owner);
+        if (!fence_.empty()) made.add("XADD", fence_, "MAXLEN", 0, "*", "f", 1).add("PEXPIRE", fence_, fence_life);
+        return made;
     }
-    [[nodiscard]] request probe(const token& nobody, script_form form) const override {
-        return probe_mutex(name_, nobody, form);
+
+    acquire_result read(std::span<const reply> replies) const override {
+        const auto& received = replies.front();
+        if (received.is_nil()) return refusal{};
+        if (received.what() == reply_view::kind::integer) return refusal{.retry_after = time_left(received)};
+        const bool is_plain = replies.size() > 1 || fence_.empty();
+        if (is_plain && !received.is_ok()) throw error(errc::protocol, "neither OK nor a refusal");
+        if (fence_.empty()) return grant{};
+        // The fence is the second reply to a plain attempt, and the only reply to a script.
+        const auto fence = fence_of(replies.size() > 1 ? replies[1].text() : received.text());
+        return fence == 0 ? acquire_result{incomplete{}} : acquire_result{grant{.fence = fence}};
     }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::multi; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
+
+    request set_if_free(const token& owner) const override {
+        return request{"SET", name(), value_for(owner, attempt::first), "NX", "PX", ttl_};
+    }
+    request release(const token& owner, const grant&) const override {
+        return scripts::release_mutex.call({main_key(), wake_}, owner);
+    }
+    request extend(const token& owner, const grant&, milliseconds ttl) const override {
+        return scripts::extend_mutex.call({main_key()}, ttl, owner);
+    }
+    std::string wake_list(const token&, const refusal&) const override { return wake_; }
+    bool has_plain_attempt() const noexcept override { return true; }
+
+    /// A waiter sleeps too long only if a wake-up is lost. Long sleeps after a long wait cost the server less.
+    clock::duration longest_sleep(clock::duration waited) const noexcept override {
+        return std::clamp<clock::duration>(waited / 2, milliseconds{3'000}, milliseconds{15'000});
+    }
 
 private:
-    key name_;
+    std::string fence_;  // empty: none is wanted
+    std::string wake_ = key_for("wake");
+};
+
+/// One or more names, all or none, in one Cluster slot. Each is a mutex of that name.
+class multi_mutex_protocol final : public mutex_protocol_base {
+public:
+    multi_mutex_protocol(const std::vector<std::string>& keys, milliseconds ttl, std::string label)
+        : mutex_protocol_base(kinds::multi, key{keys.front()}, ttl, std::move(label)), locks_(keys) {
+        for (const auto& lock : locks_) {
+            locks_and_fences_.push_back(helper_key(lock, "fences"));
+            locks_and_wakes_.push_back(helper_key(lock, "wake"));
+        }
+    }
+
+    request acquire(const token& owner, attempt how) const override {
+        return scripts::acquire_multi.call(locks_and_fences_, value_for(owner, how), ttl_,
+                                           how == attempt::first ? 0 : 1);
+    }
+
+    acquire_result read(std::span<const reply> replies) const override {
+        const auto& received = replies.front();
+        if (received.what() == reply_view::kind::text) return grant{.fence = fence_of(received.text())};
+        const auto which = received[0].integer();
+        if (which < 1 || which > static_cast<std::int64_t>(locks_.size()))
+            throw error(errc::protocol, "a name that was not asked for is taken");
+        return refusal{
+            .retry_after = time_left(received[1]), .which = static_cast<std::size_t>(which - 1), .wake_another = true};
+    }
+
+    request release(const token& owner, const grant&) const override {
+        return scripts::release_multi.call(locks_and_wakes_, owner);
+    }
+    request extend(const token& owner, const grant&, milliseconds ttl) const override {
+        return scripts::extend_mutex.call(locks_, ttl, std::vector(locks_.size(), owner.text()));
+    }
+    std::string wake_list(const token&, const refusal& why) const override {
+        return locks_and_wakes_[locks_.size() + why.which];
+    }
+
+    /// For names in several Cluster slots: later holders of each name get fences larger than `fence`. The reply is 1.
+    request raise_fences(std::uint64_t fence) const {
+        const auto time = fence / fences_per_grant / grants_per_millisecond + start_of_2012;
+        return scripts::raise_fences.call(std::span{locks_and_fences_}.subspan(locks_.size()), time);
+    }
+
+private:
     std::vector<std::string> locks_;
-    std::vector<std::string> locks_and_fences_;
-    std::vector<std::string> locks_and_wakes_;
-    milliseconds ttl_;
-    std::string label_;
+    std::vector<std::string> locks_and_fences_ = locks_;
+    std::vector<std::string> locks_and_wakes_ = locks_;
 };
 
 }  // namespace tranca::detail

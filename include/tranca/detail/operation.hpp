@@ -2,33 +2,20 @@
 
 // Commands that are safe to send again after a lost reply: releases, extensions and queries.
 
-#include <algorithm>
-#include <cstdint>
-#include <functional>
-#include <optional>
-#include <string_view>
-
+#include <tranca/detail/acquisition.hpp>
 #include <tranca/detail/caller.hpp>
 #include <tranca/detail/connection_pool.hpp>
-#include <tranca/detail/failure.hpp>
-#include <tranca/detail/protocol.hpp>
-#include <tranca/reply.hpp>
 
 namespace tranca::detail {
 
-class caller;
 struct lock_context;
 
-/// Makes the command. `form` is for scripts; plain commands ignore it.
-using command_maker = std::function<request(script_form form)>;
+/// Sends one command to the server of its key, and retries after temporary failures. Ends after command_timeout, and by `until`.
+/// Throws error replies. An error is in doubt if any attempt is.
+reply run_command(connection_pool& pool, const request& command, clock::time_point until = clock::time_point::max());
 
-/// Sends one command to the server of `slot_key`. Retries after temporary failures until `until`. Throws error
-/// replies. An error is in doubt if any attempt is; `was_in_doubt` reports the same if there is a reply.
-[[nodiscard]] reply run_command(connection_pool& pool, std::string_view slot_key, const command_maker& make,
-                                clock::time_point until, bool* was_in_doubt = nullptr);
-
-/// Makes the command for one server of a lock. Capture by value: it is called even after the caller has returned.
-using lock_command = std::function<request(const lease_commands& part, script_form form)>;
+/// Makes the command for one server of a lock. It is called before anything is sent.
+using lock_command = std::function<request(const lease_commands& part)>;
 
 /// Turns the replies of a server into a result; see result_of(). Called on the I/O thread.
 using reply_reader = std::function<std::int64_t(connection_pool& server, const std::vector<reply>& replies)>;
@@ -47,7 +34,7 @@ struct tally {
     std::size_t needed = 0;
     std::size_t done = 0, refused = 0, failed = 0;
     std::int64_t refusal = 0;
-    std::size_t refused_for_good = 0;  ///< Of `failed`: until somebody repairs the server or the account.
+    std::size_t failed_permanently = 0;  ///< Of `failed`: until somebody repairs the server or the account.
     /// A temporary failure if there was one, unless the permanent ones alone rule out a majority.
     std::optional<error> failure{};
 
@@ -56,11 +43,12 @@ struct tally {
         ++(result == 1 ? done : refused);
     }
     void add(const error& why) {
+        if (why.reason() == errc::wrong_type) return add(-1);  // another program has the key
         ++failed;
-        const bool is_for_good = is_final(diagnose(why.reason()).what);
-        if (is_for_good) ++refused_for_good;
-        const bool rules_out_majority = refused_for_good > servers - needed;
-        if (!failure || is_for_good == rules_out_majority) failure = why;
+        const bool is_permanent = is_final(why.reason());
+        if (is_permanent) ++failed_permanently;
+        const bool rules_out_majority = failed_permanently > servers - needed;
+        if (!failure || is_permanent == rules_out_majority) failure = why;
     }
     [[nodiscard]] bool is_complete() const noexcept { return done + refused + failed == servers; }
 
@@ -80,17 +68,17 @@ struct tally {
 /// Releases or extends a lock on all its servers. A majority decides; for a multi_mutex in several hash slots, all of them.
 /// `repeat_until`: until when to repeat it in the background for a silent server.
 [[nodiscard]] lock_result run_on_lock(const lock_context& lock, const lock_command& make, clock::time_point until,
-                                      clock::time_point repeat_until = clock::time_point::min());
+                                      clock::time_point repeat_until = clock::time_point::min()) noexcept;
 
-/// The same over the connections of the I/O thread, behind the renewals that it has sent. Also ends if the caller is stopped.
-[[nodiscard]] task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, lock_command make,
+/// The same over the connections of the I/O thread, behind the renewals that it has sent. It also ends if the caller is stopped.
+[[nodiscard]] task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, const lock_command& make,
                                                  clock::time_point until,
                                                  clock::time_point repeat_until = clock::time_point::min(),
                                                  reply_reader read = {});
 
 /// The same without waiting: `done` is called on the I/O thread, once it is decided or has failed for the first time. Throws as
 /// io_loop::submit().
-void run_in_background(const lock_context& lock, lock_command make, clock::time_point repeat_until,
+void run_in_background(const lock_context& lock, const lock_command& make, clock::time_point repeat_until,
                        std::function<void(const lock_result&)> done);
 
 /// Releases what may have been granted without a reply. Does not wait: the I/O thread repeats it until each server has

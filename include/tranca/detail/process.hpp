@@ -1,70 +1,112 @@
 #pragma once
 
-// Tells a process from its children.
+// What the library needs from the operating system besides sockets: fork(), threads, and waits that can be interrupted.
 //
-//     const auto mine = fork_generation();      // later, perhaps in a child:
-//     if (mine != fork_generation()) return;    // what I made belongs to the parent
-//
-// Guarantees: the number differs in every child made by fork(); sockets made here are closed in the child at once, without a
-// byte sent, so that a dead parent's connections do not live on in it.
-// Not guaranteed: to notice clone() or vfork() made by hand.
+// A child of fork() closes the sockets of its parent at once, without sending a byte. A direct clone() or vfork() is not detected.
 
-#include <signal.h>
+#include <poll.h>
 
-#include <cstdint>
-#include <string>
-#include <system_error>
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <stop_token>
 #include <thread>
-#include <utility>
 
-#include <tranca/error.hpp>
+#include <tranca/options.hpp>
 
 namespace tranca::detail {
 
 /// Changes in a child after fork(). One atomic load.
 [[nodiscard]] std::uint64_t fork_generation() noexcept;
 
-/// Makes a stream socket, non-blocking, that a child closes. -1, and errno, on failure. One step as far as a fork is
-/// concerned. Never 0, 1 or 2.
+/// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked it.
+template <class T>
+class per_process {
+public:
+    ~per_process() {
+        if (is_current(slot_)) delete slot_.load();
+    }
+
+    /// The first call in a process constructs it from `arguments`. Thread-safe.
+    T& get(const auto&... arguments) const {
+        auto* const found = slot_.load();
+        return is_current(found) ? found->value : replace(found, std::unique_ptr<slot>{new slot{T{arguments...}}});
+    }
+
+private:
+    struct slot {
+        T value;
+        std::uint64_t generation = fork_generation();
+    };
+
+    static bool is_current(const slot* one) noexcept { return one != nullptr && one->generation == fork_generation(); }
+    T& replace(slot* old, std::unique_ptr<slot> made) const {
+        return slot_.compare_exchange_strong(old, made.get()) ? made.release()->value : old->value;
+    }
+
+    mutable std::atomic<slot*> slot_{nullptr};
+};
+
+/// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets errno.
 [[nodiscard]] int open_socket(int family);
-
-/// Moves a new descriptor to 3 or higher. A program may have been started with a closed standard stream: what it prints would
-/// else be sent to the server. -1, and errno, on failure.
-[[nodiscard]] int above_standard_streams(int descriptor) noexcept;
-
-/// Closes it and forgets it, in one step as far as a fork is concerned.
 void close_socket(int descriptor) noexcept;
 
-// Threads of the library's own.
-//
-//     std::thread timer = start_quiet_thread([] { keep_time(); });
-//
-// Guarantees: they take no signal of the application's.
-
 /// Starts a thread with every signal blocked. Throws errc::no_resources if the system has none left.
-[[nodiscard]] std::thread start_quiet_thread(auto work) {
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    try {
-        std::thread started{std::move(work)};
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
-        return started;
-    } catch (const std::system_error& failure) {
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
-        throw error(errc::no_resources, std::string{"starting a thread: "} + failure.code().message());
-    } catch (...) {
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
-        throw;
-    }
+[[nodiscard]] std::thread start_thread(std::function<void()> work);
+
+/// Detaches if it is the calling thread, as when a listener destroys the client.
+void join_or_detach(std::thread& thread);
+
+/// poll(), which signals do not end. False: the deadline has passed.
+[[nodiscard]] bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcept;
+
+/// The same for one descriptor. `event`: POLLIN or POLLOUT.
+[[nodiscard]] inline bool wait_for_event(int descriptor, short event, clock::time_point deadline) noexcept {
+    pollfd entry{descriptor, event, 0};
+    return wait_for_any({&entry, 1}, deadline);
 }
 
-/// A listener that destroys the client runs on one of the threads to be joined.
-inline void join_or_detach(std::thread& thread) {
-    if (!thread.joinable()) return;
-    if (thread.get_id() == std::this_thread::get_id()) thread.detach();
-    else thread.join();
-}
+/// Calls a function when either token is requested. Not in a child: it must not wake its parent's threads.
+class stop_listener {
+public:
+    stop_listener(const std::stop_token& first, const std::stop_token& second, const std::function<void()>& call)
+        : first_(first, handler{call, fork_generation()}), second_(second, handler{call, fork_generation()}) {}
+
+private:
+    struct handler {
+        std::function<void()> call;
+        std::uint64_t generation;
+        void operator()() const noexcept {
+            if (generation == fork_generation()) call();
+        }
+    };
+    std::stop_callback<handler> first_, second_;
+};
+
+/// A flag with a descriptor for poll(). Any thread may raise it; only the waiting thread may clear it. If no descriptor is left, a wait
+/// checks the flag every 20 ms.
+class interrupt {
+public:
+    /// Either token raises it, too.
+    explicit interrupt(const std::stop_token& stop = {}, const std::stop_token& closing = {});
+    ~interrupt();
+
+    void raise() noexcept;
+    void clear() noexcept;
+    [[nodiscard]] bool raised() const noexcept { return raised_; }
+
+    /// Waits until descriptor `other` can be read (true), or until it is raised or `when` (false).
+    bool wait_until(clock::time_point when, int other = -1) const noexcept;
+
+    /// Readable while it is raised; -1: none was left.
+    [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
+
+private:
+    int descriptor_;
+    std::atomic<bool> raised_{false};
+    std::optional<stop_listener> listener_;
+};
 
 }  // namespace tranca::detail

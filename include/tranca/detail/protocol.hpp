@@ -2,29 +2,19 @@
 
 // The commands of a lock or a semaphore, and what the replies mean.
 //
-//     request ask = lock.acquire(owner, attempt::first, script_form::by_hash);
+//     request ask = lock.acquire(owner, attempt::first);
 //     acquire_result received = lock.read(replies);                  // a grant or a refusal
 //
 // One immutable object for all acquisitions of a primitive. No I/O, no clock, thread-safe.
 
-#include <cstdint>
 #include <span>
-#include <string>
-#include <string_view>
 #include <variant>
 #include <vector>
 
-#include <tranca/detail/script.hpp>
+#include <tranca/detail/fence.hpp>
 #include <tranca/detail/token.hpp>
-#include <tranca/key.hpp>
-#include <tranca/reply.hpp>
-#include <tranca/request.hpp>
-#include <tranca/time.hpp>
 
 namespace tranca::detail {
-
-/// A script is sent by its hash, and as text to a server that does not know it.
-enum class script_form { by_hash, by_text };
 
 enum class attempt {
     first,        ///< The first or only one. If refused, it leaves nothing on the server.
@@ -57,41 +47,50 @@ using acquire_result = std::variant<grant, refusal, incomplete>;
 /// How a held lock or permit is renewed and released.
 class lease_commands {
 public:
+    /// Each kind needs its own ACL rights.
+    enum class kinds { mutex, multi, semaphore, shared, ladder_lock, ladder_semaphore };
+
+    lease_commands(kinds kind, key name) : kind_(kind), name_(std::move(name)) {}
     virtual ~lease_commands() = default;
 
     /// Releases what `owner` holds, if anything, and withdraws a waiter. One command; see result_of(). `held` is empty if the
     /// reply to the acquire was lost.
-    [[nodiscard]] virtual request release(const token& owner, const grant& held, script_form form) const = 0;
+    [[nodiscard]] virtual request release(const token& owner, const grant& held) const = 0;
 
     /// Sets the lease's remaining time. One command; see result_of().
-    [[nodiscard]] virtual request extend(const token& owner, const grant& held, milliseconds ttl,
-                                         script_form form) const = 0;
+    [[nodiscard]] virtual request extend(const token& owner, const grant& held, milliseconds ttl) const = 0;
 
     /// A release for an owner that holds nothing. It fails if the account may not release. One command.
-    [[nodiscard]] virtual request probe(const token& nobody, script_form form) const {
-        return release(nobody, {}, form);
-    }
+    [[nodiscard]] virtual request probe(const token& nobody) const { return release(nobody, {}); }
 
-    /// Sets the lock again on a quorum server that lost its data, if it is free there. Empty: not possible.
-    [[nodiscard]] virtual request restore(const token&) const { return {}; }
+    /// For the servers of a quorum: SET NX. Empty for other kinds than a mutex.
+    [[nodiscard]] virtual request set_if_free(const token&) const { return {}; }
 
     /// The key. Errors and events show it, and it determines the Cluster node.
-    [[nodiscard]] virtual const key& name() const noexcept = 0;
+    [[nodiscard]] const key& name() const noexcept { return name_; }
+    [[nodiscard]] kinds kind() const noexcept { return kind_; }
 
-    /// Each needs its own ACL rights.
-    enum class kinds { mutex, multi, semaphore, shared, ladder_lock, ladder_semaphore };
-    [[nodiscard]] virtual kinds kind() const noexcept = 0;
+protected:
+    [[nodiscard]] std::string_view main_key() const noexcept { return name_.bytes(); }
+    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(main_key(), role); }
+
+private:
+    kinds kind_;
+    key name_;
 };
 
+/// How it is acquired, too.
 class protocol : public lease_commands {
 public:
+    using lease_commands::lease_commands;
+
     /// One attempt, as one or several commands.
-    [[nodiscard]] virtual request acquire(const token& owner, attempt how, script_form form) const = 0;
+    [[nodiscard]] virtual request acquire(const token& owner, attempt how) const = 0;
 
     /// Reads the replies to acquire(), none of them an error. Throws errc::protocol for unexpected ones.
     [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;
 
-    /// The list on which a refused waiter sleeps. Empty: there is none, and the waiter polls.
+    /// The list on which a refused waiter sleeps.
     [[nodiscard]] virtual std::string wake_list(const token& owner, const refusal& why) const = 0;
 
     /// How long a waiter may sleep before it has to ask again. The argument: for how long it has waited.
@@ -107,14 +106,5 @@ public:
     /// False: it sends both in one write, which saves a round trip.
     [[nodiscard]] virtual bool asks_when_awake() const noexcept { return false; }
 };
-
-/// Adds EVALSHA or EVAL with its keys and arguments; see request::add_script().
-template <class Keys, class... Arguments>
-request call_script(const script& what, script_form form, const Keys& keys, const Arguments&... arguments) {
-    request made;
-    if (form == script_form::by_hash) made.add_script("EVALSHA", what.sha1(), keys, arguments...);
-    else made.add_script("EVAL", what.text, keys, arguments...);
-    return made;
-}
 
 }  // namespace tranca::detail

@@ -7,24 +7,16 @@
 //     servers.learn(moved);  servers.suspect(found.server);         // MOVED; a lost connection, READONLY, CLUSTERDOWN
 //
 // One thread at a time searches, at most every 50 ms. In a Cluster the others use the old slot map; by Sentinel they wait
-// while the master is suspect. Sentinels and nodes that do not answer are asked last.
+// while the master is suspect. Sentinels and nodes that do not reply are asked last.
 // By Sentinel each server that is named is checked by ROLE, once in a search. Every `check_every` one thread asks a sentinel
-// again, while the others go on. A sentinel that does not answer is no reason to leave the master.
-// Not guaranteed: that the answer is still right when it is used. Then a node replies with MOVED, a replica with READONLY.
+// again, while the others go on. A sentinel that does not reply is no reason to leave the master.
+// Not guaranteed: that the slot map is still right when it is used. Then a node replies with MOVED, a replica with READONLY.
 // Thread-safe. A child after fork() creates its own.
 
-#include <atomic>
 #include <condition_variable>
-#include <cstdint>
 #include <mutex>
-#include <optional>
-#include <vector>
 
 #include <tranca/detail/connection.hpp>
-#include <tranca/detail/slot_map.hpp>
-#include <tranca/endpoint.hpp>
-#include <tranca/error.hpp>
-#include <tranca/time.hpp>
 
 namespace tranca::detail {
 
@@ -39,14 +31,14 @@ public:
         std::optional<connection> redis{};  ///< To this server, if this call has just checked that it is a master.
     };
 
-    /// Searches first if the answer is missing, suspect or due for a check; until `until` at most. Throws cluster_down if no
+    /// Searches first if the slot map is missing, suspect or due for a check; until `until` at most. Throws cluster_down if no
     /// node serves the slot, unknown_master, connect_failed, or what the servers say to the account.
     [[nodiscard]] route find(unsigned slot, clock::time_point until);
 
     /// All masters. Throws as find().
     [[nodiscard]] std::vector<address> masters();
 
-    /// The last answer. Empty: there is none. No I/O.
+    /// By the last slot map. Empty: unknown. No I/O.
     [[nodiscard]] std::optional<address> known(unsigned slot) const;
     [[nodiscard]] bool is_master(const address& server) const noexcept;
 
@@ -62,7 +54,7 @@ public:
     /// The Cluster is down: the next find() searches again. No I/O.
     void suspect() noexcept;
 
-    /// How many answers there have been.
+    /// Changes with each new slot map.
     [[nodiscard]] std::uint64_t version() const noexcept { return version_.load(std::memory_order_relaxed); }
 
 private:
@@ -70,7 +62,7 @@ private:
 
     [[nodiscard]] std::optional<connection> refresh(clock::time_point until);
     [[nodiscard]] bool is_due() const noexcept;
-    [[nodiscard]] bool has_answer() const noexcept;
+    [[nodiscard]] bool has_usable_map() const noexcept;
     void ask_last(const address& source) noexcept;
 
     const endpoint& where_;

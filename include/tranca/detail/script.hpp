@@ -1,10 +1,12 @@
 #pragma once
 
+// The requests of the library: calls of Lua scripts, and what the pool must know about a command. All functions are pure.
+
+#include <algorithm>
 #include <array>
 #include <bit>
-#include <cstddef>
-#include <cstdint>
-#include <string_view>
+
+#include <tranca/command.hpp>
 
 namespace tranca::detail {
 
@@ -45,79 +47,46 @@ public:
 
     [[nodiscard]] constexpr std::string_view sha1() const noexcept { return {digits_.data(), digits_.size()}; }
 
+    /// EVALSHA. Empty keys are left out. An argument may be a container of texts.
+    template <class Keys = std::initializer_list<std::string_view>>
+    [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
+        request made;
+        made.script_ = this;
+        made.begin_command(3 + count(keys) + (count(arguments) + ... + 0));
+        const auto append_each = [&](const auto&... all) { (append(made, all), ...); };
+        append_each("EVALSHA", sha1(), count(keys), keys, arguments...);
+        return made;
+    }
+
+    /// Was this request made by call()?
+    [[nodiscard]] static bool is_called_by(const request& call) { return call.script_ != nullptr && call.size() == 1; }
+
+    /// The same call as EVAL, for a server that has replied NOSCRIPT. Any other request is returned unchanged.
+    [[nodiscard]] static request with_text(const request& call);
+
     std::string_view text;
 
 private:
+    static std::size_t count(const request_argument auto&) { return 1; }
+    static std::size_t count(const auto& texts) {
+        return texts.size() - static_cast<std::size_t>(std::count(texts.begin(), texts.end(), std::string_view{}));
+    }
+    static void append(request& to, const request_argument auto& one) { to.append(one); }
+    static void append(request& to, const auto& texts) {
+        for (const std::string_view each : texts)
+            if (!each.empty()) to.append(each);
+    }
+
     std::array<char, 40> digits_;
 };
 
-// The scripts of the ladder, of fenced resources and of elections. Those of locks stand beside their protocols.
+/// A copy with ASKING before each command, for the Cluster node that an ASK has named.
+[[nodiscard]] request with_asking(const request& commands);
 
-namespace scripts {
+/// The first key of the first command, which determines the Cluster node. Empty: it has none.
+[[nodiscard]] std::string_view first_key(const request& commands);
 
-// The ladder, whose rungs hold their owner's token in a key or in a sorted set.
-
-// KEYS lock   ARGV token   Reply: 1 released, 0 there was no lock, -1 it is another owner's
-inline constexpr script release_lock{R"lua(
-local value = redis.call('GET', KEYS[1])
-if value and value ~= ARGV[1] then return -1 end
-return redis.call('DEL', KEYS[1])
-)lua"};
-
-// KEYS lock   ARGV token   Reply: 1 it is held by the token, 0 there is no lock, -1 it is another owner's
-inline constexpr script check_lock{R"lua(
-local value = redis.call('GET', KEYS[1])
-if not value then return 0 end
-return value == ARGV[1] and 1 or -1
-)lua"};
-
-// KEYS holders, and their order if there is one   ARGV token   Reply: 1 released, 0 it was not among the holders
-inline constexpr script release_slot{R"lua(
-local released = redis.call('ZREM', KEYS[1], ARGV[1])
-if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end
-return released
-)lua"};
-
-// KEYS holders   ARGV token, its new time   Reply: 1 done, 0 it is not among the holders
-// The removal comes first: a server without memory accepts ZADD only in a script that has written before.
-inline constexpr script refresh_slot{R"lua(
-if redis.call('ZREM', KEYS[1], ARGV[1]) == 0 then return 0 end
-redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
-return 1
-)lua"};
-
-// A resource that refuses late holders: a hash of the largest fence that has touched it, and its value.
-
-// Reading counts, too: from now on nobody older writes what this reader decides on.
-// KEYS resource   ARGV fence   Reply: {value}, {} if there is none, or 0: refused
-inline constexpr script fenced_read{R"lua(
-local seen = tonumber(redis.call('HGET', KEYS[1], 'fence') or 0)
-if tonumber(ARGV[1]) < seen then return 0 end
-redis.call('HSET', KEYS[1], 'fence', ARGV[1])
-return {redis.call('HGET', KEYS[1], 'value') or nil}
-)lua"};
-
-// KEYS resource   ARGV fence, value   Reply: 1 written, 0 refused
-inline constexpr script fenced_write{R"lua(
-local seen = tonumber(redis.call('HGET', KEYS[1], 'fence') or 0)
-if tonumber(ARGV[1]) < seen then return 0 end
-redis.call('HSET', KEYS[1], 'fence', ARGV[1], 'value', ARGV[2])
-return 1
-)lua"};
-
-// Where the leader of an elector is. A mutex decides who leads; see mutex_protocol.hpp.
-//
-//   announcements  a stream of one entry {address}: its id is "<term>-0" while it leads, "<term>-1" once it has resigned.
-//                  Ids only grow, so a leader that was replaced cannot overwrite the next one's entry.
-
-// KEYS announcements   ARGV id, address, for how long to keep it in ms (0: for good)   Reply: 1, or 0 if there is a newer entry
-inline constexpr script announce_leader{R"lua(
-local result = redis.pcall('XADD', KEYS[1], 'MAXLEN', 1, ARGV[1], 'address', ARGV[2])
-if type(result) == 'table' then return string.find(result.err, 'smaller') and 0 or result end
-if ARGV[3] == '0' then redis.call('PERSIST', KEYS[1]) else redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
-return 1
-)lua"};
-
-}  // namespace scripts
+/// Does the first command change the meaning of later ones on its connection, as SELECT, MULTI and SUBSCRIBE do?
+[[nodiscard]] bool changes_connection(const request& commands);
 
 }  // namespace tranca::detail

@@ -14,13 +14,9 @@
 //
 // A release pushes as many wake-ups as permits, if somebody waits. Checked by model m7.
 
-#include <cstdint>
-#include <optional>
-#include <string>
-#include <vector>
+#include <utility>
 
 #include <tranca/detail/protocol.hpp>
-#include <tranca/detail/script.hpp>
 
 namespace tranca::detail {
 
@@ -209,46 +205,102 @@ return released > 0 and released == #permits and 1 or 0
 
 }  // namespace scripts
 
-// How permits of a semaphore are acquired, renewed and released.
-
 struct permit_rules {
     std::int64_t limit;
-    std::int64_t count = 1;  ///< Of permits that one acquisition takes.
+    std::int64_t count = 1;  ///< How many permits one acquisition takes.
     milliseconds ttl;
     std::string label;
-    bool is_numbered = false;  ///< Each permit has a number, and each grant a fence.
-    std::optional<milliseconds>
-        waiter_lease{};  ///< Serves those who wait in the order of their arrival. Numbered, too.
+    bool is_numbered = false;                    ///< Each permit has a number, and each grant a fence.
+    std::optional<milliseconds> waiter_lease{};  ///< Set for fairness, which needs numbered permits.
 };
 
 /// Permits: plain, numbered, or served in the order of arrival.
 class permit_protocol final : public protocol {
 public:
-    permit_protocol(key name, permit_rules rules);
+    permit_protocol(key name, permit_rules rules)
+        : protocol(kinds::semaphore, std::move(name)), rules_(std::move(rules)) {}
 
-    [[nodiscard]] request acquire(const token& owner, attempt how, script_form form) const override;
-    [[nodiscard]] acquire_result read(std::span<const reply> replies) const override;
-    [[nodiscard]] request release(const token& owner, const grant& held, script_form form) const override;
-    [[nodiscard]] request extend(const token& owner, const grant& held, milliseconds ttl,
-                                 script_form form) const override;
-    [[nodiscard]] std::string wake_list(const token& owner, const refusal& why) const override;
-    [[nodiscard]] clock::duration longest_sleep(clock::duration waited) const noexcept override {
-        return rules_.waiter_lease ? *rules_.waiter_lease / 2 : protocol::longest_sleep(waited);
+    request acquire(const token& owner, attempt how) const override {
+        const bool waits = how != attempt::first;
+        if (!rules_.is_numbered)
+            return scripts::acquire_permits.call({main_key(), limit_, waits ? waiting_ : ""}, rules_.limit, rules_.ttl,
+                                                 permits(owner, {}));
+        std::vector<std::string> for_queue;
+        if (is_fair()) for_queue = {std::to_string(rules_.waiter_lease->count()), wake_ + ":"};
+        return scripts::acquire_numbered.call({main_key(), limit_, waiting_, numbers_, fence_, queue_, seen_},
+                                              rules_.limit, rules_.ttl, owner, rules_.label, rules_.count,
+                                              waits ? 1 : 0, for_queue);
     }
-    [[nodiscard]] bool leaves_entry() const noexcept override { return rules_.waiter_lease.has_value(); }
-    [[nodiscard]] bool asks_when_awake() const noexcept override { return leaves_entry(); }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::semaphore; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
 
-    [[nodiscard]] const permit_rules& rules() const noexcept { return rules_; }
-    [[nodiscard]] const std::string& limit_key() const noexcept { return limit_; }
+    acquire_result read(std::span<const reply> replies) const override {
+        const auto& received = replies.front();
+        if (received.is_ok() && !rules_.is_numbered) return grant{};
+        if (received.what() == reply_view::kind::integer)
+            throw error(errc::limit_differs,
+                        "its limit is " + std::to_string(received.integer()) + ", not " + std::to_string(rules_.limit));
+        if (received[0].what() == reply_view::kind::integer) {
+            const auto free = received[0].integer();
+            const auto time = received.size() > 1 ? milliseconds{received[1].integer()} : milliseconds::max();
+            return refusal{.retry_after = time, .wake_another = free > 0 && !is_fair()};
+        }
+        if (!rules_.is_numbered) throw error(errc::protocol, "a number that was not asked for");
+        grant mine{.fence = fence_of(received[0].text())};
+        for (std::size_t i = 1; i < received.size(); ++i)
+            mine.permits.push_back(received[i].integer());
+        if (std::cmp_not_equal(mine.permits.size(), rules_.count))
+            throw error(errc::protocol, "not as many permits as were asked for");
+        return mine;
+    }
+
+    request release(const token& owner, const grant& held) const override {
+        if (is_fair())
+            return scripts::release_queued_permits.call({main_key(), numbers_, queue_, seen_}, owner, wake_ + ":");
+        const bool are_numbers_unknown = rules_.is_numbered && held.permits.empty();
+        return scripts::release_permits.call(
+            {main_key(), waiting_, wake_, numbers_},
+            are_numbers_unknown ? std::vector{std::string{owner.text()}} : permits(owner, held));
+    }
+    request extend(const token& owner, const grant& held, milliseconds ttl) const override {
+        return scripts::extend_permits.call({main_key(), limit_, numbers_}, ttl, permits(owner, held));
+    }
+
+    /// Wakes some waiters, which may find room now. The others retry within seconds.
+    request set_limit(std::int64_t limit) const {
+        request steps{"SET", limit_, std::to_string(limit) + "*", "PX", 86'400'000};
+        return steps.add("LPUSH", wake_, 1, 1, 1, 1).add("PEXPIRE", wake_, 2'000);
+    }
+
+    std::string wake_list(const token& owner, const refusal&) const override {
+        return is_fair() ? (wake_ + ":").append(owner.text()) : wake_;
+    }
+    clock::duration longest_sleep(clock::duration waited) const noexcept override {
+        return is_fair() ? *rules_.waiter_lease / 2 : protocol::longest_sleep(waited);
+    }
+    bool leaves_entry() const noexcept override { return is_fair(); }
+    bool asks_when_awake() const noexcept override { return is_fair(); }
+    const permit_rules& rules() const noexcept { return rules_; }
 
 private:
-    [[nodiscard]] std::vector<std::string> permits(const token& owner, const grant& held) const;
+    bool is_fair() const noexcept { return rules_.waiter_lease.has_value(); }
 
-    key name_;
+    /// The members of the sorted set.
+    std::vector<std::string> permits(const token& owner, const grant& held) const {
+        std::vector<std::string> all;
+        for (std::size_t i = 0; std::cmp_less(i, rules_.count); ++i) {
+            const auto number = i < held.permits.size() ? std::to_string(held.permits[i]) : '-' + std::to_string(i);
+            all.push_back(std::string{owner.text()} + "|" + number + "|" + rules_.label);
+        }
+        return all;
+    }
+
     permit_rules rules_;
-    std::string limit_, waiting_, wake_, numbers_, fence_, queue_, seen_;  // the keys beside the holders
+    std::string limit_ = key_for("state");
+    std::string waiting_ = key_for("waiting");
+    std::string wake_ = key_for("wake");
+    std::string numbers_ = rules_.is_numbered ? key_for("numbers") : "";
+    std::string fence_ = rules_.is_numbered ? key_for("fences") : "";
+    std::string queue_ = is_fair() ? key_for("queue") : "";
+    std::string seen_ = is_fair() ? key_for("seen") : "";
 };
 
 }  // namespace tranca::detail

@@ -11,12 +11,7 @@
 // A reservation keeps new readers out. It lasts for 5 seconds, and a waiter renews it by asking again at least every 3 seconds.
 // One that ends later was made before the clock was set back: it does not count, and a waiter that is alive renews it.
 
-#include <cstdint>
-#include <optional>
-#include <string>
-
 #include <tranca/detail/protocol.hpp>
-#include <tranca/detail/script.hpp>
 
 namespace tranca::detail {
 
@@ -164,10 +159,13 @@ return string.format('%.0f', (redis.call('GET', fence) or (now - 1325376000000) 
 
 }  // namespace scripts
 
-// How a readers/writer lock is acquired, changed, renewed and released.
-
 /// The fence in the reply to an acquire, an upgrade or a downgrade. Empty: refused; the reply is a number that says why.
-[[nodiscard]] std::optional<std::uint64_t> fence_in(const reply_view& received);
+[[nodiscard]] inline std::optional<std::uint64_t> fence_in(const reply_view& received) {
+    if (received.what() == reply_view::kind::integer) return std::nullopt;
+    const auto fence = whole_number<std::uint64_t>(received.text());
+    if (fence.value_or(0) == 0) throw error(errc::protocol, "a fence that is no number");
+    return fence;
+}
 
 /// One of the lock's sides; or a reader that wants to become the writer, under the token of its own lease.
 class shared_protocol final : public protocol {
@@ -177,27 +175,56 @@ public:
     /// The only permit in a grant without a fence: another reader waits to upgrade. Any other: the lease has ended.
     static constexpr std::int64_t another_upgrades = 0;
 
-    shared_protocol(key name, milliseconds ttl, std::string label, roles role);
+    shared_protocol(key name, milliseconds ttl, std::string label, roles role)
+        : protocol(kinds::shared, std::move(name)), ttl_(ttl), label_(std::move(label)), role_(role) {}
 
-    [[nodiscard]] request acquire(const token& owner, attempt how, script_form form) const override;
-    [[nodiscard]] acquire_result read(std::span<const reply> replies) const override;
-    /// That of an upgrade makes the writer a reader again.
-    [[nodiscard]] request release(const token& owner, const grant&, script_form form) const override;
-    [[nodiscard]] request extend(const token& owner, const grant&, milliseconds ttl, script_form form) const override;
-    [[nodiscard]] std::string wake_list(const token&, const refusal&) const override;
-    [[nodiscard]] bool leaves_entry() const noexcept override { return role_ != roles::reader; }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::shared; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
+    request acquire(const token& owner, attempt how) const override {
+        const int waits = how == attempt::first ? 0 : how == attempt::waiting ? 1 : 2;
+        if (role_ == roles::upgrade)
+            return scripts::upgrade_shared.call({main_key(), writers_, fence_}, owner, label_, waits == 0 ? 0 : 1);
+        return scripts::acquire_shared.call({main_key(), writers_, readers_, fence_, wake_readers_}, owner, label_,
+                                            ttl_, role_ == roles::writer ? "w" : "r", waits);
+    }
+
+    acquire_result read(std::span<const reply> replies) const override {
+        const auto& received = replies.front();
+        if (const auto fence = fence_in(received)) return grant{.fence = *fence};
+        // Waiting cannot help this upgrade. A grant without a fence ends the acquisition, and its permit says why.
+        const bool can_never_upgrade = role_ == roles::upgrade && received.integer() <= 0;
+        if (can_never_upgrade) return grant{.permits = {received.integer()}};
+        return refusal{.retry_after = milliseconds{received.integer()}};
+    }
+
+    /// The release of an upgrade makes the writer a reader again.
+    request release(const token& owner, const grant&) const override {
+        if (role_ == roles::upgrade)
+            return scripts::downgrade_shared.call({main_key(), writers_, readers_, fence_, wake_readers_}, owner,
+                                                  label_);
+        return scripts::release_shared.call(
+            {main_key(), writers_, readers_, wake_writers_, wake_readers_, wake_upgrade_}, owner, member(owner, "|r|"),
+            member(owner, "|w|"));
+    }
+    request extend(const token& owner, const grant&, milliseconds ttl) const override {
+        return scripts::extend_shared.call({main_key(), fence_}, ttl, member(owner, "|r|"), member(owner, "|w|"));
+    }
+    std::string wake_list(const token&, const refusal&) const override {
+        return role_ == roles::writer ? wake_writers_ : role_ == roles::reader ? wake_readers_ : wake_upgrade_;
+    }
+    bool leaves_entry() const noexcept override { return role_ != roles::reader; }
 
 private:
-    /// What stands for a holder in the sorted set.
-    [[nodiscard]] std::string member(const token& owner, std::string_view side) const;
+    /// A holder's member of the sorted set.
+    std::string member(const token& owner, const char* side) const { return std::string{owner.text()} + side + label_; }
 
-    key name_;
     milliseconds ttl_;
     std::string label_;
     roles role_;
-    std::string writers_, readers_, fence_, wake_writers_, wake_readers_, wake_upgrade_;  // keys
+    std::string writers_ = key_for("writers");
+    std::string readers_ = key_for("readers");
+    std::string fence_ = key_for("fence");
+    std::string wake_writers_ = key_for("wake-writers");
+    std::string wake_readers_ = key_for("wake-readers");
+    std::string wake_upgrade_ = key_for("wake-upgrade");
 };
 
 }  // namespace tranca::detail

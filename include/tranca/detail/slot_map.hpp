@@ -1,28 +1,15 @@
 #pragma once
 
-// A redirect: a Cluster node names another node instead of running a command.
+// Redis Cluster: hash slots, which node serves them, and redirects. No I/O.
 //
-//     const auto elsewhere = parse_redirect("MOVED 3999 10.0.0.7:6381", here);
-//     elsewhere->kind == redirect::kinds::moved;      // for good; `ask` is for this command alone
-//
-// An empty or unknown host stands for the host of the node that replied. IPv6 addresses may have [ ] or not. Does not
-// check that the other node exists.
-// Source: Redis Cluster specification, "MOVED Redirection" and "ASK redirection".
+// In replies, an empty or unknown host stands for the host of the node that replied.
+// Source: Redis Cluster specification, "MOVED Redirection" and "ASK redirection"; Redis documentation, CLUSTER SLOTS.
 
-#include <array>
-#include <cstdint>
-#include <optional>
-#include <string_view>
-#include <utility>
-#include <vector>
-
-#include <tranca/endpoint.hpp>
-#include <tranca/key.hpp>
-#include <tranca/reply.hpp>
-#include <tranca/time.hpp>
+#include <tranca/detail/text.hpp>
 
 namespace tranca::detail {
 
+/// A node names another one instead of running a command: MOVED for all later commands, ASK for this one only.
 struct redirect {
     enum class kinds { moved, ask };
 
@@ -36,24 +23,14 @@ inline constexpr unsigned cluster_slots = 16'384;
 /// Parses an error reply. Empty: it is no redirect, or one that cannot be followed. No I/O.
 [[nodiscard]] std::optional<redirect> parse_redirect(std::string_view error_text, const endpoint::address& sender);
 
-/// The remainders of one byte, by the polynomial x^16 + x^12 + x^5 + 1.
-[[nodiscard]] constexpr std::array<std::uint16_t, 256> crc16_table() noexcept {
-    std::array<std::uint16_t, 256> table{};
-    for (std::uint32_t byte = 0; byte < table.size(); ++byte) {
-        std::uint32_t rest = byte << 8;
-        for (int bit = 0; bit < 8; ++bit)
-            rest = (rest & 0x8000) != 0 ? rest << 1 ^ 0x1021 : rest << 1;
-        table[byte] = static_cast<std::uint16_t>(rest);
-    }
-    return table;
-}
-
-/// CRC-16/XMODEM. Pure.
+/// CRC-16/XMODEM, a byte at a time: the shifts are the terms of its polynomial x^16 + x^12 + x^5 + 1.
 [[nodiscard]] constexpr std::uint16_t crc16(std::string_view bytes) noexcept {
-    constexpr auto table = crc16_table();
-    std::uint32_t sum = 0;
-    for (const char byte : bytes)
-        sum = (sum << 8 & 0xffff) ^ table[(sum >> 8 ^ static_cast<unsigned char>(byte)) & 0xff];
+    unsigned sum = 0;
+    for (const char byte : bytes) {
+        unsigned quotient = (sum >> 8 ^ static_cast<unsigned char>(byte)) & 0xff;
+        quotient ^= quotient >> 4;
+        sum = sum << 8 ^ quotient << 12 ^ quotient << 5 ^ quotient;
+    }
     return static_cast<std::uint16_t>(sum);
 }
 
@@ -64,15 +41,7 @@ inline constexpr unsigned cluster_slots = 16'384;
     return crc16(hash_tag(key_bytes)) % cluster_slots;
 }
 
-// Which Cluster node serves which hash slot, as one node reported it.
-//
-//     auto map = slot_map::read(redis.command(request{"CLUSTER", "SLOTS"}), asked);
-//     const auto* const node = map.master_of(hash_slot("account:7"));       // nullptr: nobody serves it
-//     map.learn_moved(3999, {"10.0.0.7", 6381});
-//
-// An invalid reply is rejected as a whole. The map may be out of date.
-// Source: Redis documentation, CLUSTER SLOTS.
-
+/// Which node serves which hash slot, as one node reported it. It may be out of date.
 class slot_map {
 public:
     using address = endpoint::address;
@@ -82,8 +51,8 @@ public:
     /// One server for all slots.
     explicit slot_map(address server) : masters_{std::move(server)}, owners_(cluster_slots, 1) {}
 
-    /// An empty or unknown host stands for the host in `asked`. Throws errc::protocol.
-    [[nodiscard]] static slot_map read(const reply_view& answer, const address& asked);
+    /// Reads the reply of the node `asked` to CLUSTER SLOTS. Throws errc::protocol.
+    [[nodiscard]] static slot_map read(const reply_view& received, const address& asked);
 
     [[nodiscard]] bool empty() const noexcept { return masters_.empty(); }
 
@@ -106,15 +75,6 @@ private:
     std::vector<address> masters_;
     std::vector<address> replicas_;
     std::vector<number> owners_ = std::vector<number>(cluster_slots);
-};
-
-/// The redirects of one operation in a Cluster. It follows a few in a row, and stops at its deadline.
-struct redirect_state {
-    static constexpr unsigned max_redirects = 5;
-
-    std::optional<endpoint::address> ask{};  ///< The node that ASK named, if any.
-    unsigned count = 0;
-    std::optional<clock::time_point> until{};  ///< Limits connecting, and retries after TRYAGAIN and CLUSTERDOWN.
 };
 
 }  // namespace tranca::detail

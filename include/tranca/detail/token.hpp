@@ -16,7 +16,7 @@ namespace tranca::detail {
 ///     const auto mine = token::generate();
 ///     mine.text();    // 32 hexadecimal digits, as stored in Redis
 ///
-/// It is no secret: who may read the key in Redis can read the token.
+/// It is no secret: any account that may read the key can read the token.
 class token {
 public:
     static constexpr std::size_t size = 32;
@@ -24,7 +24,7 @@ public:
     /// A fresh token. Throws errc::no_resources if the operating system has no random bits. One system call.
     [[nodiscard]] static token generate();
 
-    /// That of a holder which was found on the server. Throws errc::invalid_argument unless it has 32 characters.
+    /// The token of a holder that was found on the server. Throws errc::invalid_argument unless it has 32 characters.
     [[nodiscard]] static token of_text(std::string_view text) {
         token made;
         if (text.size() != made.digits_.size()) throw error(errc::invalid_argument, "not a token");
@@ -48,30 +48,5 @@ private:
 
     std::array<char, size> digits_{};
 };
-
-// Fencing numbers, made of the ids of a Redis stream ("milliseconds-number"), which always grow.
-
-/// So many holders of one process can pass a lock on among themselves, each with a larger fence, before the server's next one.
-inline constexpr std::uint64_t fences_per_grant = 64;
-
-/// So many grants in one millisecond have different fences.
-inline constexpr std::uint64_t grants_per_millisecond = 64;
-
-inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // in milliseconds since 1970
-
-/// The fence of a grant; 0: the server has given out too many ids in this millisecond. Below 2^53 until the year 2081, so that
-/// Lua and JavaScript can compare it. Throws errc::protocol for anything that is no id.
-[[nodiscard]] inline std::uint64_t fence_of(std::string_view id) {
-    std::uint64_t milliseconds = 0;
-    std::uint64_t number = 0;
-    const auto* const end = id.data() + id.size();
-    const auto first = std::from_chars(id.data(), end, milliseconds);
-    const bool has_dash = first.ec == std::errc{} && first.ptr != end && *first.ptr == '-';
-    const auto second = has_dash ? std::from_chars(first.ptr + 1, end, number) : first;
-    if (!has_dash || second.ec != std::errc{} || second.ptr != end || milliseconds <= start_of_2012)
-        throw error(errc::protocol, "not the id of a stream");
-    if (number >= grants_per_millisecond) return 0;
-    return ((milliseconds - start_of_2012) * grants_per_millisecond + number) * fences_per_grant;
-}
 
 }  // namespace tranca::detail

@@ -5,8 +5,6 @@
 #include <cstdlib>
 #include <new>
 
-#include <tranca/detail/caller.hpp>
-#include <tranca/detail/local_queue.hpp>
 #include <tranca/detail/lock.hpp>
 #include <tranca/lockable.hpp>
 #include <tranca/shared_mutex.hpp>
@@ -19,9 +17,6 @@ std::atomic<bool> is_exiting{false};
 
 // exit() destroys thread_local objects first. A handler registered there runs before static objects are destroyed.
 struct exit_notice {
-    exit_notice() noexcept = default;
-    exit_notice(const exit_notice&) = delete;
-    exit_notice& operator=(const exit_notice&) = delete;
     ~exit_notice() {
         const bool is_of_main = ::gettid() == ::getpid();
         if (is_of_main) static_cast<void>(std::atexit([] { is_exiting = true; }));
@@ -35,54 +30,18 @@ acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept : impl
     static_cast<void>(of_this_thread);
 }
 
-// When main() returns, static locks are destroyed while other threads may still use them. What they refer to is not.
+// When main() returns, static locks are destroyed while other threads may still use them. So a reference to their state is leaked then.
 acquirable::~acquirable() {
     using shared = std::shared_ptr<const detail::lock>;
     alignas(shared) std::array<std::byte, sizeof(shared)> kept;
     if (is_exiting) new (kept.data()) shared{impl_};
 }
 
-namespace {
-
-clock::duration elapsed_since(clock::time_point start) {
-    return start == clock::time_point::max() ? clock::duration{} : clock::now() - start;
-}
-
-}  // namespace
-
-detail::task<guard> detail::acquire(caller& requester, std::shared_ptr<const lock> primitive,
-                                    clock::time_point deadline) {
-    const auto& pool = primitive->context().pool();
-    const auto& name = primitive->context().name();
-    const auto start = pool.has_sink() ? clock::now() : clock::time_point::max();
-    pool.report(event::kind::asked, name);
-    try {
-        // Stopped before it begins: a loop that works in turns must not get another one.
-        guard held;
-        if (!requester.is_cancelled()) held = guard{co_await primitive->acquire(requester, deadline)};
-        if (held.busy()) pool.report(event::kind::busy, name, {}, elapsed_since(start));
-        else pool.report(event::kind::acquired, name, {}, elapsed_since(start), held.lease()->begun());
-        co_return held;
-    } catch (const error& failure) {
-        const auto what = failure.in_doubt() ? event::kind::in_doubt : event::kind::failed;
-        pool.report(what, name, failure.text(), elapsed_since(start));
-        if (failure.text().starts_with("cannot acquire")) throw;
-        throw error(failure.reason(), "cannot acquire \"" + name.printable() + "\": " + failure.text(),
-                    failure.in_doubt() ? effect::in_doubt : effect::none);
-    } catch (...) {
-        pool.report(event::kind::failed, name, {}, elapsed_since(start));
-        throw;
-    }
-}
-
-namespace {
-
-void report_if_held_here(const detail::lock_context& lock) {
-    if (lock.queue && lock.queue->is_held_by_this_thread())
+static void report_if_held_here(const detail::lock_context& lock) {
+    const auto holder = lock.is_passed_on() ? lock.queue().holder() : nullptr;
+    if (holder && holder->held() && holder->is_of_this_thread())
         lock.pool().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
-
-}  // namespace
 
 guard acquirable::acquire(std::stop_token stop) const {
     const auto primitive = impl_;  // this one may be destroyed meanwhile
@@ -97,9 +56,7 @@ guard acquirable::try_acquire() const { return try_acquire_until(clock::time_poi
 
 guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token stop) const {
     detail::thread_caller me{std::move(stop), impl_->context().pool().closing()};
-    auto held = detail::acquire(me, impl_, deadline).get();
-    if (held.lease()) held.lease()->set_thread();
-    return held;
+    return detail::acquire(me, impl_, deadline).get();
 }
 
 const key& acquirable::main_key() const noexcept { return impl_->context().name(); }

@@ -4,9 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/failure.hpp>
-#include <tranca/detail/slot_map.hpp>
-
 namespace tranca::detail {
 
 namespace {
@@ -15,7 +12,6 @@ using namespace std::chrono_literals;
 
 // Redis looks at its timers ten times a second, so a shorter sleep on the server may last too long.
 constexpr milliseconds server_timer_precision{100};
-constexpr milliseconds longest_pause{640};
 constexpr unsigned max_late_grants = 3;
 
 std::string seconds_text(milliseconds time) {
@@ -52,30 +48,28 @@ action acquisition::start(clock::time_point now) {
 
 action acquisition::send_attempt(clock::time_point now) {
     state_ = state::asking;
-    request all;
-    if (must_release_) all.add_request(lock_.release(owner_, {}, form_));
-    replies_before_attempt_ = all.size();
-    all.add_request(lock_.acquire(owner_, next_attempt_, form_));
+    auto all = in_known_form(lock_.acquire(owner_, next_attempt_));
+    if (must_release_) all = in_known_form(lock_.release(owner_, {})).add_request(all);
+    replies_before_attempt_ = must_release_ ? 1 : 0;
     return send(std::move(all), now, std::min(now + rules_.command_timeout, last_reply_by_));
 }
 
 action acquisition::send(request commands, clock::time_point now, clock::time_point until) {
     sent_ = now;
-    return exchange{std::move(commands), until, std::exchange(next_connection_, connection_choice::current)};
+    const bool is_retry = failures_ > 1 && state_ == state::asking && !is_over(now);
+    return exchange{std::move(commands), until, std::exchange(next_connection_, connection_choice::current), is_retry};
 }
 
 action acquisition::on_replies(const std::vector<reply>& replies, clock::time_point now) {
     rules_.was_reached = true;
     was_refused_ = false;
     last_failure_.reset();
-    const auto failed = std::ranges::find_if(replies, [](const reply& one) { return one.is_error(); });
-    if (was_kept_from_sleeping(replies)) {
+    if (const auto failed = std::ranges::find_if(replies, &reply::is_error); failed != replies.end()) {
+        if (!was_kept_from_sleeping(replies)) return on_error_reply(replies, *failed, now);
         state_ = state::asking;
         must_poll_ = has_paused_ = true;
-    } else if (failed != replies.end()) {
-        return on_error_reply(replies, *failed, now);
     }
-    form_ = script_form::by_hash;
+    needs_text_ = false;
     failures_ = redirects_ = 0;
     must_release_ = false;
     if (state_ == state::cleaning_up) return ended{std::move(failure_)};
@@ -90,31 +84,26 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
 // In a Cluster slot that is migrating, the wake list may have left before the lock. The attempt was made here all the same.
 bool acquisition::was_kept_from_sleeping(const std::vector<reply>& replies) const {
     if (state_ != state::asleep || replies.size() == replies_before_attempt_) return false;
-    const auto& slept = replies[replies_before_attempt_ - 1];
-    const auto is_error = [](const reply& one) { return one.is_error(); };
-    return slept.is_error() && classify_error_reply(slept.text()) == errc::ask &&
-           std::ranges::none_of(std::span{replies}.subspan(replies_before_attempt_), is_error);
+    return reason_in(replies[replies_before_sleep()]) == errc::ask &&
+           std::ranges::none_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
 }
 
 action acquisition::on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now) {
-    // Another command of the attempt has been executed, or a wake-up was received that others may need.
-    const auto has_run = [](const reply& one) { return !one.is_error(); };
-    const bool is_attempt = state_ == state::asking || state_ == state::asleep;
-    if (is_attempt && std::ranges::any_of(std::span{replies}.subspan(replies_before_attempt_), has_run))
-        must_release_ = true;
-    if (state_ == state::asleep && has_run(replies[replies_before_attempt_ - 1]) &&
-        !replies[replies_before_attempt_ - 1].is_nil())
-        must_release_ = true;
     // A redirect is followed if the last command, that of the lock itself, got it.
-    const auto first = classify_error_reply(failed.text());
-    const bool is_redirect = first == errc::ask || first == errc::moved;
+    const bool is_redirect = remedy_for(reason_in(failed)) == remedy::redirect;
     const auto& why = is_redirect && replies.back().is_error() ? replies.back() : failed;
-    const error failure{classify_error_reply(why.text()),
-                        fmt::format("cannot acquire \"{}\": {}", lock_.name().printable(), why.text())};
-    const auto help = diagnose(failure.reason()).what;
-    if (help == remedy::give_up) must_release_ = true;  // a script that failed may have run in part
-    if (help != remedy::send_script || form_ == script_form::by_text) return on_failure(failure, now);
-    form_ = script_form::by_text;
+    const auto help = remedy_for(reason_in(why));
+
+    const bool has_run_in_part =
+        (state_ == state::asking || state_ == state::asleep) &&
+        !std::ranges::all_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
+    const bool took_wake_up = is_asleep() && replies[replies_before_sleep()].what() == reply_view::kind::array;
+    // A script that failed may have run in part, too. A release passes the wake-up on.
+    if (has_run_in_part || took_wake_up || help == remedy::give_up) must_release_ = true;
+
+    if (help != remedy::send_script || needs_text_)
+        return on_failure({reason_in(why), printable(why.text(), 500)}, now);
+    needs_text_ = true;
     if (state_ == state::cleaning_up) return clean_up(std::move(failure_), now);
     return state_ == state::extending ? extend(now) : send_attempt(now);
 }
@@ -148,7 +137,7 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
 action acquisition::extend(clock::time_point now) {
     state_ = state::extending;
     must_release_ = true;
-    return send(lock_.extend(owner_, granted_, rules_.lease.ttl(), form_), now,
+    return send(in_known_form(lock_.extend(owner_, granted_, rules_.lease.ttl())), now,
                 std::min(now + rules_.command_timeout, last_reply_by_));
 }
 
@@ -176,7 +165,7 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
         why.retry_after < longest_sleep ? std::max(why.retry_after, 0ms) + 1ms + spread : longest_sleep;
     const auto before_deadline = std::chrono::floor<milliseconds>(left) - server_timer_precision;
     const auto time = std::min({lease_end, longest_sleep, before_deadline});
-    if (list.empty() || time < server_timer_precision || must_poll_) {
+    if (time < server_timer_precision || must_poll_) {
         state_ = state::pausing;
         const clock::duration rest = std::min(lease_end, 5ms + spread);
         return pause{rest < left ? now + rest : deadline_};
@@ -190,7 +179,7 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
     slept_on_ = list;
     replies_before_attempt_ = all.size();
     next_attempt_ = attempt::after_sleep;
-    if (!lock_.asks_when_awake()) all.add_request(lock_.acquire(owner_, next_attempt_, form_));
+    if (!lock_.asks_when_awake()) all.add_request(in_known_form(lock_.acquire(owner_, next_attempt_)));
     return send(std::move(all), now, now + time + server_timer_precision + rules_.command_timeout);
 }
 
@@ -210,10 +199,9 @@ action acquisition::on_acknowledged(const reply& copies, clock::time_point now) 
     const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
     if (!lacks_disk && granted_.replicas >= wanted.count) return grant_if_in_time(now);
     must_release_ = true;
-    return end(error(errc::too_few_replicas,
-                     fmt::format("cannot acquire \"{}\": {}{} of {} replicas acknowledged it within {} ms",
-                                 lock_.name().printable(), lacks_disk ? "not on the server's disk, and " : "",
-                                 granted_.replicas, wanted.count, wanted.within.count())),
+    return end(error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
+                                                         lacks_disk ? "not on the server's disk, and " : "",
+                                                         granted_.replicas, wanted.count, wanted.within.count())),
                now);
 }
 
@@ -221,47 +209,39 @@ action acquisition::grant_if_in_time(clock::time_point now) {
     if (now < rules_.lease.safe_until(granted_.sent)) return std::move(granted_);
     must_release_ = true;  // it is released with the next write
     if (++late_grants_ < max_late_grants && !is_over(now)) return send_attempt(now);
-    const auto took = std::chrono::ceil<milliseconds>(now - granted_.sent);
-    return end(
-        error(errc::timeout,
-              fmt::format(
-                  "cannot acquire \"{}\": too little of the ttl of {} ms was left when the reply came, after {} ms",
-                  lock_.name().printable(), rules_.lease.ttl().count(), took.count())),
-        now);
+    return end(rules_.lease.late_grant(now - granted_.sent), now);
 }
 
 action acquisition::on_failure(const error& failure, clock::time_point now) {
     last_failure_ = failure;
     was_refused_ = false;
-    rules_.was_reached = rules_.was_reached || failure.temporary();                  // a server has said so
+    rules_.was_reached = rules_.was_reached || failure.temporary();                  // only a server reports these
     const bool has_only_slept = state_ == state::asleep && lock_.asks_when_awake();  // it keeps its place in the queue
     must_release_ = must_release_ || (failure.in_doubt() && !has_only_slept);
-    const auto [what, usual_pause] = diagnose(failure.reason());
+    const auto help = remedy_for(failure.reason());
     ++failures_;
-    if (what == remedy::reconnect) next_connection_ = connection_choice::other;
+    if (help == remedy::reconnect || help == remedy::redirect) next_connection_ = connection_choice::other;
     // The slot is migrating. A script fails until all of its keys have arrived; plain commands would create them again.
     if (failure.reason() == errc::ask && lock_.has_plain_attempt())
         next_attempt_ = std::max(next_attempt_, attempt::waiting);
     // Retry at once if an idle connection was closed or its server demoted, or if the key has moved.
-    const bool was_stale =
-        failures_ == 1 && (failure.reason() == errc::connection_lost || failure.reason() == errc::read_only);
-    const bool is_redirect = what == remedy::reconnect && usual_pause == 0ms;
+    const bool was_stale = failures_ == 1 && may_be_stale(failure.reason());
+    const bool is_redirect = help == remedy::redirect;
     redirects_ = is_redirect ? redirects_ + 1 : 0;
-    const bool was_redirected = is_redirect && redirects_ <= redirect_state::max_redirects;
+    const bool was_redirected = is_redirect && redirects_ <= max_redirects;
     if (state_ == state::cleaning_up)
         return was_redirected ? clean_up(std::move(failure_), now)
                               : ended{failure_.value_or(failure).in_doubt_if(true)};
     const bool is_endless = deadline_ == clock::time_point::max();
     const bool is_silent = failure.reason() == errc::timeout && failures_ > 1;  // over another connection, too
     const bool is_hopeless = is_endless && (is_silent || !rules_.was_reached);
-    if (is_final(what) || (!was_stale && !was_redirected && (is_over(now) || is_hopeless))) {
+    if (is_final(failure.reason()) || (!was_stale && !was_redirected && (is_over(now) || is_hopeless))) {
         if (now < last_reply_by_) return end(failure, now);
         return ended{failure.in_doubt_if(must_release_ || has_queued_)};
     }
     if (was_stale || was_redirected) return send_attempt(now);
     state_ = state::pausing;
-    const auto rest = std::min(std::max(usual_pause, 10ms) * (1U << std::min(failures_ - 1, 5U)), longest_pause);
-    return pause{std::min(deadline_, now + rest)};
+    return pause{std::min(deadline_, now + retry_delay(failure.reason(), failures_ - 1))};
 }
 
 action acquisition::on_timer(clock::time_point now) {
@@ -285,7 +265,7 @@ action acquisition::clean_up(std::optional<error> failure, clock::time_point now
     state_ = state::cleaning_up;
     failure_ = std::move(failure);
     const auto until = now + std::min(rules_.command_timeout / 4, 250ms);
-    return send(lock_.release(owner_, granted_, form_), now,
+    return send(in_known_form(lock_.release(owner_, granted_)), now,
                 now < last_reply_by_ ? std::min(until, last_reply_by_) : until);
 }
 

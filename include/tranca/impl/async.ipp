@@ -10,13 +10,13 @@ namespace {
 using detail::io_caller;
 using detail::lock;
 
-// Tells the user of the result. Made when the operation begins: there may be no memory left when it ends.
+// Reports the result to the user. Made when the operation begins: there may be no memory left when it ends.
 class receiver {
 public:
     receiver(executor where, completion done)
         : where_(std::move(where)),
           result_(std::make_shared<result>(result{std::move(done)})),
-          report_([told = result_] { told->done(told->failure, std::move(told->held)); }) {}
+          report_([to = result_] { to->done(to->failure, std::move(to->held)); }) {}
 
     void complete(std::exception_ptr failure, tranca::guard held) noexcept {
         result_->failure = std::move(failure);
@@ -66,7 +66,7 @@ detached acquire_on_io_thread(std::shared_ptr<io_caller> requester, std::shared_
     } catch (const std::exception&) {
         failure = std::current_exception();
     }
-    requester->end();
+    requester->ignore_stop();
     if (after_release) held.lease()->release_in_background(std::move(after_release));
     else user.complete(failure, std::move(held));
 }
@@ -86,7 +86,7 @@ void acquire_on_thread(const std::shared_ptr<const lock>& primitive, clock::time
         if (stop.stop_requested()) held = {};
         user.complete(failure, std::move(held));
     };
-    detail::start_quiet_thread(std::move(work)).detach();
+    detail::start_thread(std::move(work)).detach();
 }
 
 }  // namespace
@@ -102,12 +102,8 @@ void guard::release() noexcept {
     if (is_released()) return;
     auto& pool = lease()->context().pool();
     lease()->release_in_background();
-    if (!pool.closing().stop_requested() || pool.is_silent()) return;
-    try {  // the client is gone, and the process may end next
-        detail::io_loop::of(pool).finish(deadline_after(pool.where().command_timeout));
-    } catch (const std::exception&) {
-        // No memory: the ttl ends the lock.
-    }
+    const bool process_may_end = pool.closing().stop_requested();  // the client is gone
+    if (process_may_end && !pool.is_silent()) pool.io().finish(deadline_after(pool.where().command_timeout));
 }
 
 void guard::release(executor where, std::function<void(release_result)> done) {
@@ -128,12 +124,8 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     const auto& impl = primitive.impl();
     receiver user{std::move(where), std::move(done)};
     if (impl->blocks()) return acquire_on_thread(impl, deadline, std::move(user), std::move(stop));
-    auto& pool = impl->context().pool();
-    auto& io = detail::io_loop::of(pool);
-    io.start();
-    auto requester = std::make_shared<io_caller>(io, std::move(stop), pool.closing());
-    const auto coroutine = acquire_on_io_thread(requester, impl, deadline, std::move(user)).frame;
-    io.run(std::move(requester), coroutine);
+    const auto requester = std::make_shared<io_caller>(impl->context().pool(), std::move(stop));
+    requester->start(acquire_on_io_thread(requester, impl, deadline, std::move(user)).frame);
 }
 
 struct event_queue::state {

@@ -1,8 +1,6 @@
 #include <tranca/detail/channel.hpp>
 
-#include <exception>
-
-#include <tranca/detail/process.hpp>
+#include <tranca/detail/script.hpp>
 
 namespace tranca::detail {
 
@@ -13,11 +11,15 @@ using namespace std::chrono_literals;
 // Limits the bytes in flight to one server, so that a write never waits for socket buffer space.
 constexpr std::size_t max_bytes_sent = 64 * 1'024;
 constexpr std::size_t max_waiting = 10'000;  // while a server is down; the oldest fail first
-constexpr milliseconds longest_retry_pause{1'000};
 
 // Threads that connect for sessions. Many callers may want a connection of their own at the same time.
 constexpr int max_connecting = 16;
-std::atomic<int> connecting_threads{0};
+
+submission take_first(std::deque<submission>& queue) {
+    auto first = std::move(queue.front());
+    queue.pop_front();
+    return first;
+}
 
 }  // namespace
 
@@ -28,16 +30,11 @@ std::optional<error> failure_in(const call_result& received) {
     return error{classify_error_reply(first.text()), std::string{first.text()}};
 }
 
-const error& no_memory() {
-    static const auto* const made = new error(errc::no_resources, "no memory is left", effect::in_doubt);
-    return *made;  // never destroyed: threads may still use it while the process exits
-}
-
 void submission::finish(call_result received) noexcept {
     try {
         if (const auto report = std::exchange(on_result, nullptr)) report(std::move(received));
     } catch (const std::exception&) {
-        // No memory to send it again: whoever waits has a time limit, and the next renewal is due soon.
+        // No memory to send it again: a caller that waits has a time limit, and the next renewal is due soon.
     }
 }
 
@@ -45,21 +42,10 @@ channel::~channel() {
     if (connecting_ && connecting_->thread.joinable()) connecting_->thread.detach();
 }
 
-target target_of(const std::shared_ptr<connection_pool>& server, std::string_view slot_key,
-                 const redirect_state& redirects) {
-    if (!server->is_cluster()) return {server};
-    auto node = server->server(slot_key);
-    if (redirects.ask) {
-        node.host = redirects.ask->host;
-        node.port = redirects.ask->port;
-    }
-    return {server, node.printable()};
-}
-
 bool channel::end_session() noexcept {
     const bool is_free = sent_.empty();
-    const auto pool = target_.server.lock();
-    if (is_free && pool && redis_) connection_pool::borrowed{*pool, std::move(*redis_)};  // returns it to the pool
+    const auto pool = target_.pool.lock();
+    if (is_free && pool && redis_) pool->give_back(std::move(*redis_));
     redis_.reset();
     sent_.clear();
     waiting_.clear();
@@ -70,14 +56,17 @@ bool channel::end_session() noexcept {
 void channel::add(submission&& one) {
     waiting_.push_back(std::move(one));
     if (waiting_.size() <= max_waiting) return;
-    auto oldest = std::move(waiting_.front());
-    waiting_.pop_front();
-    oldest.finish(error(errc::connect_failed, "too many requests wait for the server"));
+    take_first(waiting_).finish(error(errc::connect_failed, "too many requests wait for the server"));
 }
 
 // Only removes them. The caller finishes them afterwards, since their handlers may add requests to the queue.
 std::vector<submission> channel::take_waiting_until(clock::time_point when) {
-    return take_if(waiting_, [&](const submission& one) { return one.until <= when; });
+    const auto has_time = [&](const submission& one) { return one.until > when; };
+    if (std::ranges::all_of(waiting_, has_time)) return {};  // std::stable_partition allocates memory
+    const auto first = std::stable_partition(waiting_.begin(), waiting_.end(), has_time);
+    std::vector taken(std::move_iterator{first}, std::move_iterator{waiting_.end()});
+    waiting_.erase(first, waiting_.end());
+    return taken;
 }
 
 void channel::adopt(connection redis) {
@@ -97,18 +86,14 @@ void channel::serve(clock::time_point now, std::vector<submission>& elsewhere) {
     if (waiting_.empty()) return;
     const auto pool = waiting_.front().server;
     // A failover may have replaced the server.
-    const bool is_replaced =
-        redis_ && pool->asks_sentinels() && pool->server().printable() != redis_->where().printable();
+    const bool is_replaced = redis_ && pool->asks_sentinels() && pool->address_for({}) != address_of(redis_->where());
     // The server refused a request. Await the replies that are due; send the rest over another connection.
     if (redis_ && !redis_->usable() && !is_replaced && !sent_.empty()) return close_to_requests(elsewhere);
     if (redis_ && (!redis_->usable() || is_replaced))
         fail(error(errc::connection_lost, "the connection is no longer usable", effect::in_doubt));
-    if (!redis_ && waiting_.front().needs_open_connection) {
-        auto first = std::move(waiting_.front());
-        waiting_.pop_front();
-        return first.finish(
+    if (!redis_ && waiting_.front().needs_open_connection)
+        return take_first(waiting_).finish(
             error(errc::connection_lost, "the connection over which the lock was acquired is lost", effect::in_doubt));
-    }
     if (!redis_ || pool->is_check_due()) connect(now);
     if (redis_) send(now);
 }
@@ -117,36 +102,35 @@ void channel::serve(clock::time_point now, std::vector<submission>& elsewhere) {
 void channel::connect(clock::time_point now) {
     const auto& first = waiting_.front();
     const bool needs_one = !redis_;
-    if (needs_one && !first.redirects.ask) redis_ = first.server->take_idle(first.slot_key);
+    if (needs_one && !target_.sends_asking) redis_ = first.server->take_idle(first.slot_key);
     if ((needs_one && redis_) || connecting_ || now < retry_at_) return;
-    const bool is_limited = session_ != 0;  // renewals never wait for those of others
-    if (is_limited && connecting_threads >= max_connecting) {
+    const bool is_limited = target_.session != 0;  // the shared connection carries renewals: it must not wait
+    if (is_limited && signals_->connecting_sessions >= max_connecting) {
         retry_at_ = now + 1ms;
         return;
     }
     const auto made = std::make_shared<connect_result>();
-    auto connect_or_check = [made, needs_one, is_limited, wake = wake_, pool = first.server, slot_key = first.slot_key,
-                             redirects = first.redirects]() mutable {
+    auto connect_or_check = [made, needs_one, is_limited, signals = signals_, pool = first.server,
+                             slot_key = first.slot_key, route = first.route]() mutable {
         try {
-            auto lent = pool->borrow(slot_key, redirects);
+            auto lent = pool->borrow(slot_key, route);
             if (needs_one) made->redis = std::move(lent).take();
-            if (made->redis) made->redis->send_asking(false);
         } catch (const error& failure) {
             made->failure = failure;
         } catch (const std::exception&) {
             made->failure = no_memory();
         }
         pool.reset();  // the last owner's destructor joins the I/O thread
-        if (is_limited) --connecting_threads;
+        if (is_limited) --signals->connecting_sessions;
         made->is_over = true;
-        wake->raise();
+        signals->wake.raise();
     };
     try {
-        if (is_limited) ++connecting_threads;
-        made->thread = start_quiet_thread(std::move(connect_or_check));
+        if (is_limited) ++signals_->connecting_sessions;
+        made->thread = start_thread(std::move(connect_or_check));
         connecting_ = made;
     } catch (const std::exception& failure) {  // no thread: other channels must go on
-        if (is_limited) --connecting_threads;
+        if (is_limited) --signals_->connecting_sessions;
         connect_failure_.emplace(errc::no_resources, failure.what());
         retry_at_ = now + 20ms;
     }
@@ -155,66 +139,56 @@ void channel::connect(clock::time_point now) {
 void channel::end_connecting(clock::time_point now) {
     const auto made = std::exchange(connecting_, nullptr);
     made->thread.join();  // it has nothing left to do
+    const auto pool = target_.pool.lock();
     if (made->redis && redis_) {
         // An idle connection was found meanwhile, and replies are awaited on it.
-        if (const auto pool = target_.server.lock()) connection_pool::borrowed{*pool, std::move(*made->redis)};
+        if (pool) pool->give_back(std::move(*made->redis));
     } else if (made->redis) {
         redis_ = std::move(made->redis);
         failures_ = 0;
-        if (!target_.node.empty()) target_.node = redis_->where().printable();  // another one may have taken its place
+        if (pool && pool->is_cluster()) target_.node = address_of(redis_->where());  // after a failover
     }
     connect_failure_ = made->failure;
     if (!made->failure || redis_) return;
-    retry_at_ = now + std::min(20ms * (1U << std::min(failures_++, 6U)), longest_retry_pause);
+    retry_at_ = now + retry_delay(made->failure->reason(), failures_++);
     for (auto& one : take_waiting_until(retry_at_))  // the others are tried again
         one.finish(*made->failure);
 }
 
-void channel::receive(std::vector<submission>& elsewhere) {
-    try {
-        while (redis_ && !sent_.empty()) {
-            auto received = redis_->receive_now();
-            if (!received) return;
-            auto& first = sent_.front();
-            first.replies.push_back(std::move(*received));
-            if (--first.awaited > 0) continue;
-            auto complete = std::move(first);
-            sent_.pop_front();
-            bytes_sent_ -= complete.commands.bytes().size();
-            complete.server->remember_reached();
-            if (must_follow(complete)) elsewhere.push_back(std::move(complete));
-            else complete.finish(std::move(complete.replies));
-        }
-    } catch (const error& failure) {
-        fail(failure);  // not in doubt if the server refused the connection
-    } catch (const std::exception&) {
-        fail(no_memory());  // a reply is lost: the next one must not be taken for it
+void channel::receive(std::vector<submission>& elsewhere) try {
+    while (redis_ && !sent_.empty()) {
+        auto received = redis_->try_receive(clock::now());
+        if (!received) return;
+        auto& first = sent_.front();
+        first.replies.push_back(std::move(*received));
+        if (first.replies.size() < first.commands.size()) continue;
+        first.server->remember_reached();
+        const auto size = first.commands.bytes().size();
+        const bool must_resend = prepare_resend(first);
+        if (must_resend) elsewhere.push_back(std::move(first));
+        auto complete = take_first(sent_);
+        bytes_sent_ -= size;
+        if (!must_resend) complete.finish(std::move(complete.replies));
     }
+} catch (const error& failure) {
+    fail(failure);  // not in doubt if the server refused the connection
+} catch (const std::exception&) {
+    fail(no_memory());  // a reply is lost: the next one must not be taken for it
 }
 
-// True: the request must go to another Cluster node.
-bool channel::must_follow(submission& answered) {
-    if (!answered.server->is_cluster()) return false;
-    const auto is_down = [](const reply& one) {
-        return one.is_error() && classify_error_reply(one.text()) == errc::cluster_down;
-    };
-    if (std::ranges::any_of(answered.replies, is_down)) redis_->retire();  // others may know a new master
-    const bool was_asked = std::exchange(answered.redirects.ask, std::nullopt).has_value();
-    if (was_asked)  // the 1st, 3rd, 5th ... reply is that to ASKING
-        for (auto each = answered.replies.begin(); each != answered.replies.end(); ++each)
-            each = answered.replies.erase(each);
-    if (!answered.is_redirected) return false;
-    try {
-        const auto& node = redis_->where();
-        const auto learns = [&](const reply& one) {
-            return answered.server->follow_redirect(answered.redirects, node, one);
-        };
-        if (std::ranges::none_of(answered.replies, learns) || !answered.on_result) return false;
-    } catch (const error&) {
-        return false;  // too many
-    }
-    answered.replies.clear();
+// True: the request must be sent again, to another Cluster node or with the text of its script.
+bool channel::prepare_resend(submission& one) try {
+    const auto failed = std::ranges::find_if(one.replies, &reply::is_error);
+    if (failed == one.replies.end()) return false;
+    if (reason_in(*failed) == errc::cluster_down) redis_->retire();  // other nodes may know a new master
+    if (!one.may_resend || !one.on_result) return false;
+    if (remedy_for(reason_in(*failed)) == remedy::send_script && script::is_called_by(one.commands))
+        one.commands = script::with_text(one.commands);
+    else if (!one.server->follow_redirect(one.route, redis_->where(), *failed)) return false;
+    one.replies.clear();
     return true;
+} catch (const error&) {
+    return false;  // too many redirects
 }
 
 void channel::send(clock::time_point now) try {
@@ -225,9 +199,7 @@ void channel::send(clock::time_point now) try {
             ++each;
             continue;
         }
-        const auto commands = next.redirects.ask ? next.commands.each_after(request{"ASKING"}) : next.commands;
-        next.awaited = commands.size();
-        all.add_request(commands);
+        all.add_request(next.commands);
         bytes_sent_ += next.commands.bytes().size();
         sent_.push_back(std::move(next));
         each = waiting_.erase(each);
@@ -271,14 +243,11 @@ void channel::close_to_requests(std::vector<submission>& elsewhere) {
 }
 
 void channel::fail(const error& failure) {
-    if (const auto pool = target_.server.lock(); pool && redis_) pool->suspect(redis_->where());
+    if (const auto pool = target_.pool.lock(); pool && redis_) pool->suspect(redis_->where());
     redis_.reset();
     bytes_sent_ = 0;
-    while (!sent_.empty()) {
-        auto one = std::move(sent_.front());
-        sent_.pop_front();
-        one.finish(failure);
-    }
+    while (!sent_.empty())
+        take_first(sent_).finish(failure);
 }
 
 int channel::awaited_descriptor() const noexcept { return redis_ && is_polled_ ? redis_->descriptor() : -1; }

@@ -4,14 +4,11 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/reply_stream.hpp>
+#include <tranca/detail/script.hpp>
 
 namespace tranca::detail {
 
 namespace {
-
-// Must precede each command sent to the node that ASK named.
-request asking() { return request{"ASKING"}; }
 
 // Commands that set a connection up; sent again on every new one.
 request handshake(const endpoint& where) {
@@ -27,46 +24,34 @@ request handshake(const endpoint& where) {
 connection::connection(const endpoint& where, clock::time_point until, server_role expected)
     : where_(std::make_unique<const endpoint>(where)) {
     const auto deadline = std::min(until, deadline_after(where.connect_timeout));
-    stream_ = std::make_unique<reply_stream>(where, deadline);
+    stream_ = where.kind == endpoint::transport::tls ? open_tls_stream(where, deadline)
+                                                     : std::make_unique<stream>(where, deadline);
     auto commands = handshake(where);
     const auto required = commands.size();  // an account that may not use the others works without
     if (!where.client_name.empty()) commands.add("CLIENT", "SETNAME", where.client_name);
     if (expected == server_role::master) commands.add("ROLE");
-    std::vector<reply> answers;
+    std::vector<reply> replies;
     try {
-        answers = pipeline(commands, deadline);
+        replies = pipeline(commands, deadline);
     } catch (const error& failure) {
         throw error(failure.reason(), failure.text());  // nothing of the caller's was sent: not in doubt
     }
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-        const bool is_forbidden =
-            answers[i].is_error() && classify_error_reply(answers[i].text()) == errc::no_permission;
-        if (i < required || !is_forbidden) throw_if_error(answers[i], commands, where, i);
-    }
-    if (expected == server_role::any || answers.back().is_error()) return;
-    const auto role = answers.back()[0].text();
+    for (std::size_t i = 0; i < replies.size(); ++i)
+        if (i < required || reason_in(replies[i]) != errc::no_permission)
+            throw_if_error(replies[i], commands, where, i);
+    if (expected == server_role::any || replies.back().is_error()) return;
+    const auto role = replies.back()[0].text();
     if (role != "master")
         throw error(errc::connect_failed,
                     fmt::format("{} is no master but a {}", where.printable(), printable(role, 20)));
 }
 
-connection::connection(connection&&) noexcept = default;
-connection& connection::operator=(connection&&) noexcept = default;
-
-connection::~connection() = default;
-
-bool connection::can_receive() const noexcept { return stream_ && !broken_ && !stream_->inherited(); }
-
-bool connection::usable() const noexcept { return can_receive() && !retired_; }
-
-bool connection::stale() const noexcept { return !usable() || awaited_ > 0 || stream_->readable_or_closed(); }
-
-int connection::descriptor() const noexcept { return stream_->descriptor(); }
-
-bool connection::has_bytes() const noexcept { return stream_->has_bytes(); }
+bool connection::stale() const noexcept {
+    return !usable() || awaited_ > 0 || has_bytes() || stream_->readable_or_closed();
+}
 
 clock::time_point connection::until(std::optional<clock::time_point> deadline) const noexcept {
-    return deadline.value_or(deadline_after(where_->command_timeout));
+    return deadline ? *deadline : deadline_after(where_->command_timeout);
 }
 
 reply connection::exchange(const request& command, std::optional<clock::time_point> deadline) {
@@ -77,38 +62,40 @@ reply connection::exchange(const request& command, std::optional<clock::time_poi
 }
 
 reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
-    auto answer = exchange(command, deadline);
-    throw_if_error(answer, command, *where_);
-    return answer;
+    auto received = exchange(command, deadline);
+    if (script::is_called_by(command) && received.is_error() && remedy_for(reason_in(received)) == remedy::send_script)
+        received = exchange(script::with_text(command), deadline);
+    throw_if_error(received, command, *where_);
+    return received;
 }
 
 std::vector<reply> connection::pipeline(const request& commands, std::optional<clock::time_point> deadline) {
-    std::vector<reply> answers;
-    if (commands.size() == 0) return answers;
+    std::vector<reply> replies;
+    if (commands.size() == 0) return replies;
     if (!usable()) throw_unusable(commands.describe());
     if (awaited_ > 0)
         throw error(errc::invalid_argument, fmt::format("{}: {} replies to {} are still to be received",
                                                         commands.describe(), awaited_, last_sent_.describe()));
     const auto limit = until(deadline);
     send(commands, limit);
-    answers.reserve(commands.size());
-    while (answers.size() < commands.size())
-        answers.push_back(receive(limit));
-    return answers;
+    replies.reserve(commands.size());
+    while (replies.size() < commands.size())
+        replies.push_back(receive(limit));
+    return replies;
 }
 
 reply connection::transaction(const request& commands, std::optional<clock::time_point> deadline) {
     request whole{"MULTI"};
     whole.add_request(commands).add("EXEC");
     // ASKING stands only before MULTI: after it, it would be queued as one of the commands.
-    const bool asks = std::exchange(sends_asking_, false);
-    auto answers = pipeline(asks ? asking().add_request(whole) : whole, deadline);
-    sends_asking_ = asks;
-    if (asks) answers.erase(answers.begin());
+    const bool asks = std::exchange(mode.sends_asking, false);
+    auto replies = pipeline(asks ? request{"ASKING"}.add_request(whole) : whole, deadline);
+    mode.sends_asking = asks;
+    if (asks) replies.erase(replies.begin());
     // A command refused while queueing says why; EXEC then only says that it gave up.
-    for (std::size_t i = 0; i < answers.size(); ++i)
-        throw_if_error(answers[i], whole, *where_, i);
-    auto results = std::move(answers.back());
+    for (std::size_t i = 0; i < replies.size(); ++i)
+        throw_if_error(replies[i], whole, *where_, i);
+    auto results = std::move(replies.back());
     if (results.is_nil()) return results;
     for (std::size_t i = 0; i < results.size(); ++i)
         throw_if_error(results[i], commands, *where_, i);
@@ -119,15 +106,13 @@ void connection::send(const request& commands, std::optional<clock::time_point> 
     if (!usable()) throw_unusable(commands.describe());
     auto* const hook = exchange_hook::installed();
     if (hook != nullptr) hook->before_send(*this, commands);
-    std::size_t sent = 0;
     broken_ = true;  // whatever is thrown
     try {
-        stream_->send(sends_asking_ ? commands.each_after(asking()).bytes() : commands.bytes(), until(deadline), sent);
+        stream_->send(mode.sends_asking ? with_asking(commands).bytes() : commands.bytes(), until(deadline));
     } catch (const error& failure) {
-        // The reason for closing ("max number of clients reached") may still be in the socket, unless a reply is awaited there.
-        if (const auto last = awaited_ == 0 ? last_reply() : std::nullopt) throw_if_error(*last, commands, *where_);
+        if (const auto message = closing_message()) throw_if_error(*message, commands, *where_);
         // A command that was not sent completely cannot have run.
-        fail(failure, commands.describe(), sent > 0 && commands.size() > 1 ? effect::in_doubt : effect::none);
+        fail(failure, commands.describe(), failure.in_doubt() && commands.size() > 1);
     }
     broken_ = false;
     awaited_ += commands.size();
@@ -135,90 +120,68 @@ void connection::send(const request& commands, std::optional<clock::time_point> 
     last_sent_ = commands;
 }
 
-std::optional<reply> connection::last_reply() noexcept {
-    try {
-        return stream_->receive_now();
-    } catch (const std::exception&) {
-        return std::nullopt;
-    }
+// The server's reason for closing, such as "max number of clients reached", may still be in the socket.
+std::optional<reply> connection::closing_message() noexcept try {
+    return awaited_ == 0 ? read_reply(clock::now(), nullptr) : std::nullopt;
+} catch (const std::exception&) {
+    return std::nullopt;
 }
 
 reply connection::receive(std::optional<clock::time_point> deadline) {
-    if (!can_receive()) throw_unusable(awaited_command());
-    const auto limit = until(deadline);
-    // The reply to ASKING comes first. If it is an error, so is the next.
-    if (sends_asking_ && !std::exchange(has_asking_reply_, false)) static_cast<void>(next_reply(limit));
-    return on_reply(next_reply(limit));
+    if (auto received = try_receive(until(deadline))) return std::move(*received);
+    fail(error(errc::timeout, "no reply in time"), last_sent_.describe(awaited_index()), true);
 }
 
-std::optional<reply> connection::receive_now() {
-    if (!can_receive()) throw_unusable(awaited_command());
+std::optional<reply> connection::try_receive(clock::time_point deadline, const interrupt* stop) {
+    const auto index = awaited_index();
+    if (!can_receive()) throw_unusable(last_sent_.describe(index));
+    if (auto* const hook = exchange_hook::installed(); hook != nullptr && stop != nullptr) hook->before_wait(*this);
     std::optional<reply> received;
     try {
-        received = stream_->receive_now();
+        received = read_reply(deadline, stop);
     } catch (const error& failure) {
-        fail(failure, awaited_command(), effect::in_doubt);
+        fail(failure, last_sent_.describe(index), true);
     }
-    return received ? std::optional{on_reply(std::move(*received))} : std::nullopt;
-}
-
-arrival connection::await_reply(clock::time_point deadline, const interrupt& cut) {
-    if (auto* const hook = exchange_hook::installed()) hook->before_wait(*this);
-    const auto is_readable = [&] {
-        return !cut.raised() && (stream_->has_bytes() || cut.wait_until_readable(stream_->descriptor(), deadline));
-    };
-    if (sends_asking_ && !has_asking_reply_ && is_readable()) {
-        static_cast<void>(next_reply(deadline));
-        has_asking_reply_ = true;
-    }
-    if (is_readable()) return arrival::ready;
-    return cut.raised() ? arrival::interrupted : arrival::timed_out;
-}
-
-reply connection::next_reply(clock::time_point deadline) {
-    try {
-        return stream_->receive(deadline);
-    } catch (const error& failure) {
-        fail(failure, awaited_command(), effect::in_doubt);
-    }
-}
-
-namespace {
-
-// The server was demoted or restarts: the next command needs another connection.
-bool ends_connection(errc code) noexcept {
-    return code == errc::read_only || code == errc::loading || code == errc::master_down;
-}
-
-// The server closes the connection without reading.
-bool is_refusal(std::string_view text) noexcept {
-    return text.starts_with("DENIED") || classify_error_reply(text) == errc::max_clients;
-}
-
-}  // namespace
-
-reply connection::on_reply(reply received) {
-    const auto index = last_sent_.size() - std::min(awaited_, last_sent_.size());
-    if (awaited_ > 0) --awaited_;
-    if (!received.is_error()) {
-        constexpr std::size_t usual_size = 4'096;
-        if (awaited_ == 0 && last_sent_.bytes().size() > usual_size) static_cast<void>(std::exchange(last_sent_, {}));
-        return received;
-    }
-    if (auto elsewhere = parse_redirect(received.text(), address_of(*where_))) redirected_ = std::move(*elsewhere);
-    const bool refusal = is_refusal(received.text());
-    if (refusal || ends_connection(classify_error_reply(received.text()))) retired_ = refused_ = true;
-    if (refusal) throw_if_error(received, last_sent_, *where_, index);
+    if (received && awaited_ > 0) --awaited_;
+    if (received && received->is_error()) on_error_reply(*received, index);
+    if (awaited_ == 0 && last_sent_.bytes().size() > 4'096) std::exchange(last_sent_, {});  // frees its memory
     return received;
 }
 
-std::string connection::awaited_command() const {
-    return awaited_ == 0 ? "receiving" : last_sent_.describe(last_sent_.size() - std::min(awaited_, last_sent_.size()));
+std::optional<reply> connection::read_reply(clock::time_point deadline, const interrupt* stop) {
+    std::array<char, 16 * 1024> buffer;
+    for (bool is_over = false;;) {
+        while (auto found = parser_.next()) {
+            if (parser_.was_push()) continue;
+            has_asking_reply_ = mode.sends_asking && !has_asking_reply_;
+            if (!has_asking_reply_) return found;
+        }
+        if (parser_.unfinished_bytes() > (mode.allows_long_replies ? 1U << 30 : 4U << 20))
+            throw error(errc::protocol, "the reply is too long");
+        if (is_over || (stop != nullptr && !stop->wait_until(deadline, descriptor()))) return std::nullopt;
+        const auto now = clock::now();
+        is_over = now >= deadline;  // reads once more; a server may never stop sending
+        parser_.feed(stream_->receive(buffer, stop != nullptr ? now : deadline));
+    }
 }
 
-void connection::fail(const error& why, const std::string& operation, effect outcome) {
+void connection::on_error_reply(const reply& received, std::size_t index) {
+    if (auto elsewhere = parse_redirect(received.text(), address_of(*where_))) redirected_ = std::move(*elsewhere);
+    // After these two replies the server closes the connection without reading the request.
+    const bool is_refusal = received.text().starts_with("DENIED") || is_full(reason_in(received));
+    if (is_refusal || ends_connection(reason_in(received))) retired_ = refused_ = true;
+    if (is_refusal) throw_if_error(received, last_sent_, *where_, index);
+}
+
+// To which command of `last_sent_` the next reply belongs.
+std::size_t connection::awaited_index() const noexcept {
+    return last_sent_.size() - std::min(awaited_, last_sent_.size());
+}
+
+void connection::fail(const error& why, const std::string& operation, bool in_doubt) {
     broken_ = true;
-    throw error(why.reason(), fmt::format("{} on {}: {}", operation, where_->printable(), why.text()), outcome);
+    throw error(why.reason(), fmt::format("{} on {}: {}", operation, where_->printable(), why.text()))
+        .in_doubt_if(in_doubt);
 }
 
 void connection::throw_unusable(const std::string& operation) const {
@@ -227,23 +190,12 @@ void connection::throw_unusable(const std::string& operation) const {
     throw error(errc::connection_lost, operation + ": the connection failed before");
 }
 
-namespace {
-
-// The server repeats arguments in some error texts, and one of them may be a password or a token.
-std::string_view without_arguments(std::string_view text) {
-    return text.substr(0, text.find(", with args beginning with"));
-}
-
-// Redis's own texts are shorter.
-constexpr std::size_t longest_server_text = 500;
-
-}  // namespace
-
-void throw_if_error(const reply_view& answer, const request& commands, const endpoint& where, std::size_t index) {
-    if (!answer.is_error()) return;
-    const auto text = without_arguments(answer.text());
-    throw error(classify_error_reply(text), fmt::format("{} on {}: {}", commands.describe(index), where.printable(),
-                                                        printable(text, longest_server_text)));
+void throw_if_error(const reply_view& received, const request& commands, const endpoint& where, std::size_t index) {
+    if (!received.is_error()) return;
+    // The server repeats arguments in some error texts, and one of them may be a password or a token.
+    const auto text = received.text().substr(0, received.text().find(", with args beginning with"));
+    throw error(classify_error_reply(text),
+                fmt::format("{} on {}: {}", commands.describe(index), where.printable(), printable(text, 500)));
 }
 
 }  // namespace tranca::detail

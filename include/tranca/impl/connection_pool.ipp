@@ -1,350 +1,290 @@
 #include <tranca/detail/connection_pool.hpp>
 
-#include <exception>
 #include <map>
 
-#include <tranca/detail/failure.hpp>
-#include <tranca/detail/process.hpp>
+#include <tranca/detail/io_loop.hpp>
+#include <tranca/detail/local_queue.hpp>
 #include <tranca/detail/router.hpp>
 
 namespace tranca::detail {
 
-namespace {
-
-constexpr milliseconds shortest_pause{10};  // before a retry
-
-// How long connections beyond max_idle_connections are kept.
-constexpr milliseconds surplus_time{1'000};
-
-// `server`: an endpoint or an address. Does not allocate.
-bool leads_to(const connection& redis, const auto& server) {
-    return redis.where().port == server.port && redis.where().host == server.host;
-}
-
-}  // namespace
+using namespace std::chrono_literals;
 
 // What belongs to one process.
 struct connection_pool::state {
-    /// A connection that nobody uses, and since when.
     struct idle_connection {
         connection redis;
         clock::time_point since;
     };
+    struct outage {
+        error failure;  // of the last attempt to connect
+        clock::time_point since;
+        clock::time_point retry_at;
+    };
+    struct server_state {
+        std::vector<idle_connection> idle;  // in the order of their last use
+        std::uint64_t rights = 0;           // a bit for each check that was passed
+        std::optional<outage> down;
+    };
 
-    state(const endpoint& where, const client_options& options)
-        : max_idle(options.max_idle_connections), longest_idle(options.max_idle_time), servers(where) {}
-    ~state();
+    state(const endpoint& where, const client_options& given) : options(given), servers(where) {}
+    ~state() {
+        close();
+        join_or_detach(surplus_closer);
+        io->stop();
+    }
 
-    /// Removes and returns the connection to `server` that was used last. Empty: there is none.
-    [[nodiscard]] std::optional<connection> take_idle(const endpoint::address& server);
+    void close() {
+        closing.request_stop();
+        const std::lock_guard lock{mutex};
+        has_closed.notify_one();
+    }
 
-    /// Keeps it. Connections beyond `max_idle` stay for a second, since another thread may need one soon.
-    void keep(connection redis);
+    // The connection to `server` that was used last, without those that the server has closed.
+    std::optional<connection> take_idle(const endpoint::address& server) {
+        for (;;) {
+            std::unique_lock lock{mutex};
+            if (const auto version = servers.version(); std::exchange(version_seen, version) != version)
+                std::erase_if(by_server, [&](const auto& one) { return !servers.is_master(one.first); });
+            auto& idle = by_server[server].idle;
+            if (!idle.empty() && deadline_after(options.max_idle_time, idle.back().since) <= clock::now()) idle.clear();
+            if (idle.empty()) return std::nullopt;
+            std::optional<connection> taken{std::move(idle.back().redis)};
+            idle.pop_back();
+            lock.unlock();
+            if (!taken->stale()) return taken;
+        }
+    }
 
-    const std::uint64_t generation = fork_generation();
-    const std::size_t max_idle;
-    const milliseconds longest_idle;
+    void keep(connection&& redis) {
+        const std::lock_guard lock{mutex};
+        if (closing.stop_requested()) return;
+        auto& idle = by_server[address_of(redis.where())].idle;
+        idle.push_back({std::move(redis), clock::now()});
+        if (idle.size() <= options.max_idle_connections || has_surplus) return;
+        join_or_detach(surplus_closer);
+        surplus_closer = start_thread([this] { close_surplus(); });
+        has_surplus = true;
+    }
+
+    // Connections beyond max_idle_connections stay for a second, since another thread may need one soon.
+    void close_surplus() {
+        std::unique_lock lock{mutex};
+        while (has_surplus && !has_closed.wait_for(lock, 250ms, [&] { return closing.stop_requested(); })) {
+            has_surplus = false;
+            for (auto& [address, server] : by_server) {
+                auto& idle = server.idle;
+                if (idle.size() <= options.max_idle_connections) continue;
+                const auto surplus_end = idle.end() - static_cast<std::ptrdiff_t>(options.max_idle_connections);
+                idle.erase(idle.begin(), std::ranges::lower_bound(idle.begin(), surplus_end, clock::now() - 1s, {},
+                                                                  &idle_connection::since));
+                has_surplus = true;
+            }
+        }
+    }
+
+    const client_options& options;
     std::stop_source closing;
-    std::atomic<bool> closed = false;
+    const std::stop_token closing_token = closing.get_token();
     router servers;
+    queue_registry queues;
+    const std::shared_ptr<io_loop> io = std::make_shared<io_loop>();
 
-    std::mutex mutex;                                   // guards all below
-    std::vector<idle_connection> idle;                  // in the order of their last use
-    std::map<endpoint::address, std::uint64_t> checks;  // of rights: those passed at each server, a bit for each kind
-    std::map<const char*, std::shared_ptr<void>> services;
-    std::uint64_t version_seen = 0;  // of the router's answer
-
-private:
-    [[nodiscard]] bool is_surplus(const idle_connection& one) const;
-    void close_surplus();
-
-    std::condition_variable surplus_wakes_;
-    std::thread surplus_closer_;  // started on first need
-    bool closer_sleeps_ = false;  // until there is a surplus
+    std::mutex mutex;  // guards all below
+    std::map<endpoint::address, server_state> by_server;
+    std::uint64_t version_seen = 0;  // of the router's slot map
+    bool has_surplus = false;        // `surplus_closer` runs
+    std::condition_variable has_closed;
+    std::thread surplus_closer;
 };
 
-connection_pool::state::~state() {
-    {
-        const std::lock_guard lock{mutex};
-        closed = true;
-        surplus_wakes_.notify_one();
-    }
-    if (surplus_closer_.joinable()) surplus_closer_.join();
-}
-
-std::optional<connection> connection_pool::state::take_idle(const endpoint::address& server) {
-    std::vector<idle_connection> outdated;  // closed with nothing locked
-    const std::lock_guard lock{mutex};
-    if (version_seen != servers.version()) {
-        version_seen = servers.version();
-        outdated = take_if(idle, [&](const auto& one) { return !servers.is_master(address_of(one.redis.where())); });
-        std::erase_if(checks, [&](const auto& one) { return !servers.is_master(one.first); });
-    }
-    const auto found =
-        std::find_if(idle.rbegin(), idle.rend(), [&](const auto& one) { return leads_to(one.redis, server); });
-    if (found == idle.rend()) return std::nullopt;
-    // It is too old, and so are all connections before it.
-    if (deadline_after(longest_idle, found->since) <= clock::now()) {
-        const auto first = idle.begin();
-        const auto last = found.base();
-        outdated.insert(outdated.end(), std::make_move_iterator(first), std::make_move_iterator(last));
-        idle.erase(first, last);
-        return std::nullopt;
-    }
-    std::optional<connection> taken{std::move(found->redis)};
-    idle.erase(std::next(found).base());
-    return taken;
-}
-
-void connection_pool::state::keep(connection redis) {
-    const std::lock_guard lock{mutex};
-    if (closed) return;
-    idle.push_back({std::move(redis), clock::now()});
-    if (!is_surplus(idle.back())) return;
-    if (!surplus_closer_.joinable()) surplus_closer_ = start_quiet_thread([this] { close_surplus(); });
-    if (std::exchange(closer_sleeps_, false)) surplus_wakes_.notify_one();
-}
-
-bool connection_pool::state::is_surplus(const idle_connection& one) const {
-    if (idle.size() <= max_idle) return false;
-    const auto has_same_server = [&](const auto& other) { return leads_to(other.redis, one.redis.where()); };
-    const auto kept = std::ranges::count_if(idle, has_same_server);
-    return static_cast<std::size_t>(kept) > max_idle;
-}
-
-void connection_pool::state::close_surplus() {
-    std::unique_lock lock{mutex};
-    while (!closed) {
-        const auto now = clock::now();
-        const auto found = std::ranges::find_if(idle, [&](const auto& one) { return is_surplus(one); });
-        if (found == idle.end()) {
-            closer_sleeps_ = true;
-            surplus_wakes_.wait(lock, [&] { return closed || !closer_sleeps_; });
-        } else if (found->since + surplus_time > now) {
-            surplus_wakes_.wait_until(lock, std::max(found->since + surplus_time, now + surplus_time / 10));
-        } else {
-            const std::optional<connection> over{std::move(found->redis)};
-            idle.erase(found);
-            lock.unlock();
-            // Closed here, with nothing locked.
-        }
-        if (!lock.owns_lock()) lock.lock();
-    }
-}
-
 connection_pool::connection_pool(endpoint where, client_options options)
-    : where_(std::move(where)), options_(std::move(options)), state_(nullptr) {
+    : where_(std::move(where)), options_(std::move(options)) {
     where_.validate();
-    state_.store(new state{where_, options_});
+    // Both allocate on their first call: now, while there is memory.
+    static_cast<void>(current_state());
+    static_cast<void>(no_memory());
 }
 
-connection_pool::~connection_pool() {
-    // A child leaks the inherited state: a thread of the parent may have locked its mutex.
-    auto* const mine = state_.load();
-    if (mine->generation == fork_generation()) delete mine;
-}
+connection_pool::~connection_pool() = default;
 
-connection_pool::state& connection_pool::current_state() const {
-    auto* found = state_.load(std::memory_order_acquire);
-    if (found->generation == fork_generation()) return *found;
-    auto fresh = std::make_unique<state>(where_, options_);
-    if (state_.compare_exchange_strong(found, fresh.get())) return *fresh.release();
-    return *found;
-}
+connection_pool::state& connection_pool::current_state() const { return state_.get(where_, options_); }
+io_loop& connection_pool::io() const { return *current_state().io; }
+queue_registry& connection_pool::queues() const { return current_state().queues; }
+const std::stop_token& connection_pool::closing() const { return current_state().closing_token; }
 
 unsigned connection_pool::slot_of(std::string_view slot_key) const noexcept {
     return is_cluster() ? hash_slot(slot_key) : 0;
 }
 
-connection_pool::borrowed connection_pool::borrow(std::string_view slot_key, const redirect_state& redirects) {
-    if (redirects.ask) {
-        auto lent = borrow_from(*redirects.ask, redirects);
-        lent->send_asking(true);
+connection_pool::borrowed connection_pool::borrow(std::string_view slot_key, const routing& route) {
+    if (route.ask) {
+        auto lent = borrow_from(*route.ask, route);
+        lent->mode.sends_asking = true;
         return lent;
     }
-    if (!fails_over()) return borrow_from(address_of(where_), redirects);
+    if (!fails_over()) return borrow_from(address_of(where_), route);
     auto& servers = current_state().servers;
     const auto slot = slot_of(slot_key);
-    const auto until = redirects.until.value_or(clock::time_point::max());
-    auto found = servers.find(slot, until);
+    auto found = servers.find(slot, route.until);
     if (found.redis) return {*this, std::move(*found.redis)};
     try {
-        return borrow_from(found.server, redirects);
+        return borrow_from(found.server, route);
     } catch (const error& failure) {
         if (!may_differ_elsewhere(failure.reason())) throw;
-        auto next = servers.find(slot, until);
+        auto next = servers.find(slot, route.until);
         if (next.redis) return {*this, std::move(*next.redis)};
         if (next.server == found.server) throw;
-        return borrow_from(next.server, redirects);
+        return borrow_from(next.server, route);
     }
 }
 
-connection_pool::borrowed connection_pool::borrow_from(const endpoint::address& server,
-                                                       const redirect_state& redirects) {
+connection_pool::borrowed connection_pool::borrow_from(const endpoint::address& server, const routing& route) {
+    if (auto idle = current_state().take_idle(server)) return {*this, std::move(*idle), clock::now()};
+    return {*this, connect(server, route)};
+}
+
+// While a server is down, waiters share one attempt to connect. The pauses grow with the length of the outage.
+connection connection_pool::connect(const endpoint::address& server, const routing& route) {
     auto& mine = current_state();
-    while (auto idle = mine.take_idle(server))
-        if (!idle->stale()) return {*this, std::move(*idle), clock::now()};
+    const auto now = clock::now();
+    std::unique_lock lock{mine.mutex};
+    if (auto& down = mine.by_server[server].down) {
+        if (route.shares_failure && now < down->retry_at) throw down->failure;
+        down->retry_at = now + std::min<clock::duration>((now - down->since) / 4, 250ms);
+    }
+    lock.unlock();
     try {
-        return {*this, connection{where_.at(server), redirects.until.value_or(clock::time_point::max()),
-                                  asks_sentinels() ? server_role::master : server_role::any}};
-    } catch (const error&) {
+        connection made{where_.at(server), route.until, asks_sentinels() ? server_role::master : server_role::any};
+        lock.lock();
+        mine.by_server[server].down.reset();
+        return made;
+    } catch (const error& failure) {
         mine.servers.suspect(server);
+        lock.lock();
+        if (auto& down = mine.by_server[server].down) down->failure = failure;
+        else down = {failure, now, now};
         throw;
     }
 }
 
 std::optional<connection> connection_pool::take_idle(std::string_view slot_key) {
-    auto& mine = current_state();
-    const auto server = mine.servers.known(slot_of(slot_key));
-    if (!server) return std::nullopt;
-    for (;;) {
-        auto found = mine.take_idle(*server);
-        if (!found || !found->stale()) return found;
-    }
+    return current_state().take_idle(address_for(slot_key));
 }
 
-void connection_pool::give_back(connection redis, std::optional<clock::time_point> idle_until) noexcept {
-    auto& mine = current_state();
-    try {
-        if (redis.failed()) {
-            failed_at_ = clock::now();
-            mine.servers.suspect(address_of(redis.where()));
-            // What ended one idle connection, a firewall or a failover, has most likely ended the others.
-            if (idle_until) drop_idle(redis.where(), *idle_until);
-        }
-        if (!redis.usable()) return;
-        remember_reached();
-        if (redis.awaited() > 0) return;
-        redis.send_asking(false);
-        mine.keep(std::move(redis));
-    } catch (const std::exception&) {
-        // No memory to keep it, or no thread to close it later.
+void connection_pool::give_back(connection redis, std::optional<clock::time_point> idle_until) noexcept try {
+    if (redis.failed()) {
+        failed_at_ = clock::now();
+        // What ended one idle connection, a firewall or a failover, has most likely ended the others.
+        suspect(redis.where(), idle_until.value_or(clock::time_point::min()));
     }
+    if (!redis.usable()) return;
+    remember_reached();
+    redis.mode = {};
+    if (redis.awaited() == 0) current_state().keep(std::move(redis));
+} catch (const std::exception&) {
+    // No memory to keep it, or no thread to close it later.
 }
 
-void connection_pool::suspect(const endpoint& server) noexcept {
-    try {
-        current_state().servers.suspect(address_of(server));
-        drop_idle(server, clock::now());
-    } catch (const std::exception&) {
-        // No memory: the next users find out.
-    }
-}
-
-void connection_pool::drop_idle(const endpoint& server, clock::time_point unused_since) {
+void connection_pool::suspect(const endpoint& server, clock::time_point idle_since) noexcept try {
     auto& mine = current_state();
-    std::vector<state::idle_connection> dropped;  // closed with nothing locked
+    mine.servers.suspect(address_of(server));
     const std::lock_guard lock{mine.mutex};
-    dropped =
-        take_if(mine.idle, [&](const auto& one) { return one.since <= unused_since && leads_to(one.redis, server); });
+    std::erase_if(mine.by_server[address_of(server)].idle, [&](const auto& one) { return one.since <= idle_since; });
+} catch (const std::exception&) {
+    // No memory: the next borrower detects the failure.
 }
 
 void connection_pool::drop_idle() noexcept {
-    auto& mine = current_state();
-    std::vector<state::idle_connection> dropped;
-    const std::lock_guard lock{mine.mutex};
-    dropped.swap(mine.idle);
+    const std::lock_guard lock{current_state().mutex};
+    for (auto& [address, server] : current_state().by_server)
+        server.idle.clear();
 }
 
 bool connection_pool::is_check_due() const noexcept { return current_state().servers.is_check_due(); }
 
 bool connection_pool::can_reuse(const connection& redis, std::string_view slot_key, clock::time_point until) noexcept {
     if (redis.stale()) return false;
-    if (redis.sends_asking()) return true;
+    if (redis.mode.sends_asking) return true;
     try {
         auto found = current_state().servers.find(slot_of(slot_key), until);
-        if (found.redis) give_back(std::move(*found.redis), {});
-        return leads_to(redis, found.server);
+        if (found.redis) give_back(std::move(*found.redis));
+        return address_of(redis.where()) == found.server;
     } catch (const std::exception&) {
         return false;  // the next borrow() reports why
     }
 }
 
-endpoint connection_pool::server(std::string_view slot_key) const {
-    return where_.at(current_state().servers.known(slot_of(slot_key)).value_or(endpoint::address{}));
+endpoint::address connection_pool::address_for(std::string_view slot_key) const {
+    return current_state().servers.known(slot_of(slot_key)).value_or(endpoint::address{});
 }
 
 std::vector<endpoint::address> connection_pool::masters() { return current_state().servers.masters(); }
 
 bool connection_pool::rights_checked(unsigned index, const endpoint& server) const {
-    auto& mine = current_state();
-    const std::lock_guard lock{mine.mutex};
-    const auto found = mine.checks.find(address_of(server));
-    return found != mine.checks.end() && (found->second >> index & 1U) != 0;
+    const std::lock_guard lock{current_state().mutex};
+    return (current_state().by_server[address_of(server)].rights >> index & 1U) != 0;
 }
 
 void connection_pool::set_rights_checked(unsigned index, const endpoint& server) {
-    auto& mine = current_state();
-    const std::lock_guard lock{mine.mutex};
-    mine.checks[address_of(server)] |= std::uint64_t{1} << index;
+    const std::lock_guard lock{current_state().mutex};
+    current_state().by_server[address_of(server)].rights |= std::uint64_t{1} << index;
+}
+
+static error bad_redirect(std::string_view text) {
+    return {errc::try_again, std::string{text} + "; this redirect is invalid, or one of too many"};
 }
 
 void connection_pool::prepare_retry(retries& all, std::optional<borrowed>& used, const error& found) {
     all.in_doubt = all.in_doubt || found.in_doubt();
     auto failure = found.in_doubt_if(all.in_doubt);
     const bool has_deadline = all.until != clock::time_point::min();
-    if (is_cluster() && used && (failure.reason() == errc::moved || failure.reason() == errc::ask)) {
-        if ((*used)->redirected() && apply_redirect(all.redirects, *(*used)->redirected())) return;
-        failure = error{errc::try_again, failure.text() + "; this redirect is invalid, or one of too many"}.in_doubt_if(
-            failure.in_doubt());
+    if (is_cluster() && used && remedy_for(failure.reason()) == remedy::redirect) {
+        if (apply_redirect(all.route, (*used)->redirected())) return;
+        failure = bad_redirect(failure.text()).in_doubt_if(all.in_doubt);
         if (!has_deadline) throw failure;
     }
     const auto reason = failure.reason();
-    const bool is_cluster_state = reason == errc::try_again || reason == errc::cluster_down;
-    if (is_cluster() && used && is_cluster_state) {
+    if (is_cluster() && used && is_cluster_change(reason)) {
         if (reason == errc::cluster_down) current_state().servers.suspect();
         if (!has_deadline) all.until = deadline_after(where_.command_timeout, all.begun);
-        all.redirects = {.until = all.until};
+        all.route = {.until = all.until};
     }
-    const auto [help, usual_pause] = diagnose(reason);
     const bool is_first = std::exchange(all.is_first, false);
     const bool was_stale = is_first && used && used->was_idle() && reason == errc::connection_lost;
     if (was_stale) suspect((*used)->where());
-    const auto pause = is_first && help == remedy::reconnect ? milliseconds{0} : std::max(usual_pause, shortest_pause);
+    const auto pause = is_first && remedy_for(reason) == remedy::reconnect ? 0ms : retry_delay(reason);
     const bool has_time = (was_stale && !has_deadline) || clock::now() + pause < all.until;
-    // Any other error may answer the last of several commands, or come from a script that has run in part.
-    const bool has_not_run = !failure.in_doubt() && (!used || reason == errc::connection_lost || is_cluster_state);
+    // Any other error may be the reply to the last of several commands, or come from a script that has run in part.
+    const bool has_not_run =
+        !failure.in_doubt() && (!used || reason == errc::connection_lost || is_cluster_change(reason));
     const bool may_repeat = all.again == resend::safe || has_not_run;
-    if (!may_repeat || !has_time || is_final(help) || is_full(reason)) throw failure;
+    if (!may_repeat || !has_time || is_final(reason) || is_full(reason)) throw failure;
     used.reset();
     std::this_thread::sleep_for(pause);
 }
 
-bool connection_pool::apply_redirect(redirect_state& redirects, const redirect& elsewhere) {
-    if (redirects.count >= redirect_state::max_redirects) return false;
-    ++redirects.count;
-    redirects.ask.reset();
-    if (elsewhere.kind == redirect::kinds::ask) redirects.ask = elsewhere.to;
-    else current_state().servers.learn(elsewhere);
+bool connection_pool::apply_redirect(routing& route, const std::optional<redirect>& elsewhere) {
+    if (!elsewhere || route.redirects++ >= max_redirects) return false;
+    route.ask.reset();
+    if (elsewhere->kind == redirect::kinds::ask) route.ask = elsewhere->to;
+    else current_state().servers.learn(*elsewhere);
     return true;
 }
 
-bool connection_pool::follow_redirect(redirect_state& redirects, const endpoint& node, const reply_view& received) {
+bool connection_pool::follow_redirect(routing& route, const endpoint& node, const reply_view& received) {
     if (!is_cluster() || !received.is_error()) return false;
-    const auto reason = classify_error_reply(received.text());
-    if (reason == errc::cluster_down) current_state().servers.suspect();
-    if (reason != errc::moved && reason != errc::ask) return false;
-    const auto elsewhere = parse_redirect(received.text(), address_of(node));
-    if (elsewhere && apply_redirect(redirects, *elsewhere)) return true;
-    redirects = {};
-    throw error(errc::try_again, std::string{received.text()} + "; this redirect is invalid, or one of too many");
+    if (reason_in(received) == errc::cluster_down) current_state().servers.suspect();
+    if (remedy_for(reason_in(received)) != remedy::redirect) return false;
+    if (apply_redirect(route, parse_redirect(received.text(), address_of(node)))) return true;
+    route = {};
+    throw bad_redirect(received.text());
 }
-
-std::shared_ptr<void> connection_pool::service(const char* key, std::shared_ptr<void> (*make)()) {
-    auto& mine = current_state();
-    const std::lock_guard lock{mine.mutex};
-    auto& found = mine.services[key];
-    if (!found) found = make();
-    return found;
-}
-
-std::stop_token connection_pool::closing() const { return current_state().closing.get_token(); }
 
 void connection_pool::close() noexcept {
-    auto& mine = current_state();
-    mine.closed = true;
-    mine.closing.request_stop();
+    current_state().close();
     drop_idle();
+    io().finish(deadline_after(where_.command_timeout));
 }
 
 void connection_pool::report(event::kind what, const key& name, std::string_view detail,

@@ -1,50 +1,75 @@
-#include <tranca/detail/driver.hpp>
-
-#include <charconv>
+// Performs an acquisition: sends its requests, and passes the replies to it. A link does the I/O.
 
 #include <tranca/detail/io_loop.hpp>
-#include <tranca/detail/local_queue.hpp>
+#include <tranca/detail/lock.hpp>
 
 namespace tranca::detail {
 
-// Over a connection of the pool. Blocks.
-class thread_link {
-public:
-    thread_link(const std::stop_token& stop, const lock_context& lock)
-        : stop_(stop), pool_(lock.pool()), slot_key_(lock.name().bytes()) {}
+// Empty: the caller was stopped while it slept on the server. Throws error.
+using received_replies = task<std::optional<std::vector<reply>>>;
 
-    [[nodiscard]] const endpoint& connect(const exchange& what, bool, const redirect_state& redirects) {
+// The connection of one acquisition.
+class server_link {
+public:
+    server_link(caller& requester, const lock_context& lock) : requester_(requester), lock_(lock) {}
+    virtual ~server_link() = default;
+
+    // Finds a connection for the next requests. `is_exclusive`: no other caller may use it meanwhile.
+    virtual const endpoint& connect(const exchange& what, bool is_exclusive, const routing& route) = 0;
+
+    // `sleeps_after`: after so many replies the server may block. Only then does a stop request end the call.
+    virtual received_replies send(const request& commands, clock::time_point until,
+                                  std::optional<std::size_t> sleeps_after) = 0;
+
+    virtual std::optional<connection::identity>& id() noexcept { return id_; }
+
+    // Lets others use the connection. False: it may still carry a request, and is closed.
+    virtual bool leave() noexcept = 0;
+
+protected:
+    caller& requester_;
+    const lock_context& lock_;
+    connection_pool& pool_ = lock_.pool();
+    std::optional<connection::identity> id_;
+};
+
+// Borrows a connection from the pool, and blocks the caller's thread.
+class thread_link final : public server_link {
+public:
+    using server_link::server_link;
+
+    const endpoint& connect(const exchange& what, bool, const routing& route) override {
         // After a failover the connection may still lead to the old master.
-        if (connection_ && pool_.fails_over() && !pool_.can_reuse(**connection_, slot_key_, what.until)) {
+        if (connection_ && pool_.fails_over() && !pool_.can_reuse(**connection_, lock_.name().bytes(), what.until)) {
             if (what.over == connection_choice::current_or_fail)
                 throw error(errc::connection_lost,
                             "the master may have changed before the replicas acknowledged the lock", effect::in_doubt);
             connection_.reset();
         }
-        if (!connection_) connection_.emplace(pool_.borrow(slot_key_, redirects));
+        if (!connection_) connection_.emplace(pool_.borrow(lock_.name().bytes(), route));
         return (*connection_)->where();
     }
 
-    [[nodiscard]] task<std::optional<std::vector<reply>>> send(const request& commands, clock::time_point until,
-                                                               std::optional<std::size_t> sleeps_after) {
+    received_replies send(const request& commands, clock::time_point until,
+                          std::optional<std::size_t> sleeps_after) override {
         auto& redis = **connection_;
-        if (!sleeps_after) co_return redis.pipeline(commands, until);
         redis.send(commands, until);
+        if (sleeps_after && !stop_) stop_.emplace(requester_.stop(), pool_.closing());
         std::vector<reply> replies;
-        while (replies.size() < *sleeps_after)
-            replies.push_back(redis.receive(until));
-        if (!interruption_) interruption_.emplace(stop_, pool_.closing());
-        if (redis.await_reply(until, *interruption_) == arrival::interrupted) co_return std::nullopt;
-        while (replies.size() < commands.size())
-            replies.push_back(redis.receive(until));
+        replies.reserve(commands.size());
+        while (replies.size() < commands.size()) {
+            const bool sleeps = replies.size() == sleeps_after;
+            if (auto woken = sleeps ? redis.try_receive(until, &*stop_) : std::nullopt)
+                replies.push_back(std::move(*woken));
+            else if (sleeps && stop_->raised()) co_return std::nullopt;
+            else replies.push_back(redis.receive(until));
+        }
         co_return replies;
     }
 
-    [[nodiscard]] std::optional<connection::identity>& id() noexcept {
-        return connection_ ? (*connection_)->id() : no_id_;
-    }
+    std::optional<connection::identity>& id() noexcept override { return connection_ ? (*connection_)->id() : id_; }
 
-    [[nodiscard]] bool leave() {
+    bool leave() noexcept override {
         const bool is_free = !connection_ || ((*connection_)->usable() && (*connection_)->awaited() == 0);
         if (!is_free) (*connection_)->retire();
         connection_.reset();
@@ -52,147 +77,42 @@ public:
     }
 
 private:
-    const std::stop_token& stop_;
-    connection_pool& pool_;
-    std::string_view slot_key_;
     std::optional<connection_pool::borrowed> connection_;
-    std::optional<interrupt> interruption_;
-    std::optional<connection::identity> no_id_;
+    std::optional<interrupt> stop_;
 };
 
-task<std::variant<granted, ended>> thread_caller::perform(acquisition& one, const lock_context& lock,
-                                                          local_queue* queue) {
-    thread_link link{stop_, lock};
-    driver io{*this, lock, queue, link};
-    co_return co_await io.run(one);
-}
-
-void report_result(const acquisition& one, const lock_context& lock, local_queue* queue) {
-    if (one.was_woken_spuriously()) lock.pool().report(event::kind::spurious_wakeup, lock.name());
-    if (queue != nullptr && one.is_refused()) queue->on_refusal();
-    else if (queue != nullptr && one.last_failure()) queue->on_failure(*one.last_failure());
-}
-
-bool has_rights(const connection_pool& pool, const lease_commands& lock, const endpoint& server) {
-    return pool.rights_checked(static_cast<unsigned>(lock.kind()), server);
-}
-
-request rights_probe(const lease_commands& lock) {
-    const auto nobody = token::generate();
-    request all;
-    for (const auto form : {script_form::by_text, script_form::by_hash})
-        all.add_request(lock.probe(nobody, form)).add_request(lock.extend(nobody, {}, milliseconds{1'000}, form));
-    return all;
-}
-
-void read_rights(const std::vector<reply>& replies, connection_pool& pool, const lease_commands& lock,
-                 const endpoint& server) {
-    bool has_failed = false;
-    for (const auto& one : replies) {
-        if (!one.is_error()) continue;
-        const auto reason = classify_error_reply(one.text());
-        if (reason == errc::no_permission)
-            throw error(reason, "the account may not release or renew it: " + std::string{one.text()});
-        if (is_temporary(reason)) throw error(reason, std::string{one.text()});
-        has_failed = true;
-    }
-    if (!has_failed) pool.set_rights_checked(static_cast<unsigned>(lock.kind()), server);
-}
-
-void require_rights(connection& redis, connection_pool& pool, const lease_commands& lock, clock::time_point until) {
-    if (has_rights(pool, lock, redis.where()) || redis.sends_asking()) return;
-    try {
-        read_rights(redis.pipeline(rights_probe(lock), until), pool, lock, redis.where());
-    } catch (const error& failure) {
-        throw error(failure.reason(), failure.text());  // nothing was requested yet: not in doubt
-    }
-}
-
-void follow_redirects(connection_pool& pool, redirect_state& redirects, const endpoint& node,
-                      const std::vector<reply>& replies) {
-    if (!pool.is_cluster()) return;
-    try {
-        // Only the last command is for the lock's own key. A redirect in another reply may hold for that command's key alone.
-        if (!pool.follow_redirect(redirects, node, replies.back())) redirects.count = 0;
-    } catch (const error& failure) {
-        throw failure.in_doubt_if(replies.size() > 1);  // the others may have been executed
-    }
-}
-
-// "id=7 addr=10.0.0.1:50412 ..."
-connection::identity read_identity(const reply_view& info) {
-    connection::identity found;
-    if (info.what() != reply_view::kind::text) return found;
-    const auto field = [text = info.text()](std::string_view name) {
-        const auto start = text.find(name);
-        if (start == std::string_view::npos) return std::string{};
-        const auto value = text.substr(start + name.size());
-        return std::string{value.substr(0, value.find(' '))};
-    };
-    const auto number = field("id=");
-    std::from_chars(number.data(), number.data() + number.size(), found.number);
-    found.address = field(" addr=");
-    return found;
-}
-
-request kill_commands(const std::vector<connection::identity>& lost) {
-    request kills;
-    for (const auto& each : lost)
-        kills.add("CLIENT", "KILL", "ID", each.number, "ADDR", each.address);
-    return kills;
-}
-
-void thread_caller::sleeper::wake() noexcept {
-    {
-        const std::lock_guard lock{mutex};
-        is_woken = true;
-    }
-    wakes.notify_one();
-}
-
-bool thread_caller::block_until(clock::time_point when) {
-    auto& mine = *sleeper_of_this();
-    wake_on_stop(mine);
-    std::unique_lock lock{mine.mutex};
-    const auto is_woken = [&] { return mine.is_woken; };
-    if (when == clock::time_point::max()) mine.wakes.wait(lock, is_woken);
-    else mine.wakes.wait_until(lock, when, is_woken);
-    mine.is_woken = false;
-    return true;
-}
-
-// Most requests go over connections that all callers share. BLPOP and WAIT would block these, so an acquisition that sends them
-// opens a session, which has its own connection.
-class io_link {
+// Suspends a coroutine on the I/O thread. Most requests go over the connection that all callers share. BLPOP and WAIT would block
+// it, so an acquisition that sends them opens a session, which has its own connection.
+class io_link final : public server_link {
 public:
-    io_link(io_loop& io, caller& requester, const lock_context& lock) : io_(io), requester_(requester), lock_(lock) {}
+    using server_link::server_link;
+    ~io_link() override { leave(); }
 
-    [[nodiscard]] const endpoint& connect(const exchange& what, bool is_exclusive, const redirect_state& redirects) {
-        if (session_ == 0 && is_exclusive) session_ = io_.new_session();
+    const endpoint& connect(const exchange& what, bool is_exclusive, const routing& route) override {
+        if (session_ == 0 && is_exclusive) session_ = pool_.io().new_session();
         needs_open_connection_ = what.over == connection_choice::current_or_fail;
-        redirects_ = redirects;
-        redirects_.until.reset();  // others use the connection, too: this deadline must not limit connecting
-        return server_ = lock_.pool().server(lock_.name().bytes());
+        ask_ = route.ask;
+        return server_ = pool_.server(lock_.name().bytes());
     }
 
-    [[nodiscard]] task<std::optional<std::vector<reply>>> send(const request& commands, clock::time_point until,
-                                                               std::optional<std::size_t> sleeps_after) {
+    received_replies send(const request& commands, clock::time_point until,
+                          std::optional<std::size_t> sleeps_after) override {
         const auto is_stopped = [&] { return sleeps_after && requester_.is_stopped(); };
         if (is_stopped()) co_return std::nullopt;
         const auto found = std::make_shared<std::optional<call_result>>();
-        io_.submit({.server = lock_.servers.front(),
-                    .slot_key = std::string{lock_.name().bytes()},
-                    .commands = commands,
-                    .until = until,
-                    .on_result =
-                        [found, to = requester_.get_waker()](call_result result) {
-                            *found = std::move(result);
-                            to->wake();
-                        },
-                    .session = session_,
-                    .needs_open_connection = needs_open_connection_,
-                    .is_redirected = false,
-                    .redirects = redirects_});
+        pool_.io().submit({.server = lock_.servers.front(),
+                           .slot_key = std::string{lock_.name().bytes()},
+                           .commands = commands,
+                           .until = until,
+                           .on_result =
+                               [found, to = requester_.get_waker()](call_result result) {
+                                   *found = std::move(result);
+                                   to->wake();
+                               },
+                           .session = session_,
+                           .needs_open_connection = needs_open_connection_,
+                           .may_resend = false,
+                           .route = {.ask = ask_}});
         while (!*found && !is_stopped())
             co_await requester_.wait_until(clock::time_point::max());
         if (!*found) co_return std::nullopt;
@@ -203,30 +123,150 @@ public:
         co_return std::get<std::vector<reply>>(std::move(**found));
     }
 
-    [[nodiscard]] std::optional<connection::identity>& id() noexcept { return id_; }
-
-    [[nodiscard]] bool leave() {
+    bool leave() noexcept override {
         id_.reset();
         const bool may_still_run = std::exchange(may_still_run_, false);
-        return session_ == 0 || (io_.end_session(std::exchange(session_, 0)) && !may_still_run);
+        return session_ == 0 || (pool_.io().end_session(std::exchange(session_, 0)) && !may_still_run);
     }
 
 private:
-    io_loop& io_;
-    caller& requester_;
-    const lock_context& lock_;
-    std::uint64_t session_ = 0;               // 0: none
-    std::optional<connection::identity> id_;  // of its connection
+    std::uint64_t session_ = 0;  // 0: none
     endpoint server_;
-    redirect_state redirects_;
+    std::optional<endpoint::address> ask_;
     bool needs_open_connection_ = false;
     bool may_still_run_ = false;  // a request whose reply was lost
 };
 
-task<std::variant<granted, ended>> io_caller::perform(acquisition& one, const lock_context& lock, local_queue* queue) {
-    io_link link{loop_, *this, lock};
-    driver io{*this, lock, queue, link};
-    co_return co_await io.run(one);
+// Reads the reply to CLIENT INFO: "id=7 addr=10.0.0.1:50412 ...".
+static connection::identity read_identity(const reply_view& info) {
+    connection::identity found;
+    for (auto rest = info.what() == reply_view::kind::text ? info.text() : ""; !rest.empty();) {
+        auto value = take_item(rest, " \n");
+        const auto name = take_item(value, "=");
+        if (name == "id") found.number = whole_number<std::int64_t>(value).value_or(0);
+        if (name == "addr") found.address = value;
+    }
+    return found;
+}
+
+// Performs the exchanges of one acquisition.
+class driver {
+public:
+    driver(caller& requester, const lock_context& lock) : lock_(lock) {
+        if (requester.is_thread()) link_ = std::make_unique<thread_link>(requester, lock);
+        else link_ = std::make_unique<io_link>(requester, lock);
+    }
+
+    // Returns what the acquisition wants next.
+    task<action> perform(acquisition& one, const exchange& what) {
+        action next = ended{};
+        try {
+            const auto replies = co_await send(one, what);
+            if (!replies) co_return one.on_cancel(clock::now());
+            next = one.on_replies(*replies, clock::now());
+        } catch (const error& failure) {
+            route_ = {};  // the node that ASK named may be gone
+            next = one.on_failure(failure, clock::now());
+        }
+        if (one.was_woken_spuriously()) lock_.pool().report(event::kind::spurious_wakeup, lock_.name());
+        if (lock_.queues && one.is_refused()) lock_.queue().on_refusal();
+        else if (lock_.queues && one.last_failure()) lock_.queue().on_failure(*one.last_failure());
+        // After a pause the slot map decides again, unless the last reply was a redirect.
+        if (std::holds_alternative<pause>(next) && route_.redirects == 0) route_ = {};
+        co_return next;
+    }
+
+    void leave_connection() {
+        const auto id = link_->id();
+        if (!link_->leave() && id && id->number != 0)
+            kills_.add("CLIENT", "KILL", "ID", id->number, "ADDR", id->address);
+    }
+
+private:
+    received_replies send(const acquisition& one, const exchange& what) {
+        if (what.over == connection_choice::other) leave_connection();
+        route_.until = what.until;
+        route_.shares_failure = what.is_retry;
+        const auto& server = link_->connect(what, one.is_asleep() || one.waits_for_replicas(), route_);
+        if (kills_.size() > 0) co_await link_->send(kills_, what.until, {});
+        kills_ = {};
+        const auto limit = std::min(what.until, lock_.command_deadline());
+        if (!has_rights(lock_.pool(), *lock_.commands, server) && !route_.ask) co_await check_rights(server, limit);
+        if (one.is_asleep() && !link_->id()) {
+            // The id lets CLIENT KILL drop a request that is still on the connection when the caller is stopped.
+            const request client_info{"CLIENT", "INFO"};
+            const auto info = co_await link_->send(client_info, limit, 0);  // 0: a stop may end it at once
+            if (!info) co_return std::nullopt;
+            link_->id() = read_identity(info->front());
+        }
+        const auto sleeps_after = one.is_asleep() ? std::optional{one.replies_before_sleep()} : std::nullopt;
+        auto replies = co_await link_->send(what.commands, what.until, sleeps_after);
+        if (replies && lock_.pool().is_cluster()) follow_redirect(server, *replies);
+        co_return replies;
+    }
+
+    task<std::monostate> check_rights(const endpoint& server, clock::time_point until) {
+        const auto probe = rights_probe(*lock_.commands);
+        try {
+            const auto replies = co_await link_->send(probe, until, {});
+            read_rights(*replies, lock_.pool(), *lock_.commands, server);
+            co_return {};
+        } catch (const error& failure) {
+            throw error(failure.reason(), failure.text());  // nothing was requested yet: not in doubt
+        }
+    }
+
+    // Only the last command is for the lock's own key. A redirect in another reply may hold for that command's key alone.
+    void follow_redirect(const endpoint& node, const std::vector<reply>& replies) try {
+        if (!lock_.pool().follow_redirect(route_, node, replies.back())) route_.redirects = 0;
+    } catch (const error& failure) {
+        throw failure.in_doubt_if(replies.size() > 1);  // the other commands may have been executed
+    }
+
+    const lock_context& lock_;
+    std::unique_ptr<server_link> link_;
+    routing route_;
+    request kills_;  // for connections that may still carry a request
+};
+
+task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token owner,
+                                                      clock::time_point deadline) const {
+    const auto& shared = context();
+    const acquisition_rules rules{.lease = shared.rules,
+                                  .command_timeout = shared.pool().where().command_timeout,
+                                  .replicas = shared.replicas,
+                                  .was_reached = shared.pool().was_reached(),
+                                  .is_contended = shared.queues && shared.queue().is_contended()};
+    acquisition one{static_cast<const protocol&>(*shared.commands), owner, rules, deadline};
+    driver io{requester, shared};
+    for (action next = one.start(clock::now());;) {
+        if (auto* const what = std::get_if<exchange>(&next)) {
+            next = co_await io.perform(one, *what);
+        } else if (const auto* const delay = std::get_if<pause>(&next)) {
+            io.leave_connection();
+            while (clock::now() < delay->until && !requester.is_stopped())
+                co_await requester.wait_until(delay->until);
+            next = requester.is_stopped() ? one.on_cancel(clock::now()) : one.on_timer(clock::now());
+        } else if (auto* const held = std::get_if<granted>(&next)) {
+            co_return std::move(*held);
+        } else if (const auto& failure = std::get<ended>(next).failure) {
+            if (failure->in_doubt()) release_later(shared, owner);
+            throw *failure;
+        } else {
+            co_return std::nullopt;
+        }
+    }
+}
+
+acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
+    const auto owner = token::generate();
+    try {
+        auto acquired = co_await acquire_for(requester, owner, deadline);
+        co_return acquired ? start_lease(owner, std::move(*acquired)) : nullptr;
+    } catch (const error& failure) {
+        if (!failure.in_doubt() || !requester.is_stopped()) throw;
+        co_return nullptr;  // a caller that has stopped gets no error: release_later() cleans up
+    }
 }
 
 }  // namespace tranca::detail

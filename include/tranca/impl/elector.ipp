@@ -1,8 +1,6 @@
 #include <tranca/elector.hpp>
 
-#include <tranca/detail/failure.hpp>
 #include <tranca/detail/lock.hpp>
-#include <tranca/detail/script.hpp>
 
 namespace tranca {
 
@@ -10,9 +8,22 @@ namespace {
 
 using namespace detail;
 
-constexpr milliseconds retry_delay{500};
+constexpr milliseconds election_retry_delay{500};
 constexpr milliseconds longest_silence{10'000};  // of a watcher's connection
 constexpr milliseconds life_after_resignation{900'000};
+
+// Where the leader of an elector is. A mutex decides who leads; see mutex_protocol.hpp.
+//
+//   announcements  a stream of one entry {address}: its id is "<term>-0" while it leads, "<term>-1" once it has resigned.
+//                  Ids only grow, so a leader that was replaced cannot overwrite the next one's entry.
+
+// KEYS announcements   ARGV id, address, for how long to keep it in ms (0: for good)   Reply: 1, or 0 if there is a newer entry
+constexpr script announce_leader{R"lua(
+local result = redis.pcall('XADD', KEYS[1], 'MAXLEN', 1, ARGV[1], 'address', ARGV[2])
+if type(result) == 'table' then return string.find(result.err, 'smaller') and 0 or result end
+if ARGV[3] == '0' then redis.call('PERSIST', KEYS[1]) else redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
+return 1
+)lua"};
 
 /// Makes the leader known until the end of its term.
 class announcement {
@@ -20,13 +31,13 @@ public:
     /// Throws error.
     announcement(connection_pool& pool, std::string_view key, const term& mine, const guard& held)
         : pool_(pool), key_(key), term_(mine), held_(held) {
-        send("-0", milliseconds{0}, std::min(held.safe_until(), deadline_after(pool.where().command_timeout)));
+        send("-0", milliseconds{0}, held.safe_until());
     }
     announcement(const announcement&) = delete;
     announcement& operator=(const announcement&) = delete;
     ~announcement() {
         try {
-            if (held_) send("-1", life_after_resignation, deadline_after(pool_.where().command_timeout));
+            if (held_) send("-1", life_after_resignation, clock::time_point::max());
         } catch (const std::exception&) {
             // leader() finds out that the lock is free; watchers see only the next leader.
         }
@@ -35,10 +46,7 @@ public:
 private:
     void send(std::string_view suffix, milliseconds life, clock::time_point until) const {
         const auto id = std::to_string(term_.number).append(suffix);
-        const auto make = [&](script_form form) {
-            return call_script(scripts::announce_leader, form, std::array{key_}, id, term_.address, life);
-        };
-        static_cast<void>(run_command(pool_, key_, make, until));
+        run_command(pool_, announce_leader.call({key_}, id, term_.address, life), until);
     }
 
     connection_pool& pool_;
@@ -47,22 +55,23 @@ private:
     const guard& held_;
 };
 
-// Throws a failure that does not pass.
+// Throws the failure if a retry cannot help.
 void pause_or_rethrow(const error& failure, connection_pool& pool, const std::stop_token& stop) {
-    if (is_final(diagnose(failure.reason()).what) || !pool.was_reached()) throw failure;
-    static_cast<void>(interrupt{stop, pool.closing()}.wait_until(deadline_after(retry_delay)));
+    if (is_final(failure.reason()) || !pool.was_reached()) throw failure;
+    interrupt{stop, pool.closing()}.wait_until(deadline_after(election_retry_delay));
 }
 
 // The id of the first announcement after `last`, or nothing in time. One command that blocks on the server.
 std::string next_announcement(connection_pool& pool, std::string_view key, const std::string& last,
-                              const interrupt& cut) {
+                              const interrupt& stopped) {
     return pool.with_connection(resend::safe, key, [&](connection& redis) {
-        const request question{"XREAD", "BLOCK", longest_silence, "STREAMS", key, last};
-        redis.send(question);
+        const request read{"XREAD", "BLOCK", longest_silence, "STREAMS", key, last};
+        redis.send(read);
         const auto until = deadline_after(longest_silence + pool.where().command_timeout);
-        if (redis.await_reply(until, cut) == arrival::interrupted) return std::string{};
-        const auto found = redis.receive(until);
-        throw_if_error(found, question, redis.where());
+        auto received = redis.try_receive(until, &stopped);
+        if (stopped.raised()) return std::string{};
+        const auto found = received ? std::move(*received) : redis.receive(until);  // throws the time-out
+        throw_if_error(found, read, redis.where());
         return found.is_nil() ? std::string{} : std::string{found[0][1][0][0].text()};
     });
 }
@@ -123,13 +132,13 @@ std::optional<term> elector::leader() const {
 void elector::watch(const std::stop_token& stop,
                     const std::function<void(const std::optional<term>& now)>& changed) const {
     auto& pool = lock_.impl()->context().pool();
-    const interrupt cut{stop, pool.closing()};
+    const interrupt stopped{stop, pool.closing()};
     std::optional<term> reported;
     bool is_first = true;
-    for (std::string last; !cut.raised();) {
+    for (std::string last; !stopped.raised();) {
         std::optional<term> now;
         try {
-            const auto next = last.empty() ? "0" : next_announcement(pool, announcements_, last, cut);
+            const auto next = last.empty() ? "0" : next_announcement(pool, announcements_, last, stopped);
             if (next.empty()) continue;
             now = leader();
             last = next;

@@ -1,4 +1,4 @@
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 #include <arpa/inet.h>
 #include <sys/un.h>
@@ -7,9 +7,8 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/parsing.hpp>
-#include <tranca/error.hpp>
-#include <tranca/key.hpp>
+#include <tranca/detail/lease_times.hpp>
+#include <tranca/detail/text.hpp>
 
 namespace tranca {
 
@@ -111,7 +110,7 @@ void apply_option(endpoint& target, std::string_view name, const std::string& va
     else if (apply_tls_option(target.tls, name, value)) {
         if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
     } else if (!apply_sentinel_option(target, name, value)) {
-        refuse_url(fmt::format("there is no option \"{}\"; endpoint.hpp lists them", detail::printable(name, 30)));
+        refuse_url(fmt::format("there is no option \"{}\"; client.hpp lists them", detail::printable(name, 30)));
     } else if (target.servers != deployment::sentinel) {
         refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
     }

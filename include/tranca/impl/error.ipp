@@ -21,47 +21,45 @@ struct meaning {
     std::string_view first_word;  // of the server's reply, if it has one of its own
     const char* text;
     remedy what = remedy::give_up;
-    milliseconds pause{0};
     bool is_temporary = false;
 };
 
 using namespace std::string_view_literals;
 using namespace std::chrono_literals;
-constexpr bool passes = true;
+constexpr bool temporary = true;
 
 constexpr std::array meanings{
     meaning{errc::invalid_argument, "", "invalid argument"},
     meaning{errc::invalid_url, "", "invalid URL"},
-    meaning{errc::connect_failed, "", "cannot connect", remedy::reconnect, 20ms},
+    meaning{errc::connect_failed, "", "cannot connect", remedy::reconnect},
     meaning{errc::tls_failed, "", "no TLS session"},
-    meaning{errc::timeout, "", "no reply in time", remedy::reconnect, 20ms},
-    meaning{errc::connection_lost, "", "connection lost", remedy::reconnect, 20ms},
+    meaning{errc::timeout, "", "no reply in time", remedy::reconnect},
+    meaning{errc::connection_lost, "", "connection lost", remedy::reconnect},
     meaning{errc::protocol, "", "unexpected reply"},
     meaning{errc::authentication, "NOAUTH", "authentication failed"},
     meaning{errc::no_permission, "NOPERM", "permission denied by the server"},
     meaning{errc::wrong_type, "WRONGTYPE", "the key holds another type of value"},
-    meaning{errc::out_of_memory, "OOM", "the server is out of memory", remedy::ask_again, 20ms, passes},
-    meaning{errc::read_only, "READONLY", "the server is a read-only replica", remedy::reconnect, 20ms, passes},
-    meaning{errc::loading, "LOADING", "the server is loading its data", remedy::ask_again, 20ms, passes},
-    meaning{errc::busy_script, "BUSY", "the server is busy with a script", remedy::ask_again, 20ms, passes},
-    meaning{errc::try_again, "TRYAGAIN", "the server asks to try again", remedy::ask_again, 10ms, passes},
-    meaning{errc::cluster_down, "CLUSTERDOWN", "the cluster is down", remedy::reconnect, 20ms, passes},
-    meaning{errc::master_down, "MASTERDOWN", "the replica has lost its master", remedy::reconnect, 20ms, passes},
-    meaning{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::ask_again, 20ms, passes},
-    meaning{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::ask_again, 20ms, passes},
-    meaning{errc::moved, "MOVED", "the key lives on another cluster node", remedy::reconnect},
-    meaning{errc::ask, "ASK", "the key is moving to another cluster node", remedy::reconnect},
+    meaning{errc::out_of_memory, "OOM", "the server is out of memory", remedy::ask_again, temporary},
+    meaning{errc::read_only, "READONLY", "the server is a read-only replica", remedy::reconnect, temporary},
+    meaning{errc::loading, "LOADING", "the server is loading its data", remedy::ask_again, temporary},
+    meaning{errc::busy_script, "BUSY", "the server is busy with a script", remedy::ask_again, temporary},
+    meaning{errc::try_again, "TRYAGAIN", "the server asks to try again", remedy::ask_again, temporary},
+    meaning{errc::cluster_down, "CLUSTERDOWN", "the cluster is down", remedy::reconnect, temporary},
+    meaning{errc::master_down, "MASTERDOWN", "the replica has lost its master", remedy::reconnect, temporary},
+    meaning{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::ask_again, temporary},
+    meaning{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::ask_again, temporary},
+    meaning{errc::moved, "MOVED", "the key lives on another cluster node", remedy::redirect},
+    meaning{errc::ask, "ASK", "the key is moving to another cluster node", remedy::redirect},
     meaning{errc::no_script, "NOSCRIPT", "the server does not keep the script", remedy::send_script},
-    meaning{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect, 20ms,
-            passes},
-    meaning{errc::max_clients, "", "the server has too many clients", remedy::reconnect, 20ms, passes},
+    meaning{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect, temporary},
+    meaning{errc::max_clients, "", "the server has too many clients", remedy::reconnect, temporary},
     meaning{errc::server, "", "the server replied with an error"},
     meaning{errc::stopped, "", "stopped"},
     meaning{errc::lease_lost, "", "the lease was lost"},
     meaning{errc::limit_differs, "", "another limit is recorded"},
     meaning{errc::forked, "", "belongs to the parent process"},
-    meaning{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again, 20ms},
-    meaning{errc::too_few_replicas, "", "too few replicas acknowledged it", remedy::ask_again, 20ms},
+    meaning{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again},
+    meaning{errc::too_few_replicas, "", "too few replicas acknowledged it", remedy::ask_again},
     meaning{errc::unknown_master, "", "no sentinel knows the master"},
 };
 
@@ -123,13 +121,11 @@ std::error_code make_error_code(errc code) noexcept { return {static_cast<int>(c
 
 bool is_temporary(errc code) noexcept { return meaning_of(code).is_temporary; }
 
-detail::diagnosis detail::diagnose(errc reason) noexcept {
-    const auto& found = meaning_of(reason);
-    return {found.what, found.pause};
-}
+remedy detail::remedy_for(errc reason) noexcept { return meaning_of(reason).what; }
 
-bool detail::may_differ_elsewhere(errc reason) noexcept {
-    return is_temporary(reason) || reason == errc::protocol || meaning_of(reason).what == remedy::reconnect;
+milliseconds detail::retry_delay(errc reason, unsigned earlier_failures) noexcept {
+    const bool is_migration = reason == errc::try_again || remedy_for(reason) == remedy::redirect;
+    return (is_migration ? 10ms : 20ms) * (1U << std::min(earlier_failures, 5U));
 }
 
 error::error(errc code, const std::string& text, effect outcome)

@@ -2,10 +2,9 @@
 
 #include <set>
 
-#include <tranca/detail/local_queue.hpp>
+#include <tranca/detail/ladder_scripts.hpp>
+#include <tranca/detail/lock.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
-#include <tranca/detail/operation.hpp>
-#include <tranca/detail/script.hpp>
 #include <tranca/detail/semaphore_protocol.hpp>
 #include <tranca/detail/shared_protocol.hpp>
 
@@ -68,7 +67,7 @@ void read_set(const reply_view& members, std::int64_t now, lock_state& into) {
 // A semaphore that nobody holds has a limit all the same.
 bool may_be_set(const reply& type) { return type.text() == "zset" || type.text() == "none"; }
 
-request questions_about(const std::vector<std::string>& names, const std::vector<reply>& types) {
+request state_queries(const std::vector<std::string>& names, const std::vector<reply>& types) {
     request all{"TIME"};
     for (std::size_t i = 0; i < names.size(); ++i) {
         const auto& name = names[i];
@@ -81,13 +80,14 @@ request questions_about(const std::vector<std::string>& names, const std::vector
     return all;
 }
 
-// Of each key that holds no lock the name alone.
+// The state of a key that holds no lock has only its name.
 std::vector<lock_state> read_states(connection& redis, const std::vector<std::string>& names) {
-    request question;
+    redis.mode.allows_long_replies = true;
+    request type_queries;
     for (const auto& name : names)
-        question.add("TYPE", name);
-    const auto types = redis.pipeline(question);
-    const auto replies = redis.pipeline(questions_about(names, types));
+        type_queries.add("TYPE", name);
+    const auto types = redis.pipeline(type_queries);
+    const auto replies = redis.pipeline(state_queries(names, types));
     const auto now = 1'000 * number_in(replies[0][0].text()) + number_in(replies[0][1].text()) / 1'000;
     std::vector<lock_state> all;
     auto next = replies.begin() + 1;
@@ -96,8 +96,7 @@ std::vector<lock_state> read_states(connection& redis, const std::vector<std::st
         const auto count = types[i].text() == "string" ? 2 : may_be_set(types[i]) ? replies_of_a_set : 0;
         const std::span some{next, count};
         next += static_cast<std::ptrdiff_t>(count);
-        const auto is_error = [](const reply& one) { return one.is_error(); };
-        if (std::ranges::any_of(some, is_error)) continue;  // of another type now, or on its way to another node
+        if (std::ranges::any_of(some, &reply::is_error)) continue;  // its type has changed, or its slot migrates
         if (count == 2) read_string(some[0], some[1], state);
         if (count != replies_of_a_set) continue;
         read_set(some[0], now, state);
@@ -109,6 +108,7 @@ std::vector<lock_state> read_states(connection& redis, const std::vector<std::st
 
 void add_locks(connection& redis, std::string_view pattern, std::vector<lock_state>& all) {
     std::set<std::string> names;  // SCAN may return a key twice
+    redis.mode.allows_long_replies = true;
     std::string cursor = "0";
     do {
         const auto received = redis.command(request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_a_round});
@@ -125,33 +125,25 @@ void add_locks(connection& redis, std::string_view pattern, std::vector<lock_sta
     }
 }
 
-// Only of a semaphore with such a key are the permits numbered, or served in turn.
 bool release_on_server(connection_pool& pool, const lock_state& lock, const lock_holder& holder) {
-    const auto until = deadline_after(pool.where().command_timeout);
-    const auto send = [&](const command_maker& make) { return run_command(pool, lock.name, make, until); };
-    const auto exists = [&](std::string_view role) {
-        return send([&](script_form) { return request{"EXISTS", helper_key(lock.name, role)}; }).integer() == 1;
-    };
+    const auto succeeds = [&](const request& command) { return result_of(run_command(pool, command)) == 1; };
+    const auto exists = [&](std::string_view role) { return succeeds(request{"EXISTS", helper_key(lock.name, role)}); };
+    const auto release = [&](const protocol& how) { return succeeds(how.release(token::of_text(holder.token), {})); };
     const tranca::key name{lock.name};
     if (holder.token.size() != token::size)  // another program's lock
-        return result_of(send([&](script_form form) {
-                   return call_script(scripts::release_lock, form, std::vector{std::string_view{lock.name}},
-                                      holder.token);
-               })) == 1;
-    const auto release = [&](const lease_commands& commands) {
-        const auto owner = token::of_text(holder.token);
-        return result_of(send([&](script_form form) { return commands.release(owner, {}, form); })) == 1;
-    };
+        return succeeds(scripts::release_lock.call({lock.name}, holder.token));
     if (lock.kind == lock_state::kinds::mutex)
-        return release(mutex_protocol{name, milliseconds{0}, holder.label, false});
+        return release(mutex_protocol{name, milliseconds{0}, holder.label, fencing::off});
     if (lock.kind == lock_state::kinds::shared_mutex)
         return release(shared_protocol{name, milliseconds{0}, holder.label, shared_protocol::roles::writer});
+    // The helper keys show whether the semaphore is numbered or fair.
     permit_rules rules{.limit = lock.limit.value_or(1),
                        .count = holder.permits,
                        .ttl = milliseconds{0},
                        .label = holder.label,
                        .is_numbered = exists("numbers")};
     if (exists("seen")) rules.waiter_lease = milliseconds{0};
+    rules.is_numbered = rules.is_numbered || rules.waiter_lease;
     return release(permit_protocol{name, std::move(rules)});
 }
 
@@ -170,7 +162,10 @@ lock_state detail::read_state(connection_pool& pool, std::string_view key) {
 
 bool detail::release_holder(connection_pool& pool, const lock_state& lock, const lock_holder& holder) {
     const bool was_held = release_on_server(pool, lock, holder);
-    local_queue::on_forced_release(pool, lock.name, holder.token);
+    for (const auto& held : pool.queues().holders(lock.name)) {
+        const bool is_quorum = held->context().servers.size() > 1;  // its other servers still have the lock
+        if (!is_quorum && held->owner().text() == holder.token) held->report_lost("an operator has released it");
+    }
     return was_held;
 }
 

@@ -1,227 +1,158 @@
 #include <tranca/detail/io_loop.hpp>
 
-#include <list>
-
 #include <tranca/detail/lease.hpp>
 
 namespace tranca::detail {
 
-namespace {
-
 using namespace std::chrono_literals;
-using time_point = clock::time_point;
 
 constexpr std::size_t max_notifiers = 4;
 
-}  // namespace
-
-struct io_loop::state : std::enable_shared_from_this<state> {
-    std::mutex mutex;  // guards all members above `channels`
-    bool is_running = false;
-    bool is_stopping = false;
-    time_point stops_at = time_point::max();
-    std::vector<submission> inbox;
-    shared_list<io_caller> notified;
-    std::vector<target> connected;  // servers to which a shared connection is open
-    std::vector<std::pair<target, connection>> adopted;
-    std::set<std::pair<time_point, lease*>> watched;
-    time_point poll_ends_at = time_point::min();  // min(): awake, or already woken
-    time_point wakes_at = time_point::max();      // the earliest time asked for; that lease may be released
-    shared_list<lease> lost;
-    std::condition_variable has_lost;
-    bool is_idle = false;
-    std::condition_variable became_idle;
-    std::shared_ptr<interrupt> wake;
-    std::thread io;
-    std::vector<std::thread> notifiers;
-    std::size_t idle_notifiers = 0, waiting_losses = 0;
-
-    // Of the I/O thread.
-    std::list<channel> channels;
-    std::vector<pollfd> descriptors;
-    std::vector<channel*> polled_channels;  // of those descriptors
-    std::vector<submission> elsewhere;      // for another channel than the one that had them
-    io_caller::waiting_list suspended;
-    std::uint64_t sessions = 0;
-
-    void run();
-    void step(time_point now);
-    void take_inbox();
-    void resume_callers(time_point now);
-    void resume(io_caller& requester);
-    void check_leases(time_point now);
-    [[nodiscard]] channel& channel_to(const target& to, std::uint64_t session = 0);
-    void enqueue(submission one) noexcept;
-    void await(time_point until);
-    [[nodiscard]] bool has_work() const;
-    [[nodiscard]] bool may_end(time_point now);
-    void notify();
-    void add_notifier();
-    void unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept;
-};
-
-io_loop::io_loop() : state_(std::make_shared<state>()) {
-    static_cast<void>(no_memory());  // allocates this error now, while there is memory
+io_caller::io_caller(const connection_pool& pool, std::stop_token stop)
+    : caller(std::move(stop), pool.closing()), loop_(pool.io().shared_from_this()) {
+    loop_->start();
+    timer_ = timers{{until_, this}}.extract({until_, this});
 }
 
-io_loop::~io_loop() {
-    {
-        const std::lock_guard lock{state_->mutex};
-        state_->is_stopping = true;
-        state_->stops_at = deadline_after(1s);
-        if (state_->wake) state_->wake->raise();
-        state_->has_lost.notify_all();
-    }
-    join_or_detach(state_->io);
-    for (auto& each : state_->notifiers)
-        join_or_detach(each);
-}
-
-void io_loop::start() {
-    const std::lock_guard lock{state_->mutex};
-    if (state_->is_running) return;
-    if (!state_->wake) {
-        auto made = std::make_shared<interrupt>();
-        if (made->descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for the I/O thread");
-        state_->wake = std::move(made);
-    }
-    if (state_->notifiers.empty()) state_->add_notifier();
-    state_->io = start_quiet_thread([shared = state_] { shared->run(); });
-    state_->is_running = true;
-}
-
-void io_loop::submit(submission one) {
-    std::vector<submission> all;
-    all.push_back(std::move(one));
-    submit(std::move(all));
-}
-
-void io_loop::submit(std::vector<submission> all) {
-    start();
-    std::unique_lock lock{state_->mutex};
-    std::ranges::move(all, std::back_inserter(state_->inbox));
-    state_->unlock_and_wake(lock, time_point::min());
-}
-
-void io_loop::run(std::shared_ptr<io_caller> requester, std::coroutine_handle<> coroutine) {
-    start();
-    requester->waiting_ = coroutine;
-    requester->wake();
+void io_caller::start(std::coroutine_handle<> coroutine) noexcept {
+    waiting_ = coroutine;
+    wake();
 }
 
 void io_caller::wake() noexcept {
-    const auto kept = shared_from_this();  // owns the state, which is used after the unlock
-    std::unique_lock lock{state_->mutex};
-    if (state_->notified.contains(*this)) return;
-    state_->notified.push(kept);
-    state_->unlock_and_wake(lock, time_point::min());
+    const auto self = shared_from_this();  // owns the loop, which is used after the unlock
+    std::unique_lock lock{loop_->mutex_};
+    if (loop_->woken_.contains(*this)) return;
+    loop_->woken_.push(self);
+    loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
-void io_caller::suspend_until(time_point when, std::coroutine_handle<> waiting) {
-    list_node_.value() = {when, this};
-    until_ = when;
+void io_caller::suspend_until(clock::time_point when, std::coroutine_handle<> waiting) {
+    timer_.value().first = until_ = when;
     waiting_ = waiting;
-    state_->suspended.insert(std::move(list_node_));
+    loop_->suspended_.insert(std::move(timer_));
 }
 
-std::uint64_t io_loop::new_session() noexcept { return ++state_->sessions; }
+void io_caller::resume() {
+    if (auto timer = loop_->suspended_.extract({until_, this})) timer_ = std::move(timer);
+    if (waiting_) std::exchange(waiting_, nullptr).resume();
+}
+
+void io_loop::start_threads() {
+    const std::lock_guard lock{mutex_};
+    if (is_running_) return;
+    signals_ = std::make_shared<io_signals>();
+    if (signals_->wake.descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for the I/O thread");
+    if (notifiers_.empty()) add_notifier();
+    thread_ = start_thread([self = shared_from_this()] { self->run(); });
+    is_running_ = true;
+}
+
+void io_loop::stop() noexcept {
+    std::unique_lock lock{mutex_};
+    stops_at_ = deadline_after(1s);
+    has_lost_.notify_all();
+    unlock_and_wake(lock, time_point::min());
+    join_or_detach(thread_);
+    std::ranges::for_each(notifiers_, join_or_detach);
+}
+
+void io_loop::submit_all(std::span<submission> all) {
+    start();
+    std::unique_lock lock{mutex_};
+    std::ranges::move(all, std::back_inserter(inbox_));
+    unlock_and_wake(lock, time_point::min());
+}
 
 bool io_loop::end_session(std::uint64_t session) noexcept {
     {
-        const std::lock_guard lock{state_->mutex};
-        std::erase_if(state_->inbox, [&](const submission& one) { return one.session == session; });
+        const std::lock_guard lock{mutex_};
+        std::erase_if(inbox_, [&](const submission& one) { return one.session == session; });
     }
     bool is_free = true;
-    for (auto& each : state_->channels)
-        if (each.session() == session) is_free = each.end_session() && is_free;
+    for (auto& each : channels_)
+        if (each.server().session == session) is_free = each.end_session() && is_free;
     return is_free;
 }
 
 void io_loop::finish(time_point until) noexcept {
-    std::unique_lock lock{state_->mutex};
-    if (!state_->is_running || state_->io.get_id() == std::this_thread::get_id()) return;
-    state_->unlock_and_wake(lock, time_point::min());
+    std::unique_lock lock{mutex_};
+    if (!is_running_ || thread_.get_id() == std::this_thread::get_id()) return;
+    unlock_and_wake(lock, time_point::min());
     lock.lock();
-    state_->became_idle.wait_until(lock, until, [&] { return state_->is_idle && state_->inbox.empty(); });
+    became_idle_.wait_until(lock, until, [&] { return is_idle_ && inbox_.empty(); });
 }
 
 bool io_loop::adopt_connections(const lock_context& lock) {
     bool caller_may_need_it = false;
     for (std::size_t i = 0; i < lock.servers.size(); ++i) {
         const auto slot_key = lock.part(i).name().bytes();
-        const auto to = target_of(lock.servers[i], slot_key);
-        const std::lock_guard guard{state_->mutex};
-        if (std::ranges::find(state_->connected, to) != state_->connected.end()) continue;
+        const target to{lock.servers[i], slot_key};
+        const std::lock_guard guard{mutex_};
+        if (std::ranges::find(connected_, to) != connected_.end()) continue;
         auto idle = lock.servers[i]->take_idle(slot_key);
         if (!idle) continue;
-        state_->adopted.emplace_back(to, std::move(*idle));
-        state_->connected.push_back(to);
-        caller_may_need_it = std::this_thread::get_id() != state_->io.get_id();
+        adopted_.emplace_back(to, std::move(*idle));
+        connected_.push_back(to);
+        caller_may_need_it = std::this_thread::get_id() != thread_.get_id();
     }
     return caller_may_need_it;
 }
 
 void io_loop::watch(const std::shared_ptr<lease>& held) {
     start();
-    std::unique_lock lock{state_->mutex};
+    std::unique_lock lock{mutex_};
     const auto when = held->next_event();
-    state_->watched.erase({held->watched_for_, held.get()});
-    state_->watched.emplace(when, held.get());
+    watched_.erase({held->watched_for_, held.get()});
+    watched_.emplace(when, held.get());
     held->watched_for_ = when;
-    state_->unlock_and_wake(lock, when);
+    unlock_and_wake(lock, when);
 }
 
 void io_loop::reschedule(lease& held) noexcept {
-    std::unique_lock lock{state_->mutex};
-    auto node = state_->watched.extract({held.watched_for_, &held});
+    std::unique_lock lock{mutex_};
+    auto node = watched_.extract({held.watched_for_, &held});
     if (!node) return;
     node.value().first = held.watched_for_ = held.next_event();
-    state_->watched.insert(std::move(node));
-    state_->unlock_and_wake(lock, held.watched_for_);
+    watched_.insert(std::move(node));
+    unlock_and_wake(lock, held.watched_for_);
 }
 
 void io_loop::forget(lease& ended) noexcept {
-    const std::lock_guard lock{state_->mutex};
-    state_->watched.erase({ended.watched_for_, &ended});
+    const std::lock_guard lock{mutex_};
+    watched_.erase({ended.watched_for_, &ended});
 }
 
-void io_loop::notify_loss(std::shared_ptr<lease> lost) noexcept {
-    const std::lock_guard lock{state_->mutex};
-    if (state_->lost.contains(*lost)) return;
-    state_->lost.push(std::move(lost));
-    state_->has_lost.notify_one();
-    if (++state_->waiting_losses <= state_->idle_notifiers || state_->notifiers.size() >= max_notifiers) return;
-    try {
-        state_->add_notifier();
-    } catch (const std::exception&) {
-        // No thread is left: the others will do it.
-    }
+void io_loop::notify_loss(std::shared_ptr<lease> lost) noexcept try {
+    const std::lock_guard lock{mutex_};
+    if (lost_.contains(*lost)) return;
+    lost_.push(std::move(lost));
+    has_lost_.notify_one();
+    if (notifiers_.size() < std::min(++pending_losses_, max_notifiers)) add_notifier();
+} catch (const std::exception&) {
+    // No thread is left: an existing notifier will do it.
 }
 
-// Unlocks first, since the woken thread locks the mutex at once. A release does not update `wakes_at`: one useless wake-up later is
+// Unlocks first, since the woken thread locks the mutex at once. A release does not update `wakes_at_`: one useless wake-up later is
 // cheaper than a wake-up for each release.
-void io_loop::state::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept {
-    wakes_at = std::min(wakes_at, when);
-    const bool must_wake = when < poll_ends_at;  // never if it is awake
-    if (must_wake) poll_ends_at = time_point::min();
+void io_loop::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept {
+    wakes_at_ = std::min(wakes_at_, when);
+    const bool must_wake = when < poll_ends_at_;  // never if it is awake
+    if (must_wake) poll_ends_at_ = time_point::min();
     lock.unlock();
-    if (must_wake) wake->raise();
+    if (must_wake) signals_->wake.raise();
 }
 
-void io_loop::state::add_notifier() {
-    notifiers.reserve(max_notifiers);  // before the thread runs
-    notifiers.push_back(start_quiet_thread([shared = shared_from_this()] { shared->notify(); }));
+void io_loop::add_notifier() {
+    notifiers_.reserve(max_notifiers);  // before the thread runs
+    notifiers_.push_back(start_thread([self = shared_from_this()] { self->run_notifier(); }));
 }
 
-void io_loop::state::notify() {
-    std::unique_lock lock{mutex};
-    for (;;) {
-        ++idle_notifiers;
-        has_lost.wait(lock, [&] { return is_stopping || !lost.empty(); });
-        --idle_notifiers;
-        auto next = lost.pop();
+void io_loop::run_notifier() {
+    for (std::unique_lock lock{mutex_};; --pending_losses_) {
+        has_lost_.wait(lock, [&] { return stops_at_ || !lost_.empty(); });
+        auto next = lost_.pop();
         if (!next) return;
-        --waiting_losses;
         lock.unlock();
         next->notify_loss();
         next.reset();  // the last owner's destructor takes the lock
@@ -229,40 +160,37 @@ void io_loop::state::notify() {
     }
 }
 
-void io_loop::state::run() {
+void io_loop::run() {
     for (;;) {
         try {
             step(clock::now());
-            const auto now = clock::now();
-            if (may_end(now)) return;
-            auto next = time_point::max();
-            for (const auto& each : channels)
-                next = std::min(next, each.next_time(now));
-            await(next);
+            if (may_end()) return;
+            poll(plan_poll());
         } catch (const std::exception&) {
             // No memory: try again soon. An interrupted renewal is due again before its lease ends.
-            static_cast<void>(wake->wait_until(clock::now() + 10ms));
+            signals_->wake.wait_until(clock::now() + 10ms);
         }
     }
 }
 
-void io_loop::state::step(time_point now) {
+void io_loop::step(time_point now) {
     take_inbox();
     check_leases(now);
     resume_callers(now);
-    for (auto& each : channels)
-        each.serve(now, elsewhere);
-    std::erase_if(channels, [](const channel& each) { return each.can_be_removed(); });
-    for (auto& one : std::exchange(elsewhere, {}))
+    for (auto& each : channels_)
+        each.serve(now, elsewhere_);
+    std::erase_if(channels_, [](const channel& each) { return each.can_be_removed(); });
+    for (auto& one : std::exchange(elsewhere_, {}))
         enqueue(std::move(one));
 }
 
-void io_loop::state::take_inbox() {
-    std::unique_lock lock{mutex};
-    wake->clear();
-    is_idle = false;
-    auto all = std::exchange(inbox, {});
-    auto given = std::exchange(adopted, {});
+void io_loop::take_inbox() {
+    std::unique_lock lock{mutex_};
+    signals_->wake.clear();
+    is_idle_ = false;
+    poll_ends_at_ = time_point::min();
+    auto all = std::exchange(inbox_, {});
+    auto given = std::exchange(adopted_, {});
     lock.unlock();
     for (auto& one : all)
         enqueue(std::move(one));
@@ -270,102 +198,85 @@ void io_loop::state::take_inbox() {
         channel_to(to).adopt(std::move(redis));
 }
 
-// Its caller waits for `on_result`, whatever happens.
-void io_loop::state::enqueue(submission one) noexcept {
-    try {
-        channel_to(target_of(one.server, one.slot_key, one.redirects), one.session).add(std::move(one));
-    } catch (const std::exception&) {
-        one.finish(no_memory());
-    }
+void io_loop::enqueue(submission one) noexcept try {
+    channel_to(target{one}).add(std::move(one));
+} catch (const std::exception&) {
+    one.finish(no_memory());  // its caller waits for a result
 }
 
-channel& io_loop::state::channel_to(const target& to, std::uint64_t session) {
-    const auto found = std::ranges::find_if(channels, [&](auto& one) { return one.takes_requests(to, session); });
-    return found != channels.end() ? *found : channels.emplace_back(to, session, wake);
+channel& io_loop::channel_to(const target& to) {
+    const auto found = std::ranges::find_if(channels_, [&](const auto& one) { return one.takes_requests(to); });
+    return found != channels_.end() ? *found : channels_.emplace_back(to, signals_);
 }
 
-void io_loop::state::resume_callers(time_point now) {
-    for (;;) {
-        std::unique_lock lock{mutex};
-        const auto requester = notified.pop();
-        lock.unlock();
-        if (!requester) break;
-        resume(*requester);
-    }
-    while (!suspended.empty() && suspended.begin()->first <= now) {
-        const auto requester = suspended.begin()->second->shared_from_this();
-        resume(*requester);
-    }
+void io_loop::resume_callers(time_point now) {
+    const auto take_woken = [&] {
+        const std::lock_guard lock{mutex_};
+        return woken_.pop();
+    };
+    while (const auto requester = take_woken())
+        requester->resume();
+    while (!suspended_.empty() && suspended_.begin()->first <= now)
+        suspended_.begin()->second->shared_from_this()->resume();
 }
 
-void io_loop::state::resume(io_caller& requester) {
-    if (!requester.waiting_) return;
-    if (auto place = suspended.extract({requester.until_, &requester})) requester.list_node_ = std::move(place);
-    std::exchange(requester.waiting_, nullptr).resume();
-}
-
-bool io_loop::state::has_work() const {
+bool io_loop::has_work() const {
     const auto has_none = [](const channel& each) { return each.is_idle() || each.is_out_of_reach(); };
-    return !suspended.empty() || !std::ranges::all_of(channels, has_none);
+    return !suspended_.empty() || !std::ranges::all_of(channels_, has_none);
 }
 
-bool io_loop::state::may_end(time_point now) {
-    const std::lock_guard lock{mutex};
-    if (!is_stopping || !inbox.empty()) return false;
-    return now >= stops_at || !has_work();
+bool io_loop::may_end() {
+    const std::lock_guard lock{mutex_};
+    return stops_at_ && inbox_.empty() && woken_.empty() && (clock::now() >= *stops_at_ || !has_work());
 }
 
-void io_loop::state::check_leases(time_point now) {
+void io_loop::check_leases(time_point now) {
     std::vector<std::shared_ptr<lease>> due;
-    std::unique_lock lock{mutex};
-    while (!watched.empty() && watched.begin()->first <= now) {
-        auto node = watched.extract(watched.begin());
+    std::unique_lock lock{mutex_};
+    while (!watched_.empty() && watched_.begin()->first <= now) {
+        auto node = watched_.extract(watched_.begin());
         auto held = node.value().second->weak_from_this().lock();
         if (!held) continue;  // it is being destroyed, and waits for the lock
         const auto [next, is_due, is_lost] = held->on_time(now);
         node.value().first = held->watched_for_ = next;
-        if (next != time_point::max()) watched.insert(std::move(node));
+        if (next != time_point::max()) watched_.insert(std::move(node));
         lock.unlock();
-        if (is_lost) io_loop::of(held->context().pool()).notify_loss(held);
+        if (is_lost) notify_loss(held);
         if (is_due) due.push_back(std::move(held));
         held.reset();  // the last owner's destructor takes the lock
         lock.lock();
     }
     lock.unlock();
-    if (!due.empty()) renew(due, now, [this](submission one) { enqueue(std::move(one)); });
+    if (!due.empty()) renew(due, now);
 }
 
-void io_loop::state::await(time_point until) {
-    descriptors.clear();
-    polled_channels.clear();
-    if (!suspended.empty()) until = std::min(until, suspended.begin()->first);
-    {
-        const std::lock_guard lock{mutex};
-        const bool has_new_work = !inbox.empty() || !notified.empty();
-        is_idle = !has_new_work && !has_work();
-        if (is_idle) became_idle.notify_all();
-        if (has_new_work) until = clock::now();  // only looks at what has arrived
-        if (wakes_at <= clock::now()) wakes_at = time_point::max();
-        // With nothing to watch it still wakes at `wakes_at`, so that the next lock taken need not wake it.
-        until = std::min(until, watched.empty() ? wakes_at : watched.begin()->first);
-        if (is_stopping) until = std::min(until, stops_at);
-        poll_ends_at = has_new_work ? time_point::min() : until;
-        descriptors.push_back({.fd = wake->descriptor(), .events = POLLIN, .revents = 0});
-        connected.clear();
-        for (const auto& each : channels)
-            if (each.is_connected()) connected.push_back(each.server());
-    }
-    for (auto& each : channels) {
-        const int descriptor = each.awaited_descriptor();
-        if (descriptor < 0) continue;
-        descriptors.push_back({.fd = descriptor, .events = POLLIN, .revents = 0});
-        polled_channels.push_back(&each);
-    }
-    static_cast<void>(wait_for_any(descriptors, until));
-    for (std::size_t i = 0; i < polled_channels.size(); ++i)
-        if (descriptors[i + 1].revents != 0) polled_channels[i]->set_readable();
-    const std::lock_guard lock{mutex};
-    poll_ends_at = time_point::min();
+// Decides when the next poll ends, and publishes the state of the loop for other threads.
+clock::time_point io_loop::plan_poll() {
+    const auto now = clock::now();
+    auto until = suspended_.empty() ? time_point::max() : suspended_.begin()->first;
+    for (const auto& each : channels_)
+        until = std::min(until, each.next_time(now));
+    const std::lock_guard lock{mutex_};
+    connected_.clear();
+    for (const auto& each : channels_)
+        if (each.has_shared_connection()) connected_.push_back(each.server());
+    if (!inbox_.empty() || !woken_.empty()) return now;
+    is_idle_ = !has_work();
+    if (is_idle_) became_idle_.notify_all();
+    if (stops_at_) until = is_idle_ ? now : std::min(until, *stops_at_);
+    if (wakes_at_ <= now) wakes_at_ = time_point::max();
+    // With nothing to watch it still wakes at `wakes_at_`, so that the next lease need not wake it.
+    return poll_ends_at_ = std::min(until, watched_.empty() ? wakes_at_ : watched_.begin()->first);
+}
+
+void io_loop::poll(time_point until) {
+    descriptors_ = {{signals_->wake.descriptor(), POLLIN, 0}};
+    for (const auto& each : channels_)
+        if (each.awaited_descriptor() >= 0) descriptors_.push_back({each.awaited_descriptor(), POLLIN, 0});
+    if (!wait_for_any(descriptors_, until)) return;
+    auto entry = descriptors_.begin();
+    for (auto& each : channels_)
+        if (each.awaited_descriptor() >= 0 && (++entry)->revents != 0) each.set_readable();
 }
 
 }  // namespace tranca::detail

@@ -1,4 +1,4 @@
-#include <tranca/key.hpp>
+#include <tranca/detail/text.hpp>
 
 #include <sys/random.h>
 
@@ -73,40 +73,19 @@ std::string printable(std::string_view bytes, std::size_t limit) {
     return text;
 }
 
-}  // namespace detail
-
-}  // namespace tranca
-
-namespace tranca::detail {
-
-namespace {
-
-void fill_with_random_bytes(unsigned char* bytes, std::size_t size) {
-    while (size > 0) {
-        const auto got = ::getrandom(bytes, size, 0);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) throw error(errc::no_resources, std::string{"getrandom for a token: "} + std::strerror(errno));
-        bytes += got;
-        size -= static_cast<std::size_t>(got);
-    }
-}
-
-}  // namespace
-
 token token::generate() {
-    constexpr std::string_view hexadecimal = "0123456789abcdef";
-    std::array<unsigned char, 16> bytes;
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const auto seconds = static_cast<std::uint32_t>(std::chrono::floor<std::chrono::seconds>(now).count());
-    for (std::size_t i = 0; i < sizeof seconds; ++i)
-        bytes[i] = static_cast<unsigned char>(seconds >> (24 - 8 * i));
-    fill_with_random_bytes(bytes.data() + sizeof seconds, bytes.size() - sizeof seconds);
+    const auto seconds = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+    std::array<std::uint32_t, 4> words{static_cast<std::uint32_t>(seconds)};
+    // Up to 256 bytes are returned whole. A signal can interrupt the call only during boot.
+    while (::getrandom(&words[1], 3 * sizeof words[1], 0) < 0)
+        if (errno != EINTR)
+            throw error(errc::no_resources, std::string{"getrandom for a token: "} + std::strerror(errno));
     token fresh;
-    for (std::size_t i = 0; i < bytes.size(); ++i) {
-        fresh.digits_[2 * i] = hexadecimal[bytes[i] >> 4U];
-        fresh.digits_[2 * i + 1] = hexadecimal[bytes[i] & 0x0fU];
-    }
+    for (std::size_t i = 0; i < size; ++i)
+        fresh.digits_[i] = "0123456789abcdef"[words[i / 8] >> (28 - 4 * (i % 8)) & 15];
     return fresh;
 }
 
-}  // namespace tranca::detail
+}  // namespace detail
+
+}  // namespace tranca

@@ -1,12 +1,10 @@
 // The six rungs of the ladder: what each of them does over a connection.
 
-#include <tranca/detail/caller.hpp>
-
 #include <fmt/format.h>
 
+#include <tranca/detail/ladder_scripts.hpp>
 #include <tranca/detail/lock.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
-#include <tranca/detail/script.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>
 
@@ -15,7 +13,6 @@ namespace tranca::ladder {
 namespace {
 
 using namespace detail;
-using keys = std::vector<std::string_view>;
 
 lease_times rules_of(lease_options options) {
     if (options.renew_every && *options.renew_every != milliseconds::zero())
@@ -27,24 +24,86 @@ lease_times rules_of(lease_options options) {
     return lease_times{options};
 }
 
+// A lock that is acquired by several commands in sequence, and waited for by polling.
+class stepwise_lock final : public lock {
+public:
+    // Sends the commands over a connection; returns whether `owner` holds the lock now.
+    using steps = std::function<bool(connection& redis, const token& owner)>;
+
+    stepwise_lock(const client& redis, std::shared_ptr<const lease_commands> commands, const lease_times& rules,
+                  milliseconds interval, steps enter)
+        : lock({{redis.pool()}, std::move(commands), rules}), poll_(interval), enter_(std::move(enter)) {
+        require_positive(interval, "poll");
+    }
+
+    bool blocks() const noexcept override { return true; }
+
+    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
+        const auto owner = token::generate();
+        bool is_unconfirmed = false;
+        const attempt_function one_attempt = [&]() -> acquired_lease { co_return try_once(owner, is_unconfirmed); };
+        std::shared_ptr<lease> held;
+        try {
+            held = co_await poll(requester, deadline, one_attempt, poll_);
+        } catch (const error&) {
+            if (is_unconfirmed) release_later(context(), owner);
+            throw;
+        }
+        if (!held && is_unconfirmed) release_later(context(), owner);
+        co_return held;
+    }
+
+private:
+    // `is_unconfirmed`: an earlier attempt may still take effect.
+    std::shared_ptr<lease> try_once(const token& owner, bool& is_unconfirmed) const {
+        auto& pool = context().pool();
+        const auto& commands = *context().commands;
+        const auto slot_key = context().name().bytes();
+        auto sent = clock::now();
+        bool must_release = is_unconfirmed;  // some steps of an attempt may have been executed
+        const auto enter = [&](connection& redis) {
+            require_rights(redis, pool, commands, context().command_deadline());
+            if (std::exchange(must_release, true)) redis.command(script::with_text(commands.release(owner, {})));
+            sent = clock::now();
+            return enter_(redis, owner);
+        };
+        try {
+            if (!pool.with_connection(resend::safe, slot_key, enter)) return nullptr;
+        } catch (const error& failure) {
+            try {
+                const auto until = deadline_after(milliseconds{250});
+                const bool is_released = result_of(run_command(pool, commands.release(owner, {}), until)) == 1;
+                is_unconfirmed = !is_released && failure.reason() == errc::timeout;  // steps may follow
+            } catch (const error&) {
+                is_unconfirmed = is_unconfirmed || failure.in_doubt();
+            }
+            throw error(failure.reason(), failure.text(), is_unconfirmed ? effect::in_doubt : effect::none);
+        }
+        auto held = start_lease(owner, {{}, sent});
+        if (held->held()) return held;
+        held->release();
+        throw context().rules.late_grant(clock::now() - sent);
+    }
+
+    milliseconds poll_;
+    steps enter_;
+};
+
 // A key that holds the owner's token.
 class token_in_key final : public lease_commands {
 public:
-    token_in_key(key name, bool has_ttl) : name_(std::move(name)), has_ttl_(has_ttl) {}
+    token_in_key(key name, bool has_ttl) : lease_commands(kinds::ladder_lock, std::move(name)), has_ttl_(has_ttl) {}
 
-    [[nodiscard]] request release(const token& owner, const grant&, script_form form) const override {
-        return call_script(scripts::release_lock, form, keys{name_.bytes()}, owner);
+    [[nodiscard]] request release(const token& owner, const grant&) const override {
+        return scripts::release_lock.call({main_key()}, owner);
     }
     // A lock without ttl has nothing to extend: it is only asked whether it is still ours.
-    [[nodiscard]] request extend(const token& owner, const grant&, milliseconds ttl, script_form form) const override {
-        if (!has_ttl_) return call_script(scripts::check_lock, form, keys{name_.bytes()}, owner);
-        return call_script(scripts::extend_mutex, form, keys{name_.bytes()}, ttl, owner);
+    [[nodiscard]] request extend(const token& owner, const grant&, milliseconds ttl) const override {
+        if (!has_ttl_) return scripts::check_lock.call({main_key()}, owner);
+        return scripts::extend_mutex.call({main_key()}, ttl, owner);
     }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::ladder_lock; }
-    [[nodiscard]] const key& name() const noexcept override { return name_; }
 
 private:
-    key name_;
     bool has_ttl_;
 };
 
@@ -53,8 +112,8 @@ std::shared_ptr<const lock> make_naive(const client& redis, const key& name, con
     const auto enter = [name](connection& server, const token& mine) {
         return server.command(request{"SETNX", name, mine}).integer() == 1;
     };
-    return std::make_shared<stepwise_lock>(redis.pool(), std::make_shared<token_in_key>(name, false),
-                                           lease_times::endless(), options.poll, enter);
+    return std::make_shared<stepwise_lock>(redis, std::make_shared<token_in_key>(name, false), lease_times::endless(),
+                                           options.poll, enter);
 }
 
 // Second rung.
@@ -70,8 +129,8 @@ std::shared_ptr<const lock> make_timeout(const client& redis, const key& name, c
         if (server.command(request{"TTL", name}).integer() == no_ttl) server.command(request{"PEXPIRE", name, ttl});
         return false;
     };
-    return std::make_shared<stepwise_lock>(redis.pool(), std::make_shared<token_in_key>(name, true), rules,
-                                           options.poll, enter);
+    return std::make_shared<stepwise_lock>(redis, std::make_shared<token_in_key>(name, true), rules, options.poll,
+                                           enter);
 }
 
 // Third rung.
@@ -80,8 +139,8 @@ std::shared_ptr<const lock> make_px(const client& redis, const key& name, const 
     const auto enter = [name, ttl = rules.ttl()](connection& server, const token& mine) {
         return server.command(request{"SET", name, mine, "NX", "PX", ttl}).is_ok();
     };
-    return std::make_shared<stepwise_lock>(redis.pool(), std::make_shared<token_in_key>(name, true), rules,
-                                           options.poll, enter);
+    return std::make_shared<stepwise_lock>(redis, std::make_shared<token_in_key>(name, true), rules, options.poll,
+                                           enter);
 }
 
 // Seconds since 1970 with six decimals, as the book's clients write their scores.
@@ -111,22 +170,20 @@ void require_limit(std::int64_t limit) {
 class token_in_set final : public lease_commands {
 public:
     token_in_set(key holders, std::string order, const lease_times& rules, wall_clock now)
-        : holders_(std::move(holders)), order_(std::move(order)), rules_(rules), now_(std::move(now)) {}
+        : lease_commands(kinds::ladder_semaphore, std::move(holders)),
+          order_(std::move(order)),
+          rules_(rules),
+          now_(std::move(now)) {}
 
-    [[nodiscard]] request release(const token& owner, const grant&, script_form form) const override {
-        return call_script(scripts::release_slot, form,
-                           order_.empty() ? keys{holders_.bytes()} : keys{holders_.bytes(), order_}, owner);
+    [[nodiscard]] request release(const token& owner, const grant&) const override {
+        return scripts::release_permit.call({main_key(), order_}, owner);
     }
     // What is stored is the time of the start.
-    [[nodiscard]] request extend(const token& owner, const grant&, milliseconds ttl, script_form form) const override {
-        return call_script(scripts::refresh_slot, form, keys{holders_.bytes()}, owner,
-                           book_seconds(now_() + (ttl - rules_.ttl())));
+    [[nodiscard]] request extend(const token& owner, const grant&, milliseconds ttl) const override {
+        return scripts::refresh_permit.call({main_key()}, owner, book_seconds(now_() + (ttl - rules_.ttl())));
     }
-    [[nodiscard]] kinds kind() const noexcept override { return kinds::ladder_semaphore; }
-    [[nodiscard]] const key& name() const noexcept override { return holders_; }
 
 private:
-    key holders_;
     std::string order_;
     lease_times rules_;
     wall_clock now_;
@@ -146,7 +203,7 @@ std::shared_ptr<const lock> make_clock(const client& redis, const key& name, std
         server.command(request{"ZREM", name, mine});
         return false;
     };
-    return std::make_shared<stepwise_lock>(redis.pool(), std::make_shared<token_in_set>(name, "", rules, now), rules,
+    return std::make_shared<stepwise_lock>(redis, std::make_shared<token_in_set>(name, "", rules, now), rules,
                                            options.poll, enter);
 }
 
@@ -174,17 +231,19 @@ std::shared_ptr<const lock> make_fair(const client& redis, const key& name, std:
         static_cast<void>(server.transaction(request{"ZREM", name, mine}.add("ZREM", order, mine)));
         return false;
     };
-    return std::make_shared<stepwise_lock>(redis.pool(), std::make_shared<token_in_set>(name, order, rules, now), rules,
+    return std::make_shared<stepwise_lock>(redis, std::make_shared<token_in_set>(name, order, rules, now), rules,
                                            options.poll, enter);
 }
 
 // Sixth rung.
 class guarded final : public lock {
 public:
-    guarded(const client& redis, std::string_view name, std::int64_t limit, const guarded_semaphore_options& options)
-        : helper_(redis, name, {.lease = {.ttl = options.helper_ttl}}),
+    guarded(const client& redis, std::string_view name, const fair_semaphore& permits,
+            const guarded_semaphore_options& options)
+        : lock(permits.impl()->context()),
+          helper_(redis, name, {.lease = {.ttl = options.helper_ttl}}),
           helper_wait_(options.helper_wait),
-          permits_(redis, name, limit, {.lease = options.lease, .poll = options.poll, .now = options.now}),
+          permits_(permits),
           poll_(options.poll) {
         require_not_negative(options.helper_wait, "helper_wait");
     }
@@ -192,7 +251,7 @@ public:
     [[nodiscard]] acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
         // One attempt waits for the entrance as long as the options say, a wait only until its deadline.
         const auto latest = deadline == clock::time_point::min() ? clock::time_point::max() : deadline;
-        const acquire_function ask = [&]() -> acquired_lease {
+        const attempt_function try_once = [&]() -> acquired_lease {
             guard entrance =
                 helper_.try_acquire_until(std::min(latest, deadline_after(helper_wait_)), requester.stop());
             if (entrance.busy()) co_return nullptr;
@@ -204,9 +263,8 @@ public:
             throw error(errc::timeout, "the ttl was over before the permit was used",
                         is_gone ? effect::none : effect::in_doubt);
         };
-        co_return co_await ask_repeatedly(requester, context(), deadline, poll_, ask);
+        co_return co_await poll(requester, deadline, try_once, poll_);
     }
-    [[nodiscard]] const lock_context& context() const noexcept override { return permits_.impl()->context(); }
     [[nodiscard]] bool blocks() const noexcept override { return true; }
 
 private:
@@ -237,6 +295,7 @@ fair_semaphore::fair_semaphore(const client& redis, std::string_view name, std::
 
 guarded_semaphore::guarded_semaphore(const client& redis, std::string_view name, std::int64_t limit,
                                      const guarded_semaphore_options& options)
-    : acquirable(std::make_shared<guarded>(redis, name, limit, options)) {}
+    : acquirable(std::make_shared<guarded>(
+          redis, name, fair_semaphore{redis, name, limit, {options.lease, options.poll, options.now}}, options)) {}
 
 }  // namespace tranca::ladder

@@ -2,10 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/caller.hpp>
-#include <tranca/detail/failure.hpp>
 #include <tranca/detail/io_loop.hpp>
-#include <tranca/detail/local_queue.hpp>
 
 namespace tranca::detail {
 
@@ -13,16 +10,11 @@ namespace {
 
 // For a lease that cannot be watched: no memory is left, or it belongs to the parent process. To be safe, it counts as
 // lost. Created with the first lease, and never destroyed.
-const std::stop_source& stopped_source() {
-    static const auto* const made = [] {
-        auto* const source = new std::stop_source;
-        source->request_stop();
-        return source;
-    }();
-    return *made;
+std::stop_token stopped_token() {
+    static auto* const source = new std::stop_source;
+    if (!source->stop_requested()) source->request_stop();
+    return source->get_token();
 }
-
-constexpr const char* ended_before_release = "the lease had ended before its guard was destroyed";
 
 // A set may still have other holders.
 const char* reason_of(std::int64_t refusal, const lock_context& lock) {
@@ -34,15 +26,21 @@ const char* reason_of(std::int64_t refusal, const lock_context& lock) {
 
 }  // namespace
 
+error lock_context::cannot(std::string_view operation, const error& why) const {
+    const auto start = fmt::format("cannot {} \"", operation);
+    if (why.text().starts_with(start)) return why;  // from a lock inside this one
+    return error{why.reason(), start + name().printable() + "\": " + why.text()}.in_doubt_if(why.in_doubt());
+}
+
 lease::lease(std::shared_ptr<const lock_context> lock, const token& owner, granted acquired)
     : context_(std::move(lock)),
-      io_(io_loop::of(context_->pool())),
+      io_(context_->pool().io()),
       owner_(owner),
       acquired_(std::move(acquired)),
       generation_(fork_generation()),
       fence_(acquired_.fence),
       begun_(clock::now()) {
-    static_cast<void>(stopped_source());
+    stopped_token();
     confirm(acquired_.sent);
 }
 
@@ -68,18 +66,18 @@ void lease::confirm(clock::time_point sent) noexcept {
     const auto& rules = context_->rules;
     valid_until_ = std::max(safe_until(), rules.safe_until(sent));
     expired_by_ = rules.expired_by(clock::now());
-    auto next = clock::time_point::max();
-    if (const clock::duration interval = rules.renew_every(); interval > clock::duration::zero()) {
-        // Leases fall due at common times, so that one command renews many.
-        next = sent + interval;
-        next -= next.time_since_epoch() % (interval / 16);
-    }
-    renew_at_ = next <= rules.renewed_until(begun_) ? next : clock::time_point::max();
+    const clock::duration interval = rules.renew_every();
+    if (interval == clock::duration::zero()) return;
+    // Leases fall due at common times, so that one command renews many.
+    const auto next = sent + interval;
+    schedule_renewal(next - next.time_since_epoch() % (interval / 16));
+}
+
+void lease::schedule_renewal(clock::time_point when) noexcept {
+    renew_at_ = when <= context_->rules.renewed_until(begun_) ? when : clock::time_point::max();
 }
 
 bool lease::held() const noexcept { return state_ == state::held && clock::now() < safe_until() && !inherited(); }
-
-clock::time_point lease::next_event() const noexcept { return std::min(renew_at_.load(), safe_until()); }
 
 lease::due_work lease::on_time(clock::time_point now) noexcept {
     if (state_ != state::held) return {};
@@ -92,6 +90,7 @@ lease::due_work lease::on_time(clock::time_point now) noexcept {
 bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
     if (state_ != state::held) return true;
     if (result != 1) return !lose(reason_of(result, *context_));
+    if (clock::now() >= safe_until()) return !lose("the lease ended");  // a guard that was false stays false
     confirm(sent);
     {
         const std::lock_guard lock{listener_mutex_};
@@ -113,10 +112,8 @@ void lease::on_extension_failed(const error& failure) noexcept {
         // Keep a refusal: a later time-out, with hardly any time left, explains less.
         if (!last_failure_ || failure.reason() != errc::timeout) last_failure_ = failure;
     }
-    if (is_new && diagnose(failure.reason()).what == remedy::give_up)
-        report(event::kind::renewal_refused, failure.what());
-    const auto next = clock::now() + std::max<clock::duration>(context_->rules.renew_every() / 8, milliseconds{5});
-    renew_at_ = next <= context_->rules.renewed_until(begun_) ? next : clock::time_point::max();
+    if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
+    schedule_renewal(clock::now() + std::max(context_->rules.renew_every() / 8, milliseconds{5}));
     io_.reschedule(*this);
 }
 
@@ -129,8 +126,8 @@ bool lease::lose(const char* why) noexcept {
 }
 
 void lease::notify_loss() noexcept {
-    if (context_->queue)
-        context_->queue->end(*this);  // first: a listener may wait for a thread that queues for this lock
+    // First, since a listener may wait for a thread that queues for this lock.
+    if (context_->is_passed_on()) context_->queue().end(*this);
     std::optional<std::stop_source> listeners;
     std::string why;
     try {
@@ -146,7 +143,7 @@ void lease::notify_loss() noexcept {
 }
 
 std::stop_token lease::lost() noexcept {
-    if (inherited()) return stopped_source().get_token();
+    if (inherited()) return stopped_token();
     try {
         std::unique_lock lock{listener_mutex_};
         if (!loss_) loss_.emplace();
@@ -157,7 +154,7 @@ std::stop_token lease::lost() noexcept {
         else if (state_ == state::held && !context_->rules.is_endless()) io_.watch(shared_from_this());
         return source.get_token();
     } catch (const std::exception&) {
-        return stopped_source().get_token();
+        return stopped_token();
     }
 }
 
@@ -167,88 +164,69 @@ void lease::ensure_watched() noexcept {
     try {
         io_.watch(shared_from_this());
     } catch (const std::exception&) {
-        // No thread: those who wait ask again by themselves.
+        // No thread: waiters check the lease at their deadlines.
     }
 }
 
-error lease::cannot_extend(const error& why) const {
-    const auto text = fmt::format("cannot extend \"{}\": {}", context_->name().printable(), why.text());
-    return error{why.reason(), text}.in_doubt_if(why.in_doubt());
+lock_command lease::extend_command(milliseconds ttl) const {
+    return [this, ttl](const lease_commands& part) { return part.extend(owner_, acquired_, ttl); };
 }
+
+lock_command lease::release_command() const {
+    return [this](const lease_commands& part) { return part.release(owner_, acquired_); };
+}
+
+// Listeners and event sinks may use or destroy the guard. So the functions below keep `self`, and unlock before they report.
 
 bool lease::extend() {
     if (inherited()) return false;
-    const auto self = shared_from_this();  // a listener may destroy the guard
-    bool is_lost = false;
-    {
-        const std::lock_guard lock{request_mutex_};
-        if (clock::now() >= safe_until()) is_lost = lose("the lease ended");
-        if (state_ == state::held) {
-            const auto until = std::min(safe_until(), deadline_after(context_->pool().where().command_timeout));
-            const auto make = [self](const lease_commands& part, script_form form) {
-                return part.extend(self->owner_, self->acquired_, self->context_->rules.ttl(), form);
-            };
-            const auto found = run_on_lock(*context_, make, until);
-            if (found.failure) throw cannot_extend(*found.failure);
-            is_lost = !on_extension(found.value, found.sent);
-        }
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    bool is_lost = clock::now() >= safe_until() && lose("the lease ended");
+    if (state_ == state::held) {
+        const auto until = std::min(safe_until(), context_->command_deadline());
+        const auto found = run_on_lock(*context_, extend_command(context_->rules.ttl()), until);
+        if (found.failure) throw context_->cannot("extend", *found.failure);
+        is_lost = !on_extension(found.value, found.sent);
     }
+    lock.unlock();
     if (is_lost) notify_loss();
     return state_ == state::held;
 }
 
-release_result lease::release() noexcept {
-    return release_until(deadline_after(context_->pool().where().command_timeout));
-}
-
 release_result lease::release_until(clock::time_point until) noexcept {
     if (inherited()) return release_result::expired;
-    const auto self = shared_from_this();  // an event sink may destroy the guard
-    release_report found = release_result::released;
-    {
-        const std::lock_guard lock{request_mutex_};
-        if (state_ == state::ended && !needs_release_) return release_result::expired;
-        if (begin_release()) {
-            try {
-                found = read_release(run_on_lock(*context_, release_command(), until, expired_by_.load()));
-            } catch (const std::exception& failure) {
-                found = {release_result::unknown, failure.what()};
-            }
-            end_release();
-        }
-    }
-    report(found);  // with nothing locked: an event sink may use the guard
-    return found.result;
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    if (state_ == state::ended && !needs_release_) return release_result::expired;
+    const auto found =
+        begin_release() ? run_on_lock(*context_, release_command(), until, expired_by_) : lock_result{.value = 1};
+    const auto result = end_release(found);
+    lock.unlock();
+    report(result, found);
+    return result;
 }
 
 void lease::release_in_background(std::function<void(release_result)> done) noexcept {
-    const auto self = shared_from_this();
-    std::unique_lock lock{request_mutex_, std::defer_lock};
-    if (!inherited()) lock.lock();  // in a child after fork() nobody may unlock it
-    if (inherited() || state_ == state::ended) {
-        if (lock) lock.unlock();
-        if (done) done(release_result::expired);
-        return;
-    }
-    const bool has_expired = clock::now() >= expired_by_.load();
-    if (has_expired) end_now();
-    const bool must_send = !has_expired && begin_release();
+    if (!done) done = [](release_result) {};
+    if (inherited()) return done(release_result::expired);
+    std::unique_lock lock{request_mutex_};
+    const bool was_ended = state_ == state::ended;
+    const bool must_send = !was_ended && begin_release() && clock::now() < expired_by_.load();
     lock.unlock();
-    const auto finish = [self, done = std::move(done)](const release_report& found) {
-        self->report(found);
-        if (done) done(found.result);
+    if (was_ended) return done(release_result::expired);
+    const auto finish = [self = shared_from_this(), done = std::move(done)](const lock_result& found) {
+        const auto result = self->end_release(found);
+        self->report(result, found);
+        done(result);
     };
-    if (has_expired) return finish({release_result::expired, ended_before_release});
-    if (!must_send) return finish(release_result::released);
+    if (!must_send) return finish({.value = 1});
     try {
-        run_in_background(*context_, release_command(), expired_by_.load(), [self, finish](const lock_result& found) {
-            const auto how = self->read_release(found);
-            self->end_release();
-            finish(how);
-        });
-    } catch (const std::exception& failure) {
-        end_release();
-        finish({release_result::unknown, failure.what()});
+        run_in_background(*context_, release_command(), expired_by_, finish);
+    } catch (const error& failure) {
+        finish({.failure = failure});
+    } catch (const std::exception&) {
+        finish({.failure = no_memory()});
     }
 }
 
@@ -258,31 +236,19 @@ bool lease::begin_release() noexcept {
     is_releasing_ = true;
     state_ = state::ended;
     io_.forget(*this);
-    const bool may_pass_on = !needs_release_ && was_held_ && context_->queue;
-    needs_release_ = !may_pass_on || !context_->queue->pass_on(*this);
+    const bool may_pass_on = !needs_release_ && was_held_ && context_->is_passed_on();
+    needs_release_ = !may_pass_on || !context_->queue().pass_on(*this);
     is_releasing_ = needs_release_;
     return needs_release_;
 }
 
-void lease::end_release() noexcept {
-    if (context_->queue) context_->queue->end(*this);
+release_result lease::end_release(const lock_result& found) noexcept {
+    if (is_releasing_ && context_->is_passed_on()) context_->queue().end(*this);
     is_releasing_ = false;
-}
-
-lock_command lease::release_command() {
-    return [self = shared_from_this()](const lease_commands& part, script_form form) {
-        return part.release(self->owner_, self->acquired_, form);
-    };
-}
-
-lease::release_report lease::read_release(const lock_result& found) noexcept {
-    release_unconfirmed_ = release_unconfirmed_ || found.was_in_doubt;
-    if (const auto& failure = found.failure) {
-        // If it may still succeed, it is repeated in the background.
-        const bool may_succeed = !is_final(diagnose(failure->reason()).what);
-        release_unconfirmed_ = release_unconfirmed_ || failure->in_doubt() || may_succeed;
-        return {release_result::unknown, failure->what()};
-    }
+    // After a temporary failure the release is repeated in the background.
+    const bool may_still_run = found.failure && (found.failure->in_doubt() || !is_final(found.failure->reason()));
+    release_unconfirmed_ = release_unconfirmed_ || found.was_in_doubt || may_still_run;
+    if (found.failure) return release_result::unknown;
     needs_release_ = false;
     // An earlier release, whose reply was lost, may have done it: then the lease had not ended.
     if (found.value < 0) return release_unconfirmed_ ? release_result::unknown : release_result::taken;
@@ -290,12 +256,14 @@ lease::release_report lease::read_release(const lock_result& found) noexcept {
     return is_ours ? release_result::released : release_result::expired;
 }
 
-void lease::report(const release_report& how) const noexcept {
-    switch (how.result) {
+void lease::report(release_result result, const lock_result& found) const noexcept {
+    switch (result) {
     case release_result::released: return report(event::kind::released);
-    case release_result::expired: return report(event::kind::release_expired, how.detail);
+    case release_result::expired:
+        return report(event::kind::release_expired, was_held_ ? "" : "the lease had ended before its release");
     case release_result::taken: return report(event::kind::release_taken);
-    case release_result::unknown: return report(event::kind::release_unknown, how.detail);
+    case release_result::unknown:
+        return report(event::kind::release_unknown, found.failure ? found.failure->what() : "");
     }
 }
 
@@ -310,68 +278,57 @@ release_result lease::release_if_held() noexcept {
         return release_result::expired;
     }
     // If the server is silent, release in the background: many guards must not wait one by one.
-    const auto limit = context_->is_silent() ? clock::now() : deadline_after(context_->pool().where().command_timeout);
+    const auto limit = context_->is_silent() ? clock::now() : context_->command_deadline();
     return release_until(std::min(limit, expired_by_.load()));
 }
 
 void lease::abandon() noexcept {
     if (inherited()) return;
-    const auto self = shared_from_this();  // an event sink may destroy the guard
-    bool was_ended = false;
-    bool was_held = false;
-    {
-        const std::lock_guard lock{request_mutex_};
-        was_ended = state_ == state::ended;
-        was_held = held();
-        end_now();
-    }
-    if (!was_ended) report(was_held ? event::kind::released : event::kind::release_expired);
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    if (state_ == state::ended) return;
+    const auto what = held() ? event::kind::released : event::kind::release_expired;
+    end_now();
+    lock.unlock();
+    report(what);
 }
 
 void lease::end_now() noexcept {
     state_ = state::ended;
     io_.forget(*this);
-    if (context_->queue) context_->queue->end(*this);
+    if (context_->is_passed_on()) context_->queue().end(*this);
 }
 
 void lease::release_after(milliseconds time) {
-    if (context_->rules.is_endless() && !context_->stand_in)
+    if (context_->rules.is_endless() && !context_->fake_server)
         throw error(errc::invalid_argument,
                     fmt::format("\"{}\" has no ttl that could end it", context_->name().printable()));
     const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
-    if (left <= milliseconds::zero()) {
+    if (left <= milliseconds::zero() || inherited()) {
         release();
         return;
     }
-    if (inherited()) return;
-    const auto self = shared_from_this();  // an event sink may destroy the guard
-    bool is_kept = false;
-    bool is_lost = false;
-    {
-        const std::lock_guard lock{request_mutex_};
-        if (state_ != state::held) return;
-        const bool has_ended = clock::now() >= safe_until();
-        const auto result = has_ended ? 0 : set_last_ttl(left);
-        is_kept = result == 1;
-        is_lost = !is_kept && lose(has_ended ? "the lease ended" : reason_of(result, *context_));
-        end_now();
-    }
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    if (state_ != state::held) return;
+    const bool has_ended = clock::now() >= safe_until();
+    const auto result = has_ended ? 0 : set_last_ttl(left);
+    const bool is_lost = result != 1 && lose(has_ended ? "the lease ended" : reason_of(result, *context_));
+    end_now();
+    lock.unlock();
     if (is_lost) notify_loss();
-    if (is_kept) report(event::kind::released);
+    if (result == 1) report(event::kind::released);
 }
 
 // The result of the extension; see result_of().
 std::int64_t lease::set_last_ttl(milliseconds left) {
-    const auto until = std::min(safe_until(), deadline_after(context_->pool().where().command_timeout));
-    const auto make = [self = shared_from_this(), left](const lease_commands& part, script_form form) {
-        return part.extend(self->owner_, self->acquired_, left, form);
-    };
     io_.forget(*this);  // no renewal may follow
     thread_caller me;
-    const auto found = run_by_io_thread(me, *context_, make, until).get();
+    const auto until = std::min(safe_until(), context_->command_deadline());
+    const auto found = run_by_io_thread(me, *context_, extend_command(left), until).get();
     if (!found.failure) return found.value;
     if (!context_->rules.is_endless()) io_.watch(shared_from_this());
-    throw cannot_extend(*found.failure);
+    throw context_->cannot("extend", *found.failure);
 }
 
 std::shared_ptr<lease> lease::create_successor() {

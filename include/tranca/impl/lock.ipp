@@ -1,225 +1,173 @@
 #include <tranca/detail/lock.hpp>
 
-#include <fmt/format.h>
-
-#include <tranca/detail/caller.hpp>
-#include <tranca/detail/driver.hpp>
-#include <tranca/detail/failure.hpp>
-#include <tranca/detail/local_queue.hpp>
-
 namespace tranca::detail {
 
-namespace {
-
-using namespace std::chrono_literals;
-
-std::string cannot_acquire(const lock_context& lock) {
-    return fmt::format("cannot acquire \"{}\"", lock.name().printable());
+lock::lock(lock_context context, std::string kind) {
+    require_replicas(context.replicas, context.rules.ttl());
+    if (context.threads != sharing::none)
+        context.queues = context.pool().queues().find(context.name(), std::move(kind));
+    context_ = std::make_shared<const lock_context>(std::move(context));
 }
-
-}  // namespace
-
-// Ends a turn of the local queue on scope exit.
-class queue_turn {
-public:
-    explicit queue_turn(local_queue& queue) : queue_(queue) {}
-    queue_turn(const queue_turn&) = delete;
-    queue_turn& operator=(const queue_turn&) = delete;
-    ~queue_turn() { queue_.leave(acquired); }
-
-    std::shared_ptr<lease> acquired;
-
-private:
-    local_queue& queue_;
-};
 
 void require_open(const lock_context& lock) {
-    if (lock.pool().closing().stop_requested())
-        throw error(errc::stopped, cannot_acquire(lock) + " after its tranca::client was destroyed");
+    if (lock.pool().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
 }
 
-std::shared_ptr<lease> start_lease(std::shared_ptr<const lock_context> lock, const token& owner, granted acquired) {
-    auto held = std::make_shared<lease>(std::move(lock), owner, std::move(acquired));
+// Ends a turn of the local queue on scope exit.
+struct queue_turn {
+    ~queue_turn() { queue.leave(to_pass_on); }
+
+    local_queue& queue;
+    std::shared_ptr<lease> to_pass_on{};
+};
+
+// Lets one thread of the process at a time ask the server. Throws error, also one that another thread got.
+static acquired_lease acquire_in_turn(caller& requester, const lock& primitive, clock::time_point deadline) {
+    auto& queue = primitive.context().queue();
+    auto entry = co_await queue.enter(requester, deadline);
+    while (entry.passed_lease) {
+        if (entry.passed_lease->held()) co_return std::move(entry.passed_lease);
+        entry.passed_lease->release_in_background();  // this thread woke up after the lease had ended
+        entry = co_await queue.enter(requester, deadline);
+    }
+    require_open(primitive.context());
+    if (entry.failure) throw error(entry.failure->reason(), entry.failure->text());  // not in doubt for this caller
+    if (entry.must_ask) co_return co_await primitive.acquire(requester, deadline);
+    if (!entry.turn) co_return nullptr;
+    queue_turn turn{queue};
     try {
-        held->start_renewals();
-    } catch (const std::exception& failure) {
-        held->release();
-        throw error(errc::no_resources,
-                    fmt::format("{}: it could not be renewed: {}", cannot_acquire(held->context()), failure.what()));
-    }
-    return held;
-}
-
-acquired_lease acquire_in_turn(caller& requester, local_queue& queue, const lock_context& lock,
-                               clock::time_point deadline, const acquire_function& ask) {
-    for (;;) {
-        auto entry = co_await queue.enter(requester, deadline);
-        if (entry.passed_lease) {
-            if (entry.passed_lease->held()) co_return std::move(entry.passed_lease);
-            entry.passed_lease->release_in_background();  // this thread woke up after the lease had ended
-            continue;
-        }
-        require_open(lock);
-        if (entry.failure) throw error(entry.failure->reason(), entry.failure->text());  // not in doubt for this one
-        if (entry.must_ask) co_return co_await ask();  // what it gets is not passed on
-        if (!entry.turn) co_return nullptr;
-        queue_turn turn{queue};
-        try {
-            auto held = co_await ask();
-            if (lock.queue) turn.acquired = held;  // it can be passed on
-            co_return held;
-        } catch (const error& failure) {
-            const bool is_out_of_reach = diagnose(failure.reason()).what == remedy::reconnect;
-            if (is_out_of_reach && deadline == clock::time_point::max()) queue.on_giving_up(failure);
-            throw;
-        }
-    }
-}
-
-acquired_lease ask_repeatedly(caller& requester, const lock_context& lock, clock::time_point deadline,
-                              clock::duration poll, const acquire_function& ask, unsigned doublings) {
-    auto answered_at = clock::now();
-    for (unsigned failures = 0, refusals = 0;;) {
-        require_open(lock);
-        if (requester.is_stopped()) co_return nullptr;
-        clock::duration rest = poll * (1U << std::min(refusals, doublings));
-        try {
-            if (auto held = co_await ask()) co_return held;
-            if (requester.is_stopped()) continue;
-            answered_at = clock::now();
-            if (answered_at >= deadline) co_return nullptr;
-            failures = 0;
-            ++refusals;
-        } catch (const error& failure) {
-            if (requester.is_stopped()) continue;
-            const auto [help, pause] = diagnose(failure.reason());
-            if (failure.reason() != errc::timeout) answered_at = clock::now();
-            const bool is_silent = clock::now() - answered_at >= lock.pool().where().command_timeout;
-            const bool is_hopeless = deadline == clock::time_point::max() && (is_silent || !lock.pool().was_reached());
-            if (is_final(help) || is_hopeless || clock::now() >= deadline) throw;
-            rest = pause * (1U << std::min(failures++, 5U));
-        }
-        const auto now = clock::now();
-        co_await requester.wait_until(rest < deadline - now ? now + rest : deadline);
-    }
-}
-
-remote_lock::remote_lock(const std::shared_ptr<connection_pool>& pool, std::shared_ptr<const protocol> commands,
-                         const lease_times& rules, const replicas& required_replicas, sharing threads,
-                         const std::string& kind)
-    : protocol_(std::move(commands)), required_replicas_(required_replicas), threads_(threads) {
-    if (threads != sharing::none) queue_ = local_queue::of(*pool, protocol_->name().bytes(), kind);
-    context_ =
-        std::make_shared<const lock_context>(lock_context{.servers = {pool},
-                                                          .commands = protocol_,
-                                                          .rules = rules,
-                                                          .queue = threads == sharing::one_asks ? queue_ : nullptr});
-}
-
-acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
-    require_open(*context_);
-    if (threads_ == sharing::none) co_return co_await acquire_alone(requester, deadline);
-    if (threads_ == sharing::one_waits) {
-        try {
-            auto held = co_await acquire_alone(requester, clock::time_point::min());
-            if (held || clock::now() >= deadline || requester.is_cancelled()) co_return held;
-        } catch (const error& failure) {
-            if (is_final(diagnose(failure.reason()).what) || clock::now() >= deadline) throw;
-        }
-    }
-    const acquire_function ask = [&] { return acquire_alone(requester, deadline); };
-    co_return co_await acquire_in_turn(requester, *queue_, *context_, deadline, ask);
-}
-
-acquired_lease remote_lock::acquire_alone(caller& requester, clock::time_point deadline) const {
-    const auto owner = token::generate();
-    try {
-        auto acquired = co_await acquire_for(requester, owner, deadline);
-        co_return acquired ? start_lease(context_, owner, std::move(*acquired)) : nullptr;
+        auto held = co_await primitive.acquire(requester, deadline);
+        if (primitive.context().is_passed_on()) turn.to_pass_on = held;
+        co_return held;
     } catch (const error& failure) {
-        // A caller that stopped gets no error: release_later() cleans up. If the client was destroyed, require_open() throws.
-        if (!failure.in_doubt() || !requester.is_stopped()) throw;
-        require_open(*context_);
-        co_return nullptr;
-    }
-}
-
-task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token owner,
-                                                      clock::time_point deadline) const {
-    auto& pool = context_->pool();
-    acquisition one{*protocol_,
-                    owner,
-                    {.lease = context_->rules,
-                     .command_timeout = pool.where().command_timeout,
-                     .replicas = required_replicas_,
-                     .was_reached = pool.was_reached(),
-                     .is_contended = queue_ && queue_->is_contended()},
-                    deadline};
-    auto result = co_await requester.perform(one, *context_, threads_ == sharing::none ? nullptr : queue_.get());
-    if (auto* const held = std::get_if<granted>(&result)) co_return std::move(*held);
-    if (const auto& failure = std::get<ended>(result).failure) {
-        if (failure->in_doubt()) release_later(*context_, owner);
-        throw *failure;
-    }
-    require_open(*context_);
-    co_return std::nullopt;
-}
-
-stepwise_lock::stepwise_lock(const std::shared_ptr<connection_pool>& pool,
-                             std::shared_ptr<const lease_commands> commands, const lease_times& rules,
-                             milliseconds poll, steps enter)
-    : context_(std::make_shared<const lock_context>(
-          lock_context{.servers = {pool}, .commands = std::move(commands), .rules = rules})),
-      poll_(poll),
-      enter_(std::move(enter)) {
-    require_positive(poll, "poll");
-}
-
-acquired_lease stepwise_lock::acquire(caller& requester, clock::time_point deadline) const {
-    const auto owner = token::generate();
-    bool is_unconfirmed = false;
-    const acquire_function ask = [&]() -> acquired_lease { co_return try_once(owner, is_unconfirmed); };
-    std::shared_ptr<lease> held;
-    try {
-        held = co_await ask_repeatedly(requester, *context_, deadline, poll_, ask);
-    } catch (const error&) {
-        if (is_unconfirmed) release_later(*context_, owner);
+        const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
+        if (is_out_of_reach && deadline == clock::time_point::max()) queue.on_giving_up(failure);
         throw;
     }
-    if (!held && is_unconfirmed) release_later(*context_, owner);
-    co_return held;
 }
 
-// `is_unconfirmed`: an earlier attempt may still take effect.
-std::shared_ptr<lease> stepwise_lock::try_once(const token& owner, bool& is_unconfirmed) const {
-    auto& pool = context_->pool();
-    const auto& commands = *context_->commands;
-    const auto slot_key = context_->name().bytes();
-    auto sent = clock::now();
-    bool must_release = is_unconfirmed;  // some steps of an attempt may have been executed
-    const auto enter = [&](connection& redis) {
-        require_rights(redis, pool, commands, deadline_after(pool.where().command_timeout));
-        if (std::exchange(must_release, true)) redis.command(commands.release(owner, {}, script_form::by_text));
-        sent = clock::now();
-        return enter_(redis, owner);
-    };
+static acquired_lease try_then_queue(caller& requester, const lock& primitive, clock::time_point deadline) {
     try {
-        if (!pool.with_connection(resend::safe, slot_key, enter)) return nullptr;
+        auto held = co_await primitive.acquire(requester, clock::time_point::min());
+        if (held || clock::now() >= deadline || requester.is_stopped()) co_return held;
     } catch (const error& failure) {
-        try {
-            const auto until = clock::now() + std::min<milliseconds>(250ms, pool.where().command_timeout);
-            const auto release = [&](script_form form) { return commands.release(owner, {}, form); };
-            const bool is_released = result_of(run_command(pool, slot_key, release, until)) == 1;
-            is_unconfirmed = !is_released && failure.reason() == errc::timeout;  // steps may follow
-        } catch (const error&) {
-            is_unconfirmed = is_unconfirmed || failure.in_doubt();
-        }
-        throw error(failure.reason(), failure.text(), is_unconfirmed ? effect::in_doubt : effect::none);
+        if (is_final(failure.reason()) || clock::now() >= deadline) throw;
     }
-    auto held = start_lease(context_, owner, {{}, sent});
-    if (held->held()) return held;
-    held->release();
-    throw error(errc::timeout, cannot_acquire(*context_) + ": too little of the ttl was left when the reply came");
+    co_return co_await acquire_in_turn(requester, primitive, deadline);
+}
+
+static acquired_lease acquire_lease(caller& requester, const lock& primitive, clock::time_point deadline) {
+    if (primitive.context().threads == sharing::one_asks) return acquire_in_turn(requester, primitive, deadline);
+    if (primitive.context().threads == sharing::one_waits) return try_then_queue(requester, primitive, deadline);
+    return primitive.acquire(requester, deadline);
+}
+
+// Reports the events of one acquire. Without a sink it does not even read the clock.
+struct acquire_reporter {
+    void operator()(event::kind what, std::string_view why = {}, clock::time_point since = {}) const noexcept {
+        if (lock.pool().has_sink()) lock.pool().report(what, lock.name(), why, clock::now() - start, since);
+    }
+
+    const lock_context& lock;
+    clock::time_point start = lock.pool().has_sink() ? clock::now() : clock::time_point{};
+};
+
+task<guard> acquire(caller& requester, std::shared_ptr<const lock> primitive, clock::time_point deadline) {
+    const auto& lock = primitive->context();
+    const acquire_reporter report{lock};
+    report(event::kind::asked);
+    try {
+        std::shared_ptr<lease> held;
+        if (!requester.is_stopped()) held = co_await acquire_lease(requester, *primitive, deadline);
+        if (!held && !requester.is_cancelled()) require_open(lock);
+        if (held && requester.is_thread()) held->set_thread();
+        if (held) report(event::kind::acquired, {}, held->begun());
+        else report(event::kind::busy);
+        co_return guard{std::move(held)};
+    } catch (const error& failure) {
+        report(failure.in_doubt() ? event::kind::in_doubt : event::kind::failed, failure.text());
+        throw lock.cannot("acquire", failure);
+    } catch (...) {
+        report(event::kind::failed);
+        throw;
+    }
+}
+
+std::shared_ptr<lease> lock::start_lease(const token& owner, granted acquired) const {
+    std::shared_ptr<lease> held;
+    try {
+        held = std::make_shared<lease>(context_, owner, std::move(acquired));
+        held->start_renewals();
+        return held;
+    } catch (const std::exception& failure) {
+        if (held) held->release();
+        else release_later(*context_, owner);
+        throw error(errc::no_resources, std::string{"it could not be renewed: "} + failure.what());
+    }
+}
+
+acquired_lease lock::poll(caller& requester, clock::time_point deadline, const attempt_function& try_once,
+                          clock::duration interval, unsigned doublings) const {
+    auto silence_limit = context_->command_deadline();
+    for (unsigned failures = 0, refusals = 0; !requester.is_stopped();) {
+        clock::duration delay{};
+        try {
+            auto held = co_await try_once();
+            if (held || clock::now() >= deadline) co_return held;
+            silence_limit = context_->command_deadline();
+            failures = 0;
+            delay = interval * (1U << std::min(refusals++, doublings));
+        } catch (const error& failure) {
+            if (requester.is_stopped()) break;
+            // A wait without a deadline ends if the servers stay silent, or if none was ever reached.
+            const bool is_silent = failure.reason() == errc::timeout;
+            if (!is_silent) silence_limit = context_->command_deadline();
+            const bool is_hopeless = is_silent ? clock::now() >= silence_limit
+                                               : std::ranges::none_of(context_->servers, &connection_pool::was_reached);
+            const bool is_over = deadline == clock::time_point::max() ? is_hopeless : clock::now() >= deadline;
+            if (is_over || is_final(failure.reason())) throw;
+            delay = retry_delay(failure.reason(), failures++);
+        }
+        if (!requester.is_stopped()) co_await requester.wait_until(std::min(clock::now() + delay, deadline));
+    }
+    co_return nullptr;
+}
+
+bool has_rights(const connection_pool& pool, const lease_commands& lock, const endpoint& server) {
+    return pool.rights_checked(static_cast<unsigned>(lock.kind()), server);
+}
+
+request rights_probe(const lease_commands& lock) {
+    const auto nobody = token::generate();
+    const auto release = lock.probe(nobody);
+    const auto extension = lock.extend(nobody, {}, milliseconds{1'000});
+    return script::with_text(release)
+        .add_request(script::with_text(extension))
+        .add_request(release)
+        .add_request(extension);
+}
+
+void read_rights(const std::vector<reply>& replies, connection_pool& pool, const lease_commands& lock,
+                 const endpoint& server) {
+    bool has_failed = false;
+    for (const auto& one : replies) {
+        if (!one.is_error()) continue;
+        const auto reason = reason_in(one);
+        if (reason == errc::no_permission)
+            throw error(reason, "the account may not release or renew it: " + std::string{one.text()});
+        if (is_temporary(reason)) throw error(reason, std::string{one.text()});
+        has_failed = true;
+    }
+    if (!has_failed) pool.set_rights_checked(static_cast<unsigned>(lock.kind()), server);
+}
+
+void require_rights(connection& redis, connection_pool& pool, const lease_commands& lock, clock::time_point until) {
+    if (has_rights(pool, lock, redis.where()) || redis.mode.sends_asking) return;
+    try {
+        read_rights(redis.pipeline(rights_probe(lock), until), pool, lock, redis.where());
+    } catch (const error& failure) {
+        throw error(failure.reason(), failure.text());  // nothing was requested yet: not in doubt
+    }
 }
 
 }  // namespace tranca::detail

@@ -6,8 +6,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/acquisition.hpp>
-#include <tranca/error.hpp>
+#include <tranca/detail/lease_times.hpp>
 
 namespace tranca::detail {
 
@@ -38,13 +37,8 @@ std::string label_or_default(const std::string& label) {
     return std::string{host.data()} + ":" + std::to_string(::getpid());
 }
 
-namespace {
-
-constexpr std::int64_t max_replicas = 1'000;
-
-}  // namespace
-
 void require_replicas(const replicas& wanted, milliseconds ttl) {
+    constexpr std::int64_t max_replicas = 1'000;
     if (wanted.count < 0 || wanted.count > max_replicas)
         throw error(errc::invalid_argument,
                     fmt::format("replicas: count must be from 0 to {}, not {}", max_replicas, wanted.count));
@@ -53,16 +47,6 @@ void require_replicas(const replicas& wanted, milliseconds ttl) {
         throw error(errc::invalid_argument, fmt::format("replicas: within ({} ms) must be less than the ttl ({} ms)",
                                                         wanted.within.count(), ttl.count()));
 }
-
-namespace {
-
-void require_less(milliseconds value, std::string_view option, milliseconds bound, std::string_view bound_name) {
-    if (value >= bound)
-        throw error(errc::invalid_argument, fmt::format("{} ({} ms) must be less than {} ({} ms)", option,
-                                                        value.count(), bound_name, bound.count()));
-}
-
-}  // namespace
 
 lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     require_positive(options.ttl, "ttl");
@@ -78,16 +62,19 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     margin_ = options.margin ? clock::duration{*options.margin} : clock::duration{options.ttl} / 10;
     require_not_negative(options.max_hold, "max_hold");
     max_hold_ = options.max_hold;
-    // A ttl of a few milliseconds leaves no room for renewing.
     renew_every_ = options.renew_every.value_or(options.ttl / 3);
     require_not_negative(renew_every_, "renew_every");
-    if (renew_every_ == milliseconds::zero()) return;
-    const auto margin = std::chrono::ceil<milliseconds>(margin_);
-    if (!options.renew_every && renew_every_ >= options.ttl - margin) {
-        renew_every_ = milliseconds::zero();
-        return;
-    }
-    require_less(renew_every_, "renew_every", options.ttl - margin, "ttl - margin");
+    const auto usable = options.ttl - std::chrono::ceil<milliseconds>(margin_);
+    if (renew_every_ == milliseconds::zero() || renew_every_ < usable) return;
+    if (options.renew_every)
+        throw error(errc::invalid_argument, fmt::format("renew_every ({} ms) must be less than ttl - margin ({} ms)",
+                                                        renew_every_.count(), usable.count()));
+    renew_every_ = milliseconds::zero();  // the default would come too late
+}
+
+error lease_times::late_grant(clock::duration took) const {
+    return {errc::timeout, fmt::format("too little of the ttl of {} ms was left when the reply came, after {} ms",
+                                       ttl_.count(), ceil_milliseconds(took).count())};
 }
 
 }  // namespace tranca::detail

@@ -2,52 +2,46 @@
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <atomic>
+#include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <mutex>
 #include <set>
+
+#include <tranca/error.hpp>
 
 namespace tranca::detail {
 
 namespace {
 
 struct process {
+    // Never destroyed: threads may still use it while the process exits.
+    static process& get() {
+        static auto* const instance = new process;
+        return *instance;
+    }
+
+    process() {
+        ::pthread_atfork([] { get().mutex.lock(); }, [] { get().mutex.unlock(); }, [] { get().become_child(); });
+    }
+
+    void become_child() {
+        ++generation;
+        std::ranges::for_each(sockets, ::close);
+        sockets.clear();
+        mutex.unlock();
+    }
+
     std::atomic<std::uint64_t> generation{1};
-    std::mutex mutex;
+    std::mutex mutex;  // held during fork()
     std::set<int> sockets;
 };
 
-// Never destroyed: threads may still use it while the process exits.
-process& this_process();
-
-void before_fork() { this_process().mutex.lock(); }
-
-void after_fork_in_parent() { this_process().mutex.unlock(); }
-
-void after_fork_in_child() {
-    auto& self = this_process();
-    self.generation.fetch_add(1);
-    for (const int descriptor : self.sockets)
-        ::close(descriptor);
-    self.sockets.clear();
-    self.mutex.unlock();
-}
-
-process& this_process() {
-    static process* const instance = [] {
-        ::pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
-        return new process;
-    }();
-    return *instance;
-}
-
-}  // namespace
-
-std::uint64_t fork_generation() noexcept { return this_process().generation.load(std::memory_order_relaxed); }
-
+// A program may start with a standard stream closed. If a socket took that number, the program's output would go to the server.
 int above_standard_streams(int descriptor) noexcept {
     if (descriptor < 0 || descriptor > STDERR_FILENO) return descriptor;
     const int moved = ::fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
@@ -57,8 +51,12 @@ int above_standard_streams(int descriptor) noexcept {
     return moved;
 }
 
+}  // namespace
+
+std::uint64_t fork_generation() noexcept { return process::get().generation.load(std::memory_order_relaxed); }
+
 int open_socket(int family) {
-    auto& self = this_process();
+    auto& self = process::get();
     const std::lock_guard lock{self.mutex};
     const int descriptor = above_standard_streams(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (descriptor < 0) return descriptor;
@@ -72,10 +70,68 @@ int open_socket(int family) {
 }
 
 void close_socket(int descriptor) noexcept {
-    auto& self = this_process();
+    auto& self = process::get();
     const std::lock_guard lock{self.mutex};
     self.sockets.erase(descriptor);
     ::close(descriptor);
+}
+
+std::thread start_thread(std::function<void()> work) try {
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);  // the new thread inherits the mask
+    const auto restore = [](sigset_t* mask) { pthread_sigmask(SIG_SETMASK, mask, nullptr); };
+    const std::unique_ptr<sigset_t, decltype(restore)> at_scope_end{&before, restore};
+    return std::thread{std::move(work)};
+} catch (const std::system_error& failure) {
+    throw error(errc::no_resources, "starting a thread: " + failure.code().message());
+}
+
+void join_or_detach(std::thread& thread) {
+    if (thread.get_id() == std::this_thread::get_id()) thread.detach();
+    else if (thread.joinable()) thread.join();
+}
+
+bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcept {
+    for (auto now = clock::now();;) {
+        const std::chrono::nanoseconds left = std::clamp(deadline, now, now + std::chrono::hours{24}) - now;
+        const timespec limit{static_cast<time_t>(left.count() / std::nano::den),
+                             static_cast<long>(left.count() % std::nano::den)};
+        const int ready = ::ppoll(entries.data(), entries.size(), &limit, nullptr);
+        if (ready > 0 || (ready < 0 && errno != EINTR))
+            return true;  // the next call on the descriptor reports a failure
+        now = clock::now();
+        if (now >= deadline) return false;
+    }
+}
+
+interrupt::interrupt(const std::stop_token& stop, const std::stop_token& closing)
+    : descriptor_(above_standard_streams(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))) {
+    listener_.emplace(stop, closing, [this] { raise(); });
+}
+
+interrupt::~interrupt() {
+    listener_.reset();
+    if (descriptor_ >= 0) ::close(descriptor_);
+}
+
+void interrupt::raise() noexcept {
+    if (!raised_.exchange(true)) ::eventfd_write(descriptor_, 1);
+}
+
+// If raise() has set the flag but not yet written, it stays raised. Otherwise nothing would ever read that write.
+void interrupt::clear() noexcept {
+    eventfd_t count = 0;
+    if (raised_ && ::eventfd_read(descriptor_, &count) == 0) raised_ = false;
+}
+
+bool interrupt::wait_until(clock::time_point when, int other) const noexcept {
+    for (std::array entries{pollfd{other, POLLIN, 0}, pollfd{descriptor_, POLLIN, 0}}; !raised();) {
+        const auto until = descriptor_ >= 0 ? when : std::min(when, deadline_after(milliseconds{20}));
+        if (wait_for_any(entries, until)) return !raised();
+        if (until == when) break;
+    }
+    return false;
 }
 
 }  // namespace tranca::detail

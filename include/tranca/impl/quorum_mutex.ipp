@@ -1,12 +1,7 @@
 #include <tranca/quorum_mutex.hpp>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include <tranca/detail/caller.hpp>
-#include <tranca/detail/driver.hpp>
-#include <tranca/detail/failure.hpp>
-#include <tranca/detail/io_loop.hpp>
-#include <tranca/detail/local_queue.hpp>
 #include <tranca/detail/lock.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
 
@@ -17,7 +12,6 @@ namespace {
 using namespace detail;
 using namespace std::chrono_literals;
 
-constexpr milliseconds fence_life{900'000};
 constexpr unsigned max_doublings = 5;  // of the pause between two attempts
 
 // Ids of a stream as one number: 64 for each millisecond.
@@ -72,33 +66,22 @@ private:
 
 class quorum_lock final : public lock {
 public:
-    quorum_lock(std::vector<std::shared_ptr<connection_pool>> servers, key name, const quorum_options& options,
-                const lease_times& rules, milliseconds limit, const std::string& kind)
-        : fence_(options.fencing == fencing::on ? helper_key(name.bytes(), "fences") : std::string{}), limit_(limit) {
-        auto queue = local_queue::of(*servers.front(), name.bytes(), kind);
-        auto commands =
-            std::make_shared<mutex_protocol>(std::move(name), rules.ttl(), label_or_default(options.label), false);
-        context_ = std::make_shared<const lock_context>(lock_context{
-            .servers = std::move(servers), .commands = std::move(commands), .rules = rules, .queue = std::move(queue)});
-    }
+    quorum_lock(lock_context all, std::string kind, fencing fences, milliseconds limit)
+        : lock(std::move(all), std::move(kind)),
+          fence_(fences == fencing::on ? helper_key(context().name().bytes(), "fences") : ""),
+          limit_(limit) {}
 
-    [[nodiscard]] const lock_context& context() const noexcept override { return *context_; }
-
-    [[nodiscard]] acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        require_open(*context_);
-        co_await require_majority_rights(requester, deadline);
+    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
         std::vector<token> unconfirmed;
-        const acquire_function ask = [&] { return try_with_reconnect(requester, unconfirmed); };
+        const attempt_function one_attempt = [&] { return try_with_reconnect(requester, unconfirmed); };
         // Random, so that two clients that split the votes do not retry at the same time.
-        const auto pause = std::chrono::duration_cast<clock::duration>(500us * (1 + 3 * jitter_of(token::generate())));
-        const acquire_function wait = [&] {
-            return ask_repeatedly(requester, *context_, deadline, pause, ask, max_doublings);
-        };
-        co_return co_await acquire_in_turn(requester, *context_->queue, *context_, deadline, wait);
+        const auto interval =
+            std::chrono::duration_cast<clock::duration>(500us * (1 + 3 * jitter_of(token::generate())));
+        co_return co_await poll(requester, deadline, one_attempt, interval, max_doublings);
     }
 
 private:
-    // How the servers replied to an attempt. Some do after its end.
+    // How the servers replied to an attempt. Some replies arrive after the decision.
     struct votes {
         std::atomic<std::size_t> granted{0}, with_fence{0}, refused{0};
     };
@@ -108,50 +91,48 @@ private:
         for (bool is_first = true;; is_first = false) {
             const auto owner = token::generate();
             try {
+                co_await require_majority_rights(requester);
                 if (auto acquired = co_await try_once(requester, owner))
-                    co_return start_lease(context_, owner, std::move(*acquired));
+                    co_return start_lease(owner, std::move(*acquired));
                 if (requester.is_stopped()) co_return nullptr;
-                context_->queue->on_refusal();
+                context().queue().on_refusal();
                 for (const auto& each : std::exchange(unconfirmed, {}))
-                    release_later(*context_, each);
+                    release_later(context(), each);
                 co_return nullptr;
             } catch (const error& failure) {
                 if (requester.is_stopped()) co_return nullptr;
-                context_->queue->on_failure(failure);
+                context().queue().on_failure(failure);
                 if (failure.in_doubt()) unconfirmed.push_back(owner);
                 const bool was_stale =
-                    failure.reason() != errc::timeout && diagnose(failure.reason()).what == remedy::reconnect;
+                    failure.reason() != errc::timeout && remedy_for(failure.reason()) == remedy::reconnect;
                 if (!is_first || !was_stale) throw;
             }
         }
     }
 
     // Fails if no majority is left where the account may release and renew.
-    [[nodiscard]] task<bool> require_majority_rights(caller& requester, clock::time_point deadline) const {
-        const auto& commands = *context_->commands;
+    [[nodiscard]] task<std::monostate> require_majority_rights(caller& requester) const {
+        const auto& commands = *context().commands;
         const auto is_checked = [&](const auto& server) { return has_rights(*server, commands, server->where()); };
-        const auto checked = std::ranges::count_if(context_->servers, is_checked);
-        if (static_cast<std::size_t>(checked) >= context_->majority()) co_return true;
-        const reply_reader read = [lock = context_->commands](connection_pool& server, const auto& replies) {
-            read_rights(replies, server, *lock, server.where());
+        const auto checked = std::ranges::count_if(context().servers, is_checked);
+        if (static_cast<std::size_t>(checked) >= context().majority()) co_return {};
+        const reply_reader read = [rules = context().commands](connection_pool& server, const auto& replies) {
+            read_rights(replies, server, *rules, server.where());
             return 1;
         };
-        const auto question = rights_probe(commands);
-        const auto found = co_await ask_all(requester, question, read);
-        // Ignore temporary errors here: an acquire retries them until its deadline.
-        const bool must_report =
-            found.failure && (is_final(diagnose(found.failure->reason()).what) || clock::now() >= deadline);
-        if (must_report && !requester.is_stopped()) throw error(found.failure->reason(), found.failure->text());
-        co_return true;
+        const auto command = rights_probe(commands);
+        const auto found = co_await ask_all(requester, command, read);
+        if (found.failure) throw error(found.failure->reason(), found.failure->text());  // not in doubt
+        co_return {};
     }
 
     // One attempt. Whatever it leaves on a minority is released. Empty: taken, or stopped.
     [[nodiscard]] task<std::optional<granted>> try_once(caller& requester, token owner) const {
         const auto sent = clock::now();
         const auto number = fences_.next();
-        auto question = context_->commands->restore(owner);  // SET NX
+        auto command = context().commands->set_if_free(owner);
         if (!fence_.empty())
-            question.add("XADD", fence_, "MAXLEN", 0, id_text(number), "f", 1).add("PEXPIRE", fence_, fence_life);
+            command.add("XADD", fence_, "MAXLEN", 0, id_text(number), "f", 1).add("PEXPIRE", fence_, fence_life);
         const auto all = std::make_shared<votes>();
         const reply_reader read = [all](connection_pool&, const std::vector<reply>& replies) {
             const bool is_granted = replies.front().is_ok();
@@ -159,11 +140,11 @@ private:
             if (is_granted && (replies.size() == 1 || !replies[1].is_error())) ++all->with_fence;
             return is_granted ? 1 : 0;
         };
-        const auto found = co_await ask_all(requester, question, read);
+        const auto found = co_await ask_all(requester, command, read);
         const bool has_majority = !found.failure && found.value == 1;
-        const bool has_enough_replies = all->granted + all->refused >= context_->majority();
+        const bool has_enough_replies = all->granted + all->refused >= context().majority();
         auto failure = has_enough_replies || requester.is_stopped() ? std::nullopt : found.failure;
-        const bool needs_fence = has_majority && all->with_fence < context_->majority();
+        const bool needs_fence = has_majority && all->with_fence < context().majority();
         const auto count = static_cast<std::int64_t>(all->granted);
         auto fence = fence_.empty() ? 0 : fence_of(id_text(number));
         try {
@@ -172,17 +153,11 @@ private:
             fence = 0;
             failure = why;
         }
-        const bool is_in_time = clock::now() < context_->rules.safe_until(sent);
-        if (has_majority && is_in_time && (fence != 0 || fence_.empty())) {
-            context_->pool().remember_reached();
+        const bool is_in_time = clock::now() < context().rules.safe_until(sent);
+        if (has_majority && is_in_time && (fence != 0 || fence_.empty()))
             co_return granted{{.fence = fence}, sent, count};
-        }
-        release_later(*context_, owner);
-        if (has_majority && !is_in_time)
-            throw error(
-                errc::timeout,
-                fmt::format("cannot acquire \"{}\": too little of the ttl of {} ms was left when the replies came",
-                            context_->name().printable(), context_->rules.ttl().count()));
+        release_later(context(), owner);
+        if (has_majority && !is_in_time) throw context().rules.late_grant(clock::now() - sent);
         if (failure) throw *failure;
         co_return std::nullopt;
     }
@@ -210,15 +185,13 @@ private:
     }
 
     // Returns as soon as a majority has decided, on a stop request, or after the time limit.
-    [[nodiscard]] task<lock_result> ask_all(caller& requester, const request& question,
-                                            const reply_reader& read) const {
-        const auto make = [question](const lease_commands&, script_form) { return question; };
-        return run_by_io_thread(requester, *context_, make, deadline_after(limit_), clock::time_point::min(), read);
+    [[nodiscard]] task<lock_result> ask_all(caller& requester, const request& command, const reply_reader& read) const {
+        const auto make = [&](const lease_commands&) { return command; };
+        return run_by_io_thread(requester, context(), make, deadline_after(limit_), clock::time_point::min(), read);
     }
 
     std::string fence_;  // its key; empty: none is wanted
     milliseconds limit_;
-    std::shared_ptr<const lock_context> context_;
     mutable fence_proposer fences_;
 };
 
@@ -266,8 +239,11 @@ std::shared_ptr<const lock> make(const quorum_mutex::clients& masters, std::stri
     const auto kind = fmt::format("|quorum|{}|{}|{}|{}|{}|{}|{}", fmt::join(known, " "), rules.ttl().count(),
                                   usable_time.count(), rules.renew_every().count(), options.lease.max_hold.count(),
                                   static_cast<int>(options.fencing), options.label);
-    return std::make_shared<quorum_lock>(std::move(servers), main_key_for(options.prefix, name), options, rules, limit,
-                                         kind);
+    // Without fencing: quorum_lock proposes the fences itself.
+    const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
+                                                           label_or_default(options.label), fencing::off);
+    return std::make_shared<quorum_lock>(lock_context{servers, commands, rules, {}, sharing::one_asks}, kind,
+                                         options.fencing, limit);
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include <tranca/detail/failure.hpp>
 #include <tranca/detail/lease.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
 
@@ -13,13 +12,11 @@ namespace {
 // The server does nothing else while it renews them.
 constexpr std::size_t max_at_once = 100;
 
-using submitter = std::function<void(submission)>;
-
 // One lease and the results of its servers.
 struct extension {
     std::shared_ptr<lease> held;
     clock::time_point sent;
-    tally votes{.servers = held->context().servers.size(), .needed = held->context().needed()};
+    tally votes = held->context().new_tally();
     std::vector<std::size_t> servers_without_key{};
     bool is_decided = false;
 
@@ -29,7 +26,7 @@ struct extension {
         is_decided = true;
         const auto& lock = held->context();
         if (!result) held->on_extension_failed(*votes.failure);
-        else if (!held->on_extension(*result, sent)) io_loop::of(lock.pool()).notify_loss(held);
+        else if (!held->on_extension(*result, sent)) lock.pool().io().notify_loss(held);
         else if (*result == 1) lock.pool().report(event::kind::renewed, lock.name(), {}, {}, held->begun());
     }
 };
@@ -53,65 +50,58 @@ clock::time_point time_limit(const part& one) {
     return std::min(most, sent + (one.held().safe_until() - sent) / 2);
 }
 
-request question(const group& some, script_form form) {
+request request_for(const group& some) {
     const auto& first = some.front().held();
     if (some.size() == 1)
-        return some.front().commands().extend(first.owner(), first.acquired(), first.context().rules.ttl(), form);
+        return some.front().commands().extend(first.owner(), first.acquired(), first.context().rules.ttl());
     std::vector<std::string_view> locks;
     std::vector<std::string_view> owners;
     for (const auto& one : some) {
         locks.push_back(one.held().context().name().bytes());
         owners.push_back(one.held().owner().text());
     }
-    return call_script(scripts::extend_mutex, form, locks, first.context().rules.ttl(), owners);
+    return scripts::extend_mutex.call(locks, first.context().rules.ttl(), owners);
 }
 
 // Sets the lock again on quorum servers that lost their data, once a majority has confirmed it.
-void restore(extension& renewed, const submitter& submit) {
+void restore(extension& renewed) {
     const auto& held = *renewed.held;
     const auto& lock = held.context();
     if (renewed.votes.done < lock.majority() || !held.held()) return;
     for (const auto server : std::exchange(renewed.servers_without_key, {}))
-        if (auto again = lock.commands->restore(held.owner()); again.size() > 0)
-            submit({lock.servers[server], std::string{lock.name().bytes()}, std::move(again), held.safe_until(),
-                    [](const call_result&) {}});
+        if (auto again = lock.commands->set_if_free(held.owner()); again.size() > 0)
+            lock.pool().io().enqueue({lock.servers[server], std::string{lock.name().bytes()}, std::move(again),
+                                      held.safe_until(), [](const call_result&) {}});
 }
 
-void send_extension(const group& some, script_form form, const submitter& submit);
+void send_extension(const group& some);
 
-void on_reply(const group& some, script_form form, const submitter& submit, const call_result& received) {
+void on_reply(const group& some, const call_result& received) {
     const auto failure = failure_in(received);
-    const auto help = failure ? diagnose(failure->reason()).what : remedy::give_up;
-    if (failure && help == remedy::send_script && form == script_form::by_hash)
-        return send_extension(some, script_form::by_text, submit);
-    if (failure && help == remedy::give_up && some.size() > 1) {  // one of them may be the reason
-        for (const auto& one : some)
-            send_extension({one}, form, submit);
-        return;
-    }
     for (std::size_t i = 0; i < some.size(); ++i) {
         auto& all = *some[i].all;
-        if (failure && failure->reason() != errc::wrong_type) {
+        if (!failure) {
+            const auto& results = std::get<std::vector<reply>>(received).front();
+            const auto result = some.size() > 1 ? results[i].integer() : result_of(results);
+            all.votes.add(result);
+            if (result == 0) all.servers_without_key.push_back(some[i].server);
+        } else if (some.size() > 1 && is_final(failure->reason())) {
+            send_extension({some[i]});  // alone: another lock of the group may be the reason
+        } else {
             all.votes.add(*failure);
-            all.decide();
-            continue;
         }
-        const auto& replies = std::get<std::vector<reply>>(received);
-        const auto result = failure           ? -1  // the key has another type
-                            : some.size() > 1 ? replies.front()[i].integer()
-                                              : result_of(replies.front());
-        all.votes.add(result);
-        if (result == 0) all.servers_without_key.push_back(some[i].server);
         all.decide();
-        restore(all, submit);
+        restore(all);
     }
 }
 
-void send_extension(const group& some, script_form form, const submitter& submit) {
+void send_extension(const group& some) {
     const auto& first = some.front();
+    const auto& lock = first.held().context();
     const auto until = time_limit(*std::ranges::min_element(some, {}, time_limit));
-    submit({first.held().context().servers[first.server], std::string{first.commands().name().bytes()},
-            question(some, form), until, [=](const call_result& received) { on_reply(some, form, submit, received); }});
+    lock.pool().io().enqueue({lock.servers[first.server], std::string{first.commands().name().bytes()},
+                              request_for(some), until,
+                              [some](const call_result& received) { on_reply(some, received); }});
 }
 
 // Not a lease that ends soon: its short time limit would apply to the others.
@@ -123,7 +113,7 @@ bool can_share(const part& one) {
 
 }  // namespace
 
-void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now, const submitter& submit) {
+void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now) {
     std::map<std::pair<const connection_pool*, milliseconds>, group> groups;
     for (const auto& held : due) {
         const auto all = std::make_shared<extension>(extension{.held = held, .sent = now});
@@ -131,16 +121,16 @@ void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now
         for (std::size_t i = 0; i < lock.servers.size(); ++i) {
             const part one{all, i};
             if (!can_share(one)) {
-                send_extension({one}, script_form::by_hash, submit);
+                send_extension({one});
                 continue;
             }
             auto& others = groups[{lock.servers[i].get(), lock.rules.ttl()}];
             others.push_back(one);
-            if (others.size() == max_at_once) send_extension(std::exchange(others, {}), script_form::by_hash, submit);
+            if (others.size() == max_at_once) send_extension(std::exchange(others, {}));
         }
     }
     for (const auto& [server, some] : groups)
-        if (!some.empty()) send_extension(some, script_form::by_hash, submit);
+        if (!some.empty()) send_extension(some);
 }
 
 }  // namespace tranca::detail

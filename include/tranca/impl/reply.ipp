@@ -1,11 +1,12 @@
-// Replies, and how they are received.
+// Replies and their parser: the only file that uses hiredis.
 
-#include <tranca/detail/reply_stream.hpp>
+#include <tranca/detail/connection.hpp>
 
-#include <array>
-#include <new>
+#include <hiredis/hiredis.h>
 
-#include <tranca/error.hpp>
+#if HIREDIS_MAJOR == 0 && (HIREDIS_MINOR < 14 || (HIREDIS_MINOR == 14 && HIREDIS_PATCH < 1))
+#error "tranca needs hiredis 0.14.1 or newer (Debian: libhiredis-dev)"
+#endif
 
 namespace tranca {
 
@@ -63,15 +64,12 @@ reply_view reply_view::operator[](std::size_t index) const {
 void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
 
 reply reply::parse(std::string_view bytes) {
-    const auto reader = detail::make_reader();
-    void* found = nullptr;
-    if (::redisReaderFeed(reader.get(), bytes.data(), bytes.size()) != REDIS_OK ||
-        ::redisReaderGetReply(reader.get(), &found) != REDIS_OK)
-        throw error(errc::protocol, std::string{"decoding a reply: "} + reader->errstr);
-    if (found == nullptr) throw error(errc::protocol, "decoding a reply: it is not complete");
-    reply whole{static_cast<redisReply*>(found)};
-    if (reader->pos != reader->len) throw error(errc::protocol, "decoding a reply: bytes follow it");
-    return whole;
+    detail::reply_parser parser;
+    parser.feed(bytes);
+    auto found = parser.next();
+    if (!found) throw error(errc::protocol, "decoding a reply: it is not complete");
+    if (parser.has_bytes()) throw error(errc::protocol, "decoding a reply: bytes follow it");
+    return std::move(*found);
 }
 
 }  // namespace tranca
@@ -82,12 +80,12 @@ namespace {
 
 constexpr std::size_t max_elements = std::size_t{1} << 24U;
 constexpr int deepest_array = 32;
-constexpr std::size_t longest_reply = std::size_t{1} << 30U;  // twice the longest string of Redis
 
-// What hiredis makes arrays with.
+// The array constructor of hiredis.
 decltype(redisReplyObjectFunctions::createArray) make_array = nullptr;
 
-// The type of the count depends on the version of hiredis.
+// hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these limits a faulty
+// server could exhaust the memory or the stack. The type of the count depends on the version of hiredis.
 template <class Count>
 void* make_bounded_array(const redisReadTask* task, Count elements) {
     int depth = 0;
@@ -101,70 +99,33 @@ void* make_bounded_array(const redisReadTask* task, Count elements) {
 
 }  // namespace
 
-hiredis_reader make_reader() {
-    hiredis_reader reader{::redisReaderCreate()};
-    if (!reader) throw std::bad_alloc{};
-    static auto bounded = [usual = *reader->fn]() mutable {
+reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree) {
+    if (!reader_) throw std::bad_alloc{};
+    static auto bounded = [usual = *reader_->fn]() mutable {
         make_array = usual.createArray;
         usual.createArray = &make_bounded_array;
         return usual;
     }();
-    reader->fn = &bounded;
-    return reader;
+    reader_->fn = &bounded;
 }
 
-reply_stream::reply_stream(const endpoint& where, clock::time_point deadline)
-    : socket_(where, deadline), reader_(make_reader()) {
-    if (where.kind == endpoint::transport::tls) tls_.emplace(socket_, where, deadline);
-}
-
-void reply_stream::send(std::string_view bytes, clock::time_point deadline, std::size_t& sent) {
-    if (tls_) tls_->send_all(bytes, deadline, sent);
-    else socket_.send_all(bytes, deadline, sent);
-}
-
-reply reply_stream::receive(clock::time_point deadline) {
-    for (bool is_over = false;;) {
-        if (auto found = parse()) return std::move(*found);
-        // A server may send faster than we read, and never come to an end.
-        if (is_over) throw error(errc::timeout, "the reply did not end in time");
-        is_over = clock::now() >= deadline;
-        if (!read_more(deadline)) throw error(errc::timeout, "no reply in time");
-    }
-}
-
-std::optional<reply> reply_stream::receive_now() {
-    if (auto found = parse()) return found;
-    return read_more(clock::now()) ? parse() : std::nullopt;
-}
-
-std::optional<reply> reply_stream::parse() {
-    for (;;) {
-        void* found = nullptr;
-        if (::redisReaderGetReply(reader_.get(), &found) != REDIS_OK)
-            throw error(errc::protocol, std::string{"not a Redis reply: "} + reader_->errstr);
-        if (found == nullptr && unfinished_ > longest_reply) throw error(errc::protocol, "a reply without an end");
-        if (found == nullptr) return std::nullopt;
-        unfinished_ = 0;
-        auto* const raw = static_cast<redisReply*>(found);
-        reply whole{raw};
-#ifdef REDIS_REPLY_PUSH
-        if (raw->type == REDIS_REPLY_PUSH) continue;  // a message between the replies; nobody here asked for any
-#endif
-        return whole;
-    }
-}
-
-// False: the time is over.
-bool reply_stream::read_more(clock::time_point deadline) {
-    std::array<char, 16 * 1024> buffer;
-    std::string decrypted;
-    std::string_view bytes;
-    if (!tls_) bytes = {buffer.data(), socket_.receive(buffer, deadline)};
-    else if (tls_->receive(decrypted, deadline)) bytes = decrypted;
+void reply_parser::feed(std::string_view bytes) {
     if (::redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK) throw std::bad_alloc{};
     unfinished_ += bytes.size();
-    return !bytes.empty();
+}
+
+bool reply_parser::has_bytes() const noexcept { return reader_->pos < reader_->len; }
+
+std::optional<reply> reply_parser::next() {
+    void* found = nullptr;
+    if (::redisReaderGetReply(reader_.get(), &found) != REDIS_OK)
+        throw error(errc::protocol, std::string{"not a Redis reply: "} + reader_->errstr);
+    if (found == nullptr) return std::nullopt;
+    unfinished_ = 0;
+#ifdef REDIS_REPLY_PUSH
+    was_push_ = static_cast<redisReply*>(found)->type == REDIS_REPLY_PUSH;
+#endif
+    return reply{static_cast<redisReply*>(found)};
 }
 
 }  // namespace tranca::detail

@@ -1,13 +1,20 @@
-#include <tranca/request.hpp>
+#include <tranca/detail/script.hpp>
 
-#include <initializer_list>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include <tranca/detail/text.hpp>
+
 namespace tranca {
 
 namespace {
+
+void append_header(std::string& bytes, char kind, std::size_t count) {
+    std::array<char, 24> header{kind};
+    auto* const end = std::to_chars(&header[1], &header[22], count).ptr;
+    bytes.append(header.data(), static_cast<std::size_t>(std::copy_n("\r\n", 2, end) - header.data()));
+}
 
 std::size_t take_number(std::string_view& bytes) {
     std::size_t number = 0;
@@ -48,33 +55,28 @@ std::string_view key_of(const std::vector<std::string_view>& arguments) {
 
 }  // namespace
 
-request request::each_after(const request& other) const {
-    request mixed;
-    std::string_view rest = bytes_;
-    while (!rest.empty()) {
-        const auto before = rest;
-        take_command(rest);
-        mixed.add_request(other);
-        mixed.bytes_ += before.substr(0, before.size() - rest.size());
-        ++mixed.size_;
-    }
-    return mixed;
+void request::begin_command(std::size_t arguments) {
+    if (size_++ == 0) bytes_.reserve(400);  // enough for the usual requests of all locks
+    append_header(bytes_, '*', arguments);
 }
 
-std::string_view request::first_key() const {
-    std::string_view rest = bytes_;
-    return rest.empty() ? std::string_view{} : key_of(take_command(rest));
+void request::append(std::string_view text) {
+    append_header(bytes_, '$', text.size());
+    bytes_.append(text).append("\r\n", 2);
 }
 
-bool request::changes_connection() const {
-    if (size_ == 0) return false;
-    std::string_view rest = bytes_;
-    const auto arguments = take_command(rest);
-    if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
-        return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
-    return is_one_of(arguments.front(),
-                     {"SELECT", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE",
-                      "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"});
+request& request::add_all(std::span<const std::string_view> arguments) {
+    if (arguments.empty()) throw error(errc::invalid_argument, "a command needs at least its name");
+    begin_command(arguments.size());
+    for (const auto argument : arguments)
+        append(argument);
+    return *this;
+}
+
+request& request::add_request(const request& other) {
+    bytes_ += other.bytes_;
+    size_ += other.size_;
+    return *this;
 }
 
 std::string request::describe(std::size_t index) const {
@@ -87,6 +89,38 @@ std::string request::describe(std::size_t index) const {
     const auto name = detail::printable(arguments.front(), 30);
     const auto key = key_of(arguments);
     return key.empty() ? name : fmt::format("{} \"{}\"", name, detail::printable(key));
+}
+
+request detail::script::with_text(const request& call) {
+    if (!is_called_by(call)) return call;
+    auto rest = call.bytes();
+    auto arguments = take_command(rest);
+    arguments[0] = "EVAL";
+    arguments[1] = call.script_->text;
+    return request{}.add_all(arguments);
+}
+
+request detail::with_asking(const request& commands) {
+    request all;
+    for (auto rest = commands.bytes(); !rest.empty();)
+        all.add("ASKING").add_all(take_command(rest));
+    return all;
+}
+
+std::string_view detail::first_key(const request& commands) {
+    auto rest = commands.bytes();
+    return rest.empty() ? std::string_view{} : key_of(take_command(rest));
+}
+
+bool detail::changes_connection(const request& commands) {
+    if (commands.size() == 0) return false;
+    auto rest = commands.bytes();
+    const auto arguments = take_command(rest);
+    if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
+        return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
+    return is_one_of(arguments.front(),
+                     {"SELECT", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE",
+                      "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"});
 }
 
 }  // namespace tranca

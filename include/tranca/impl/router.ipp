@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/failure.hpp>
-#include <tranca/detail/parsing.hpp>
-
 namespace tranca::detail {
 
 namespace {
@@ -23,7 +20,6 @@ class router::search {
 public:
     search(router& owner, clock::time_point until) noexcept : owner_(owner), where_(owner.where_), until_(until) {}
     search(const search&) = delete;
-    search& operator=(const search&) = delete;
     ~search() {
         const std::lock_guard lock{owner_.mutex_};
         owner_.is_searching_ = false;
@@ -43,7 +39,7 @@ public:
         return !owner_.is_current_;
     }
 
-    /// Finds an answer for all threads. By Sentinel returns a connection to the master.
+    /// Finds a slot map for all threads. By Sentinel returns a connection to the master.
     [[nodiscard]] std::optional<connection> run() {
         try {
             return ask_in_turn();
@@ -55,7 +51,7 @@ public:
                 owner_.failure_ = failure;
                 owner_.ended_ = clock::now();
             }
-            if (!owner_.has_answer()) throw;
+            if (!owner_.has_usable_map()) throw;
             return std::nullopt;
         }
     }
@@ -94,6 +90,7 @@ private:
         auto& redis = owner_.source_;
         try {
             if (!redis || redis->stale() || address_of(redis->where()) != source) redis.emplace(where, deadline);
+            redis->mode.allows_long_replies = is_cluster();
             auto map = is_cluster() ? slot_map::read(redis->command(request{"CLUSTER", "SLOTS"}, deadline), source)
                                     : master_named_by(*redis, deadline);
             if (!map.empty()) return map;
@@ -111,11 +108,11 @@ private:
 
     [[nodiscard]] slot_map master_named_by(connection& sentinel, clock::time_point deadline) const {
         const request question{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", where_.master_name};
-        const auto answer = sentinel.command(question, deadline);
-        if (answer.is_nil()) return {};
-        const auto port = whole_number<std::uint16_t>(answer[1].text());
+        const auto received = sentinel.command(question, deadline);
+        if (received.is_nil()) return {};
+        const auto port = whole_number<std::uint16_t>(received[1].text());
         if (!port) throw error(errc::protocol, "a sentinel names no port");
-        const address named{std::string{answer[0].text()}, *port};
+        const address named{std::string{received[0].text()}, *port};
         where_.at(named).validate();
         return slot_map{named};
     }
@@ -156,10 +153,7 @@ private:
     }
 
     void add_failure(errc reason, std::string_view text) {
-        const bool is_about_account = reason == errc::authentication || reason == errc::no_permission;
-        const bool is_refusal =
-            is_cluster() ? !may_differ_elsewhere(reason) : is_about_account || reason == errc::unknown_master;
-        if (is_refusal) {
+        if (is_cluster() ? !may_differ_elsewhere(reason) : is_rejection(reason)) {
             refusal_ = reason;
             ++refusals_;
         }
@@ -186,7 +180,7 @@ router::router(const endpoint& where) : where_(where), sources_(where.seeds) {
 router::route router::find(unsigned slot, clock::time_point until) {
     auto redis = refresh(until);
     const std::lock_guard lock{mutex_};
-    if (failure_ && !has_answer()) throw *failure_;
+    if (failure_ && !has_usable_map()) throw *failure_;
     if (const auto* const server = map_.master_of(slot)) return {*server, std::move(redis)};
     is_current_ = false;
     throw error(errc::cluster_down, fmt::format("no node of {} serves slot {}", where_.printable(), slot));
@@ -195,7 +189,7 @@ router::route router::find(unsigned slot, clock::time_point until) {
 std::vector<endpoint::address> router::masters() {
     static_cast<void>(refresh(clock::time_point::max()));
     const std::lock_guard lock{mutex_};
-    if (failure_ && !has_answer()) throw *failure_;
+    if (failure_ && !has_usable_map()) throw *failure_;
     return map_.masters();
 }
 
@@ -215,12 +209,12 @@ bool router::is_check_due() const noexcept {
     return is_current_ && is_due();
 }
 
-// Searches if this is due and no other thread does. Waits for the other one if there is no answer to use meanwhile.
+// Searches if this is due and no other thread does. Waits for the other one if there is no slot map to use meanwhile.
 std::optional<connection> router::refresh(clock::time_point until) {
     std::unique_lock lock{mutex_};
     if (!is_due()) return std::nullopt;
     const auto limit = std::min(until, deadline_after(std::chrono::hours{1}));  // max() is more than a wait can count
-    if (!search_ended_.wait_until(lock, limit, [&] { return !is_searching_ || has_answer(); }))
+    if (!search_ended_.wait_until(lock, limit, [&] { return !is_searching_ || has_usable_map(); }))
         throw error(errc::connect_failed,
                     fmt::format("cannot find the servers of {}: no reply in time", where_.printable()));
     if (is_searching_ || !is_due()) return std::nullopt;
@@ -233,14 +227,14 @@ std::optional<connection> router::refresh(clock::time_point until) {
     return one.run();
 }
 
-// Call this and has_answer() with `mutex_` locked.
+// Call this and has_usable_map() with `mutex_` locked.
 bool router::is_due() const noexcept {
     const auto now = clock::now();
     return is_current_ ? now >= next_check_ : now >= ended_ + pause_between_searches;
 }
 
 // A suspect slot map of a Cluster is still of use: most nodes work, and a wrong one replies with MOVED.
-bool router::has_answer() const noexcept {
+bool router::has_usable_map() const noexcept {
     return !map_.empty() && (is_current_ || where_.servers == endpoint::deployment::cluster);
 }
 

@@ -4,9 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/parsing.hpp>
-#include <tranca/error.hpp>
-
 namespace tranca::detail {
 
 namespace {
@@ -42,10 +39,10 @@ void add_once(std::vector<endpoint::address>& all, endpoint::address one) {
 
 }  // namespace
 
-slot_map slot_map::read(const reply_view& answer, const address& asked) {
+slot_map slot_map::read(const reply_view& received, const address& asked) {
     slot_map made;
-    for (std::size_t i = 0; i < answer.size(); ++i)
-        made.read_range(answer[i], asked);
+    for (std::size_t i = 0; i < received.size(); ++i)
+        made.read_range(received[i], asked);
     return made;
 }
 

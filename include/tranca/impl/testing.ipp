@@ -9,7 +9,6 @@
 #include <cstdlib>
 #include <stdexcept>
 
-#include <tranca/detail/caller.hpp>
 #include <tranca/detail/lock.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
 
@@ -23,17 +22,6 @@ struct fake_lock::memory {
     std::weak_ptr<detail::lease> holder;
 
     static error silence() { return {errc::timeout, "no reply from the fake server", effect::in_doubt}; }
-
-    std::shared_ptr<detail::lease> attempt(const std::shared_ptr<const detail::lock_context>& context) {
-        const std::lock_guard guard{mutex};
-        if (now == state::silent) throw silence();
-        const auto other = holder.lock();
-        if (now == state::taken || (other && other->held())) return nullptr;
-        auto held = std::make_shared<detail::lease>(context, detail::token::generate(),
-                                                    detail::granted{{.fence = ++fence}, clock::now()});
-        holder = held;
-        return held;
-    }
 
     detail::lock_result reply_to_holder() {
         const std::lock_guard guard{mutex};
@@ -55,26 +43,34 @@ struct fake_lock::memory {
 class fake_lock::lock final : public detail::lock {
 public:
     explicit lock(const std::shared_ptr<memory>& shared)
-        : memory_(shared),
-          context_(std::make_shared<const detail::lock_context>(detail::lock_context{
-              .servers = {std::make_shared<detail::connection_pool>(endpoint{}, client_options{})},
-              .commands = std::make_shared<detail::mutex_protocol>(key{"fake"}, milliseconds{0}, "", true),
-              .rules = detail::lease_times::endless(),
-              .stand_in = [shared] { return shared->reply_to_holder(); }})) {}
+        : detail::lock(
+              {.servers = {std::make_shared<detail::connection_pool>(endpoint{}, client_options{})},
+               .commands = std::make_shared<detail::mutex_protocol>(key{"fake"}, milliseconds{0}, "", fencing::on),
+               .rules = detail::lease_times::endless(),
+               .fake_server = [shared] { return shared->reply_to_holder(); }}),
+          memory_(shared) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
         for (;;) {
-            if (auto held = memory_->attempt(context_)) co_return held;
+            if (auto held = try_once()) co_return held;
             const auto now = clock::now();
             if (now >= deadline || requester.is_stopped()) co_return nullptr;
             co_await requester.wait_until(std::min(deadline, now + milliseconds{1}));
         }
     }
-    [[nodiscard]] const detail::lock_context& context() const noexcept override { return *context_; }
 
 private:
+    std::shared_ptr<detail::lease> try_once() const {
+        const std::lock_guard guard{memory_->mutex};
+        if (memory_->now == state::silent) throw memory::silence();
+        const auto other = memory_->holder.lock();
+        if (memory_->now == state::taken || (other && other->held())) return nullptr;
+        auto held = start_lease(detail::token::generate(), {{.fence = ++memory_->fence}, clock::now()});
+        memory_->holder = held;
+        return held;
+    }
+
     std::shared_ptr<memory> memory_;
-    std::shared_ptr<const detail::lock_context> context_;
 };
 
 fake_lock::fake_lock() : fake_lock(std::make_shared<memory>()) {}

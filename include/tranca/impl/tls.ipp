@@ -1,6 +1,4 @@
-#include <tranca/detail/socket.hpp>
-
-#include <tranca/error.hpp>
+#include <tranca/detail/stream.hpp>
 
 #ifdef TRANCA_WITH_TLS
 
@@ -63,7 +61,7 @@ bool is_address(const std::string& host) {
     return ::inet_pton(AF_INET, host.c_str(), &buffer) == 1 || ::inet_pton(AF_INET6, host.c_str(), &buffer) == 1;
 }
 
-// SNI tells the server which name we mean; the check below holds it to that name. A name that OpenSSL refuses would not be checked.
+// Sends the name by SNI, and requires it in the certificate. If OpenSSL refused the name, it would check none.
 void expect_name(SSL* session, const endpoint& where) {
     const auto& name = where.tls.server_name.empty() ? where.host : where.tls.server_name;
     auto* const rules = ::SSL_get0_param(session);
@@ -85,93 +83,89 @@ ssl_session session_for(const endpoint& where) {
     return session;
 }
 
+// OpenSSL works in memory; the base class sends and receives.
+class tls_stream final : public stream {
+public:
+    tls_stream(const endpoint& where, clock::time_point deadline)
+        : stream(where, deadline), session_(session_for(where)) {
+        ::SSL_set_bio(session_.get(), ::BIO_new(::BIO_s_mem()), ::BIO_new(::BIO_s_mem()));
+        std::array<char, 4096> buffer;
+        for (bool is_done = false; !is_done;) {
+            ::ERR_clear_error();
+            const int outcome = ::SSL_connect(session_.get());
+            is_done = outcome == 1;
+            const bool is_refused = !is_done && ::SSL_get_error(session_.get(), outcome) != SSL_ERROR_WANT_READ;
+            const auto reason = is_refused ? openssl_reason() : std::string{};
+            bool is_in_time = true;
+            try {
+                send_pending(deadline);  // also the alert that says why we refuse
+                if (!is_done && !is_refused) is_in_time = clock::now() < deadline && receive_more(buffer, deadline);
+            } catch (const error& failure) {
+                if (!is_refused) refuse_tls(where, failure.text(), errc::connect_failed);
+            }
+            if (!is_in_time) refuse_tls(where, "no reply in time", errc::connect_failed);
+            if (!is_refused) continue;
+            const auto result = ::SSL_get_verify_result(session_.get());
+            if (result == X509_V_OK) refuse_tls(where, reason);
+            refuse_tls(where, fmt::format("the server's certificate: {}", ::X509_verify_cert_error_string(result)));
+        }
+    }
+
+    void send(std::string_view bytes, clock::time_point deadline) override {
+        ::ERR_clear_error();
+        if (::SSL_write(session_.get(), bytes.data(), static_cast<int>(bytes.size())) <= 0)
+            throw error(errc::connection_lost, openssl_reason());
+        send_pending(deadline);
+    }
+
+    // Returns all that has arrived: poll() would not report bytes that stay inside OpenSSL.
+    std::string_view receive(std::span<char> buffer, clock::time_point deadline) override {
+        decrypted_.clear();
+        for (bool is_over = false;;) {  // a server may send records without data for ever
+            ::ERR_clear_error();
+            int count = 0;
+            while ((count = ::SSL_read(session_.get(), buffer.data(), static_cast<int>(buffer.size()))) > 0)
+                decrypted_.append(buffer.data(), static_cast<std::size_t>(count));
+            if (!decrypted_.empty()) return decrypted_;
+            const int wanted = ::SSL_get_error(session_.get(), count);
+            if (wanted == SSL_ERROR_ZERO_RETURN) throw error(errc::connection_lost, "the server closed the connection");
+            if (wanted != SSL_ERROR_WANT_READ) throw error(errc::connection_lost, openssl_reason());
+            send_pending(deadline);  // TLS may have to write in order to read
+            if (std::exchange(is_over, clock::now() >= deadline) || !receive_more(buffer, deadline)) return {};
+        }
+    }
+
+private:
+    void send_pending(clock::time_point deadline) {
+        auto* const pending = ::SSL_get_wbio(session_.get());
+        char* start = nullptr;
+        const auto size = ::BIO_get_mem_data(pending, &start);
+        stream::send({start, static_cast<std::size_t>(size)}, deadline);
+        static_cast<void>(BIO_reset(pending));
+    }
+
+    bool receive_more(std::span<char> buffer, clock::time_point deadline) {
+        const auto bytes = stream::receive(buffer, deadline);
+        return !bytes.empty() &&
+               ::BIO_write(::SSL_get_rbio(session_.get()), bytes.data(), static_cast<int>(bytes.size())) > 0;
+    }
+
+    ssl_session session_;
+    std::string decrypted_;
+};
+
 }  // namespace
 
-tls_session::tls_session(stream_socket& socket, const endpoint& where, clock::time_point deadline)
-    : socket_(socket), session_(session_for(where).release(), &::SSL_free) {
-    ::SSL_set_bio(session_.get(), ::BIO_new(::BIO_s_mem()), ::BIO_new(::BIO_s_mem()));
-    for (bool is_done = false; !is_done;) {
-        ::ERR_clear_error();
-        const int outcome = ::SSL_connect(session_.get());
-        is_done = outcome == 1;
-        const bool is_refused = !is_done && ::SSL_get_error(session_.get(), outcome) != SSL_ERROR_WANT_READ;
-        const auto reason = is_refused ? openssl_reason() : std::string{};
-        bool is_in_time = true;
-        try {
-            send_pending(deadline);  // also the alert that says why we refuse
-            if (!is_done && !is_refused) is_in_time = clock::now() < deadline && receive_more(deadline);
-        } catch (const error& failure) {
-            if (!is_refused) refuse_tls(where, failure.text(), errc::connect_failed);
-        }
-        if (!is_in_time) refuse_tls(where, "no reply in time", errc::connect_failed);
-        if (!is_refused) continue;
-        const auto verdict = ::SSL_get_verify_result(session_.get());
-        if (verdict == X509_V_OK) refuse_tls(where, reason);
-        refuse_tls(where, fmt::format("the server's certificate: {}", ::X509_verify_cert_error_string(verdict)));
-    }
-}
-
-void tls_session::send_all(std::string_view bytes, clock::time_point deadline, std::size_t& sent) {
-    ::ERR_clear_error();
-    sent = 0;
-    if (::SSL_write(session_.get(), bytes.data(), static_cast<int>(bytes.size())) <= 0)
-        throw error(errc::connection_lost, openssl_reason());
-    sent = 1;  // whatever happens, some of it may be on its way
-    send_pending(deadline);
-    sent = bytes.size();
-}
-
-bool tls_session::receive(std::string& bytes, clock::time_point deadline) {
-    const auto before = bytes.size();
-    bool is_over = false;  // a server may send for ever what is no data
-    for (std::array<char, 16 * 1024> buffer;;) {
-        ::ERR_clear_error();
-        const int count = ::SSL_read(session_.get(), buffer.data(), static_cast<int>(buffer.size()));
-        if (count > 0) {
-            bytes.append(buffer.data(), static_cast<std::size_t>(count));
-            continue;
-        }
-        if (bytes.size() > before) return true;
-        const int wanted = ::SSL_get_error(session_.get(), count);
-        if (wanted == SSL_ERROR_ZERO_RETURN) throw error(errc::connection_lost, "the server closed the connection");
-        if (wanted != SSL_ERROR_WANT_READ) throw error(errc::connection_lost, openssl_reason());
-        send_pending(deadline);  // TLS may have to write in order to read
-        if (std::exchange(is_over, clock::now() >= deadline) || !receive_more(deadline)) return false;
-    }
-}
-
-void tls_session::send_pending(clock::time_point deadline) {
-    auto* const pending = ::SSL_get_wbio(session_.get());
-    char* start = nullptr;
-    const auto size = ::BIO_get_mem_data(pending, &start);
-    const std::string bytes{start, static_cast<std::size_t>(size)};
-    static_cast<void>(BIO_reset(pending));
-    std::size_t sent = 0;
-    socket_.send_all(bytes, deadline, sent);
-}
-
-bool tls_session::receive_more(clock::time_point deadline) {
-    std::array<char, 16 * 1024> buffer;
-    const auto size = socket_.receive(buffer, deadline);
-    if (size > 0) ::BIO_write(::SSL_get_rbio(session_.get()), buffer.data(), static_cast<int>(size));
-    return size > 0;
+std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline) {
+    return std::make_unique<tls_stream>(where, deadline);
 }
 
 }  // namespace tranca::detail
 
 #else
 
-namespace tranca::detail {
-
-tls_session::tls_session(stream_socket& socket, const endpoint& where, clock::time_point)
-    : socket_(socket), session_(nullptr, nullptr) {
-    throw error(errc::tls_failed,
-                fmt::format("starting TLS with {}: this build of tranca has no TLS", where.printable()));
+auto tranca::detail::open_tls_stream(const endpoint& where, clock::time_point) -> std::unique_ptr<stream> {
+    throw error(errc::tls_failed, "starting TLS with " + where.printable() + ": this build of tranca has no TLS");
 }
-
-void tls_session::send_all(std::string_view, clock::time_point, std::size_t&) {}
-bool tls_session::receive(std::string&, clock::time_point) { return false; }
-
-}  // namespace tranca::detail
 
 #endif

@@ -11,7 +11,6 @@
 
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
-#include <tranca/time.hpp>
 
 namespace tranca {
 class client;

@@ -1,37 +1,39 @@
 #pragma once
 
-#include <cstddef>
-#include <string>
+// Reads and prints text: URLs, replies, and the names of keys.
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
 #include <string_view>
+#include <system_error>
 
-namespace tranca {
+#include <tranca/client.hpp>
 
-/// The name of something in Redis: any bytes, used as they are. It does not convert to or from a string, so that it
-/// cannot be confused with a token.
-///
-///     tranca::key name{"lock:invoice 7%"};
-///     name.printable();   // lock:invoice 7%  - for error texts: short, with unusual bytes escaped
-class key {
-public:
-    /// The longest key accepted, in bytes; Redis takes more, but a longer lock name is surely a mistake.
-    static constexpr std::size_t max_size = std::size_t{1} << 20;
+namespace tranca::detail {
 
-    /// Throws errc::invalid_argument if `bytes` is empty or longer than max_size. No I/O.
-    explicit key(std::string bytes);
+/// Takes what stands before the first of `ends`, or everything.
+[[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
+    const auto taken = text.substr(0, text.find_first_of(ends));
+    text.remove_prefix(taken.size());
+    return taken;
+}
 
-    /// As it is in Redis. No I/O.
-    [[nodiscard]] std::string_view bytes() const noexcept { return bytes_; }
+/// The same, and drops the character that ended it.
+[[nodiscard]] inline std::string_view take_item(std::string_view& text, std::string_view ends) {
+    const auto taken = take_until(text, ends);
+    text.remove_prefix(std::min<std::size_t>(1, text.size()));
+    return taken;
+}
 
-    /// For people: odd bytes in hexadecimal, shortened to about 100 characters. No I/O.
-    [[nodiscard]] std::string printable() const;
-
-    friend bool operator==(const key&, const key&) = default;
-
-private:
-    std::string bytes_;
-};
-
-namespace detail {
+/// All of the text, or nothing.
+template <class Number>
+[[nodiscard]] std::optional<Number> whole_number(std::string_view text) {
+    Number value{};
+    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+    return value;
+}
 
 /// `prefix` + `name` as a key. An empty name is refused even if the prefix is not. No I/O.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);
@@ -55,6 +57,7 @@ void require_proper_hash_tag(std::string_view name);
 /// Pure.
 [[nodiscard]] std::string printable(std::string_view bytes, std::size_t limit = 100);
 
-}  // namespace detail
+/// For people: "n1:6379", "[::1]:6379". Pure.
+[[nodiscard]] std::string printable(const endpoint::address& server);
 
-}  // namespace tranca
+}  // namespace tranca::detail

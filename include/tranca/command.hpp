@@ -1,0 +1,176 @@
+#pragma once
+
+// Keys, and the requests and replies of commands that you send yourself: see client::command().
+
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <concepts>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+struct redisReply;
+
+namespace tranca {
+
+namespace detail {
+class script;
+class token;
+}  // namespace detail
+
+/// The name of something in Redis: any bytes, used as they are. It does not convert to or from a string, so that it
+/// cannot be confused with a token.
+///
+///     tranca::key name{"lock:invoice 7%"};
+///     name.printable();   // lock:invoice 7%  - for error texts: short, with unusual bytes escaped
+class key {
+public:
+    /// The longest key accepted, in bytes; Redis takes more, but a longer lock name is surely a mistake.
+    static constexpr std::size_t max_size = std::size_t{1} << 20;
+
+    /// Throws errc::invalid_argument if `bytes` is empty or longer than max_size. No I/O.
+    explicit key(std::string bytes);
+
+    /// As it is in Redis. No I/O.
+    [[nodiscard]] std::string_view bytes() const noexcept { return bytes_; }
+
+    /// For people: odd bytes in hexadecimal, shortened to about 100 characters. No I/O.
+    [[nodiscard]] std::string printable() const;
+
+    friend bool operator==(const key&, const key&) = default;
+
+private:
+    std::string bytes_;
+};
+
+/// What may stand in a command: text, whole numbers, keys and milliseconds.
+template <class T>
+concept request_argument = (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
+                           (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> ||
+                           std::same_as<T, detail::token> || std::derived_from<T, std::chrono::milliseconds>;
+
+/// One command for Redis or a pipeline of several. Arguments may hold any bytes. Not thread-safe; no I/O.
+///
+///     tranca::request one{"SET", name, mine, "NX", "PX", 10'000};
+///     tranca::request two{"GET", "a"};
+///     two.add("PTTL", "a");                  // a pipeline: two commands, one write
+class request {
+public:
+    request() = default;
+
+    /// One command, as `request{"GET", "a"}`.
+    template <request_argument... Arguments>
+        requires(sizeof...(Arguments) > 0)
+    explicit request(const Arguments&... arguments) { add(arguments...); }
+
+    /// Appends a command.
+    template <request_argument... Arguments>
+        requires(sizeof...(Arguments) > 0)
+    request& add(const Arguments&... arguments) {
+        begin_command(sizeof...(Arguments));
+        (append(arguments), ...);
+        return *this;
+    }
+
+    /// Appends a command whose number of arguments is known at run time only. Throws errc::invalid_argument if there
+    /// are none: the server would not reply.
+    request& add_all(std::span<const std::string_view> arguments);
+
+    /// Appends the commands of another request.
+    request& add_request(const request& other);
+
+    /// How many commands there are.
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+
+    /// What goes over the wire.
+    [[nodiscard]] std::string_view bytes() const noexcept { return bytes_; }
+
+    /// For people: a command's name and its key, as in `SET "lock:a"`; never another argument, since those may be
+    /// tokens or passwords. For MULTI it is the command that follows.
+    [[nodiscard]] std::string describe(std::size_t index = 0) const;
+
+private:
+    friend class detail::script;
+
+    void begin_command(std::size_t arguments);
+    void append(std::string_view text);
+    void append(const key& name) { append(name.bytes()); }
+    void append(const std::same_as<detail::token> auto& owner) { append(owner.text()); }
+    void append(std::chrono::milliseconds duration) { append(duration.count()); }
+    void append(std::integral auto number) {
+        std::array<char, 40> digits;
+        append({digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr});
+    }
+
+    std::string bytes_;
+    std::size_t size_ = 0;
+    const detail::script* script_ = nullptr;  // set if the only command calls this script by its hash
+};
+
+/// Points to a reply or to an element of one. As cheap to copy as a pointer; no I/O.
+class reply_view {
+public:
+    /// The types of the Redis protocol.
+    enum class kind { nil, integer, text, status, error, array };
+
+    /// `raw` must outlive it.
+    explicit reply_view(const redisReply* raw) noexcept : raw_(raw) {}
+
+    /// Its type.
+    [[nodiscard]] kind what() const noexcept;
+
+    /// Nothing was there.
+    [[nodiscard]] bool is_nil() const noexcept { return what() == kind::nil; }
+
+    /// The server refused the command; text() says why.
+    [[nodiscard]] bool is_error() const noexcept { return what() == kind::error; }
+
+    /// True for the status reply "OK".
+    [[nodiscard]] bool is_ok() const noexcept;
+
+    /// The number; throws errc::protocol if this is not an integer reply.
+    [[nodiscard]] std::int64_t integer() const;
+
+    /// The bytes of a text, status or error reply; throws errc::protocol for any other kind.
+    [[nodiscard]] std::string_view text() const;
+
+    /// How many elements an array has; throws errc::protocol if this is not an array.
+    [[nodiscard]] std::size_t size() const;
+
+    /// An element of an array; throws errc::protocol if there is none.
+    [[nodiscard]] reply_view operator[](std::size_t index) const;
+
+private:
+    const redisReply* raw_;
+};
+
+/// A reply of Redis, and the memory it lives in. Move-only.
+///
+///     auto value = redis.command("GET", "a");
+///     if (!value.is_nil()) use(value.text());
+///     auto both = tranca::reply::parse("*2\r\n:1\r\n$-1\r\n");      // both[0].integer() == 1, both[1].is_nil()
+///
+/// Asking for the wrong kind throws errc::protocol. The kinds of RESP3 are read as those of RESP2: maps, sets and
+/// pushes are arrays, doubles and big numbers text, booleans integers, null is nil. A reply_view must not outlive its
+/// reply.
+class reply : public reply_view {
+public:
+    /// Takes over a reply made by hiredis.
+    explicit reply(redisReply* raw) noexcept : reply_view(raw), memory_(raw) {}
+
+    /// Decodes one whole reply from bytes as they come over the wire; throws errc::protocol if they are not one. No
+    /// I/O.
+    [[nodiscard]] static reply parse(std::string_view bytes);
+
+private:
+    struct freed_by_hiredis {
+        void operator()(redisReply* raw) const noexcept;
+    };
+
+    std::unique_ptr<redisReply, freed_by_hiredis> memory_;
+};
+
+}  // namespace tranca

@@ -1,0 +1,82 @@
+#pragma once
+
+// Computes lease times, such as until when a holder may rely on its lock. Reads no clock, and does no I/O.
+//
+//     lease_times rules{lease_options{.ttl = 10s}};
+//     auto until = rules.safe_until(sent);           // sent + 10 s - 1 ms (precision) - 10 ms (drift) - 1 s (margin)
+//
+// A lease counts from before its request was sent. The server starts to count later, so its key lives longer.
+// Subtracted are the precision (the server counts whole milliseconds), the drift (two clocks may differ by a thousandth
+// of the ttl) and the margin. A ttl of 1 ms leaves nothing: such a grant always comes too late.
+// Not guaranteed: exclusion for a process that is paused. What it has sent may still arrive. Only a fence that the
+// resource checks covers that.
+
+#include <tranca/error.hpp>
+#include <tranca/options.hpp>
+
+namespace tranca::detail {
+
+/// A value; thread-safe.
+class lease_times {
+public:
+    /// Throws errc::invalid_argument, with both numbers, if the options contradict each other. No I/O.
+    explicit lease_times(const lease_options& options);
+
+    /// The interval between renewals; zero: it is not renewed.
+    [[nodiscard]] milliseconds renew_every() const noexcept { return renew_every_; }
+
+    /// Until when a lease that began at `begun` is renewed.
+    [[nodiscard]] clock::time_point renewed_until(clock::time_point begun) const noexcept {
+        return max_hold_ == milliseconds::zero() ? clock::time_point::max() : deadline_after(max_hold_, begun);
+    }
+
+    /// A lease without an end, as of a lock without ttl.
+    [[nodiscard]] static lease_times endless() noexcept { return lease_times{}; }
+
+    /// The ttl for the server; meaningless for an endless lease.
+    [[nodiscard]] milliseconds ttl() const noexcept { return ttl_; }
+
+    [[nodiscard]] bool is_endless() const noexcept { return endless_; }
+
+    /// Until when a holder may rely on a lease requested at `sent`.
+    [[nodiscard]] clock::time_point safe_until(clock::time_point sent) const noexcept {
+        return endless_ ? clock::time_point::max() : sent + ttl_ - precision - drift() - margin_;
+    }
+
+    /// By when the server has expired a key that was set before `now`.
+    [[nodiscard]] clock::time_point expired_by(clock::time_point now) const noexcept {
+        return endless_ ? clock::time_point::max() : now + ttl_ + precision + drift();
+    }
+
+    /// The error for a grant whose reply came after safe_until().
+    [[nodiscard]] error late_grant(clock::duration took) const;
+
+    /// By how much a key's life may differ from its ttl. The server counts from the start of the current millisecond.
+    /// Since Redis 7.2, active expiry removes a key when its last millisecond starts.
+    static constexpr milliseconds precision{1};
+
+private:
+    lease_times() noexcept : endless_(true) {}
+
+    // Between two clocks, during the ttl.
+    [[nodiscard]] clock::duration drift() const noexcept { return clock::duration{ttl_} / 1'000; }
+
+    milliseconds ttl_{0};
+    milliseconds renew_every_{0};
+    milliseconds max_hold_{0};
+    clock::duration margin_{0};
+    bool endless_ = false;
+};
+
+// Checks of other options. Each throws errc::invalid_argument.
+
+/// Requires 0 < value <= longest_duration. `option` names it in the error text.
+void require_positive(milliseconds value, std::string_view option);
+
+/// Requires 0 <= count <= 1000 and, if any replicas are wanted, 0 < within < ttl.
+void require_replicas(const replicas& wanted, milliseconds ttl);
+
+/// The label itself, or "host:process id" for an empty one. Requires at most 200 bytes.
+[[nodiscard]] std::string label_or_default(const std::string& label);
+
+}  // namespace tranca::detail
