@@ -30,6 +30,13 @@ inline constexpr milliseconds fence_life{900'000};
     return ((time - start_of_2012) * grants_per_millisecond + *sequence) * fences_per_grant;
 }
 
+/// The inverse of fence_of().
+[[nodiscard]] inline std::string id_of(std::uint64_t fence) {
+    const auto grants = fence / fences_per_grant;
+    return std::to_string(start_of_2012 + grants / grants_per_millisecond) + '-' +
+           std::to_string(grants % grants_per_millisecond);
+}
+
 namespace scripts {
 
 // A resource that refuses late holders: a hash of the largest fence that has touched it, and its value.

@@ -24,18 +24,18 @@ inline constexpr script acquire_mutex{R"lua(
 local value = redis.call('GET', KEYS[1])
 if value then
   -- Only into a value of this format: another program's lock stays as it is.
-  if string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[1], 32, '+') end
+  if string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[1], '32', '+') end
   return redis.call('PTTL', KEYS[1])
 end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 if not KEYS[2] then return redis.status_reply('OK') end
-local id = redis.call('XADD', KEYS[2], 'MAXLEN', 0, '*', 'f', 1)
-local milliseconds, number = string.match(id, '(%d+)-(%d+)')
-if tonumber(number) >= 64 then  -- a client has room for 64 in a millisecond; so many come if the clock was set back
+local id = redis.call('XADD', KEYS[2], 'MAXLEN', '0', '*', 'f', '1')
+local milliseconds, sequence = string.match(id, '(%d+)-(%d+)')
+if tonumber(sequence) >= 64 then  -- a fence has room for 64 ids a millisecond; more occur if the clock was set back
   id = string.format('%.0f-0', milliseconds + 1)
-  redis.call('XADD', KEYS[2], 'MAXLEN', 0, id, 'f', 1)
+  redis.call('XADD', KEYS[2], 'MAXLEN', '0', id, 'f', '1')
 end
-redis.call('PEXPIRE', KEYS[2], 900000)
+redis.call('PEXPIRE', KEYS[2], '900000')
 return id
 )lua"};
 
@@ -48,31 +48,33 @@ if redis.call('EXISTS', unpack(KEYS, 1, count)) > 0 then
   for i = 1, count do
     local value = redis.call('GET', KEYS[i])
     if value then
-      if ARGV[3] == '1' and string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[i], 32, '+') end
+      if ARGV[3] == '1' and string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[i], '32', '+') end
       return {i, redis.call('PTTL', KEYS[i])}
     end
   end
 end
-for i = count + 1, 2 * count do
-  local id = redis.call('XADD', KEYS[i], 'MAXLEN', 0, '*', 'f', 1)
-  highest = math.max(highest, tonumber(string.match(id, '%d+')))
-end
-local fence = string.format('%.0f-0', highest + 1)  -- larger than every earlier one of each name
+local ids = {}
 for i = 1, count do
-  redis.call('XADD', KEYS[count + i], 'MAXLEN', 0, fence, 'f', 1)
-  redis.call('PEXPIRE', KEYS[count + i], 900000)
+  ids[i] = redis.call('XADD', KEYS[count + i], 'MAXLEN', '0', '*', 'f', '1')
+  local milliseconds, sequence = string.match(ids[i], '(%d+)-(%d+)')
+  highest = math.max(highest, milliseconds * 64 + math.min(sequence, 64))  -- see acquire_mutex
+end
+local fence = string.format('%.0f-%d', math.floor(highest / 64), highest % 64)
+for i = 1, count do
+  if ids[i] ~= fence then redis.call('XADD', KEYS[count + i], 'MAXLEN', '0', fence, 'f', '1') end
+  redis.call('PEXPIRE', KEYS[count + i], '900000')
   redis.call('SET', KEYS[i], ARGV[1], 'PX', ARGV[2])
 end
 return fence
 )lua"};
 
 // For names in several Cluster slots: raises the fence of each name to the largest one of all slots.
-// KEYS fences   ARGV the milliseconds of its id   Reply: 1
+// KEYS fences   ARGV its id   Reply: 1
 inline constexpr script raise_fences{R"lua(
 for _, fence in ipairs(KEYS) do
-  local result = redis.pcall('XADD', fence, 'MAXLEN', 0, ARGV[1], 'f', 1)
+  local result = redis.pcall('XADD', fence, 'MAXLEN', '0', ARGV[1], 'f', '1')
   if type(result) == 'table' and not string.find(result.err, 'smaller') then return result end  -- else there is a larger one
-  redis.call('PEXPIRE', fence, 900000)
+  redis.call('PEXPIRE', fence, '900000')
 end
 return 1
 )lua"};
@@ -95,19 +97,19 @@ inline constexpr script release_mutex{R"lua(
 local value = redis.call('GET', KEYS[1])
 local waiters_flag = value and string.sub(value, 33, 33)
 if value and string.sub(value, 1, 32) ~= ARGV[1] then
-  if waiters_flag == '-' then redis.call('SETRANGE', KEYS[1], 32, '+') end
+  if waiters_flag == '-' then redis.call('SETRANGE', KEYS[1], '32', '+') end
   return -1
 end
 local released = redis.call('DEL', KEYS[1])
 if waiters_flag ~= '-' and redis.call('LLEN', KEYS[2]) == 0 then
-  redis.call('LPUSH', KEYS[2], 1)
-  redis.call('PEXPIRE', KEYS[2], 2000)
+  redis.call('LPUSH', KEYS[2], '1')
+  redis.call('PEXPIRE', KEYS[2], '2000')
 end
 return released
 )lua"};
 
 // The same for several names; those that are ours are released whatever the others are.
-// KEYS locks, then their wake lists   ARGV token   Reply: the smallest of what release_mutex would answer
+// KEYS locks, then their wake lists   ARGV token   Reply: the smallest of what release_mutex would reply
 inline constexpr script release_multi{R"lua(
 local result, count = 1, #KEYS / 2
 for i = 1, count do
@@ -115,12 +117,12 @@ for i = 1, count do
   local waiters_flag = type(value) == 'string' and string.sub(value, 33, 33)  -- false also if somebody has put something else there
   if value and (not waiters_flag or string.sub(value, 1, 32) ~= ARGV[1]) then
     result = -1
-    if waiters_flag == '-' then redis.call('SETRANGE', KEYS[i], 32, '+') end
+    if waiters_flag == '-' then redis.call('SETRANGE', KEYS[i], '32', '+') end
   else
     result = math.min(result, redis.call('DEL', KEYS[i]))
     if waiters_flag ~= '-' and redis.call('LLEN', KEYS[count + i]) == 0 then
-      redis.call('LPUSH', KEYS[count + i], 1)
-      redis.call('PEXPIRE', KEYS[count + i], 2000)
+      redis.call('LPUSH', KEYS[count + i], '1')
+      redis.call('PEXPIRE', KEYS[count + i], '2000')
     end
   end
 end
@@ -239,8 +241,7 @@ public:
 
     /// For names in several Cluster slots: later holders of each name get fences larger than `fence`. The reply is 1.
     request raise_fences(std::uint64_t fence) const {
-        const auto time = fence / fences_per_grant / grants_per_millisecond + start_of_2012;
-        return scripts::raise_fences.call(std::span{locks_and_fences_}.subspan(locks_.size()), time);
+        return scripts::raise_fences.call(std::span{locks_and_fences_}.subspan(locks_.size()), id_of(fence));
     }
 
 private:

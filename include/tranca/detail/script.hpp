@@ -41,6 +41,8 @@ namespace tranca::detail {
 }
 
 /// A Lua script for the server, which knows it by its SHA-1.
+///
+/// Scripts pass constants to redis.call() as strings ('2000'): converting a Lua number costs the server half a command.
 class script {
 public:
     constexpr explicit script(std::string_view source) noexcept : text(source), digits_(sha1_of(source)) {}

@@ -27,31 +27,31 @@ namespace scripts {
 inline constexpr script acquire_permits{R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local limit, known = tonumber(ARGV[1]), redis.pcall('GET', KEYS[2])
-if type(known) == 'table' then  -- version 0.1.0 was here
-  if not string.find(known.err, 'WRONGTYPE') or redis.call('EXISTS', KEYS[1]) == 1 then return known end
-  known = false
-end
-if not known then redis.call('SET', KEYS[2], limit, 'PX', ARGV[2] + 900000)
-elseif known ~= ARGV[1] then
-  limit = tonumber(string.match(known, '^(%d+)%*$'))
-  if not limit then return tonumber(known) end
-  redis.call('PEXPIRE', KEYS[2], 86400000)
+local limit, recorded = tonumber(ARGV[1]), redis.pcall('GET', KEYS[2])
+if recorded ~= ARGV[1] then
+  if type(recorded) == 'string' then
+    limit = tonumber(string.match(recorded, '^(%d+)%*$'))
+    if not limit then return tonumber(recorded) end
+    redis.call('PEXPIRE', KEYS[2], '86400000')
+  else  -- none, or an error: the hash of version 0.1.0 is replaced once that version has no holders
+    if recorded and (not string.find(recorded.err, 'WRONGTYPE') or redis.call('EXISTS', KEYS[1]) == 1) then return recorded end
+    redis.call('SET', KEYS[2], limit, 'PX', ARGV[2] + 900000)
+  end
 end
 
 local used, count = redis.call('ZCARD', KEYS[1]), #ARGV - 2
 if used + count > limit then used = used - redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', '(' .. now) end
 if used + count > limit then
   if not KEYS[3] then return {limit - used} end
-  redis.call('SET', KEYS[3], 1, 'PX', 10000)
-  local first = redis.call('ZRANGE', KEYS[1], 0, 0, 'WITHSCORES')[2]
+  redis.call('SET', KEYS[3], '1', 'PX', '10000')
+  local first = redis.call('ZRANGE', KEYS[1], '0', '0', 'WITHSCORES')[2]
   return {limit - used, first and math.max(1, first - now) or 1000}
 end
 
 local expires_at = now + ARGV[2]
 for i = 3, #ARGV do redis.call('ZADD', KEYS[1], expires_at, ARGV[i]) end
 if used == 0 or redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-return redis.status_reply('OK')
+return {ok = 'OK'}
 )lua"};
 
 // Also gives each permit a number below the limit that no other holder has, and each grant a fence. With the last two keys, waiters are
@@ -62,80 +62,80 @@ return redis.status_reply('OK')
 inline constexpr script acquire_numbered{R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local limit, known = tonumber(ARGV[1]), redis.pcall('GET', KEYS[2])
-if type(known) == 'table' then  -- version 0.1.0 was here
-  if not string.find(known.err, 'WRONGTYPE') or redis.call('EXISTS', KEYS[1]) == 1 then return known end
-  known = false
-end
-if not known then redis.call('SET', KEYS[2], limit, 'PX', ARGV[2] + 900000)
-elseif known ~= ARGV[1] then
-  limit = tonumber(string.match(known, '^(%d+)%*$'))
-  if not limit then return tonumber(known) end
-  redis.call('PEXPIRE', KEYS[2], 86400000)
+local limit, recorded = tonumber(ARGV[1]), redis.pcall('GET', KEYS[2])
+if recorded ~= ARGV[1] then
+  if type(recorded) == 'string' then
+    limit = tonumber(string.match(recorded, '^(%d+)%*$'))
+    if not limit then return tonumber(recorded) end
+    redis.call('PEXPIRE', KEYS[2], '86400000')
+  else  -- none, or an error: the hash of version 0.1.0 is replaced once that version has no holders
+    if recorded and (not string.find(recorded.err, 'WRONGTYPE') or redis.call('EXISTS', KEYS[1]) == 1) then return recorded end
+    redis.call('SET', KEYS[2], limit, 'PX', ARGV[2] + 900000)
+  end
 end
 
 local used, count = redis.call('ZCARD', KEYS[1]), tonumber(ARGV[5])
 if used + count > limit then
   for _, permit in ipairs(redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', '(' .. now)) do
     redis.call('ZREM', KEYS[1], permit)
-    local number = string.match(permit, '|(%d+)|')  -- others do not ask for numbers
-    if number then redis.call('SETBIT', KEYS[4], number, 0) end
+    local number = string.match(permit, '|(%d+)|')  -- nil for a holder without numbers
+    if number then redis.call('SETBIT', KEYS[4], number, '0') end
     used = used - 1
   end
 end
 
 local token, queue, seen = ARGV[3], KEYS[6], KEYS[7]
-local ahead, left = queue and redis.call('ZRANGE', queue, 0, 0)[1]
+local ahead, left = queue and redis.call('ZRANGE', queue, '0', '0')[1]
 while ahead and ahead ~= token do
   left = (redis.call('HGET', seen, ahead) or 0) + ARGV[7] - now
   if left > 0 and left <= tonumber(ARGV[7]) then break end  -- larger: the clock was set back; a waiter that is alive asks again
   redis.call('ZREM', queue, ahead)
   redis.call('HDEL', seen, ahead)
-  ahead = redis.call('ZRANGE', queue, 0, 0)[1]
+  ahead = redis.call('ZRANGE', queue, '0', '0')[1]
 end
 if used + count > limit or (ahead and ahead ~= token) then
   if queue and count > limit then  -- the limit was lowered: nobody waits behind a request that cannot be met
     redis.call('ZREM', queue, token)
     redis.call('HDEL', seen, token)
   elseif queue and ARGV[6] == '1' then
-    if not redis.call('ZSCORE', queue, token) then redis.call('ZADD', queue, redis.call('HINCRBY', seen, 'arrivals', 1), token) end
+    if not redis.call('ZSCORE', queue, token) then redis.call('ZADD', queue, redis.call('HINCRBY', seen, 'arrivals', '1'), token) end
     redis.call('HSET', seen, token, now)
-    redis.call('PEXPIRE', queue, 900000)
-    redis.call('PEXPIRE', seen, 900000)
+    redis.call('PEXPIRE', queue, '900000')
+    redis.call('PEXPIRE', seen, '900000')
   elseif ARGV[6] == '1' then
-    redis.call('SET', KEYS[3], 1, 'PX', 10000)
+    redis.call('SET', KEYS[3], '1', 'PX', '10000')
   end
   if ahead and ahead ~= token then return {limit - used, left} end
-  local first = redis.call('ZRANGE', KEYS[1], 0, 0, 'WITHSCORES')[2]
+  local first = redis.call('ZRANGE', KEYS[1], '0', '0', 'WITHSCORES')[2]
   return {limit - used, first and math.max(1, first - now) or 1000}
 end
 if ahead then
   redis.call('ZREM', queue, token)
   redis.call('HDEL', seen, token)
-  ahead = used + count < limit and redis.call('ZRANGE', queue, 0, 0)[1]
+  ahead = used + count < limit and redis.call('ZRANGE', queue, '0', '0')[1]
   if ahead then
-    redis.call('LPUSH', ARGV[8] .. ahead, 1)
-    redis.call('PEXPIRE', ARGV[8] .. ahead, 2000)
+    redis.call('LPUSH', ARGV[8] .. ahead, '1')
+    redis.call('PEXPIRE', ARGV[8] .. ahead, '2000')
   end
 end
 
-local id = redis.call('XADD', KEYS[5], 'MAXLEN', 0, '*', 'f', 1)
+local id = redis.call('XADD', KEYS[5], 'MAXLEN', '0', '*', 'f', '1')
 local milliseconds, sequence = string.match(id, '(%d+)-(%d+)')
 if tonumber(sequence) >= 64 then  -- see acquire_mutex
   id = string.format('%.0f-0', milliseconds + 1)
-  redis.call('XADD', KEYS[5], 'MAXLEN', 0, id, 'f', 1)
+  redis.call('XADD', KEYS[5], 'MAXLEN', '0', id, 'f', '1')
 end
 if used == 0 then redis.call('DEL', KEYS[4]) end  -- the holders may have expired with their key
 local reply = {id}
 for i = 1, count do
-  local number = redis.call('BITPOS', KEYS[4], 0)
-  redis.call('SETBIT', KEYS[4], number, 1)
+  local number = redis.call('BITPOS', KEYS[4], '0')
+  redis.call('SETBIT', KEYS[4], number, '1')
   redis.call('ZADD', KEYS[1], now + ARGV[2], ARGV[3] .. '|' .. number .. '|' .. ARGV[4])
   reply[i + 1] = number
 end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
 redis.call('PEXPIRE', KEYS[4], ARGV[2] + 900000)
-redis.call('PEXPIRE', KEYS[5], 900000)
+redis.call('PEXPIRE', KEYS[5], '900000')
 return reply
 )lua"};
 
@@ -158,20 +158,20 @@ return 1
 // KEYS holders, numbers, queue, seen   ARGV token, prefix of the wake lists   Reply: 1 released, 0 it held nothing
 inline constexpr script release_queued_permits{R"lua(
 local released = 0
-for _, permit in ipairs(redis.call('ZRANGE', KEYS[1], 0, -1)) do
+for _, permit in ipairs(redis.call('ZRANGE', KEYS[1], '0', '-1')) do
   if string.sub(permit, 1, 32) == ARGV[1] then
     released = redis.call('ZREM', KEYS[1], permit)
     local number = string.match(permit, '|(%d+)|')
-    if number then redis.call('SETBIT', KEYS[2], number, 0) end
+    if number then redis.call('SETBIT', KEYS[2], number, '0') end
   end
 end
 redis.call('ZREM', KEYS[3], ARGV[1])
 redis.call('HDEL', KEYS[4], ARGV[1])
 redis.call('DEL', ARGV[2] .. ARGV[1])
-local first = redis.call('ZRANGE', KEYS[3], 0, 0)[1]
+local first = redis.call('ZRANGE', KEYS[3], '0', '0')[1]
 if first and redis.call('LLEN', ARGV[2] .. first) == 0 then
-  redis.call('LPUSH', ARGV[2] .. first, 1)
-  redis.call('PEXPIRE', ARGV[2] .. first, 2000)
+  redis.call('LPUSH', ARGV[2] .. first, '1')
+  redis.call('PEXPIRE', ARGV[2] .. first, '2000')
 end
 return released
 )lua"};
@@ -183,22 +183,22 @@ inline constexpr script release_permits{R"lua(
 local permits = ARGV
 if #ARGV == 1 and #ARGV[1] == 32 then
   permits = {}
-  for _, permit in ipairs(redis.call('ZRANGE', KEYS[1], 0, -1)) do
+  for _, permit in ipairs(redis.call('ZRANGE', KEYS[1], '0', '-1')) do
     if string.sub(permit, 1, 32) == ARGV[1] then permits[#permits + 1] = permit end
   end
   if #permits == 0 then permits = ARGV end  -- removes nothing, but needs the same right
 end
 local released = 0
-for _, permit in ipairs(permits) do
-  if redis.call('ZREM', KEYS[1], permit) == 1 then
+for i = 1, #permits do
+  if redis.call('ZREM', KEYS[1], permits[i]) == 1 then
     released = released + 1
-    local number = KEYS[4] and string.match(permit, '|(%d+)|')
-    if number then redis.call('SETBIT', KEYS[4], number, 0) end
+    local number = KEYS[4] and string.match(permits[i], '|(%d+)|')
+    if number then redis.call('SETBIT', KEYS[4], number, '0') end
   end
 end
 if redis.call('EXISTS', KEYS[2]) == 1 then
-  for _ = 1, math.max(released, 1) do redis.call('LPUSH', KEYS[3], 1) end
-  redis.call('PEXPIRE', KEYS[3], 2000)
+  for _ = 1, math.max(released, 1) do redis.call('LPUSH', KEYS[3], '1') end
+  redis.call('PEXPIRE', KEYS[3], '2000')
 end
 return released > 0 and released == #permits and 1 or 0
 )lua"};

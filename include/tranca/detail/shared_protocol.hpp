@@ -19,44 +19,44 @@ namespace scripts {
 
 // KEYS holders, writers, readers, fence, wake of readers
 // ARGV token, label, ttl in ms, 'r' or 'w', '0' one attempt, '1' it waits, '2' it waits and has slept
-// Reply: its fence as text, or how many ms are left until the first lease in the way ends
+// Reply: its fence as text, or how many ms are left until the first blocking lease ends
 inline constexpr script acquire_shared{R"lua(
 local holders, writers, readers, fence, wake_readers = unpack(KEYS)
 local token, label, ttl, mode, waits = unpack(ARGV)
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local first = redis.call('ZRANGE', holders, 0, 0, 'WITHSCORES')
+local first = redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')
 if first[2] and tonumber(first[2]) < now then
   redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. now)
-  first = redis.call('ZRANGE', holders, 0, 0, 'WITHSCORES')
+  first = redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')
 end
 
 local busy_for
 if first[1] and (mode == 'w' or string.sub(first[1], 34, 34) == 'w') then busy_for = math.max(1, first[2] - now)
-elseif mode == 'r' and redis.call('ZCOUNT', writers, now, now + 5000) > 0 then busy_for = 1000 end
+elseif mode == 'r' and redis.call('EXISTS', writers) == 1 and redis.call('ZCOUNT', writers, now, now + 5000) > 0 then busy_for = 1000 end
 if busy_for then
   if waits ~= '0' and mode == 'w' then
     redis.call('ZADD', writers, now + 5000, token)
-    redis.call('PEXPIRE', writers, 5000)
-  elseif waits ~= '0' then redis.call('SET', readers, 1, 'PX', 10000) end
+    redis.call('PEXPIRE', writers, '5000')
+  elseif waits ~= '0' then redis.call('SET', readers, '1', 'PX', '10000') end
   return busy_for
 end
 
-local last = tonumber(redis.call('GET', fence))
+local last = redis.call('GET', fence)
 if mode == 'w' or not last then
-  last = math.max((last or 0) + 2, (now - 1325376000000) * 4096)  -- ms since 2012, as for a mutex
-  redis.call('SET', fence, string.format('%.0f', last), 'PX', ttl + 900000)
+  last = string.format('%.0f', math.max((last or 0) + 2, (now - 1325376000000) * 4096))  -- ms since 2012, as for a mutex
+  redis.call('SET', fence, last, 'PX', ttl + 900000)
 end
 redis.call('ZADD', holders, now + ttl, token .. '|' .. mode .. '|' .. label)
 if not first[1] or redis.call('PTTL', holders) < tonumber(ttl) then redis.call('PEXPIRE', holders, ttl) end
 if mode == 'w' then
   if waits ~= '0' then redis.call('ZREM', writers, token) end
-  return string.format('%.0f', last)
+  return last
 end
 -- A release wakes one reader, and each one that was woken wakes two more.
 if waits == '2' and redis.call('LLEN', wake_readers) == 0 then
-  redis.call('LPUSH', wake_readers, 1, 1)
-  redis.call('PEXPIRE', wake_readers, 2000)
+  redis.call('LPUSH', wake_readers, '1', '1')
+  redis.call('PEXPIRE', wake_readers, '2000')
 end
 return string.format('%.0f', last + 1)
 )lua"};
@@ -95,8 +95,8 @@ if redis.call('ZCOUNT', writers, now, now + 5000) == 0 then list = wake_readers
 elseif left == 0 then list = wake_writers
 elseif left == 1 then list = wake_upgrade end
 if list and redis.call('LLEN', list) == 0 then
-  redis.call('LPUSH', list, 1)
-  redis.call('PEXPIRE', list, 2000)
+  redis.call('LPUSH', list, '1')
+  redis.call('PEXPIRE', list, '2000')
 end
 return released
 )lua"};
@@ -118,11 +118,11 @@ if not ends then return -1 end
 for _, reservation in ipairs(redis.call('ZRANGEBYSCORE', writers, now, now + 5000)) do
   if string.sub(reservation, 1, 1) == 'u' and reservation ~= 'u' .. token then return 0 end
 end
-local first_two = redis.call('ZRANGE', holders, 0, 1, 'WITHSCORES')
+local first_two = redis.call('ZRANGE', holders, '0', '1', 'WITHSCORES')
 if #first_two > 2 then  -- it is not the only one
   if waits == '1' then
     redis.call('ZADD', writers, now + 5000, 'u' .. token)
-    redis.call('PEXPIRE', writers, 5000)
+    redis.call('PEXPIRE', writers, '5000')
   end
   return math.max(1, (first_two[1] == reader and first_two[4] or first_two[2]) - now)
 end
@@ -151,8 +151,8 @@ if ends then
 elseif not redis.call('ZSCORE', holders, reader) then return -1 end
 local readers_may_enter = redis.call('ZCOUNT', writers, now, now + 5000) == 0
 if readers_may_enter and redis.call('EXISTS', readers) == 1 and redis.call('LLEN', wake_readers) == 0 then
-  redis.call('LPUSH', wake_readers, 1)
-  redis.call('PEXPIRE', wake_readers, 2000)
+  redis.call('LPUSH', wake_readers, '1')
+  redis.call('PEXPIRE', wake_readers, '2000')
 end
 return string.format('%.0f', (redis.call('GET', fence) or (now - 1325376000000) * 4096) + 1)
 )lua"};

@@ -19,7 +19,7 @@ constexpr milliseconds life_after_resignation{900'000};
 
 // KEYS announcements   ARGV id, address, for how long to keep it in ms (0: for good)   Reply: 1, or 0 if there is a newer entry
 constexpr script announce_leader{R"lua(
-local result = redis.pcall('XADD', KEYS[1], 'MAXLEN', 1, ARGV[1], 'address', ARGV[2])
+local result = redis.pcall('XADD', KEYS[1], 'MAXLEN', '1', ARGV[1], 'address', ARGV[2])
 if type(result) == 'table' then return string.find(result.err, 'smaller') and 0 or result end
 if ARGV[3] == '0' then redis.call('PERSIST', KEYS[1]) else redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
 return 1
