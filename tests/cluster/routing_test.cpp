@@ -43,6 +43,7 @@ TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByAFewRedirections) {
     redis.command("SET", names[0], "1");
     for (const auto& each : names)
         set.move_slot(hash_slot(each), set.index_of(*to));
+    std::this_thread::sleep_for(50ms);  // a client reads the slot map at most so often
     for (int i = 0; i < 3; ++i)
         for (const auto& each : names)
             redis.command("SET", each, "1");

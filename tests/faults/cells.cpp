@@ -115,8 +115,7 @@ std::vector<cell> make_cells() {
     const names exclusion{"C1", "C7"};
     for (const std::string kind : {"mutex", "shared", "multi"})
         add(make_taken(kind, "flush", "flush_all", exclusion));
-    // Two grants in one millisecond have the same fence if everything was removed between them.
-    add(make_taken("numbered", "flush", "flush_all", {"C2", "C3", "C7"}));
+    add(make_taken("numbered", "flush", "flush_all", {"C2", "C7"}));
     add(make_taken("mutex", "restart_empty", "restart_server", exclusion)).arena.load.hold =
         300ms;  // longer than a restart
     add(make_taken("mutex", "evict", "evict_all", exclusion));

@@ -65,8 +65,6 @@ void check_limit(const evidence& of, const reporter& report) {
 
 // Unique, but for readers; and larger than all that were known when it was asked for.
 void check_fences(const evidence& of, const reporter& report) {
-    // Where keys are lost, a grant in the same millisecond has the same fence.
-    const bool may_repeat = of.by.exclusion_may_break;
     for (const auto& [lock, all] : of.locks) {
         auto known = granted(all);
         std::erase_if(known, [](const attempt* one) { return one->fence == 0; });
@@ -78,16 +76,15 @@ void check_fences(const evidence& of, const reporter& report) {
         auto next = known.begin();
         for (const auto* one : in_order_of_asking) {
             const auto [owner, is_new] = owners.try_emplace(one->fence, one);
-            if (!is_new && !may_repeat && !(one->shared && owner->second->shared))
+            if (!is_new && !(one->shared && owner->second->shared))
                 report(lock, one->replied, one->id + " has the fence of " + owner->second->id);
             for (; next != known.end() && (*next)->replied < one->asked; ++next) {
                 if (largest == nullptr || (*next)->fence > largest->fence) largest = *next;
                 if (!(*next)->shared) largest_of_writers = std::max(largest_of_writers, (*next)->fence);
             }
             if (largest == nullptr) continue;
-            const bool is_larger = one->shared
-                                       ? one->fence > largest_of_writers && one->fence >= largest->fence
-                                       : one->fence > largest->fence || (may_repeat && one->fence == largest->fence);
+            const bool is_larger = one->shared ? one->fence > largest_of_writers && one->fence >= largest->fence
+                                               : one->fence > largest->fence;
             if (!is_larger)
                 report(lock, one->replied,
                        one->id + " asked after the grant to " + largest->id + " and has no larger fence");

@@ -91,7 +91,7 @@ const std::map<std::string, std::function<void(arena&)>> faults{
     {"flush_scripts", [](arena& in) { testing::flush_scripts(in.server()); }},
     {"close_connections", [](arena& in) { testing::kill_connections(in.server()); }},
     // What takes the lock from its holder.
-    {"flush_all", [](arena& in) { in.server().must({"FLUSHALL"}); }},
+    {"flush_all", [](arena& in) { testing::run_slowly(in.server(), {"FLUSHALL"}); }},
     {"delete_locks",
      [](arena& in) {
          in.server().must({"DEL", "lock:thing"});

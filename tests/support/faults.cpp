@@ -131,12 +131,21 @@ fault out_of_memory(redis_server& server) {
     }};
 }
 
+void run_slowly(redis_server& server, const std::vector<std::string>& command) {
+    auto raw = server.raw();
+    raw.must({"MULTI"});
+    raw.must({"EVAL", "for _ = 1, 2000000 do end", "0"});
+    raw.must(command);
+    raw.must({"EXEC"});
+}
+
 std::int64_t evict_keys_with_ttl(redis_server& server) {
     const fault policy = configured(server, "maxmemory-policy", "volatile-ttl");
     const std::int64_t before = keys_with_ttl(server);
     server.must({"SETRANGE", filler, std::to_string(3'000'000), "x"});
     const fault filled{[&server] { server.must({"DEL", filler}); }};
-    const fault memory = configured(server, "maxmemory", "1500000");
+    const fault memory = configured(server, "maxmemory", "0");
+    run_slowly(server, {"CONFIG", "SET", "maxmemory", "1500000"});
     wait_or_throw(10s, "not reached: keys with a TTL evicted", [&] {
         server.command({"APPEND", filler, "x"});  // whatever it says, it makes room first
         return keys_with_ttl(server) == 0;

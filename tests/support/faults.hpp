@@ -52,6 +52,9 @@ fault no_replicas(redis_server& server);  // writes get -NOREPLICAS
 fault out_of_memory(redis_server& server);               // writes that need memory get -OOM
 fault disk_error(redis_server& server);                  // writes get -MISCONF, DEL too
 std::int64_t evict_keys_with_ttl(redis_server& server);  // by volatile-ttl; returns how many went
+// Blocks the server for some milliseconds, then runs the command. For commands that lose keys: fences are not guaranteed to grow
+// if two grants and the loss between them fall into one millisecond.
+void run_slowly(redis_server& server, const std::vector<std::string>& command);
 
 // Scripts.
 void flush_scripts(redis_server& server);  // the next EVALSHA gets -NOSCRIPT
