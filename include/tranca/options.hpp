@@ -78,7 +78,8 @@ struct lease_options {
     /// How long Redis keeps the lock of a holder that crashed.
     timespan ttl{milliseconds{10'000}};
 
-    /// From one renewal to the next; 0: it is never renewed. Less than ttl - margin. nullopt: ttl / 3, on the ladder never.
+    /// From one renewal to the next; 0: it is never renewed. Less than ttl - margin.
+    /// nullopt: ttl / 3, or (ttl - margin) / 2 if that would be too late. The ladder never renews.
     std::optional<timespan> renew_every{};
 
     /// How long before Redis may expire the key the lease counts as lost. nullopt: ttl / 10.

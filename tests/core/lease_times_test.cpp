@@ -131,8 +131,8 @@ TEST(Renewal, IsAThirdOfTheTtlByDefault) {
     EXPECT_EQ(lease_times::endless().renew_every(), 0ms);
 }
 
-TEST(Renewal, ThatWouldComeTooLateIsNone) {
-    EXPECT_EQ((lease_times{{.ttl = 30s, .margin = 25s}}.renew_every()), 0ms);
+TEST(Renewal, DefaultIntervalFitsALargeMargin) {
+    EXPECT_EQ((lease_times{{.ttl = 30s, .margin = 25s}}.renew_every()), 2'500ms);
     EXPECT_EQ(lease_times{{.ttl = 2ms}}.renew_every(), 0ms);
 }
 

@@ -286,5 +286,34 @@ TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
     EXPECT_TRUE(eventually(5s, [&] { return open_sockets() == before; }));
 }
 
+TEST_F(ClientPool, WaitersForManyNamesShareTheirAttemptsToConnect) {
+    constexpr std::size_t waiters = 50;
+    const auto down = fake_server::greeting({.then = ending::close});
+    const client redis{down.url() + "?client_name=me"};
+    std::vector<std::jthread> all;
+    for (std::size_t i = 0; i < waiters; ++i)
+        all.emplace_back([&, i] {
+            EXPECT_TRUE(thrown_by([&] { return mutex{redis, std::to_string(i)}.try_acquire_for(3s); }));
+        });
+    all.clear();
+    // Each makes ten attempts. Only its first two and its last one are its own.
+    EXPECT_LT(down.connections_seen(), 5 * waiters);
+}
+
+// A descriptor that is readable while the flag is clear would make the I/O thread spin.
+TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
+    interrupt flag;
+    for (int i = 0; i < 1'000; ++i) {
+        std::jthread raising{[&] { flag.raise(); }};
+        for (int spins = 0; spins < 1'000'000 && !flag.raised(); ++spins) {
+        }
+        flag.clear();
+        raising.join();
+        pollfd entry{flag.descriptor(), POLLIN, 0};
+        ASSERT_EQ(::poll(&entry, 1, 0) == 1, flag.raised());
+        flag.clear();
+    }
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -130,5 +130,14 @@ TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     }
 }
 
+TEST_F(MultiMutex, FencesOfManyGrantsStillGrowAfterTheirKeysAreLost) {
+    const auto lock = both();
+    std::optional<std::uint64_t> last;
+    for (int i = 0; i < 1'000; ++i)
+        last = lock.acquire().fence();
+    run_slowly(server, {"FLUSHALL"});
+    EXPECT_GT(lock.acquire().fence(), last);
+}
+
 }  // namespace
 }  // namespace tranca::testing

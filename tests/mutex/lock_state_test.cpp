@@ -123,5 +123,13 @@ TEST_F(LockState, ForceReleaseDeletesAnyValue) {
     EXPECT_FALSE(lock_with().force_release());
 }
 
+TEST_F(LockState, ShowsNeitherHelperKeysNorNumbersOfPlainPermits) {
+    const auto permits = semaphore{redis, "calls", 3}.weighted(2).acquire();
+    const auto writer = shared_mutex{redis, "{shop}:7"}.acquire();
+    const auto found = find_locks(redis, "*");
+    ASSERT_THAT(names_of(found), ElementsAre("lock:{shop}:7", "semaphore:calls"));
+    EXPECT_THAT(found[1].holders.at(0).numbers, IsEmpty());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -2,6 +2,8 @@
 #include "contract/contract.hpp"
 #include "mutex/mutex_fixture.hpp"
 
+#include <tranca/detail/lease.hpp>
+
 namespace tranca::testing {
 namespace {
 
@@ -126,6 +128,14 @@ TEST_F(Holder, KeepsTheLockIfReleaseAfterFails) {
     }
     EXPECT_TRUE(held);
     EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
+}
+
+// As when the process is paused between the reply and its use.
+TEST_F(MutexLoss, LateReplyToAnExtensionDoesNotReviveTheGuard) {
+    const auto held = lock_with({.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59s}}).acquire();
+    ASSERT_TRUE(eventually(10s, [&] { return !held; }));
+    EXPECT_FALSE(held.lease()->on_extension(1, clock::now()));
+    EXPECT_FALSE(held);
 }
 
 }  // namespace

@@ -62,5 +62,15 @@ TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
     EXPECT_TRUE(eventually(patience, [&] { return open_descriptors() <= descriptors_before; }));
 }
 
+TEST_F(QuorumWait, FirstWaitOfAClientSurvivesAShortSilence) {
+    auto all = urls(3);
+    for (auto& url : all)
+        url += "?command_timeout=20s";
+    const voters own{all};
+    std::optional silence{std::array{frozen(node(0)), frozen(node(1))}};
+    const auto thawing = call_after(400ms, [&] { silence.reset(); });
+    EXPECT_TRUE(own.lock(by_hand(30s, 50ms)).acquire());
+}
+
 }  // namespace
 }  // namespace tranca::testing

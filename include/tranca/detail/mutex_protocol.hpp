@@ -83,7 +83,8 @@ return 1
 // KEYS locks   ARGV ttl in ms, then the token of each   Reply for each: 1 done, 0 there is no lock, -1 another owner's
 inline constexpr script extend_mutex{R"lua(
 local results = redis.call('MGET', unpack(KEYS))
-for i, value in ipairs(results) do
+for i = 1, #results do
+  local value = results[i]
   if not value then results[i] = 0
   elseif string.sub(value, 1, 32) ~= ARGV[i + 1] then results[i] = -1
   else results[i] = redis.call('PEXPIRE', KEYS[i], ARGV[1]) end

@@ -51,7 +51,7 @@ end
 local expires_at = now + ARGV[2]
 for i = 3, #ARGV do redis.call('ZADD', KEYS[1], expires_at, ARGV[i]) end
 if used == 0 or redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-return {ok = 'OK'}
+return 'OK'
 )lua"};
 
 // Also gives each permit a number below the limit that no other holder has, and each grant a fence. With the last two keys, waiters are
@@ -234,7 +234,7 @@ public:
 
     acquire_result read(std::span<const reply> replies) const override {
         const auto& received = replies.front();
-        if (received.is_ok() && !rules_.is_numbered) return grant{};
+        if (!rules_.is_numbered && received.what() == reply_view::kind::text && received.text() == "OK") return grant{};
         if (received.what() == reply_view::kind::integer)
             throw error(errc::limit_differs,
                         "its limit is " + std::to_string(received.integer()) + ", not " + std::to_string(rules_.limit));

@@ -60,7 +60,7 @@ void read_set(const reply_view& members, std::int64_t now, lock_state& into) {
                                     .token = std::string{owner}});
         if (is_side) continue;
         ++into.holders.back().permits;
-        into.holders.back().numbers.push_back(number_in(role));
+        if (!role.starts_with('-')) into.holders.back().numbers.push_back(number_in(role));
     }
 }
 
@@ -106,6 +106,16 @@ std::vector<lock_state> read_states(connection& redis, const std::vector<std::st
     return all;
 }
 
+// These helper keys hold strings, and would look like the locks of another program. See helper_key().
+bool is_helper_string(std::string_view name) {
+    if (!name.starts_with('{')) return false;
+    auto rest = name;
+    const auto tag = take_item(rest, "}").substr(1);
+    const auto main_key = rest.find(':', 1) == rest.npos ? tag : rest.substr(rest.find(':', 1) + 1);
+    const auto has_role = [&](const char* role) { return helper_key(main_key, role) == name; };
+    return std::ranges::any_of(std::array{"state", "waiting", "numbers", "fence", "readers"}, has_role);
+}
+
 void add_locks(connection& redis, std::string_view pattern, std::vector<lock_state>& all) {
     std::set<std::string> names;  // SCAN may return a key twice
     redis.mode.allows_long_replies = true;
@@ -114,7 +124,7 @@ void add_locks(connection& redis, std::string_view pattern, std::vector<lock_sta
         const auto received = redis.command(request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_a_round});
         cursor = received[0].text();
         for (std::size_t i = 0; i < received[1].size(); ++i)
-            names.emplace(received[1][i].text());
+            if (!is_helper_string(received[1][i].text())) names.emplace(received[1][i].text());
     } while (cursor != "0");
     std::vector<std::string> some;
     for (auto each = names.begin(); each != names.end();) {

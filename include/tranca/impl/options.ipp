@@ -69,7 +69,7 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     if (options.renew_every)
         throw error(errc::invalid_argument, fmt::format("renew_every ({} ms) must be less than ttl - margin ({} ms)",
                                                         renew_every_.count(), usable.count()));
-    renew_every_ = milliseconds::zero();  // the default would come too late
+    renew_every_ = usable / 2;  // the default would come too late
 }
 
 error lease_times::late_grant(clock::duration took) const {
