@@ -44,7 +44,7 @@ enum class release_result {
 ///
 /// To hold it longer, call extend(). `held = lock.acquire()` waits for the lock that `held` still has, which is
 /// reported as event::kind::waits_for_itself.
-/// Thread-safe but for moving and destroying. Any thread may release it.
+/// Thread-safe, except for moving and destroying. Any thread may release it.
 class [[nodiscard("a guard that is dropped releases at once")]] guard {
 public:
     /// Holds nothing.
@@ -62,7 +62,7 @@ public:
     [[nodiscard]] explicit operator bool() const& noexcept;
     explicit operator bool() const&& = delete;  // give the guard a name: a temporary one releases at once
 
-    /// True if it never held anything: what try_acquire() returns when the lock is taken. No I/O.
+    /// True for an empty guard, which try_acquire() returns when the lock is taken. No I/O.
     [[nodiscard]] bool busy() const noexcept { return lease_ == nullptr; }
 
     /// True if it was released or abandoned, or never held anything. No I/O.
@@ -81,7 +81,7 @@ public:
     /// The numbers of the permits of a numbered semaphore. No I/O.
     [[nodiscard]] std::span<const std::int64_t> permits() const noexcept;
 
-    /// How many replicas had acknowledged it when it was granted; of a quorum how many servers. No I/O.
+    /// How many replicas acknowledged the grant. For a quorum_mutex: how many servers granted it. No I/O.
     [[nodiscard]] std::int64_t replicas() const noexcept;
 
     /// Starts the lease anew. False: it is lost for good. Throws error if Redis cannot be asked; the lease then runs on as it was.
@@ -91,7 +91,7 @@ public:
     /// Up to one round trip, and at most as long as the command time limit.
     release_result release() noexcept;
 
-    /// Leaves it to its ttl. No I/O.
+    /// Stops renewing without a release: the lock expires after its ttl. No I/O.
     void abandon() noexcept;
 
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
@@ -113,7 +113,7 @@ private:
 /// Guarantees
 /// - If the lock is taken, you get an empty guard. A failure throws an error that names the key.
 /// - A wait ends by its deadline, or one command time limit later if Redis does not reply. It goes on while Redis restarts, fails
-///   over, or is in a state that passes.
+///   over, or replies with temporary errors.
 /// - A wait that is stopped leaves nothing behind.
 ///
 /// Cheap to copy, thread-safe, and holds nothing itself.

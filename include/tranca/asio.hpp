@@ -12,7 +12,7 @@
 #include <tranca/async.hpp>
 #include <tranca/error.hpp>
 
-// Asio itself, or that of Boost: define TRANCA_BOOST_ASIO for it where both are installed. Asio 1.22 does not know that clang has
+// Prefers standalone Asio. Define TRANCA_BOOST_ASIO to use Boost.Asio. Asio 1.22 does not know that clang has
 // coroutines: define ASIO_HAS_CO_AWAIT=1 then.
 #if !defined(TRANCA_BOOST_ASIO) && __has_include(<asio.hpp>)
 #include <asio.hpp>
@@ -30,8 +30,8 @@ namespace tranca {
 
 namespace detail {
 
-// The operations of an event loop that wait for a lock. When the loop is destroyed, their handlers are, as those of Asio's own
-// operations: what a coroutine refers to may not exist any longer than that.
+// The operations of an event loop that wait for a lock. Their handlers are destroyed with the loop, like Asio's own,
+// because a coroutine may refer to objects that do not outlive the loop.
 class asio_operations final : public net::execution_context::service {
 public:
     using key_type = asio_operations;
@@ -90,7 +90,7 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
         const std::lock_guard lock{all->mutex};
         all->waiting.emplace(mine.get(), mine);
     }
-    // Both find it only while the loop exists: it is destroyed with the mutex of `all` locked.
+    // Both lambdas look the operation up under the mutex, because the loop's shutdown may have removed it.
     const auto* const key = mine.get();
     const auto post = [all, key](std::function<void()> completion) {
         const std::lock_guard lock{all->mutex};

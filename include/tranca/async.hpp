@@ -17,10 +17,10 @@
 ///     });
 ///
 /// Guarantees
-/// - Completions run where the caller said, never on a thread of the library. Each operation completes once.
+/// - Completions run on the caller's executor, never on a thread of the library. Each operation completes once.
 /// - A stop request ends a wait. A lock that was granted at the same time is released before the completion runs.
 /// - One thread serves all waits of a client. Coroutines and threads that want one mutex or semaphore share one connection.
-/// - The end of a guard does not block. The destructor of the client waits until its releases were sent, at most for one command
+/// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for one command
 ///   time limit. So does a guard that ends after its client: destroy the guards first.
 ///
 /// Not guaranteed
@@ -30,7 +30,7 @@ namespace tranca::async {
 /// Runs a function on the event loop of the program. Called on a thread of the library: it must not block.
 using executor = std::function<void(std::function<void()>)>;
 
-/// As tranca::guard, but its end does not block: the I/O thread of the client sends the release.
+/// As tranca::guard, but its destructor does not block: the I/O thread of the client sends the release.
 class [[nodiscard("a guard that is dropped releases at once")]] guard : private tranca::guard {
 public:
     /// Holds nothing.
@@ -57,11 +57,11 @@ public:
     /// The same; then `where` runs done(result).
     void release(executor where, std::function<void(release_result)> done);
 
-    /// The same as a tranca::guard, whose end may block. No I/O.
+    /// Converts it to a tranca::guard, whose destructor may block. No I/O.
     [[nodiscard]] tranca::guard take()&& noexcept { return std::move(*this); }
 };
 
-/// `failure` is null unless the lock could not be asked for. An empty guard: taken until the deadline, or stopped.
+/// `failure` is null unless the acquire failed with an error. An empty guard: taken until the deadline, or stopped.
 using completion = std::function<void(std::exception_ptr failure, guard held)>;
 
 /// Acquires any lock or semaphore. Waits for as long as `wait`: zero is one attempt, milliseconds::max() no limit. Returns at once.

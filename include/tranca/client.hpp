@@ -71,12 +71,12 @@ struct endpoint {
     std::string user{};               ///< ACL user; empty: the default user.
     std::string password{};           ///< Verbatim; empty: no AUTH is sent.
     int database = 0;                 ///< SELECTed on every connection, also on reconnects. A Cluster has only 0.
-    std::string client_name{};        ///< CLIENT SETNAME; empty: not sent. Not printable ASCII without blanks: refused.
+    std::string client_name{};        ///< CLIENT SETNAME; empty: not sent. Must be printable ASCII without spaces.
     timespan connect_timeout{milliseconds{1'000}};  ///< For the socket, TLS and the handshake commands together.
     timespan command_timeout{milliseconds{1'000}};  ///< From sending a command to its reply.
     tls_options tls{};                              ///< Only for transport::tls.
 
-    deployment servers = deployment::single;  ///< How they are found.
+    deployment servers = deployment::single;  ///< One server, Sentinel or Cluster.
     std::vector<address> seeds{};     ///< Asked in this order at first; later the one that replied last comes first.
     std::string master_name{};        ///< As in the sentinels' `sentinel monitor NAME ...`.
     std::string sentinel_user{};      ///< ACL user on the sentinels; empty: the default user.
@@ -112,8 +112,7 @@ struct client_options {
     std::function<void(const event&)> on_event{};
     /// Called for every event, failures included; tranca::counters is one. May be empty.
     std::shared_ptr<event_sink> sink{};
-    /// Kept open when nothing is going on, in a Cluster for each node. While more threads are at work there are as many connections
-    /// as they need; a second after their last use they are closed.
+    /// How many idle connections stay open to each server. Others are closed a second after their last use.
     std::size_t max_idle_connections = 16;
     /// A connection that was idle for longer is not used again: firewalls and load balancers forget such connections silently.
     timespan max_idle_time{milliseconds{60'000}};
@@ -170,7 +169,7 @@ public:
     /// The settings it was made with.
     [[nodiscard]] const endpoint& where() const noexcept;
 
-    /// Where the server is, as far as is known. By Sentinel: the master found last; in a Cluster: the node of
+    /// The last known server. With Sentinel: the master found last; in a Cluster: the node of
     /// `slot_key`. Without a host: not known yet. No I/O.
     [[nodiscard]] endpoint server(std::string_view slot_key = {}) const;
 

@@ -46,7 +46,7 @@ private:
     std::string bytes_;
 };
 
-/// What may stand in a command: text, whole numbers, keys and milliseconds.
+/// The types of a command's arguments: text, whole numbers, keys and milliseconds.
 template <class T>
 concept request_argument = (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
                            (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> ||

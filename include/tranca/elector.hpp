@@ -16,7 +16,7 @@ class client;
 
 /// One period of leadership.
 struct term {
-    std::string address{};     ///< Where to reach the leader, as it said itself.
+    std::string address{};     ///< The address that the leader announced.
     std::uint64_t number = 0;  ///< Larger for every later leader.
 
     friend bool operator==(const term&, const term&) = default;
@@ -32,7 +32,7 @@ struct term {
 /// Guarantees
 /// - A leader learns that its term is over before the next one can begin, even if Redis hangs.
 /// - After a resignation or a stop the next leader begins at once; after a crash, once the ttl is over.
-/// - Two leaders never have the same term number. Pass it along with every order, and let the receiver refuse smaller ones.
+/// - Two leaders never have the same term number. Pass it along with every request, and let the receiver refuse smaller ones.
 ///
 /// Not guaranteed
 /// - That there is only one leader while a process is paused for longer than its lease, or across a failover.

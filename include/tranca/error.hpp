@@ -49,7 +49,7 @@ enum class errc {
 /// For std::error_code, which calls it by itself.
 [[nodiscard]] std::error_code make_error_code(errc code) noexcept;
 
-/// True for server states that pass by themselves: waiting forms retry these until their deadline.
+/// True for temporary server states. A waiting acquire retries after them until its deadline.
 [[nodiscard]] bool is_temporary(errc code) noexcept;
 
 /// May the failed command have taken effect? A type instead of a bool, so that call sites can be read.
@@ -82,7 +82,7 @@ public:
     /// True if trying again later can succeed without anybody changing anything. No I/O.
     [[nodiscard]] bool temporary() const noexcept { return is_temporary(reason()); }
 
-    /// What was being done, to which key, and why it failed, without the general words for code(). No I/O.
+    /// What was being done, to which key, and why it failed, without code().message(). No I/O.
     [[nodiscard]] const std::string& text() const noexcept { return *text_; }
 
     /// The same as `code()`, as our own enumeration. No I/O.

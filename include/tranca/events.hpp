@@ -32,11 +32,11 @@ struct event {
         release_unknown,  ///< A release got no reply; the key expires after its ttl.
         lease_lost,       ///< A lease ended, or was found ended, while its guard still held it; `detail` says why.
         renewal_refused,  ///< The server refuses to renew a lease. Consecutive refusals for one reason are reported once.
-        waits_for_itself,  ///< A thread waits for a lock that it holds itself. Another one may still release it.
+        waits_for_itself,  ///< A thread waits for a lock that it holds itself. Another thread may release it.
         // Everything else. Reported to client_options::sink only.
         asked,     ///< A caller asks for a lock. One of the next four follows, with the time it took in `elapsed`.
         acquired,  ///< It was granted.
-        busy,      ///< It was taken until the caller's time ended, or the caller stopped.
+        busy,      ///< Another owner held it until the deadline, or the caller stopped.
         failed,    ///< The acquire failed, and nothing is held; `detail` says why.
         in_doubt,  ///< The acquire failed, and it is not known whether it took effect.
         released,  ///< What was still held was released or abandoned; `elapsed` is how long it was held.
@@ -48,7 +48,7 @@ struct event {
     std::string_view key;                 ///< Of the lock.
     std::string_view detail{};            ///< The reason of a failure.
     std::chrono::nanoseconds elapsed{0};  ///< How long it took.
-    /// When the hold began that was acquired, released or lost. The same in all events of one hold.
+    /// When the lock was acquired. The same in all events of one hold.
     clock::time_point since{};
 };
 
@@ -66,7 +66,7 @@ public:
     virtual void on(const event& happening) noexcept = 0;
 };
 
-/// An event_sink for dashboards: counts events, waiters and held locks, and measures how long that takes.
+/// An event_sink for dashboards: counts events, waiters and held locks, and measures wait and hold times.
 ///
 ///     auto numbers = std::make_shared<tranca::counters>();
 ///     tranca::client redis{"redis://localhost:6379", {.sink = numbers}};
@@ -77,13 +77,13 @@ public:
 ///
 /// Not guaranteed
 /// - Numbers for each key. Name groups of keys to tell them apart.
-/// - One moment in time: while others write, an event may be in one number and not yet in another.
+/// - A consistent snapshot: one metric may already count an event that another does not.
 /// - held() and longest_hold() beyond 4,096 holds at once in a group.
 /// - Correct gauges after fork(): a child also counts its parent's waiters and holds.
 class counters final : public event_sink {
 public:
     /// A key belongs to the first group whose name it begins with, such as "lock:invoices"; otherwise to "other". Without groups no
-    /// number has a group. Throws errc::invalid_argument for a name that stands twice, that is "other", or has a quote, a backslash or a
+    /// number has a group. Throws errc::invalid_argument for a name that is repeated, that is "other", or has a quote, a backslash or a
     /// new line.
     explicit counters(std::vector<std::string> groups = {});
     ~counters() override;

@@ -59,14 +59,14 @@ struct lock_state {
 };
 
 /// Every lock and semaphore that is held and whose key matches a glob pattern, sorted by name; in a Cluster those of all nodes. Does not
-/// block the server. Any text under such a key is listed as the lock of another program. Three round trips for each thousand keys.
+/// block the server. Other string keys that match are listed as other programs' locks. Three round trips for each thousand keys.
 [[nodiscard]] std::vector<lock_state> find_locks(const client& redis, std::string_view pattern = "lock:*");
 
 /// The lock with this key. Throws errc::wrong_type if the key holds something else. Two round trips.
 [[nodiscard]] lock_state inspect(const client& redis, std::string_view key);
 
-/// Takes a lock from a holder that was found, who may be in the middle of its work and learns of it by its next renewal. For an operator
-/// who knows that the holder is gone. Nobody else loses anything. False: it was gone. Up to three round trips.
+/// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
+/// Other holders are not affected. False: `holder` no longer held it. Up to three round trips.
 bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder);
 
 }  // namespace tranca

@@ -25,7 +25,7 @@ class shared_mutex;
 ///     stock.require();                 // throws lease_lost if the lease has ended: before the step that matters
 ///
 /// Guarantees
-/// - After lock() the calling thread holds it. unlock() never throws; last_release() tells how it went.
+/// - After lock() the calling thread holds it. unlock() never throws; last_release() returns its result.
 ///
 /// Not guaranteed
 /// - That std::unique_lock::owns_lock() notices a loss: it stays true. Ask lost() or require().
@@ -86,7 +86,7 @@ public:
     /// See unlock().
     void unlock_shared() noexcept { release(mode::shared); }
 
-    /// That of the guard of this thread. Without a state if it holds none. No I/O.
+    /// guard::lost() of this thread's guard. An empty token if this thread holds nothing. No I/O.
     [[nodiscard]] std::stop_token lost() const noexcept;
 
     /// Throws lease_lost unless this thread holds it and the lease lasts. No I/O.

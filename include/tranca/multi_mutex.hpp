@@ -15,10 +15,10 @@ class client;
 /// Several names at once, all or nothing, across processes and machines that use the same Redis.
 ///
 ///     tranca::multi_mutex both{redis, {"account:7", "account:9"}};
-///     tranca::guard held = both.acquire();      // in whatever order the names stand: no deadlock
+///     tranca::guard held = both.acquire();      // no deadlock, in any order of the names
 ///
 /// Guarantees
-/// - Each name is what a mutex of that name is: they exclude and wake each other.
+/// - Each name uses the keys of the mutex of that name: they exclude and wake each other.
 /// - One round trip takes all names or none. One lease and one fence() hold for all of them; it is lost as soon as one name is.
 /// - Waiters sleep on the server until the name that was taken is released.
 ///

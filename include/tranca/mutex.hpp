@@ -41,14 +41,14 @@ public:
     /// Who holds it, and for how long? Two round trips.
     [[nodiscard]] lock_state inspect() const;
 
-    /// Takes it from its holder, who may be in the middle of its work and learns of it by its next renewal. For an operator who knows that
-    /// the holder is gone. False: it was not held. Up to five round trips.
+    /// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
+    /// False: it was not held. Up to five round trips.
     bool force_release() const;
 };
 
 /// What a fenced read found.
 struct fenced_value {
-    bool refused = false;                ///< A newer fence was here: the reader has lost its lock.
+    bool refused = false;                ///< The resource has a newer fence: the reader has lost its lock.
     std::optional<std::string> value{};  ///< Empty if nothing was ever written.
 };
 

@@ -18,9 +18,9 @@ namespace tranca {
 using clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-/// A time among the options: milliseconds that are made from any duration, and refuse a number without a unit in words. Pure.
+/// A duration in the options. A number without a unit gives a readable compile error.
 struct timespan : milliseconds {
-    /// Any duration with a unit.
+    /// Any duration that converts to milliseconds without loss.
     template <class Rep, class Period>
         requires std::convertible_to<std::chrono::duration<Rep, Period>, milliseconds>
     constexpr timespan(std::chrono::duration<Rep, Period> value) noexcept : milliseconds(value) {}
@@ -60,7 +60,7 @@ template <class Rep, class Period>
     return std::chrono::ceil<milliseconds>(value);
 }
 
-/// `start + wait`, or the end (the beginning) of time where that or `wait` alone is more than the clock can count. Pure.
+/// `start + wait`, saturating at time_point::max() and min(), also if `wait` alone overflows the clock. Pure.
 [[nodiscard]] constexpr clock::time_point deadline_after(milliseconds wait, clock::time_point start) noexcept {
     constexpr auto most = std::chrono::floor<milliseconds>(clock::duration::max());
     if (wait >= milliseconds::zero())
@@ -129,7 +129,7 @@ enum class fencing { on, off };
 /// Not guaranteed
 /// - The order, if some contenders of a semaphore do not ask for it: they overtake the others. A mutex of the same name without fairness
 ///   gets errc::wrong_type when it waits.
-/// - A place in the queue for who wants more permits than set_limit() has left: all others would wait for it.
+/// - A queue entry for a waiter that wants more permits than set_limit() allows: it would block all others.
 /// - Progress of std::lock() and std::scoped_lock over several locks: see lockable.
 ///
 /// It costs the server twice as much, and a waiter one more round trip. Threads of one process queue on the server, not inside the process.
@@ -143,7 +143,7 @@ struct mutex_options {
     std::string prefix = "lock:";                       ///< The key is prefix + name.
     lease_options lease{};                              ///< Renewed every ttl / 3 by default.
     tranca::fencing fencing = tranca::fencing::on;      ///< Off: an uncontended acquire is one plain SET.
-    tranca::fairness fairness = tranca::fairness::off;  ///< The order of the waiters. On: with fences in any case.
+    tranca::fairness fairness = tranca::fairness::off;  ///< The order of the waiters. On implies fencing.
     timespan waiter_lease{milliseconds{1'000}};  ///< With fairness: a waiter that crashed blocks the next for so long.
     tranca::replicas replicas{};                 ///< How many must have a grant before acquire returns.
     std::string label{};                         ///< Shown to operators. Empty: "host:process id". At most 200 bytes.

@@ -19,13 +19,13 @@ namespace tranca {
 ///
 /// Guarantees
 /// - All masters are asked at once, and the first majority decides. One that is dead or slow costs its vote.
-/// - held.fence() is larger for every later holder, whatever clocks and delays do, as long as no master loses its memory.
-/// - A renewal puts the lock back on a master that has lost its memory.
+/// - held.fence() is larger for every later holder, whatever clocks and delays do, as long as no master loses its data.
+/// - A renewal puts the lock back on a master that has lost its data.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex. Clocks must run at equal rates.
 /// - A majority for an account that lacks rights on some of the masters: give it the same rights on all.
-/// - Exclusion if masters restart without their memory while a lock is held. Keep them down for the longest ttl, or let them sync
+/// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let them sync
 ///   every write.
 /// - That a release wakes a waiter: it asks again after random pauses of up to 64 ms.
 ///

@@ -12,7 +12,7 @@ namespace tranca {
 
 class client;
 
-/// At most so many holders at a time, across processes and machines that use the same Redis.
+/// At most `limit` holders at a time, across processes and machines that use the same Redis.
 ///
 ///     tranca::semaphore calls{redis, "calls:acme", 5};
 ///     tranca::guard one = calls.acquire();
@@ -26,7 +26,7 @@ class client;
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That one who wants several permits is served while others take single ones. See semaphore_options::fairness.
+/// - That a waiter for several permits is served while others take single ones. See semaphore_options::fairness.
 ///
 /// On the server a name costs two keys while it is in use, and one for 15 minutes after that; more if it is numbered or has waiters.
 class semaphore : public acquirable {

@@ -36,15 +36,15 @@ private:
 ///
 /// Guarantees
 /// - Each holder has a lease of its own, which is renewed.
-/// - A waiting writer keeps new readers out; one that died for at most 5 seconds.
-/// - A guard changes sides in one step, with nobody in between.
+/// - A waiting writer keeps new readers out. If it crashes, it blocks them for at most 5 seconds.
+/// - Upgrade and downgrade are atomic.
 /// - A writer's fence() is larger than all before. The readers after it share the next number: a resource that checks reads, too,
 ///   refuses a late writer.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
 /// - That readers are served while there is always another writer.
-/// - Anything about a guard whose side two threads change at the same time.
+/// - Thread safety of concurrent upgrades or downgrades of one guard.
 ///
 /// On the server a name costs up to seven keys while it is in use, and one for 15 minutes after that.
 class shared_mutex : public acquirable {

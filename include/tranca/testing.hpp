@@ -28,7 +28,7 @@ public:
 
     fake_lock();
 
-    /// From now on it is in this state. Whoever holds it when it is taken or silent loses it: held.lost() is requested before this returns.
+    /// Sets the state. With `taken` or `silent` the holder loses the lock: held.lost() is requested before this returns.
     void set(state now) const;
 
     /// Its holder loses it, as if its key had expired. It is free then.
@@ -57,7 +57,7 @@ public:
     /// For tranca::client.
     [[nodiscard]] std::string url() const;
 
-    /// Its process: SIGSTOP has it hang, SIGCONT go on.
+    /// The server's process id. Send SIGSTOP to freeze it, SIGCONT to resume it.
     [[nodiscard]] int pid() const noexcept { return pid_; }
 
 private:

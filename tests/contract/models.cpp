@@ -13,7 +13,7 @@ public:
     explicit async_lock(const acquirable& behind)
         : lock({{std::make_shared<connection_pool>(endpoint{}, client_options{})},
                 behind.impl()->context().commands,
-                behind.impl()->context().rules}),
+                behind.impl()->context().times}),
           behind_(behind) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::caller& who, clock::time_point deadline) const override {

@@ -45,7 +45,7 @@ public:
     }
     [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return "wake"; }
     [[nodiscard]] bool has_plain_attempt() const noexcept override { return has_plain; }
-    [[nodiscard]] bool leaves_entry() const noexcept override { return has_queue; }
+    [[nodiscard]] bool queues_on_server() const noexcept override { return has_queue; }
     [[nodiscard]] bool asks_when_awake() const noexcept override { return asks_awake; }
 
 private:
@@ -97,7 +97,7 @@ std::string ended_by(errc reason, bool in_doubt = false) {
     return "ended: " + make_error_code(reason).message() + (in_doubt ? " (in doubt)" : "");
 }
 
-/// At this time, in ms, this happens; the acquisition answers with this.
+/// At this time, in ms, this happens; the acquisition continues with this.
 struct step {
     int at;
     std::string what;  // replies, divided by blanks: "$-1 :500"; or "lost", "silent", "unreachable", "timer", "cancel"

@@ -7,8 +7,13 @@
 //
 // It has no socket, thread or clock. A driver performs the actions and reports the results.
 //
-// States: asking; asleep in BLPOP, with the next attempt sent behind it; pausing; extending what was granted after a long
-// sleep; confirming replicas; and cleaning up, which releases what may have been granted without a reply.
+//   asking       an attempt was sent
+//   asleep       BLPOP blocks on the server, usually with the next attempt pipelined behind it
+//   pausing      waits in the client before the next attempt
+//   extending    restarts a lease that was granted after a long sleep
+//   confirming   waits for the replicas
+//   cleaning_up  releases what the server may hold for this token
+//
 // If a reply is lost, the request may have been executed. So the next write goes over another connection and starts
 // with a release by the same token. No lock is left without an owner.
 
@@ -80,7 +85,7 @@ public:
     /// While it is asleep: how many replies arrive before that of BLPOP. No I/O.
     [[nodiscard]] std::size_t replies_before_sleep() const noexcept { return replies_before_attempt_ - 1; }
 
-    /// Each of its exchanges must go over one connection. No I/O.
+    /// If true, the attempt and its WAIT need the same connection, which no other caller may share. No I/O.
     [[nodiscard]] bool waits_for_replicas() const noexcept { return rules_.replicas.wanted(); }
 
     /// The result of the last replies: refused, refused after a wake-up, or an error. No I/O.
@@ -91,20 +96,20 @@ public:
 private:
     enum class state { asking, asleep, pausing, extending, confirming, cleaning_up };
 
-    [[nodiscard]] bool was_kept_from_sleeping(const std::vector<reply>& replies) const;
+    [[nodiscard]] bool was_blpop_redirected(const std::vector<reply>& replies) const;
     [[nodiscard]] action on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now);
     [[nodiscard]] action on_results(const std::vector<reply>& replies, clock::time_point now);
     [[nodiscard]] action send_attempt(clock::time_point now);
     [[nodiscard]] action wait_for_release(const refusal& why, clock::time_point now);
     [[nodiscard]] action extend(clock::time_point now);
-    [[nodiscard]] action confirm(clock::time_point now);
+    [[nodiscard]] action wait_for_replicas(clock::time_point now);
     [[nodiscard]] action on_acknowledged(const reply& copies, clock::time_point now);
     [[nodiscard]] action grant_if_in_time(clock::time_point now);
     [[nodiscard]] action refused(const refusal& why, clock::time_point now);
     [[nodiscard]] action clean_up(std::optional<error> failure, clock::time_point now);
-    [[nodiscard]] action end(const error& failure, clock::time_point now);
+    [[nodiscard]] action fail(const error& failure, clock::time_point now);
     [[nodiscard]] action send(request commands, clock::time_point now, clock::time_point until);
-    [[nodiscard]] request in_known_form(request call) const {
+    [[nodiscard]] request with_text_if_needed(request call) const {
         return needs_text_ ? script::with_text(call) : std::move(call);
     }
     [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return cancelled_ || now >= deadline_; }
@@ -130,7 +135,7 @@ private:
     bool was_woken_ = false;      // the last sleep ended by a wake-up, not by a timer
     bool has_paused_ = false;     // since that sleep
     bool must_poll_ = false;      // until the next pause is over
-    bool wakes_another_ = false;  // it has passed on the last wake-up
+    bool wakes_another_ = false;  // this waiter passed its last wake-up on to another
     unsigned failures_ = 0;       // in a row
     unsigned redirects_ = 0;      // in a row
     unsigned late_grants_ = 0;    // without a reply in time between them

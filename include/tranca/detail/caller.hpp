@@ -1,6 +1,6 @@
 #pragma once
 
-// One code for threads and coroutines. Everything that may wait is a task, and waits through its caller.
+// Threads and coroutines run the same code. A function that may wait returns a task, and waits by caller::wait_until().
 
 #include <condition_variable>
 #include <coroutine>
@@ -63,7 +63,7 @@ private:
     frame frame_;
 };
 
-/// Ends the waits of a caller. Shared, so that it can be used with nothing locked, when the caller may have left.
+/// Ends the waits of a caller. Held by shared_ptr, because wake() may run after the caller was destroyed.
 class waker {
 public:
     virtual ~waker() = default;

@@ -12,7 +12,7 @@ namespace tranca::detail {
 /// All replies, or why there are none.
 using call_result = std::variant<std::vector<reply>, error>;
 
-/// Why there are no replies, or the error that is the first of them.
+/// The transport error, or the first reply if that is an error. Later replies are not checked.
 [[nodiscard]] std::optional<error> failure_in(const call_result& received);
 
 /// Commands for the server of `slot_key`.
@@ -85,14 +85,14 @@ public:
     /// Without memory it throws, and leaves `one` as it was.
     void add(submission&& one);
 
-    /// Uses this connection if there is none.
+    /// Takes over this connection, unless the channel already has one.
     void adopt(connection redis);
 
-    /// Receives, connects and sends without blocking. Moves requests that need another channel to `elsewhere`.
-    void serve(clock::time_point now, std::vector<submission>& elsewhere);
+    /// Receives, connects and sends without blocking. Moves requests that need another channel to `to_requeue`.
+    void serve(clock::time_point now, std::vector<submission>& to_requeue);
 
     [[nodiscard]] bool is_idle() const noexcept { return waiting_.empty() && sent_.empty() && !connecting_; }
-    /// Requests wait, but the last attempt to connect failed.
+    /// The last attempt to connect failed, and no other one is in progress.
     [[nodiscard]] bool is_out_of_reach() const noexcept {
         return sent_.empty() && !redis_ && !connecting_ && connect_failure_.has_value();
     }
@@ -117,12 +117,12 @@ private:
     };
 
     [[nodiscard]] std::vector<submission> take_waiting_until(clock::time_point when);
-    void receive(std::vector<submission>& elsewhere);
-    void expire(clock::time_point now, std::vector<submission>& elsewhere);
+    void receive(std::vector<submission>& to_requeue);
+    void expire(clock::time_point now, std::vector<submission>& to_requeue);
     void connect(clock::time_point now);
     void end_connecting(clock::time_point now);
     void send(clock::time_point now);
-    void close_to_requests(std::vector<submission>& elsewhere);
+    void close_to_requests(std::vector<submission>& to_requeue);
     void fail(const error& failure);
     [[nodiscard]] bool prepare_resend(submission& one);
     [[nodiscard]] error no_reply_to(const submission& one, effect outcome = effect::none) const noexcept;

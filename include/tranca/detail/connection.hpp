@@ -41,7 +41,7 @@ private:
     bool was_push_ = false;       // the last reply was a RESP3 message, which belongs to no command
 };
 
-/// What a server must be. By Sentinel a known master may have become a replica.
+/// What a server must be. With Sentinel a known master may have become a replica.
 enum class server_role { any, master };
 
 /// A connected, authenticated socket that speaks the Redis protocol.
@@ -87,7 +87,7 @@ public:
         std::string address{};    ///< Of this end, as the server sees it.
     };
 
-    /// Empty until the user of the connection has asked for it. No I/O.
+    /// Empty until the driver has stored the reply to CLIENT INFO here. No I/O.
     [[nodiscard]] std::optional<identity>& id() noexcept { return id_; }
 
     /// The node of a Cluster that the last MOVED or ASK on this connection named. No I/O.
@@ -156,7 +156,7 @@ public:
     virtual void after_send(connection& redis) = 0;
     virtual void before_wait(connection& redis) noexcept = 0;
 
-    /// Not while a connection is in use. nullptr: nobody.
+    /// Do not call this while a connection is in use. nullptr removes the hook.
     static void install(exchange_hook* hook) noexcept { installed_.store(hook, std::memory_order_relaxed); }
     [[nodiscard]] static exchange_hook* installed() noexcept { return installed_.load(std::memory_order_relaxed); }
 

@@ -6,7 +6,7 @@
 //     redis->command(tranca::request{"PING"});
 //
 // - Connections are opened when needed, without a limit: each thread inside the library may use one.
-// - For each server it keeps those used within the last second, and at most `max_idle_connections` others.
+// - For each server it keeps `max_idle_connections` idle connections. It closes others a second after their last use.
 // - It does not reuse a connection that has failed, was closed, was idle for `max_idle_time`, or leads to a demoted server.
 // - With Sentinel and in a Cluster, `router` finds the server. A failure makes it search again.
 // - After fork() the child starts with an empty pool. Thread-safe.
@@ -42,7 +42,7 @@ public:
     /// Returns its connection to the pool at the end.
     class borrowed {
     public:
-        /// `idle_until`: empty for a new one.
+        /// `idle_until`: when the connection left the idle list; empty for a new connection.
         borrowed(connection_pool& owner, connection redis, std::optional<clock::time_point> idle_until = {}) noexcept
             : owner_(&owner), redis_(std::move(redis)), idle_until_(idle_until) {}
         borrowed(borrowed&& other) noexcept
@@ -80,10 +80,10 @@ public:
 
     [[nodiscard]] borrowed borrow_from(const endpoint::address& server, const routing& route = {});
 
-    /// For a server that is silent or hung up: has it looked up again, and closes the connections that were idle at `idle_since`. No I/O.
+    /// Call this when a server fails. Marks it suspect, and closes its connections that were idle at `idle_since`. No I/O.
     void suspect(const endpoint& server, clock::time_point idle_since = clock::now()) noexcept;
 
-    /// By Sentinel: is the regular check of the master due? The next borrow() does it. No I/O.
+    /// With Sentinel: is the regular check of the master due? The next borrow() does it. No I/O.
     [[nodiscard]] bool is_check_due() const noexcept;
 
     /// Can a kept connection still be used? False if it is stale, or no longer leads to the master (Sentinel) or to the
@@ -146,7 +146,7 @@ public:
     /// The nodes of a Cluster that serve slots. Up to a round trip.
     [[nodiscard]] std::vector<endpoint::address> masters();
 
-    /// True once a server has replied: then the address is right, and a later failure may pass.
+    /// True once a server has replied: then the address is right, and a later failure may be temporary.
     [[nodiscard]] bool was_reached() const noexcept { return replied_at_.load() != clock::time_point{}; }
 
     /// True if a connection has failed, or a request got no reply, since the server's last reply. No I/O.
@@ -166,7 +166,7 @@ public:
     void give_back(connection redis, std::optional<clock::time_point> idle_until = {}) noexcept;
     void drop_idle() noexcept;
 
-    /// Has the account passed the rights check number `index` (0..63) at this server? See require_rights().
+    /// Has the account passed the rights check number `index` (0..63) at this server? See has_rights().
     [[nodiscard]] bool rights_checked(unsigned index, const endpoint& server) const;
     void set_rights_checked(unsigned index, const endpoint& server);
 

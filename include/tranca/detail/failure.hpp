@@ -20,7 +20,7 @@ enum class remedy {
 
 [[nodiscard]] remedy remedy_for(errc reason) noexcept;
 
-/// An operation follows so many redirects in a row.
+/// An operation follows at most this many redirects in a row.
 inline constexpr unsigned max_redirects = 5;
 
 /// The pause before a retry. It doubles with each earlier failure in a row, up to 640 ms.
@@ -34,7 +34,7 @@ inline constexpr unsigned max_redirects = 5;
     return received.is_error() ? classify_error_reply(received.text()) : errc{};
 }
 
-/// Is there nothing more to try? `send_script` remains only if the text of the script was refused, too.
+/// Is there nothing more to try? NOSCRIPT counts as final: callers have already retried with the script's text.
 [[nodiscard]] inline bool is_final(errc reason) noexcept { return remedy_for(reason) >= remedy::send_script; }
 
 /// May another server reply differently? Other errors concern the account or the settings, which all servers share.

@@ -9,10 +9,10 @@
 
 namespace tranca::detail {
 
-/// So many threads of one process can pass a lock on, each with a larger fence, below the server's next fence.
+/// Each grant reserves this many fences, so that threads can pass the lock on without a round trip.
 inline constexpr std::uint64_t fences_per_grant = 64;
 
-/// So many grants in one millisecond have different fences.
+/// A fence has room for this many grants in one millisecond.
 inline constexpr std::uint64_t grants_per_millisecond = 64;
 
 inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // in milliseconds since 1970

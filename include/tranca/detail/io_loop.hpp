@@ -53,7 +53,7 @@ class io_caller final : public caller, public waker, public std::enable_shared_f
 public:
     io_caller(const connection_pool& pool, std::stop_token stop);
 
-    /// Has the I/O thread run the coroutine that waits through this caller.
+    /// Schedules this caller's coroutine on the I/O thread.
     void start(std::coroutine_handle<> coroutine) noexcept;
 
     bool is_thread() const noexcept override { return false; }
@@ -94,7 +94,7 @@ public:
     void enqueue(submission one) noexcept;
 
     /// Waits until each request has its reply or its server is out of reach, or until `until`.
-    void finish(clock::time_point until) noexcept;
+    void drain(clock::time_point until) noexcept;
 
     /// For coroutines: a session has a connection of its own.
     [[nodiscard]] std::uint64_t new_session() noexcept { return ++sessions_; }
@@ -102,8 +102,8 @@ public:
     /// Returns that connection to the pool. False: it may still carry a request, and is closed.
     bool end_session(std::uint64_t session) noexcept;
 
-    /// Gives the loop an idle connection to each server of a lock to which it has none, so that renewals need no free
-    /// descriptor and no room at the server.
+    /// Takes an idle connection from the pool for each server of `lock` that the loop is not connected to.
+    /// Renewals then work even if no new connection can be opened.
     /// True: it took one that the caller's thread may need for the release.
     bool adopt_connections(const lock_context& lock);
 
@@ -116,7 +116,7 @@ public:
     void forget(lease& ended) noexcept;
 
     /// Notifies the listeners of its loss on another thread.
-    void notify_loss(std::shared_ptr<lease> lost) noexcept;
+    void post_loss(std::shared_ptr<lease> lost) noexcept;
 
 private:
     friend class io_caller;
@@ -148,7 +148,7 @@ private:
     std::vector<std::pair<target, connection>> adopted_;
     std::set<std::pair<time_point, lease*>> watched_;
     time_point poll_ends_at_ = time_point::min();  // min(): awake, or already woken
-    time_point wakes_at_ = time_point::max();      // the earliest time asked for; that lease may be released
+    time_point wakes_at_ = time_point::max();      // the earliest requested wake-up; a release keeps it
     bool is_idle_ = false;
     std::condition_variable became_idle_;
 
@@ -160,7 +160,7 @@ private:
     // Only the I/O thread uses these.
     std::list<channel> channels_;
     std::vector<pollfd> descriptors_;
-    std::vector<submission> elsewhere_;  // requests that a channel has given back
+    std::vector<submission> to_requeue_;  // requests that a channel has given back
     io_caller::timers suspended_;
     std::uint64_t sessions_ = 0;
 };

@@ -10,16 +10,16 @@ namespace tranca::detail {
 
 /// How the threads of a process share a lock.
 enum class sharing {
-    none,       ///< Each one waits on the server.
-    one_waits,  ///< Each one tries once; then one at a time waits on the server: a semaphore, a writer.
-    one_asks,   ///< One at a time asks the server, and they pass on the lock: a mutex.
+    none,               ///< Each one waits on the server.
+    try_then_queue,     ///< Each one tries once; then one at a time waits on the server: a semaphore, a writer.
+    queue_and_pass_on,  ///< One at a time asks the server, and they pass on the lock: a mutex.
 };
 
 /// What all acquisitions of one lock have in common. Immutable.
 struct lock_context {
     std::vector<std::shared_ptr<connection_pool>> servers;  ///< One, or the nodes of a quorum.
     std::shared_ptr<const lease_commands> commands;
-    lease_times rules;
+    lease_times times;
     tranca::replicas replicas{};
     sharing threads = sharing::none;
     std::shared_ptr<per_process<local_queue>> queues{};  ///< Null for sharing::none.
@@ -28,7 +28,7 @@ struct lock_context {
     std::function<lock_result()> fake_server{};  ///< Replies in place of the servers; see testing.hpp.
 
     [[nodiscard]] local_queue& queue() const { return queues->get(); }
-    [[nodiscard]] bool is_passed_on() const noexcept { return threads == sharing::one_asks; }
+    [[nodiscard]] bool can_pass_on() const noexcept { return threads == sharing::queue_and_pass_on; }
     [[nodiscard]] clock::time_point command_deadline() const { return deadline_after(pool().where().command_timeout); }
     [[nodiscard]] connection_pool& pool() const noexcept { return *servers.front(); }
     [[nodiscard]] const key& name() const noexcept { return commands->name(); }
@@ -83,10 +83,11 @@ public:
     /// For the guard's destructor: release(), unless nothing is left, and without waiting for a silent server again.
     release_result release_if_held() noexcept;
 
-    /// The same without waiting. `done` gets the result, perhaps on the I/O thread.
+    /// Releases without waiting. `done` gets the result, perhaps on the I/O thread.
     void release_in_background(std::function<void(release_result)> done = {}) noexcept;
 
-    /// The lease of the next holder in this process: the same token, a larger fence. Empty: no fence is left, or it is not renewed.
+    /// The lease of the next holder in this process: the same token, a larger fence.
+    /// Null if no fence is left, if the lease is never renewed, or if its last grant or renewal is over 100 ms old.
     [[nodiscard]] std::shared_ptr<lease> create_successor();
 
     /// Marks the lease as lost, and notifies its listeners in this call.
@@ -118,7 +119,7 @@ private:
     [[nodiscard]] bool inherited() const noexcept { return generation_ != fork_generation(); }
     [[nodiscard]] clock::time_point next_event() const noexcept { return std::min(renew_at_.load(), safe_until()); }
     bool lose(const char* why) noexcept;
-    void confirm(clock::time_point sent) noexcept;
+    void restart(clock::time_point sent) noexcept;
     void schedule_renewal(clock::time_point when) noexcept;
     [[nodiscard]] lock_command extend_command(milliseconds ttl) const;
     [[nodiscard]] lock_command release_command() const;
@@ -149,7 +150,7 @@ private:
 
     std::mutex request_mutex_;          // held by extend() and release()
     bool was_held_ = false;             // when the first release began
-    bool release_unconfirmed_ = false;  // one may have been executed, and its reply is lost
+    bool release_unconfirmed_ = false;  // a release may have been executed without a reply
     bool needs_release_ = false;        // the server has not replied to a release yet
 
     std::mutex listener_mutex_;
@@ -157,7 +158,7 @@ private:
     std::optional<error> last_failure_;  // of a renewal
     const char* why_lost_ = "";
 
-    clock::time_point watched_for_{};  // its key among the leases that the io_loop watches, which guards it
+    clock::time_point watched_for_{};  // its key in io_loop::watched_; guarded by io_loop::mutex_
 };
 
 }  // namespace tranca::detail

@@ -73,7 +73,7 @@ private:
 /// Requires 0 < value <= longest_duration. `option` names it in the error text.
 void require_positive(milliseconds value, std::string_view option);
 
-/// Requires 0 <= count <= 1000 and, if any replicas are wanted, 0 < within < ttl.
+/// Requires 0 <= count <= 1000 and 0 < within. If wanted() is true, also within < ttl.
 void require_replicas(const replicas& wanted, milliseconds ttl);
 
 /// The label itself, or "host:process id" for an empty one. Requires at most 200 bytes.

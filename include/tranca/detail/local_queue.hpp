@@ -3,7 +3,7 @@
 // The threads of a process queue here for a name, so that only one at a time sends requests for it.
 //
 //     auto entry = co_await queue->enter(requester, deadline);
-//     if (entry.turn) ...                       // ask the server, then leave(won)
+//     if (entry.turn) ...                       // ask the server, then end_turn(acquired)
 //     else if (entry.must_ask) ...              // ask the server once, beside the thread that has the turn
 //     else if (entry.passed_lease) ...          // another thread of this process has passed its lock on
 //     else if (entry.failure) throw *entry.failure;
@@ -51,13 +51,13 @@ public:
     void on_giving_up(const error& failure) noexcept;
 
     /// Ends a turn: with the lease that was acquired, or without.
-    void leave(const std::shared_ptr<lease>& acquired) noexcept;
+    void end_turn(const std::shared_ptr<lease>& acquired) noexcept;
 
-    /// Instead of a release: gives the lock to the first waiting thread. False: none waits, or other processes are due.
+    /// Instead of a release: gives the lock to the first waiting thread. False: none waits, or create_successor() fails.
     [[nodiscard]] bool pass_on(lease& holder) noexcept;
 
-    /// This lease holds nothing any more.
-    void end(const lease& holder) noexcept;
+    /// Call this when a lease is released or lost: the next waiter may get the turn.
+    void on_lease_ended(const lease& holder) noexcept;
 
 private:
     struct waiter {
@@ -77,7 +77,7 @@ private:
     std::mutex mutex_;
     std::deque<waiter*> waiters_;
     bool is_turn_taken_ = false;  // a thread has its turn
-    bool is_refused_ = false;     // the lock was taken: it may sleep until that changes
+    bool is_refused_ = false;     // the server refused an attempt: the thread with the turn may be asleep
     std::atomic<bool> is_contended_{false};
     std::weak_ptr<lease> holder_;
 };
@@ -85,8 +85,8 @@ private:
 /// The queues of a client. Thread-safe.
 class queue_registry {
 public:
-    /// Threads share a queue if their locks have the same name and `kind`, which describes the options that must be equal.
-    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const key& name, std::string kind);
+    /// Threads share a queue if their locks have the same name and `options_key`, which describes the options that must be equal.
+    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const key& name, std::string options_key);
 
     /// The leases that threads of this process have on a name.
     [[nodiscard]] std::vector<std::shared_ptr<lease>> holders(std::string_view name);

@@ -1,6 +1,6 @@
 #pragma once
 
-// What is behind every primitive. An acquire goes this way:
+// The implementation of every primitive. The path of an acquire:
 //
 //     acquirable::acquire()  ->  acquire() in lock.ipp: events, the local queue
 //                            ->  remote_lock::acquire() in driver.ipp: the I/O that acquisition.ipp asks for  ->  lease  ->  guard
@@ -16,8 +16,8 @@ using acquired_lease = task<std::shared_ptr<lease>>;
 /// Immutable and thread-safe; shared by all copies of a primitive.
 class lock {
 public:
-    /// Checks the replicas, and finds the local queue. `kind`: see queue_registry::find().
-    explicit lock(lock_context context, std::string kind = {});
+    /// Validates the `replicas` option, and finds the local queue. `options_key`: see queue_registry::find().
+    explicit lock(lock_context context, std::string options_key = {});
     virtual ~lock() = default;
 
     /// Acquires it on its servers. A deadline in the past: one attempt. `requester` must outlive the task.
@@ -35,8 +35,9 @@ protected:
     /// For locks whose waiters poll: calls `try_once` every `interval` until it returns a lease, and retries after temporary
     /// failures. The interval doubles up to `doublings` times.
     using attempt_function = std::function<acquired_lease()>;
-    [[nodiscard]] acquired_lease poll(caller& requester, clock::time_point deadline, const attempt_function& try_once,
-                                      clock::duration interval, unsigned doublings = 0) const;
+    [[nodiscard]] acquired_lease acquire_by_polling(caller& requester, clock::time_point deadline,
+                                                    const attempt_function& try_once, clock::duration interval,
+                                                    unsigned doublings = 0) const;
 
 private:
     std::shared_ptr<const lock_context> context_;

@@ -109,7 +109,7 @@ end
 return released
 )lua"};
 
-// The same for several names; those that are ours are released whatever the others are.
+// The same for several names; it releases each name that the token holds, even if others are lost.
 // KEYS locks, then their wake lists   ARGV token   Reply: the smallest of what release_mutex would reply
 inline constexpr script release_multi{R"lua(
 local result, count = 1, #KEYS / 2

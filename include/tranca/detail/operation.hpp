@@ -34,7 +34,7 @@ struct tally {
     std::size_t needed = 0;
     std::size_t done = 0, refused = 0, failed = 0;
     std::int64_t refusal = 0;
-    std::size_t failed_permanently = 0;  ///< Of `failed`: until somebody repairs the server or the account.
+    std::size_t failed_permanently = 0;  ///< How many of `failed` a retry cannot fix.
     /// A temporary failure if there was one, unless the permanent ones alone rule out a majority.
     std::optional<error> failure{};
 
@@ -52,13 +52,13 @@ struct tally {
     }
     [[nodiscard]] bool is_complete() const noexcept { return done + refused + failed == servers; }
 
-    /// Too many have failed: no majority can reply the same any more.
+    /// Too many servers have failed: the pending replies cannot produce a result().
     [[nodiscard]] bool is_hopeless() const noexcept {
         const auto pending = servers - done - refused - failed;
         return done + pending < needed && refused + pending <= servers - needed;
     }
 
-    /// Empty: no majority has replied the same.
+    /// 1 if `needed` servers succeeded; 0 or -1 if refusals rule that out; otherwise empty.
     [[nodiscard]] std::optional<std::int64_t> result() const noexcept {
         if (done >= needed) return 1;
         return refused > servers - needed ? std::optional{refusal} : std::nullopt;

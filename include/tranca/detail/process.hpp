@@ -59,7 +59,7 @@ void close_socket(int descriptor) noexcept;
 /// Detaches if it is the calling thread, as when a listener destroys the client.
 void join_or_detach(std::thread& thread);
 
-/// poll(), which signals do not end. False: the deadline has passed.
+/// poll(), restarted after a signal. False: the deadline has passed.
 [[nodiscard]] bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcept;
 
 /// The same for one descriptor. `event`: POLLIN or POLLOUT.

@@ -79,7 +79,7 @@ private:
     key name_;
 };
 
-/// How it is acquired, too.
+/// Adds the commands that acquire the lock and wait for it.
 class protocol : public lease_commands {
 public:
     using lease_commands::lease_commands;
@@ -100,7 +100,7 @@ public:
     [[nodiscard]] virtual bool has_plain_attempt() const noexcept { return false; }
 
     /// Does the server keep an entry for a refused waiter? It blocks others until it expires, or release() removes it.
-    [[nodiscard]] virtual bool leaves_entry() const noexcept { return false; }
+    [[nodiscard]] virtual bool queues_on_server() const noexcept { return false; }
 
     /// True: a waiter sends its next attempt once BLPOP has returned, so a frozen waiter is never granted the lock.
     /// False: it sends both in one write, which saves a round trip.

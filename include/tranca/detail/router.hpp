@@ -6,9 +6,9 @@
 //     auto found = servers.find(hash_slot("account:7"), deadline);
 //     servers.learn(moved);  servers.suspect(found.server);         // MOVED; a lost connection, READONLY, CLUSTERDOWN
 //
-// One thread at a time searches, at most every 50 ms. In a Cluster the others use the old slot map; by Sentinel they wait
+// One thread at a time searches, at most every 50 ms. In a Cluster the others use the old slot map; with Sentinel they wait
 // while the master is suspect. Sentinels and nodes that do not reply are asked last.
-// By Sentinel each server that is named is checked by ROLE, once in a search. Every `check_every` one thread asks a sentinel
+// A search checks each master that a sentinel names once, with ROLE. Every `check_every` one thread asks a sentinel
 // again, while the others go on. A sentinel that does not reply is no reason to leave the master.
 // Not guaranteed: that the slot map is still right when it is used. Then a node replies with MOVED, a replica with READONLY.
 // Thread-safe. A child after fork() creates its own.
@@ -32,7 +32,7 @@ public:
     };
 
     /// Searches first if the slot map is missing, suspect or due for a check; until `until` at most. Throws cluster_down if no
-    /// node serves the slot, unknown_master, connect_failed, or what the servers say to the account.
+    /// node serves the slot, unknown_master, connect_failed, or the servers' authentication or permission error.
     [[nodiscard]] route find(unsigned slot, clock::time_point until);
 
     /// All masters. Throws as find().
@@ -42,7 +42,7 @@ public:
     [[nodiscard]] std::optional<address> known(unsigned slot) const;
     [[nodiscard]] bool is_master(const address& server) const noexcept;
 
-    /// By Sentinel: would find() ask whether the master is still the same? No I/O.
+    /// With Sentinel: would find() ask whether the master is still the same? No I/O.
     [[nodiscard]] bool is_check_due() const noexcept;
 
     /// Applies a MOVED. No I/O.
@@ -75,10 +75,10 @@ private:
     bool is_current_ = false;       // not suspect
     bool is_searching_ = false;
     clock::time_point ended_ = clock::time_point::min();  // of the last search
-    std::optional<error> failure_;                        // of it
+    std::optional<error> failure_;                        // of the last search
     clock::time_point next_check_ = clock::time_point::max();
 
-    std::optional<connection> source_;  // to the one that was asked last; for the thread that searches
+    std::optional<connection> source_;  // to the most recent source; only the searching thread uses it
 };
 
 }  // namespace tranca::detail

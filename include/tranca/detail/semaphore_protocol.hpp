@@ -4,7 +4,7 @@
 //
 //   holders  a sorted set of permits by the end of their lease; a permit is "<token>|<number>|<label>"
 //   limit    a number; followed by '*' once set_limit() was used, after which the limits that clients declare are not compared
-//            Its key ends in :state, where version 0.1.0 has a hash: so the two refuse each other.
+//            Its key ends in :state. Version 0.1.0 keeps a hash there, so the two versions never hold permits together.
 //   waiting  exists for 10 seconds after a waiter was refused
 //   wake     a list; a waiter sleeps on it by BLPOP, and each element wakes one
 //   numbers  a bitmap of the numbers in use; only if the permits are numbered
@@ -276,7 +276,7 @@ public:
     clock::duration longest_sleep(clock::duration waited) const noexcept override {
         return is_fair() ? *rules_.waiter_lease / 2 : protocol::longest_sleep(waited);
     }
-    bool leaves_entry() const noexcept override { return is_fair(); }
+    bool queues_on_server() const noexcept override { return is_fair(); }
     bool asks_when_awake() const noexcept override { return is_fair(); }
     const permit_rules& rules() const noexcept { return rules_; }
 

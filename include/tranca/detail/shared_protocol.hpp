@@ -9,7 +9,7 @@
 //   wake     three lists on which they sleep: writers, readers, and the reader that waits to upgrade
 //
 // A reservation keeps new readers out. It lasts for 5 seconds, and a waiter renews it by asking again at least every 3 seconds.
-// One that ends later was made before the clock was set back: it does not count, and a waiter that is alive renews it.
+// A reservation that ends more than 5 seconds from now is ignored: the clock was set back. A live waiter renews it.
 
 #include <tranca/detail/protocol.hpp>
 
@@ -167,12 +167,12 @@ return string.format('%.0f', (redis.call('GET', fence) or (now - 1325376000000) 
     return fence;
 }
 
-/// One of the lock's sides; or a reader that wants to become the writer, under the token of its own lease.
+/// The commands of a writer, a reader, or an upgrade. An upgrade uses the token of the reader's lease.
 class shared_protocol final : public protocol {
 public:
     enum class roles { writer, reader, upgrade };
 
-    /// The only permit in a grant without a fence: another reader waits to upgrade. Any other: the lease has ended.
+    /// A failed upgrade has its reason in grant::permits[0]. 0: another reader waits to upgrade; -1: the lease has ended.
     static constexpr std::int64_t another_upgrades = 0;
 
     shared_protocol(key name, milliseconds ttl, std::string label, roles role)
@@ -210,7 +210,7 @@ public:
     std::string wake_list(const token&, const refusal&) const override {
         return role_ == roles::writer ? wake_writers_ : role_ == roles::reader ? wake_readers_ : wake_upgrade_;
     }
-    bool leaves_entry() const noexcept override { return role_ != roles::reader; }
+    bool queues_on_server() const noexcept override { return role_ != roles::reader; }
 
 private:
     /// A holder's member of the sorted set.

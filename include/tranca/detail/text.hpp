@@ -12,7 +12,7 @@
 
 namespace tranca::detail {
 
-/// Takes what stands before the first of `ends`, or everything.
+/// Removes and returns the text before the first character that is in `ends`; all of it if there is none.
 [[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
     const auto taken = text.substr(0, text.find_first_of(ends));
     text.remove_prefix(taken.size());
@@ -26,7 +26,7 @@ namespace tranca::detail {
     return taken;
 }
 
-/// All of the text, or nothing.
+/// Parses an integer. Empty unless the whole text is one.
 template <class Number>
 [[nodiscard]] std::optional<Number> whole_number(std::string_view text) {
     Number value{};
@@ -46,7 +46,7 @@ template <class Number>
 /// fall into different Cluster slots. For primitives that use more than one key. No I/O.
 void require_proper_hash_tag(std::string_view name);
 
-/// `prefix` + `name` as the main key of a primitive that has helper keys. Throws errc::invalid_argument as both of the above. No I/O.
+/// `prefix` + `name` as the main key of a primitive that has helper keys. Throws errc::invalid_argument for a bad name or hash tag. No I/O.
 [[nodiscard]] key main_key_for(std::string_view prefix, std::string_view name);
 
 /// Another key of a primitive, in the same Cluster slot: {lock:a}:wake, {shop}:wake:lock:{shop}:7. Two main keys never share one; and it

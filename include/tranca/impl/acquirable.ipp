@@ -15,7 +15,8 @@ namespace {
 
 std::atomic<bool> is_exiting{false};
 
-// exit() destroys thread_local objects first. A handler registered there runs before static objects are destroyed.
+// exit() destroys thread_local objects first. An atexit handler that one of their destructors registers
+// runs before static objects are destroyed.
 struct exit_notice {
     ~exit_notice() {
         const bool is_of_main = ::gettid() == ::getpid();
@@ -38,13 +39,13 @@ acquirable::~acquirable() {
 }
 
 static void report_if_held_here(const detail::lock_context& lock) {
-    const auto holder = lock.is_passed_on() ? lock.queue().holder() : nullptr;
+    const auto holder = lock.can_pass_on() ? lock.queue().holder() : nullptr;
     if (holder && holder->held() && holder->is_of_this_thread())
         lock.pool().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
 guard acquirable::acquire(std::stop_token stop) const {
-    const auto primitive = impl_;  // this one may be destroyed meanwhile
+    const auto primitive = impl_;  // *this may be destroyed during the wait
     const auto& lock = primitive->context();
     report_if_held_here(lock);
     auto held = try_acquire_until(clock::time_point::max(), std::move(stop));

@@ -48,8 +48,8 @@ action acquisition::start(clock::time_point now) {
 
 action acquisition::send_attempt(clock::time_point now) {
     state_ = state::asking;
-    auto all = in_known_form(lock_.acquire(owner_, next_attempt_));
-    if (must_release_) all = in_known_form(lock_.release(owner_, {})).add_request(all);
+    auto all = with_text_if_needed(lock_.acquire(owner_, next_attempt_));
+    if (must_release_) all = with_text_if_needed(lock_.release(owner_, {})).add_request(all);
     replies_before_attempt_ = must_release_ ? 1 : 0;
     return send(std::move(all), now, std::min(now + rules_.command_timeout, last_reply_by_));
 }
@@ -65,7 +65,7 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
     was_refused_ = false;
     last_failure_.reset();
     if (const auto failed = std::ranges::find_if(replies, &reply::is_error); failed != replies.end()) {
-        if (!was_kept_from_sleeping(replies)) return on_error_reply(replies, *failed, now);
+        if (!was_blpop_redirected(replies)) return on_error_reply(replies, *failed, now);
         state_ = state::asking;
         must_poll_ = has_paused_ = true;
     }
@@ -77,12 +77,12 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
         return on_results(replies, now);
     } catch (const error& failure) {
         must_release_ = failure.reason() == errc::protocol;
-        return end(failure, now);
+        return fail(failure, now);
     }
 }
 
-// In a Cluster slot that is migrating, the wake list may have left before the lock. The attempt was made here all the same.
-bool acquisition::was_kept_from_sleeping(const std::vector<reply>& replies) const {
+// True if BLPOP got ASK but the attempt behind it was executed: the wake list has migrated before the lock's key.
+bool acquisition::was_blpop_redirected(const std::vector<reply>& replies) const {
     if (state_ != state::asleep || replies.size() == replies_before_attempt_) return false;
     return reason_in(replies[replies_before_sleep()]) == errc::ask &&
            std::ranges::none_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
@@ -113,7 +113,7 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
     if (state_ == state::extending) {
         if (result_of(replies.front()) != 1) return send_attempt(now);  // it has expired meanwhile
         granted_.sent = sent_;
-        return confirm(now);
+        return wait_for_replicas(now);
     }
     if (state_ == state::asleep) {
         const auto& woken = replies[replies_before_attempt_ - 1];
@@ -121,7 +121,7 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
         has_paused_ = false;
         if (was_woken_ && woken.what() != reply_view::kind::array) throw error(errc::protocol, "not a reply to BLPOP");
     }
-    if (replies.size() == replies_before_attempt_) return send_attempt(now);  // it has only slept
+    if (replies.size() == replies_before_attempt_) return send_attempt(now);  // only BLPOP was sent
     auto result = lock_.read(std::span{replies}.subspan(replies_before_attempt_));
     if (const auto* const why = std::get_if<refusal>(&result)) return refused(*why, now);
     if (std::holds_alternative<incomplete>(result)) {
@@ -131,20 +131,20 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
     }
     granted_ = {std::move(std::get<grant>(result)), sent_};
     // The lease counts from before the sleep: start it anew.
-    return now - sent_ > rules_.lease.ttl() / 4 && state_ == state::asleep ? extend(now) : confirm(now);
+    return now - sent_ > rules_.lease.ttl() / 4 && state_ == state::asleep ? extend(now) : wait_for_replicas(now);
 }
 
 action acquisition::extend(clock::time_point now) {
     state_ = state::extending;
     must_release_ = true;
-    return send(in_known_form(lock_.extend(owner_, granted_, rules_.lease.ttl())), now,
+    return send(with_text_if_needed(lock_.extend(owner_, granted_, rules_.lease.ttl())), now,
                 std::min(now + rules_.command_timeout, last_reply_by_));
 }
 
 action acquisition::refused(const refusal& why, clock::time_point now) {
     was_refused_ = true;
     if (now < rules_.lease.safe_until(sent_)) late_grants_ = 0;
-    if (next_attempt_ != attempt::first) has_queued_ = lock_.leaves_entry();
+    if (next_attempt_ != attempt::first) has_queued_ = lock_.queues_on_server();
     if (is_over(now)) {
         const bool must_wake_another = why.wake_another && was_woken_;  // the release does it
         return has_queued_ || must_wake_another ? clean_up(std::nullopt, now) : action{ended{}};
@@ -179,11 +179,11 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
     slept_on_ = list;
     replies_before_attempt_ = all.size();
     next_attempt_ = attempt::after_sleep;
-    if (!lock_.asks_when_awake()) all.add_request(in_known_form(lock_.acquire(owner_, next_attempt_)));
+    if (!lock_.asks_when_awake()) all.add_request(with_text_if_needed(lock_.acquire(owner_, next_attempt_)));
     return send(std::move(all), now, now + time + server_timer_precision + rules_.command_timeout);
 }
 
-action acquisition::confirm(clock::time_point now) {
+action acquisition::wait_for_replicas(clock::time_point now) {
     const auto& wanted = rules_.replicas;
     if (!wanted.wanted()) return grant_if_in_time(now);
     state_ = state::confirming;
@@ -199,24 +199,24 @@ action acquisition::on_acknowledged(const reply& copies, clock::time_point now) 
     const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
     if (!lacks_disk && granted_.replicas >= wanted.count) return grant_if_in_time(now);
     must_release_ = true;
-    return end(error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
-                                                         lacks_disk ? "not on the server's disk, and " : "",
-                                                         granted_.replicas, wanted.count, wanted.within.count())),
-               now);
+    return fail(error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
+                                                          lacks_disk ? "not on the server's disk, and " : "",
+                                                          granted_.replicas, wanted.count, wanted.within.count())),
+                now);
 }
 
 action acquisition::grant_if_in_time(clock::time_point now) {
     if (now < rules_.lease.safe_until(granted_.sent)) return std::move(granted_);
     must_release_ = true;  // it is released with the next write
     if (++late_grants_ < max_late_grants && !is_over(now)) return send_attempt(now);
-    return end(rules_.lease.late_grant(now - granted_.sent), now);
+    return fail(rules_.lease.late_grant(now - granted_.sent), now);
 }
 
 action acquisition::on_failure(const error& failure, clock::time_point now) {
     last_failure_ = failure;
     was_refused_ = false;
     rules_.was_reached = rules_.was_reached || failure.temporary();                  // only a server reports these
-    const bool has_only_slept = state_ == state::asleep && lock_.asks_when_awake();  // it keeps its place in the queue
+    const bool has_only_slept = state_ == state::asleep && lock_.asks_when_awake();  // it keeps its queue entry
     must_release_ = must_release_ || (failure.in_doubt() && !has_only_slept);
     const auto help = remedy_for(failure.reason());
     ++failures_;
@@ -236,7 +236,7 @@ action acquisition::on_failure(const error& failure, clock::time_point now) {
     const bool is_silent = failure.reason() == errc::timeout && failures_ > 1;  // over another connection, too
     const bool is_hopeless = is_endless && (is_silent || !rules_.was_reached);
     if (is_final(failure.reason()) || (!was_stale && !was_redirected && (is_over(now) || is_hopeless))) {
-        if (now < last_reply_by_) return end(failure, now);
+        if (now < last_reply_by_) return fail(failure, now);
         return ended{failure.in_doubt_if(must_release_ || has_queued_)};
     }
     if (was_stale || was_redirected) return send_attempt(now);
@@ -257,7 +257,7 @@ action acquisition::on_cancel(clock::time_point now) {
     return clean_up(std::nullopt, now);
 }
 
-action acquisition::end(const error& failure, clock::time_point now) {
+action acquisition::fail(const error& failure, clock::time_point now) {
     return must_release_ || has_queued_ ? clean_up(failure, now) : action{ended{failure}};
 }
 
@@ -265,7 +265,7 @@ action acquisition::clean_up(std::optional<error> failure, clock::time_point now
     state_ = state::cleaning_up;
     failure_ = std::move(failure);
     const auto until = now + std::min(rules_.command_timeout / 4, 250ms);
-    return send(in_known_form(lock_.release(owner_, granted_)), now,
+    return send(with_text_if_needed(lock_.release(owner_, granted_)), now,
                 now < last_reply_by_ ? std::min(until, last_reply_by_) : until);
 }
 

@@ -71,7 +71,7 @@ detached acquire_on_io_thread(std::shared_ptr<io_caller> requester, std::shared_
     else user.complete(failure, std::move(held));
 }
 
-// The ladder talks to the server step by step.
+// The locks of the ladder use blocking I/O, so they cannot run on the I/O thread.
 void acquire_on_thread(const std::shared_ptr<const lock>& primitive, clock::time_point deadline, receiver user,
                        std::stop_token stop) {
     auto work = [=, user = std::move(user), stop = std::move(stop)]() mutable noexcept {
@@ -103,7 +103,7 @@ void guard::release() noexcept {
     auto& pool = lease()->context().pool();
     lease()->release_in_background();
     const bool process_may_end = pool.closing().stop_requested();  // the client is gone
-    if (process_may_end && !pool.is_silent()) pool.io().finish(deadline_after(pool.where().command_timeout));
+    if (process_may_end && !pool.is_silent()) pool.io().drain(deadline_after(pool.where().command_timeout));
 }
 
 void guard::release(executor where, std::function<void(release_result)> done) {
@@ -140,7 +140,7 @@ event_queue::event_queue() : state_(std::make_shared<state>()) {
 }
 
 event_queue::~event_queue() {
-    std::vector<std::function<void()>> dropped;  // with nothing locked: their guards release
+    std::vector<std::function<void()>> dropped;  // destroyed after the unlock, since their guards release
     const std::lock_guard lock{state_->mutex};
     state_->is_open = false;
     dropped.swap(state_->waiting);

@@ -34,7 +34,7 @@ void submission::finish(call_result received) noexcept {
     try {
         if (const auto report = std::exchange(on_result, nullptr)) report(std::move(received));
     } catch (const std::exception&) {
-        // No memory to send it again: a caller that waits has a time limit, and the next renewal is due soon.
+        // The handler failed, as for lack of memory. A caller that waits has a time limit, and the next renewal is due soon.
     }
 }
 
@@ -73,22 +73,22 @@ void channel::adopt(connection redis) {
     if (!redis_) redis_ = std::move(redis);
 }
 
-void channel::serve(clock::time_point now, std::vector<submission>& elsewhere) {
+void channel::serve(clock::time_point now, std::vector<submission>& to_requeue) {
     if (connecting_ && connecting_->is_over) end_connecting(now);
     const bool is_readable = std::exchange(is_readable_, false);
     if (is_readable && redis_ && sent_.empty()) {
         if (redis_->stale()) redis_.reset();  // the server has closed it
         else is_polled_ = false;              // it sent something that is no reply, such as a TLS ticket
     } else if (is_readable || (redis_ && redis_->has_bytes())) {
-        receive(elsewhere);
+        receive(to_requeue);
     }
-    expire(now, elsewhere);
+    expire(now, to_requeue);
     if (waiting_.empty()) return;
     const auto pool = waiting_.front().server;
     // A failover may have replaced the server.
     const bool is_replaced = redis_ && pool->asks_sentinels() && pool->address_for({}) != address_of(redis_->where());
     // The server refused a request. Await the replies that are due; send the rest over another connection.
-    if (redis_ && !redis_->usable() && !is_replaced && !sent_.empty()) return close_to_requests(elsewhere);
+    if (redis_ && !redis_->usable() && !is_replaced && !sent_.empty()) return close_to_requests(to_requeue);
     if (redis_ && (!redis_->usable() || is_replaced))
         fail(error(errc::connection_lost, "the connection is no longer usable", effect::in_doubt));
     if (!redis_ && waiting_.front().needs_open_connection)
@@ -155,7 +155,7 @@ void channel::end_connecting(clock::time_point now) {
         one.finish(*made->failure);
 }
 
-void channel::receive(std::vector<submission>& elsewhere) try {
+void channel::receive(std::vector<submission>& to_requeue) try {
     while (redis_ && !sent_.empty()) {
         auto received = redis_->try_receive(clock::now());
         if (!received) return;
@@ -165,7 +165,7 @@ void channel::receive(std::vector<submission>& elsewhere) try {
         first.server->remember_reached();
         const auto size = first.commands.bytes().size();
         const bool must_resend = prepare_resend(first);
-        if (must_resend) elsewhere.push_back(std::move(first));
+        if (must_resend) to_requeue.push_back(std::move(first));
         auto complete = take_first(sent_);
         bytes_sent_ -= size;
         if (!must_resend) complete.finish(std::move(complete.replies));
@@ -206,8 +206,8 @@ void channel::send(clock::time_point now) try {
     }
     if (all.size() == 0) return;
     is_polled_ = true;
-    constexpr std::size_t bytes_a_millisecond = 10'000;  // a name may be a megabyte long
-    redis_->send(all, now + 50ms + milliseconds{all.bytes().size() / bytes_a_millisecond});
+    constexpr std::size_t bytes_per_millisecond = 10'000;  // a name may be a megabyte long
+    redis_->send(all, now + 50ms + milliseconds{all.bytes().size() / bytes_per_millisecond});
 } catch (const error& failure) {
     fail(failure.in_doubt_if(true));
 } catch (const std::exception&) {
@@ -223,7 +223,7 @@ error channel::no_reply_to(const submission& one, effect outcome) const noexcept
     }
 }
 
-void channel::expire(clock::time_point now, std::vector<submission>& elsewhere) {
+void channel::expire(clock::time_point now, std::vector<submission>& to_requeue) {
     for (auto& one : take_waiting_until(now))
         one.finish(!redis_ && connect_failure_ ? *connect_failure_ : no_reply_to(one));
     for (auto& one : sent_)
@@ -231,14 +231,14 @@ void channel::expire(clock::time_point now, std::vector<submission>& elsewhere) 
     if (sent_.empty() || sent_.front().on_result) return;
     // The connection may be dead or only slow. Its other requests keep their deadlines; new ones use another
     // connection.
-    if (!is_closed_to_requests_ && !connecting_) close_to_requests(elsewhere);
+    if (!is_closed_to_requests_ && !connecting_) close_to_requests(to_requeue);
     const auto& oldest = sent_.front();
     if (now >= oldest.until + oldest.server->where().command_timeout) fail(no_reply_to(oldest, effect::in_doubt));
 }
 
-void channel::close_to_requests(std::vector<submission>& elsewhere) {
+void channel::close_to_requests(std::vector<submission>& to_requeue) {
     is_closed_to_requests_ = true;
-    std::ranges::move(waiting_, std::back_inserter(elsewhere));
+    std::ranges::move(waiting_, std::back_inserter(to_requeue));
     waiting_.clear();
 }
 

@@ -27,7 +27,7 @@ connection::connection(const endpoint& where, clock::time_point until, server_ro
     stream_ = where.kind == endpoint::transport::tls ? open_tls_stream(where, deadline)
                                                      : std::make_unique<stream>(where, deadline);
     auto commands = handshake(where);
-    const auto required = commands.size();  // an account that may not use the others works without
+    const auto required = commands.size();  // NOPERM is ignored for the commands added below
     if (!where.client_name.empty()) commands.add("CLIENT", "SETNAME", where.client_name);
     if (expected == server_role::master) commands.add("ROLE");
     std::vector<reply> replies;
@@ -106,7 +106,7 @@ void connection::send(const request& commands, std::optional<clock::time_point> 
     if (!usable()) throw_unusable(commands.describe());
     auto* const hook = exchange_hook::installed();
     if (hook != nullptr) hook->before_send(*this, commands);
-    broken_ = true;  // whatever is thrown
+    broken_ = true;  // stays set if anything throws
     try {
         stream_->send(mode.sends_asking ? with_asking(commands).bytes() : commands.bytes(), until(deadline));
     } catch (const error& failure) {

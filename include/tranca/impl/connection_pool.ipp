@@ -40,7 +40,7 @@ struct connection_pool::state {
         has_closed.notify_one();
     }
 
-    // The connection to `server` that was used last, without those that the server has closed.
+    // Takes the most recently used idle connection to `server`. Drops stale ones.
     std::optional<connection> take_idle(const endpoint::address& server) {
         for (;;) {
             std::unique_lock lock{mutex};
@@ -284,7 +284,7 @@ bool connection_pool::follow_redirect(routing& route, const endpoint& node, cons
 void connection_pool::close() noexcept {
     current_state().close();
     drop_idle();
-    io().finish(deadline_after(where_.command_timeout));
+    io().drain(deadline_after(where_.command_timeout));
 }
 
 void connection_pool::report(event::kind what, const key& name, std::string_view detail,

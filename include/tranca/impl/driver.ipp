@@ -17,7 +17,7 @@ public:
     // Finds a connection for the next requests. `is_exclusive`: no other caller may use it meanwhile.
     virtual const endpoint& connect(const exchange& what, bool is_exclusive, const routing& route) = 0;
 
-    // `sleeps_after`: after so many replies the server may block. Only then does a stop request end the call.
+    // `sleeps_after`: the number of replies before the blocking command. Only then does a stop request end the call.
     virtual received_replies send(const request& commands, clock::time_point until,
                                   std::optional<std::size_t> sleeps_after) = 0;
 
@@ -232,7 +232,7 @@ private:
 task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token owner,
                                                       clock::time_point deadline) const {
     const auto& shared = context();
-    const acquisition_rules rules{.lease = shared.rules,
+    const acquisition_rules rules{.lease = shared.times,
                                   .command_timeout = shared.pool().where().command_timeout,
                                   .replicas = shared.replicas,
                                   .was_reached = shared.pool().was_reached(),

@@ -122,7 +122,7 @@ std::optional<term> elector::leader() const {
     const auto id = entry[0].text();
     term found{.address = std::string{entry[1][1].text()}};
     const auto* const end = std::from_chars(id.data(), id.data() + id.size(), found.number).ptr;
-    // Another one may have the lock, who is about to announce itself.
+    // A new leader may hold the lock before it has announced itself.
     const auto holder = replies[1].text();  // "<token>-<address>"
     const bool is_theirs = holder.size() == token::size + 1 + found.address.size() && holder.ends_with(found.address);
     const bool is_leading = is_theirs && std::string_view{end, 2} == "-0";

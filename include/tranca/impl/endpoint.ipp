@@ -191,7 +191,7 @@ bool has_control_or_blank(std::string_view text) {
     return std::any_of(text.begin(), text.end(), [](char c) { return c <= ' ' || c > '~'; });
 }
 
-// What reads a text with a NUL byte stops there: another name would be checked, or another file read.
+// C functions stop at a NUL byte: they would check another name, or read another file.
 void require_no_nul(std::string_view text, std::string_view what) {
     if (text.find('\0') != std::string_view::npos) refuse_member(fmt::format("{} holds a NUL byte", what));
 }

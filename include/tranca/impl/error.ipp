@@ -69,7 +69,7 @@ const meaning& meaning_of(errc code) noexcept {
     return found == meanings.end() ? unknown : *found;
 }
 
-// std::system_error adds the general words for the code: a text that ends with them would say them twice.
+// std::system_error appends the code's message. Remove it from the text, so that what() does not have it twice.
 std::string without_general_words(errc code, std::string text) {
     const auto ending = std::string{": "} + meaning_of(code).text;
     if (text.ends_with(ending)) text.resize(text.size() - ending.size());
@@ -82,7 +82,7 @@ public:
     std::string message(int value) const override { return meaning_of(static_cast<errc>(value)).text; }
 };
 
-// Told apart by their text alone: the server gives these the general code "ERR".
+// These errors all begin with "ERR", so only their text identifies them.
 constexpr std::array phrases{
     std::pair{"max number of clients"sv, errc::max_clients},
     std::pair{"invalid password"sv, errc::authentication},
@@ -101,7 +101,7 @@ std::optional<errc> code_of_first_word(std::string_view text) noexcept {
     return found == meanings.end() || first_word.empty() ? std::nullopt : std::optional{found->code};
 }
 
-// Replies that pass another one on behind a prefix of their own: "ERR Error running script (...): @user_script:1: -OOM ...",
+// Error replies that wrap another error: "ERR Error running script (...): @user_script:1: -OOM ...",
 // "EXECABORT Transaction discarded because of: OOM ...".
 bool wraps_another_reply(std::string_view text) noexcept {
     return text.starts_with("ERR Error running script") || text.starts_with("@user_script") ||
@@ -135,7 +135,7 @@ error::error(errc code, const std::string& text, effect outcome)
 
 errc detail::classify_error_reply(std::string_view reply_text) noexcept {
     if (const auto code = code_of_first_word(reply_text)) return *code;
-    if (reply_text.starts_with("ERR unknown")) return errc::server;  // goes on with what the caller sent
+    if (reply_text.starts_with("ERR unknown")) return errc::server;  // the rest quotes the caller's command
     for (const auto& [phrase, code] : phrases)
         if (reply_text.find(phrase) != std::string_view::npos) return code;
     if (!wraps_another_reply(reply_text)) return errc::server;

@@ -40,10 +40,10 @@ using namespace std::chrono_literals;
 using std::chrono::nanoseconds;
 using float_seconds = std::chrono::duration<double>;
 
-// A kind that comes after this one would not be counted; the unit test sees to it.
+// spurious_wakeup must be the last kind: a later one would not be counted.
 constexpr auto kind_count = static_cast<std::size_t>(event::kind::spurious_wakeup) + 1;
 
-// From a round trip on one machine to a lock that is held too long. A dashboard knows them: change none, add if needed.
+// The upper bounds of the histogram buckets. Dashboards depend on them: add bounds, but change none.
 constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5ms, 10ms, 25ms, 50ms,
                                              100ms, 250ms, 500ms, 1s,  2500ms, 5s,  10s,  30s,  60s};
 
@@ -78,7 +78,7 @@ private:
     std::atomic<double> sum_{0};
 };
 
-// When the holds under way began. No mutex: fork() could leave it locked.
+// The start times of the current holds. No mutex: fork() could leave it locked.
 class hold_table {
 public:
     void add(clock::time_point since) noexcept {
@@ -124,7 +124,7 @@ namespace {
 
 using detail::histogram;
 
-// Without a locale, and without the colons that Prometheus keeps for its users' own rules.
+// Avoids isalnum(), which depends on the locale. Refuses colons: Prometheus reserves them for recording rules.
 void require_metric_name(std::string_view prefix) {
     constexpr std::string_view digits = "0123456789";
     constexpr std::string_view allowed = "0123456789_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -165,7 +165,7 @@ struct counters::group {
             holds.add(happening.since);
         }
         if (happening.what == released) hold.add(happening.elapsed);
-        if (happening.what == released || happening.what <= lease_lost)  // which ends the hold
+        if (happening.what == released || happening.what <= lease_lost)  // all these kinds end a hold
             holds.remove(happening.since);
     }
 

@@ -14,7 +14,7 @@ namespace {
 
 using namespace detail;
 
-constexpr std::size_t keys_a_round = 1'000;
+constexpr std::size_t keys_per_request = 1'000;
 constexpr std::size_t replies_of_a_set = 3;
 
 std::int64_t number_in(std::string_view digits) {
@@ -64,7 +64,7 @@ void read_set(const reply_view& members, std::int64_t now, lock_state& into) {
     }
 }
 
-// A semaphore that nobody holds has a limit all the same.
+// "none" counts, too: a semaphore without holders has no sorted set, but may have a limit.
 bool may_be_set(const reply& type) { return type.text() == "zset" || type.text() == "none"; }
 
 request state_queries(const std::vector<std::string>& names, const std::vector<reply>& types) {
@@ -121,7 +121,7 @@ void add_locks(connection& redis, std::string_view pattern, std::vector<lock_sta
     redis.mode.allows_long_replies = true;
     std::string cursor = "0";
     do {
-        const auto received = redis.command(request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_a_round});
+        const auto received = redis.command(request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_per_request});
         cursor = received[0].text();
         for (std::size_t i = 0; i < received[1].size(); ++i)
             if (!is_helper_string(received[1][i].text())) names.emplace(received[1][i].text());
@@ -129,7 +129,7 @@ void add_locks(connection& redis, std::string_view pattern, std::vector<lock_sta
     std::vector<std::string> some;
     for (auto each = names.begin(); each != names.end();) {
         some.push_back(*each++);
-        if (some.size() < keys_a_round && each != names.end()) continue;
+        if (some.size() < keys_per_request && each != names.end()) continue;
         for (auto& state : read_states(redis, std::exchange(some, {})))
             if (state.held()) all.push_back(std::move(state));
     }

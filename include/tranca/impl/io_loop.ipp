@@ -75,7 +75,7 @@ bool io_loop::end_session(std::uint64_t session) noexcept {
     return is_free;
 }
 
-void io_loop::finish(time_point until) noexcept {
+void io_loop::drain(time_point until) noexcept {
     std::unique_lock lock{mutex_};
     if (!is_running_ || thread_.get_id() == std::this_thread::get_id()) return;
     unlock_and_wake(lock, time_point::min());
@@ -123,7 +123,7 @@ void io_loop::forget(lease& ended) noexcept {
     watched_.erase({ended.watched_for_, &ended});
 }
 
-void io_loop::notify_loss(std::shared_ptr<lease> lost) noexcept try {
+void io_loop::post_loss(std::shared_ptr<lease> lost) noexcept try {
     const std::lock_guard lock{mutex_};
     if (lost_.contains(*lost)) return;
     lost_.push(std::move(lost));
@@ -178,9 +178,9 @@ void io_loop::step(time_point now) {
     check_leases(now);
     resume_callers(now);
     for (auto& each : channels_)
-        each.serve(now, elsewhere_);
+        each.serve(now, to_requeue_);
     std::erase_if(channels_, [](const channel& each) { return each.can_be_removed(); });
-    for (auto& one : std::exchange(elsewhere_, {}))
+    for (auto& one : std::exchange(to_requeue_, {}))
         enqueue(std::move(one));
 }
 
@@ -241,7 +241,7 @@ void io_loop::check_leases(time_point now) {
         node.value().first = held->watched_for_ = next;
         if (next != time_point::max()) watched_.insert(std::move(node));
         lock.unlock();
-        if (is_lost) notify_loss(held);
+        if (is_lost) post_loss(held);
         if (is_due) due.push_back(std::move(held));
         held.reset();  // the last owner's destructor takes the lock
         lock.lock();

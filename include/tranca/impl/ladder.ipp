@@ -44,7 +44,7 @@ public:
         const attempt_function one_attempt = [&]() -> acquired_lease { co_return try_once(owner, is_unconfirmed); };
         std::shared_ptr<lease> held;
         try {
-            held = co_await poll(requester, deadline, one_attempt, poll_);
+            held = co_await acquire_by_polling(requester, deadline, one_attempt, poll_);
         } catch (const error&) {
             if (is_unconfirmed) release_later(context(), owner);
             throw;
@@ -73,7 +73,7 @@ private:
             try {
                 const auto until = deadline_after(milliseconds{250});
                 const bool is_released = result_of(run_command(pool, commands.release(owner, {}), until)) == 1;
-                is_unconfirmed = !is_released && failure.reason() == errc::timeout;  // steps may follow
+                is_unconfirmed = !is_released && failure.reason() == errc::timeout;  // it may run late
             } catch (const error&) {
                 is_unconfirmed = is_unconfirmed || failure.in_doubt();
             }
@@ -82,7 +82,7 @@ private:
         auto held = start_lease(owner, {{}, sent});
         if (held->held()) return held;
         held->release();
-        throw context().rules.late_grant(clock::now() - sent);
+        throw context().times.late_grant(clock::now() - sent);
     }
 
     milliseconds poll_;
@@ -124,7 +124,7 @@ std::shared_ptr<const lock> make_timeout(const client& redis, const key& name, c
             server.command(request{"PEXPIRE", name, ttl});  // a crash before this is the flaw
             return true;
         }
-        // Somebody may have crashed there. -2 would be "no key", and 0 the last half second.
+        // A holder may have crashed before its PEXPIRE. Only -1 means that: -2 is "no key", 0 "about to expire".
         constexpr int no_ttl = -1;
         if (server.command(request{"TTL", name}).integer() == no_ttl) server.command(request{"PEXPIRE", name, ttl});
         return false;
@@ -151,7 +151,7 @@ std::string book_seconds(std::chrono::system_clock::time_point time) {
     return fmt::format("{}{}.{:06}", total < 0 ? "-" : "", size / million, size % million);
 }
 
-// The name is the key, as in the book; its endings are keys of the semaphore without them.
+// The name is the key, as in the book; NAME:owner and NAME:counter are reserved for the semaphore NAME.
 key semaphore_key(std::string_view name) {
     require_proper_hash_tag(name);
     for (const std::string_view ending : {":owner", ":counter"})
@@ -178,7 +178,7 @@ public:
     [[nodiscard]] request release(const token& owner, const grant&) const override {
         return scripts::release_permit.call({main_key(), order_}, owner);
     }
-    // What is stored is the time of the start.
+    // The score is the start of the lease. Shift it, so that the lease ends `ttl` from now.
     [[nodiscard]] request extend(const token& owner, const grant&, milliseconds ttl) const override {
         return scripts::refresh_permit.call({main_key()}, owner, book_seconds(now_() + (ttl - rules_.ttl())));
     }
@@ -249,7 +249,7 @@ public:
     }
 
     [[nodiscard]] acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        // One attempt waits for the entrance as long as the options say, a wait only until its deadline.
+        // try_acquire() waits `helper_wait` for the helper lock. A timed acquire also stops at its deadline.
         const auto latest = deadline == clock::time_point::min() ? clock::time_point::max() : deadline;
         const attempt_function try_once = [&]() -> acquired_lease {
             guard entrance =
@@ -259,11 +259,11 @@ public:
             entrance.release();
             if (!permit || permit->held()) co_return permit;
             const bool is_gone =
-                permit->release() != release_result::unknown;  // releasing the entrance took all its time
+                permit->release() != release_result::unknown;  // it expired during the helper's release
             throw error(errc::timeout, "the ttl was over before the permit was used",
                         is_gone ? effect::none : effect::in_doubt);
         };
-        co_return co_await poll(requester, deadline, try_once, poll_);
+        co_return co_await acquire_by_polling(requester, deadline, try_once, poll_);
     }
     [[nodiscard]] bool blocks() const noexcept override { return true; }
 

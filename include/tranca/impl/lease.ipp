@@ -16,7 +16,7 @@ std::stop_token stopped_token() {
     return source->get_token();
 }
 
-// A set may still have other holders.
+// Why a lease was lost. The key of a semaphore or shared_mutex may still exist for other holders.
 const char* reason_of(std::int64_t refusal, const lock_context& lock) {
     if (refusal != 0) return "another owner has the key";
     const auto kind = lock.commands->kind();
@@ -41,7 +41,7 @@ lease::lease(std::shared_ptr<const lock_context> lock, const token& owner, grant
       fence_(acquired_.fence),
       begun_(clock::now()) {
     stopped_token();
-    confirm(acquired_.sent);
+    restart(acquired_.sent);
 }
 
 lease::~lease() {
@@ -49,21 +49,21 @@ lease::~lease() {
 }
 
 void lease::start_renewals() {
-    if (context_->rules.renew_every() == milliseconds::zero()) return;
+    if (context_->times.renew_every() == milliseconds::zero()) return;
     io_.start();  // first: if that fails, the release needs the connection
     const bool lacks_connection = io_.adopt_connections(*context_);
     io_.watch(shared_from_this());
     if (!lacks_connection) return;
     try {
-        static_cast<void>(context_->pool().borrow(context_->name().bytes()));  // now, since later there may be no room
+        static_cast<void>(context_->pool().borrow(context_->name().bytes()));  // connects now, for the release
     } catch (const error&) {
-        // The release can do without.
+        // The release will connect again, or use the I/O thread's connection.
     }
 }
 
 // Restarts the lease: the server has executed a request sent at `sent`.
-void lease::confirm(clock::time_point sent) noexcept {
-    const auto& rules = context_->rules;
+void lease::restart(clock::time_point sent) noexcept {
+    const auto& rules = context_->times;
     valid_until_ = std::max(safe_until(), rules.safe_until(sent));
     expired_by_ = rules.expired_by(clock::now());
     const clock::duration interval = rules.renew_every();
@@ -74,7 +74,7 @@ void lease::confirm(clock::time_point sent) noexcept {
 }
 
 void lease::schedule_renewal(clock::time_point when) noexcept {
-    renew_at_ = when <= context_->rules.renewed_until(begun_) ? when : clock::time_point::max();
+    renew_at_ = when <= context_->times.renewed_until(begun_) ? when : clock::time_point::max();
 }
 
 bool lease::held() const noexcept { return state_ == state::held && clock::now() < safe_until() && !inherited(); }
@@ -91,7 +91,7 @@ bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
     if (state_ != state::held) return true;
     if (result != 1) return !lose(reason_of(result, *context_));
     if (clock::now() >= safe_until()) return !lose("the lease ended");  // a guard that was false stays false
-    confirm(sent);
+    restart(sent);
     {
         const std::lock_guard lock{listener_mutex_};
         last_failure_.reset();
@@ -113,7 +113,7 @@ void lease::on_extension_failed(const error& failure) noexcept {
         if (!last_failure_ || failure.reason() != errc::timeout) last_failure_ = failure;
     }
     if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
-    schedule_renewal(clock::now() + std::max(context_->rules.renew_every() / 8, milliseconds{5}));
+    schedule_renewal(clock::now() + std::max(context_->times.renew_every() / 8, milliseconds{5}));
     io_.reschedule(*this);
 }
 
@@ -127,7 +127,7 @@ bool lease::lose(const char* why) noexcept {
 
 void lease::notify_loss() noexcept {
     // First, since a listener may wait for a thread that queues for this lock.
-    if (context_->is_passed_on()) context_->queue().end(*this);
+    if (context_->can_pass_on()) context_->queue().on_lease_ended(*this);
     std::optional<std::stop_source> listeners;
     std::string why;
     try {
@@ -151,7 +151,7 @@ std::stop_token lease::lost() noexcept {
         lock.unlock();  // a listener may ask again
         const bool is_over = state_ == state::held && clock::now() >= safe_until();
         if (state_ == state::lost || is_over) source.request_stop();
-        else if (state_ == state::held && !context_->rules.is_endless()) io_.watch(shared_from_this());
+        else if (state_ == state::held && !context_->times.is_endless()) io_.watch(shared_from_this());
         return source.get_token();
     } catch (const std::exception&) {
         return stopped_token();
@@ -159,8 +159,8 @@ std::stop_token lease::lost() noexcept {
 }
 
 void lease::ensure_watched() noexcept {
-    const bool is_watched = context_->rules.renew_every() > milliseconds::zero();
-    if (is_watched || context_->rules.is_endless() || state_ != state::held) return;
+    const bool is_watched = context_->times.renew_every() > milliseconds::zero();
+    if (is_watched || context_->times.is_endless() || state_ != state::held) return;
     try {
         io_.watch(shared_from_this());
     } catch (const std::exception&) {
@@ -185,7 +185,7 @@ bool lease::extend() {
     bool is_lost = clock::now() >= safe_until() && lose("the lease ended");
     if (state_ == state::held) {
         const auto until = std::min(safe_until(), context_->command_deadline());
-        const auto found = run_on_lock(*context_, extend_command(context_->rules.ttl()), until);
+        const auto found = run_on_lock(*context_, extend_command(context_->times.ttl()), until);
         if (found.failure) throw context_->cannot("extend", *found.failure);
         is_lost = !on_extension(found.value, found.sent);
     }
@@ -236,14 +236,14 @@ bool lease::begin_release() noexcept {
     is_releasing_ = true;
     state_ = state::ended;
     io_.forget(*this);
-    const bool may_pass_on = !needs_release_ && was_held_ && context_->is_passed_on();
+    const bool may_pass_on = !needs_release_ && was_held_ && context_->can_pass_on();
     needs_release_ = !may_pass_on || !context_->queue().pass_on(*this);
     is_releasing_ = needs_release_;
     return needs_release_;
 }
 
 release_result lease::end_release(const lock_result& found) noexcept {
-    if (is_releasing_ && context_->is_passed_on()) context_->queue().end(*this);
+    if (is_releasing_ && context_->can_pass_on()) context_->queue().on_lease_ended(*this);
     is_releasing_ = false;
     // After a temporary failure the release is repeated in the background.
     const bool may_still_run = found.failure && (found.failure->in_doubt() || !is_final(found.failure->reason()));
@@ -296,11 +296,11 @@ void lease::abandon() noexcept {
 void lease::end_now() noexcept {
     state_ = state::ended;
     io_.forget(*this);
-    if (context_->is_passed_on()) context_->queue().end(*this);
+    if (context_->can_pass_on()) context_->queue().on_lease_ended(*this);
 }
 
 void lease::release_after(milliseconds time) {
-    if (context_->rules.is_endless() && !context_->fake_server)
+    if (context_->times.is_endless() && !context_->fake_server)
         throw error(errc::invalid_argument,
                     fmt::format("\"{}\" has no ttl that could end it", context_->name().printable()));
     const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
@@ -327,15 +327,15 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
     const auto until = std::min(safe_until(), context_->command_deadline());
     const auto found = run_by_io_thread(me, *context_, extend_command(left), until).get();
     if (!found.failure) return found.value;
-    if (!context_->rules.is_endless()) io_.watch(shared_from_this());
+    if (!context_->times.is_endless()) io_.watch(shared_from_this());
     throw context_->cannot("extend", *found.failure);
 }
 
 std::shared_ptr<lease> lease::create_successor() {
-    if (context_->rules.renew_every() == milliseconds::zero() && !context_->rules.is_endless())
-        return nullptr;  // little may be left
-    // Somebody may have taken it away on the server meanwhile: only a fresh lease is passed on.
-    if (context_->rules.safe_until(clock::now()) - safe_until() > milliseconds{100}) return nullptr;
+    if (context_->times.renew_every() == milliseconds::zero() && !context_->times.is_endless())
+        return nullptr;  // the next holder would get only the rest of the ttl
+    // The key may have been deleted meanwhile. Pass on only a lease that the server has just confirmed.
+    if (context_->times.safe_until(clock::now()) - safe_until() > milliseconds{100}) return nullptr;
     const auto fence = fence_.load();
     if (times_passed_on_ + 1 == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0)) return nullptr;
     auto next = std::make_shared<lease>(context_, owner_, acquired_);

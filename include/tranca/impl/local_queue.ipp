@@ -4,9 +4,9 @@
 
 namespace tranca::detail {
 
-std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, std::string kind) {
+std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, std::string options_key) {
     const std::lock_guard lock{mutex_};
-    auto& known = queues_[{std::string{name.bytes()}, std::move(kind)}];
+    auto& known = queues_[{std::string{name.bytes()}, std::move(options_key)}];
     if (auto found = known.lock()) return found;
     auto made = std::make_shared<per_process<local_queue>>();
     known = made;
@@ -71,7 +71,7 @@ task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point
             if (leave_if_over(mine)) co_return std::move(*mine.got);
             assign_turn(std::move(lock));  // the lease may have ended without a notice
         }
-        // After its deadline it waits for the reply to another thread.
+        // Past the deadline, wait until the thread with the turn has its reply.
         co_await requester.wait_until(clock::now() < deadline ? deadline : clock::time_point::max());
     }
 }
@@ -119,7 +119,7 @@ void local_queue::set_holder(const std::shared_ptr<lease>& held) noexcept {
     if (!waiters_.empty()) held->ensure_watched();
 }
 
-void local_queue::leave(const std::shared_ptr<lease>& acquired) noexcept {
+void local_queue::end_turn(const std::shared_ptr<lease>& acquired) noexcept {
     std::unique_lock lock{mutex_};
     is_contended_ = is_refused_;
     is_turn_taken_ = is_refused_ = false;
@@ -139,7 +139,7 @@ bool local_queue::pass_on(lease& holder) noexcept try {
     return false;  // no memory: it is released instead
 }
 
-void local_queue::end(const lease& holder) noexcept {
+void local_queue::on_lease_ended(const lease& holder) noexcept {
     std::unique_lock lock{mutex_};
     if (holder_.lock().get() == &holder) holder_.reset();
     assign_turn(std::move(lock));

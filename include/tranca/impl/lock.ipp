@@ -2,10 +2,10 @@
 
 namespace tranca::detail {
 
-lock::lock(lock_context context, std::string kind) {
-    require_replicas(context.replicas, context.rules.ttl());
+lock::lock(lock_context context, std::string options_key) {
+    require_replicas(context.replicas, context.times.ttl());
     if (context.threads != sharing::none)
-        context.queues = context.pool().queues().find(context.name(), std::move(kind));
+        context.queues = context.pool().queues().find(context.name(), std::move(options_key));
     context_ = std::make_shared<const lock_context>(std::move(context));
 }
 
@@ -15,7 +15,7 @@ void require_open(const lock_context& lock) {
 
 // Ends a turn of the local queue on scope exit.
 struct queue_turn {
-    ~queue_turn() { queue.leave(to_pass_on); }
+    ~queue_turn() { queue.end_turn(to_pass_on); }
 
     local_queue& queue;
     std::shared_ptr<lease> to_pass_on{};
@@ -37,7 +37,7 @@ static acquired_lease acquire_in_turn(caller& requester, const lock& primitive, 
     queue_turn turn{queue};
     try {
         auto held = co_await primitive.acquire(requester, deadline);
-        if (primitive.context().is_passed_on()) turn.to_pass_on = held;
+        if (primitive.context().can_pass_on()) turn.to_pass_on = held;
         co_return held;
     } catch (const error& failure) {
         const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
@@ -57,8 +57,9 @@ static acquired_lease try_then_queue(caller& requester, const lock& primitive, c
 }
 
 static acquired_lease acquire_lease(caller& requester, const lock& primitive, clock::time_point deadline) {
-    if (primitive.context().threads == sharing::one_asks) return acquire_in_turn(requester, primitive, deadline);
-    if (primitive.context().threads == sharing::one_waits) return try_then_queue(requester, primitive, deadline);
+    if (primitive.context().threads == sharing::queue_and_pass_on)
+        return acquire_in_turn(requester, primitive, deadline);
+    if (primitive.context().threads == sharing::try_then_queue) return try_then_queue(requester, primitive, deadline);
     return primitive.acquire(requester, deadline);
 }
 
@@ -106,8 +107,8 @@ std::shared_ptr<lease> lock::start_lease(const token& owner, granted acquired) c
     }
 }
 
-acquired_lease lock::poll(caller& requester, clock::time_point deadline, const attempt_function& try_once,
-                          clock::duration interval, unsigned doublings) const {
+acquired_lease lock::acquire_by_polling(caller& requester, clock::time_point deadline, const attempt_function& try_once,
+                                        clock::duration interval, unsigned doublings) const {
     auto silence_limit = context_->command_deadline();
     for (unsigned failures = 0, refusals = 0; !requester.is_stopped();) {
         clock::duration delay{};

@@ -15,13 +15,13 @@ using namespace detail;
 
 constexpr std::size_t max_names = 100;  // the server does nothing else while it takes them
 
-// Names in several hash slots of a Cluster. It waits for those of one slot, then takes the others if they are free. Otherwise it
-// releases all and waits for those that were taken: nothing is held during a wait, so there is no deadlock.
+// Names in several hash slots of a Cluster. It waits for the names of one slot, then tries each other slot once.
+// If a slot is busy, it releases all names and waits for that slot. A waiter holds nothing, so there is no deadlock.
 class multi_slot_lock final : public lock {
 public:
     explicit multi_slot_lock(const lock_context& all) : lock(all) {
         for (const auto& part : all.parts)
-            slots_.emplace_back(lock_context{{all.servers.front()}, part, all.rules, all.replicas});
+            slots_.emplace_back(lock_context{{all.servers.front()}, part, all.times, all.replicas});
     }
 
     [[nodiscard]] acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
@@ -29,11 +29,11 @@ public:
         // Random, so that two clients that block each other do not retry at the same time.
         const milliseconds pause{1 + static_cast<int>(10 * jitter_of(token::generate()))};
         const attempt_function try_once = [&] { return acquire_all(requester, slot, deadline); };
-        co_return co_await poll(requester, deadline, try_once, pause);
+        co_return co_await acquire_by_polling(requester, deadline, try_once, pause);
     }
 
 private:
-    // One attempt. `slot`: with which to begin, and afterwards the one that was taken.
+    // One attempt. Begins with slots_[slot]. After a refusal, `slot` is the index of the busy one.
     [[nodiscard]] acquired_lease acquire_all(caller& requester, std::size_t& slot, clock::time_point deadline) const {
         const auto owner = token::generate();
         granted all{{}, clock::time_point::max(), std::numeric_limits<std::int64_t>::max()};
@@ -54,8 +54,8 @@ private:
             };
             const auto raised = co_await run_by_io_thread(requester, context(), raise, context().command_deadline());
             if (raised.failure) throw *raised.failure;
-            if (clock::now() >= context().rules.safe_until(all.sent))
-                throw context().rules.late_grant(clock::now() - all.sent);
+            if (clock::now() >= context().times.safe_until(all.sent))
+                throw context().times.late_grant(clock::now() - all.sent);
             co_return start_lease(owner, std::move(all));
         } catch (const error&) {
             release_later(context(), owner);

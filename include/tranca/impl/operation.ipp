@@ -33,7 +33,7 @@ public:
         std::function<void(const lock_result&)> on_decision{};  // called once
         reply_reader read{};
         bool counts_first_failure = false;  // the decision does not wait for retries
-        bool sends_twice = false;           // again after the reply
+        bool sends_twice = false;           // repeats the command 100 ms after its reply
     };
 
     broadcast(const lock_context& lock, const lock_command& make, settings how)
@@ -53,7 +53,7 @@ public:
     }
 
     // Empty: it is not decided, and the caller can wait.
-    std::optional<lock_result> poll(bool can_wait) {
+    std::optional<lock_result> try_result(bool can_wait) {
         const std::lock_guard lock{mutex_};
         return can_wait && !is_decided() ? std::nullopt : std::optional{result()};
     }
@@ -135,7 +135,7 @@ private:
 
     settings how_;
     std::vector<node> nodes_;
-    bool needs_all_;    // replies, not a majority
+    bool needs_all_;    // waits for all replies, not for a majority
     std::mutex mutex_;  // guards the next two
     tally votes_;
     bool was_in_doubt_ = false;
@@ -144,7 +144,7 @@ private:
 void release_later(const lock_context& lock, const token& owner) noexcept try {
     const auto make = [&](const lease_commands& part) { return part.release(owner, {}); };
     // Twice: a server that was frozen may read the lost acquire after this release, from a connection that it had yet to accept.
-    broadcast::start(lock, make, {.repeat_until = lock.rules.expired_by(clock::now()), .sends_twice = true});
+    broadcast::start(lock, make, {.repeat_until = lock.times.expired_by(clock::now()), .sends_twice = true});
 } catch (const std::exception&) {
     // Without memory or a thread the ttl ends the lock.
 }
@@ -166,7 +166,7 @@ task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, 
     // At `until` the I/O thread reports each silent server as an error, unless it retries. Leave it some time for that.
     const auto latest = until < repeat_until ? until : deadline_after(100ms, until);
     std::optional<lock_result> found;
-    while (!(found = all->poll(clock::now() < latest && !requester.is_stopped())))
+    while (!(found = all->try_result(clock::now() < latest && !requester.is_stopped())))
         co_await requester.wait_until(latest);
     if (found->failure && found->failure->reason() == errc::timeout && sent < until && until <= clock::now())
         for (const auto& each : lock.servers)

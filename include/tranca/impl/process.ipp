@@ -119,7 +119,7 @@ void interrupt::raise() noexcept {
     if (!raised_.exchange(true)) ::eventfd_write(descriptor_, 1);
 }
 
-// If raise() has set the flag but not yet written, it stays raised. Otherwise nothing would ever read that write.
+// Keeps the flag if raise() has not yet written to the eventfd. Otherwise the eventfd would stay readable.
 void interrupt::clear() noexcept {
     eventfd_t count = 0;
     if (raised_ && ::eventfd_read(descriptor_, &count) == 0) raised_ = false;

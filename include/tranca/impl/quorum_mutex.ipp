@@ -22,7 +22,7 @@ std::string id_text(std::uint64_t number) {
 std::uint64_t id_number(std::string_view id) {
     if (const auto fence = fence_of(id); fence != 0)
         return fence / fences_per_grant + start_of_2012 * grants_per_millisecond;
-    // More than there is room for in one millisecond: the first of the next one.
+    // The sequence number is too large for a fence: use the first id of the next millisecond.
     const auto last = std::string{id.substr(0, id.find('-'))} + "-" + std::to_string(grants_per_millisecond - 1);
     return fence_of(last) / fences_per_grant + start_of_2012 * grants_per_millisecond + 1;
 }
@@ -41,11 +41,11 @@ public:
         const std::lock_guard lock{mutex_};
         const auto now = clock::now();
         const auto elapsed = std::chrono::duration_cast<microseconds>(now - seen_at_).count();
-        const auto in_microseconds = [](std::int64_t time, std::uint64_t ids_per_millisecond) {
+        const auto ids_in = [](std::int64_t time, std::uint64_t ids_per_millisecond) {
             return static_cast<std::uint64_t>(std::max<std::int64_t>(time, 0)) * ids_per_millisecond / 1'000;
         };
-        largest_ = std::max(in_microseconds(time_of_day, grants_per_millisecond),
-                            largest_ + 1 + in_microseconds(elapsed, grants_per_millisecond - 1));
+        largest_ = std::max(ids_in(time_of_day, grants_per_millisecond),
+                            largest_ + 1 + ids_in(elapsed, grants_per_millisecond - 1));
         seen_at_ = now;
         return largest_;
     }
@@ -77,7 +77,7 @@ public:
         // Random, so that two clients that split the votes do not retry at the same time.
         const auto interval =
             std::chrono::duration_cast<clock::duration>(500us * (1 + 3 * jitter_of(token::generate())));
-        co_return co_await poll(requester, deadline, one_attempt, interval, max_doublings);
+        co_return co_await acquire_by_polling(requester, deadline, one_attempt, interval, max_doublings);
     }
 
 private:
@@ -110,7 +110,7 @@ private:
         }
     }
 
-    // Fails if no majority is left where the account may release and renew.
+    // Throws unless the account may release and renew on a majority of the servers.
     [[nodiscard]] task<std::monostate> require_majority_rights(caller& requester) const {
         const auto& commands = *context().commands;
         const auto is_checked = [&](const auto& server) { return has_rights(*server, commands, server->where()); };
@@ -153,16 +153,16 @@ private:
             fence = 0;
             failure = why;
         }
-        const bool is_in_time = clock::now() < context().rules.safe_until(sent);
+        const bool is_in_time = clock::now() < context().times.safe_until(sent);
         if (has_majority && is_in_time && (fence != 0 || fence_.empty()))
             co_return granted{{.fence = fence}, sent, count};
         release_later(context(), owner);
-        if (has_majority && !is_in_time) throw context().rules.late_grant(clock::now() - sent);
+        if (has_majority && !is_in_time) throw context().times.late_grant(clock::now() - sent);
         if (failure) throw *failure;
         co_return std::nullopt;
     }
 
-    // The servers have had larger numbers: asks for the largest, and stores a larger one on a majority. 0: others were faster.
+    // The servers have had larger numbers: asks for the largest, and stores a larger one on a majority. 0: not stored, or stopped.
     [[nodiscard]] task<std::uint64_t> raise_fence(caller& requester) const {
         const auto asked = clock::now();
         const request next_id{"XADD", fence_, "MAXLEN", 0, "*", "f", 1};
@@ -242,7 +242,7 @@ std::shared_ptr<const lock> make(const quorum_mutex::clients& masters, std::stri
     // Without fencing: quorum_lock proposes the fences itself.
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
                                                            label_or_default(options.label), fencing::off);
-    return std::make_shared<quorum_lock>(lock_context{servers, commands, rules, {}, sharing::one_asks}, kind,
+    return std::make_shared<quorum_lock>(lock_context{servers, commands, rules, {}, sharing::queue_and_pass_on}, kind,
                                          options.fencing, limit);
 }
 

@@ -26,7 +26,7 @@ struct extension {
         is_decided = true;
         const auto& lock = held->context();
         if (!result) held->on_extension_failed(*votes.failure);
-        else if (!held->on_extension(*result, sent)) lock.pool().io().notify_loss(held);
+        else if (!held->on_extension(*result, sent)) lock.pool().io().post_loss(held);
         else if (*result == 1) lock.pool().report(event::kind::renewed, lock.name(), {}, {}, held->begun());
     }
 };
@@ -53,14 +53,14 @@ clock::time_point time_limit(const part& one) {
 request request_for(const group& some) {
     const auto& first = some.front().held();
     if (some.size() == 1)
-        return some.front().commands().extend(first.owner(), first.acquired(), first.context().rules.ttl());
+        return some.front().commands().extend(first.owner(), first.acquired(), first.context().times.ttl());
     std::vector<std::string_view> locks;
     std::vector<std::string_view> owners;
     for (const auto& one : some) {
         locks.push_back(one.held().context().name().bytes());
         owners.push_back(one.held().owner().text());
     }
-    return scripts::extend_mutex.call(locks, first.context().rules.ttl(), owners);
+    return scripts::extend_mutex.call(locks, first.context().times.ttl(), owners);
 }
 
 // Sets the lock again on quorum servers that lost their data, once a majority has confirmed it.
@@ -104,10 +104,10 @@ void send_extension(const group& some) {
                               [some](const call_result& received) { on_reply(some, received); }});
 }
 
-// Not a lease that ends soon: its short time limit would apply to the others.
+// May it be renewed in a batch? Not if it ends soon: its short time limit would apply to the whole batch.
 bool can_share(const part& one) {
     const auto& lock = one.held().context();
-    const bool has_time = one.held().safe_until() - one.all->sent > lock.rules.ttl() / 2;
+    const bool has_time = one.held().safe_until() - one.all->sent > lock.times.ttl() / 2;
     return has_time && lock.commands->kind() == lease_commands::kinds::mutex && !lock.servers[one.server]->is_cluster();
 }
 
@@ -124,7 +124,7 @@ void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now
                 send_extension({one});
                 continue;
             }
-            auto& others = groups[{lock.servers[i].get(), lock.rules.ttl()}];
+            auto& others = groups[{lock.servers[i].get(), lock.times.ttl()}];
             others.push_back(one);
             if (others.size() == max_at_once) send_extension(std::exchange(others, {}));
         }

@@ -39,14 +39,14 @@ public:
         return !owner_.is_current_;
     }
 
-    /// Finds a slot map for all threads. By Sentinel returns a connection to the master.
+    /// Finds a slot map for all threads. With Sentinel, returns a connection to the master.
     [[nodiscard]] std::optional<connection> run() {
         try {
             return ask_in_turn();
         } catch (const error& failure) {
             const std::lock_guard lock{owner_.mutex_};
             owner_.is_current_ = false;
-            // Other threads may have more time.
+            // Do not share a failure that our own deadline caused: other threads may have more time.
             if (clock::now() < until_) {
                 owner_.failure_ = failure;
                 owner_.ended_ = clock::now();
@@ -80,11 +80,11 @@ private:
                     fmt::format("cannot find the servers of {}: {}", where_.printable(), failure_texts_));
     }
 
-    // Empty: it knows nothing of use. Then it is asked last from now on.
+    // Empty: the source failed or knows no master. It then moves to the end of the list.
     [[nodiscard]] std::optional<slot_map> ask(const address& source) {
         const auto where = is_cluster() ? where_.at(source) : where_.sentinel_at(source);
         const auto now = clock::now();
-        const auto share = now + (until_ - now) / 2;  // the next one may reply
+        const auto share = now + (until_ - now) / 2;  // leaves time for the next source
         const auto deadline =
             std::min(share, deadline_after(std::min(where.connect_timeout, where.command_timeout), now));
         auto& redis = owner_.source_;

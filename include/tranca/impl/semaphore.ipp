@@ -23,7 +23,7 @@ std::shared_ptr<const lock> make_lock(const std::shared_ptr<connection_pool>& po
                                       const lease_times& lease, const replicas& required_replicas) {
     const auto kind = fmt::format("|{}", rules.count);
     const auto commands = std::make_shared<permit_protocol>(name, std::move(rules));
-    const auto threads = commands->leaves_entry() ? sharing::none : sharing::one_waits;
+    const auto threads = commands->queues_on_server() ? sharing::none : sharing::try_then_queue;
     return std::make_shared<remote_lock>(lock_context{{pool}, commands, lease, required_replicas, threads}, kind);
 }
 
@@ -58,7 +58,7 @@ semaphore semaphore::weighted(std::int64_t count) const {
     rules.count = count;
     const auto& context = impl()->context();
     return semaphore{
-        make_lock(context.servers.front(), context.name(), std::move(rules), context.rules, context.replicas)};
+        make_lock(context.servers.front(), context.name(), std::move(rules), context.times, context.replicas)};
 }
 
 std::int64_t semaphore::limit() const noexcept { return commands_of(*this).rules().limit; }

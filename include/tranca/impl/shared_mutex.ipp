@@ -27,9 +27,9 @@ private:
         return {.servers = {redis.pool()},
                 .commands =
                     std::make_shared<shared_protocol>(name, options.lease.ttl, label_or_default(options.label), role),
-                .rules = lease_times{options.lease},
+                .times = lease_times{options.lease},
                 .replicas = role == roles::upgrade ? replicas{} : options.replicas,
-                .threads = role == roles::writer ? sharing::one_waits : sharing::none};
+                .threads = role == roles::writer ? sharing::try_then_queue : sharing::none};
     }
 };
 
@@ -42,7 +42,7 @@ void require_guard_of(const shared_mutex_lock& lock, const guard& held) {
         throw error(errc::invalid_argument, "the guard is not of the lock \"" + mine.name().printable() + "\"");
 }
 
-// A change that got no reply may still be executed later, and would undo an upgrade: so no upgrade follows it.
+// After an error in doubt, the server may still execute a downgrade. It would undo a later upgrade, so forbid upgrades.
 auto change_side(lease& held, std::string_view operation, const auto& change) {
     try {
         return change();

@@ -36,8 +36,8 @@ void make_blocking(int descriptor) noexcept {
     ::fcntl(descriptor, F_SETFL, ::fcntl(descriptor, F_GETFL) & ~O_NONBLOCK);
 }
 
-// The queue of a Unix socket is full, as when many clients start at once. poll() cannot wait for room in it, a blocking
-// connect() does, for as long as SO_SNDTIMEO says. Zero, or the errno of the attempt.
+// For a Unix socket whose listen backlog is full. poll() cannot wait for room there, but a blocking connect() can,
+// up to SO_SNDTIMEO. Returns 0 or errno.
 int connect_blocking(int descriptor, const sockaddr* address, socklen_t length, clock::time_point deadline) noexcept {
     make_blocking(descriptor);
     int failure = ETIMEDOUT;

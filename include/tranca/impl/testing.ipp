@@ -46,7 +46,7 @@ public:
         : detail::lock(
               {.servers = {std::make_shared<detail::connection_pool>(endpoint{}, client_options{})},
                .commands = std::make_shared<detail::mutex_protocol>(key{"fake"}, milliseconds{0}, "", fencing::on),
-               .rules = detail::lease_times::endless(),
+               .times = detail::lease_times::endless(),
                .fake_server = [shared] { return shared->reply_to_holder(); }}),
           memory_(shared) {}
 

@@ -2,7 +2,7 @@
 
 // The first three rungs of the ladder: the locks of "Redis in Action", chapter 6. To learn from; for real work take tranca::mutex.
 //
-// If Redis does not reply, they take up to 0.25 s longer than the command time limit: an attempt of several steps is taken back.
+// If Redis does not reply, they take up to 0.25 s longer than the command time limit: they try to undo the failed attempt.
 
 #include <chrono>
 #include <functional>
@@ -35,7 +35,7 @@ struct semaphore_options {
     wall_clock now{};                ///< Empty: std::chrono::system_clock::now.
 };
 
-/// It has no ttl.
+/// How a naive_lock behaves. It has no ttl.
 struct naive_lock_options {
     std::string prefix = "lock:";    ///< The key is prefix + name.
     timespan poll{milliseconds{1}};  ///< The pause between the attempts of a waiter.
@@ -47,7 +47,7 @@ struct naive_lock_options {
 ///
 /// **Flaw: a holder that crashes keeps the lock for ever**, since the key has no ttl. Cure: timeout_lock, the next rung.
 ///
-/// Its guard has no end: lost() never comes by itself, and extend() only asks whether the lock is still held.
+/// Its lease never expires: no timer requests lost(), and extend() only asks whether the lock is still held.
 /// Works together with the book's acquire_lock and release_lock. Source: Redis in Action, section 6.2.3, listings 6.8 to 6.10.
 class naive_lock : public acquirable {
 public:

@@ -48,7 +48,7 @@ struct guarded_semaphore_options {
     lease_options lease{};                     ///< Of a permit.
     timespan poll{milliseconds{1}};            ///< The pause between the attempts of a waiter.
     wall_clock now{};                          ///< Empty: std::chrono::system_clock::now.
-    timespan helper_ttl{milliseconds{1'000}};  ///< Of the lock on the entrance.
+    timespan helper_ttl{milliseconds{1'000}};  ///< Of the px_lock that is held during an attempt.
     timespan helper_wait{milliseconds{10}};    ///< How long one attempt waits for that lock; the book's.
 };
 
