@@ -42,8 +42,8 @@ enum class release_result {
 /// - Exclusion for a process that is paused between `if (held)` and the next line. Pass fence() to the resource, and let the
 ///   resource refuse smaller numbers.
 ///
-/// To hold it longer, call extend(). `held = lock.acquire()` waits for the lock that `held` still has, which is
-/// reported as event::kind::waits_for_itself.
+/// To hold it longer, call extend(). `held = lock.acquire()` waits for the lock that `held` still has. A mutex
+/// without fairness and a quorum_mutex report that as event::kind::waits_for_itself.
 /// Thread-safe, except for moving and destroying. Any thread may release it.
 class [[nodiscard("a guard that is dropped releases at once")]] guard {
 public:

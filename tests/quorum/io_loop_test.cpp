@@ -38,5 +38,21 @@ TEST_F(IoThread, KeepsTheConnectionOnWhichItAwaitsReplies) {
     EXPECT_EQ(third.get(), "third");
 }
 
+// A write that blocked would delay the requests for all other servers, and end this connection.
+TEST_F(IoThread, DoesNotWriteToAFullSocket) {
+    constexpr int requests = 1'000;
+    std::atomic<int> replies{0};
+    const auto count = [&](const call_result& received) { replies += failure_in(received) ? 0 : 1; };
+    const client redis{node(0).unix_url()};
+    {
+        const auto silence = frozen(node(0));
+        for (int i = 0; i < requests; ++i) {
+            redis.pool()->io().submit({redis.pool(), {}, request{"PING"}, clock::now() + 60s, count});
+            std::this_thread::sleep_for(500us);  // so that each is a write of its own
+        }
+    }
+    EXPECT_TRUE(eventually(patience, [&] { return replies == requests; })) << replies;
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -276,5 +276,15 @@ TEST_F(Waiters, OfOneProcessCostOneOnTheServerAndAreAllServed) {
     EXPECT_GT(above_one.overruns(), 0u);
 }
 
+using SemaphoreRights = redis_fixture;
+
+TEST_F(SemaphoreRights, FairSemaphoreIsCheckedEvenAfterAPlainOne) {
+    const auto user = without(server, {"hdel"});
+    const client limited{user.url()};
+    EXPECT_TRUE(semaphore(limited, "plain", 1).acquire());
+    const semaphore fair{limited, "fair", 1, {.fairness = fairness::on}};
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return fair.try_acquire(); }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

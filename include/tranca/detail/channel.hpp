@@ -121,6 +121,7 @@ private:
     void expire(clock::time_point now, std::vector<submission>& to_requeue);
     void connect(clock::time_point now);
     void end_connecting(clock::time_point now);
+    [[nodiscard]] bool has_room() const noexcept;
     void send(clock::time_point now);
     void close_to_requests(std::vector<submission>& to_requeue);
     void fail(const error& failure);

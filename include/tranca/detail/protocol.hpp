@@ -48,7 +48,7 @@ using acquire_result = std::variant<grant, refusal, incomplete>;
 class lease_commands {
 public:
     /// Each kind needs its own ACL rights.
-    enum class kinds { mutex, multi, semaphore, shared, ladder_lock, ladder_semaphore };
+    enum class kinds { mutex, multi, semaphore, fair_semaphore, shared, ladder_lock, ladder_semaphore };
 
     lease_commands(kinds kind, key name) : kind_(kind), name_(std::move(name)) {}
     virtual ~lease_commands() = default;

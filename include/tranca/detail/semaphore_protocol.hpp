@@ -218,7 +218,8 @@ struct permit_rules {
 class permit_protocol final : public protocol {
 public:
     permit_protocol(key name, permit_rules rules)
-        : protocol(kinds::semaphore, std::move(name)), rules_(std::move(rules)) {}
+        : protocol(rules.waiter_lease ? kinds::fair_semaphore : kinds::semaphore, std::move(name)),
+          rules_(std::move(rules)) {}
 
     request acquire(const token& owner, attempt how) const override {
         const bool waits = how != attempt::first;

@@ -95,7 +95,7 @@ void channel::serve(clock::time_point now, std::vector<submission>& to_requeue) 
         return take_first(waiting_).finish(
             error(errc::connection_lost, "the connection over which the lock was acquired is lost", effect::in_doubt));
     if (!redis_ || pool->is_check_due()) connect(now);
-    if (redis_) send(now);
+    if (has_room()) send(now);
 }
 
 // Also checks the master with a sentinel, if due.
@@ -191,6 +191,12 @@ bool channel::prepare_resend(submission& one) try {
     return false;  // too many redirects
 }
 
+// Many small writes fill a Unix socket long before max_bytes_sent.
+bool channel::has_room() const noexcept {
+    if (!redis_ || bytes_sent_ >= max_bytes_sent) return false;
+    return sent_.size() < 64 || wait_for_event(redis_->descriptor(), POLLOUT, clock::now());
+}
+
 void channel::send(clock::time_point now) try {
     request all;
     for (auto each = waiting_.begin(); each != waiting_.end() && bytes_sent_ < max_bytes_sent;) {
@@ -254,10 +260,11 @@ int channel::awaited_descriptor() const noexcept { return redis_ && is_polled_ ?
 
 clock::time_point channel::next_time(clock::time_point now) const {
     auto next = clock::time_point::max();
+    const bool can_send = !waiting_.empty() && has_room();
     for (const auto& one : waiting_) {
         next = std::min(next, one.until);
         // Another channel's reply may have led to a request for this one.
-        if (redis_ && bytes_sent_ < max_bytes_sent) next = std::min(next, std::max(now, one.not_before));
+        if (can_send) next = std::min(next, std::max(now, one.not_before));
     }
     for (const auto& one : sent_)
         if (one.on_result) next = std::min(next, one.until);

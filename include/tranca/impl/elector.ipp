@@ -103,9 +103,8 @@ void elector::run(const std::stop_token& stop,
         }
         std::stop_source over;
         const auto end = [&over] { over.request_stop(); };
-        const std::stop_callback on_stop{stop, end};
+        const stop_listener on_stop{stop, pool.closing(), end};
         const std::stop_callback on_loss{held.lost(), end};
-        const std::stop_callback on_closing{pool.closing(), end};
         lead(mine, over.get_token());
         if (held) return;
     }

@@ -175,8 +175,8 @@ struct counters::group {
 
     [[nodiscard]] std::uint64_t waiting() const noexcept {
         using enum event::kind;
-        const auto answered = count(acquired) + count(busy) + count(failed) + count(in_doubt);
-        return std::max(count(asked), answered) - answered;
+        const auto ended = count(acquired) + count(busy) + count(failed) + count(in_doubt);
+        return std::max(count(asked), ended) - ended;
     }
 
     [[nodiscard]] nanoseconds longest_hold() const noexcept {

@@ -20,7 +20,8 @@ std::stop_token stopped_token() {
 const char* reason_of(std::int64_t refusal, const lock_context& lock) {
     if (refusal != 0) return "another owner has the key";
     const auto kind = lock.commands->kind();
-    const bool is_set = kind == lease_commands::kinds::semaphore || kind == lease_commands::kinds::shared;
+    using kinds = lease_commands::kinds;
+    const bool is_set = kind == kinds::semaphore || kind == kinds::fair_semaphore || kind == kinds::shared;
     return is_set ? "it is no longer held" : "the key was gone";
 }
 
