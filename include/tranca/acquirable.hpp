@@ -95,7 +95,7 @@ public:
     void abandon() noexcept;
 
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
-    /// Reports a loss if the lock is gone. Throws error if Redis cannot be asked, or if the lock has no ttl. One round trip.
+    /// Reports a loss if the lock is gone. Throws error if Redis cannot be asked, or if the lock has no ttl. Up to two round trips.
     void release_after(milliseconds time);
 
     /// For the library.

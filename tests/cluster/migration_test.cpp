@@ -118,5 +118,17 @@ TEST_F(ClusterMigration, RepeatedMovesKeepExclusion) {
     }
 }
 
+// The script also uses wake lists that do not exist, which Redis 7 refuses during a migration.
+TEST_F(ClusterMigration, FairLockWithAWaiterCanBeReleased) {
+    const mutex lock{redis, name, {.fairness = fairness::on, .waiter_lease = 60s}};
+    auto held = lock.acquire();
+    const std::jthread waiter{[&](const std::stop_token& stop) { const auto next = lock.try_acquire_for(60s, stop); }};
+    ASSERT_TRUE(eventually(10s, [&] { return has_a_waiter(*from); }));
+    set.begin_move(slot, *from, *to);
+    EXPECT_EQ(held.release(), release_result::released);
+    set.move_keys(slot, *from, *to);
+    set.end_move(slot, *from, *to);
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -132,5 +132,17 @@ TEST_F(ClientFork, DisturbsNoTlsSessionOfTheParent) {
     EXPECT_EQ((*borrowed)->command(request{"PING"}).text(), "PONG");
 }
 
+TEST_F(ClientFork, DefaultLabelNamesTheChild) {
+    const client redis{server.url()};
+    for (const auto& lock :
+         std::vector<acquirable>{mutex{redis, "a"}, semaphore{redis, "b", 1}, shared_mutex{redis, "c"}})
+        in_child([&] {
+            auto held = lock.acquire();
+            EXPECT_THAT(inspect(redis, lock.main_key().bytes()).label(),
+                        ::testing::EndsWith(":" + std::to_string(::getpid())));
+            EXPECT_EQ(held.release(), release_result::released);
+        });
+}
+
 }  // namespace
 }  // namespace tranca::testing

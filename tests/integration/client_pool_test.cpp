@@ -315,5 +315,26 @@ TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
     }
 }
 
+TEST_F(ClientPool, SelectInATransactionEndsWithIt) {
+    client redis{server.url()};
+    const auto steps = request{"PING"}.add("SELECT", 5);
+    redis.transaction(steps);
+    redis.command("INCR", "a");
+    EXPECT_TRUE(thrown_by([&] { return redis.transaction(request{steps}.add("INCRBY", "b", "no number")); }));
+    redis.command("INCR", "a");
+    EXPECT_EQ(raw.get("a"), "2");
+}
+
+TEST_F(ClientPool, SingleAttemptBehindAWaiterGetsNoEarlierFailure) {
+    client redis{proxy.url()};
+    const mutex lock{redis, "thing"};
+    proxy.refuse_connections();
+    const std::jthread waiting{[&](const std::stop_token& stop) { const auto held = lock.try_acquire_for(60s, stop); }};
+    std::this_thread::sleep_for(1'150ms);  // its seventh attempt is due at 1,260 ms
+    EXPECT_TRUE(thrown_by([&] { return redis.command("PING"); }));
+    proxy.accept_connections();
+    EXPECT_FALSE(thrown_by([&] { return lock.try_acquire(); }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -2,6 +2,7 @@
 #include "contract/contract.hpp"
 #include "mutex/mutex_fixture.hpp"
 
+#include <tranca/detail/io_loop.hpp>
 #include <tranca/detail/lease.hpp>
 
 namespace tranca::testing {
@@ -136,6 +137,25 @@ TEST_F(MutexLoss, LateReplyToAnExtensionDoesNotReviveTheGuard) {
     ASSERT_TRUE(eventually(10s, [&] { return !held; }));
     EXPECT_FALSE(held.lease()->on_extension(1, clock::now()));
     EXPECT_FALSE(held);
+}
+
+using ReleaseAfter = mutex_fixture;
+
+TEST_F(ReleaseAfter, IsNotOverwrittenByAResentRenewal) {
+    tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url() + "?command_timeout=20s"};
+    auto held = mutex{through, "thing", lasting(60s, 1s)}.acquire();
+    flush_scripts(server);
+    proxy.hold_reply(extension());
+    ASSERT_TRUE(proxy.wait_until_held(10s));
+    raw.must({"SCRIPT", "LOAD", std::string{scripts::extend_mutex.text}});
+    proxy.forget_commands();
+    std::jthread releasing{[&] { held.release_after(1h); }};
+    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(extension()) > 0; }));
+    proxy.let_go();
+    releasing.join();
+    through.pool()->io().drain(clock::now() + 10s);
+    EXPECT_GT(raw.must({"PTTL", lock_key}).integer, 60'000);
 }
 
 }  // namespace

@@ -14,6 +14,7 @@ std::atomic<int> percent_refused_here{0};  // of the allocations of the thread t
 std::atomic<int> percent_refused_elsewhere{0};
 std::atomic<unsigned> allocations{0};
 thread_local bool is_starved = false;
+thread_local int failing_allocation = 0;  // 1: the next one of this thread; 0: none
 
 }  // namespace
 
@@ -24,6 +25,7 @@ extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attribute
 }
 
 void* operator new(std::size_t size) {
+    if (failing_allocation > 0 && --failing_allocation == 0) throw std::bad_alloc{};
     const int percent = is_starved ? percent_refused_here.load() : percent_refused_elsewhere.load();
     const bool is_refused = percent > 0 && static_cast<int>(allocations.fetch_add(1) * 37 % 100) < percent;
     void* const made = is_refused ? nullptr : std::malloc(std::max<std::size_t>(size, 1));
@@ -229,6 +231,20 @@ TEST_F(Scarcity, ManyLossesAtOnceStartFewThreads) {
     EXPECT_LE(most, before + 3);
     for (auto& each : all)
         each.abandon();
+}
+
+TEST_F(Scarcity, AcquireWithOneFailedAllocationLeavesNoLock) {
+    for (int i = 1; i < 40; ++i) {
+        const mutex lock{redis, std::to_string(i), lasting(60s)};
+        lock.acquire().release();
+        try {
+            failing_allocation = i;
+            const auto held = lock.try_acquire();
+            failing_allocation = 0;
+        } catch (const std::exception&) {
+            EXPECT_TRUE(lock.try_acquire_for(10s)) << "allocation " << i;
+        }
+    }
 }
 
 }  // namespace

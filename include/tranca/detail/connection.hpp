@@ -97,6 +97,7 @@ public:
     struct settings {
         bool sends_asking = false;         ///< Sends ASKING before each command, and drops its reply.
         bool allows_long_replies = false;  ///< Up to 1 GB instead of 4 MB, which no reply to a lock's command reaches.
+        bool is_last_use = false;          ///< The pool closes it afterwards.
     };
     settings mode{};
 

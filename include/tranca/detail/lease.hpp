@@ -144,6 +144,7 @@ private:
 
     std::atomic<state> state_{state::held};
     std::atomic<bool> is_releasing_{false};
+    std::atomic<clock::time_point> renewal_sent_at_{clock::time_point::min()};
     std::atomic<clock::time_point> valid_until_;  // until when its holder may rely on it
     std::atomic<clock::time_point> renew_at_{clock::time_point::max()};
     std::atomic<clock::time_point> expired_by_;  // when the server has surely expired it

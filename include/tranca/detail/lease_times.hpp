@@ -76,7 +76,10 @@ void require_positive(milliseconds value, std::string_view option);
 /// Requires 0 <= count <= 1000 and 0 < within. If wanted() is true, also within < ttl.
 void require_replicas(const replicas& wanted, milliseconds ttl);
 
-/// The label itself, or "host:process id" for an empty one. Requires at most 200 bytes.
-[[nodiscard]] std::string label_or_default(const std::string& label);
+/// Requires at most 200 bytes.
+[[nodiscard]] const std::string& checked_label(const std::string& label);
+
+/// The label itself, or "host:process id" of the calling process for an empty one.
+[[nodiscard]] const std::string& label_or_default(const std::string& label);
 
 }  // namespace tranca::detail

@@ -40,6 +40,8 @@ public:
     /// Was the lock taken at the last attempt?
     [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
 
+    [[nodiscard]] bool has_overdue_waiter();
+
     /// The lease of the thread that holds the lock. Null: there is none.
     [[nodiscard]] std::shared_ptr<lease> holder();
 

@@ -145,7 +145,7 @@ public:
 
 protected:
     std::string value_for(const token& owner, attempt how) const {
-        return std::string{owner.text()} + (how == attempt::after_sleep ? "+" : "-") + label_;
+        return std::string{owner.text()} + (how == attempt::after_sleep ? "+" : "-") + label_or_default(label_);
     }
     static milliseconds time_left(const reply_view& ttl) {
         return ttl.integer() < 0 ? milliseconds::max() : milliseconds{ttl.integer()};

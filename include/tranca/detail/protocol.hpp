@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <tranca/detail/fence.hpp>
+#include <tranca/detail/lease_times.hpp>
 #include <tranca/detail/token.hpp>
 
 namespace tranca::detail {

@@ -88,7 +88,7 @@ private:
 /// The first key of the first command, which determines the Cluster node. Empty: it has none.
 [[nodiscard]] std::string_view first_key(const request& commands);
 
-/// Does the first command change the meaning of later ones on its connection, as SELECT, MULTI and SUBSCRIBE do?
+/// Does any command change the meaning of later ones on its connection, as SELECT, MULTI and SUBSCRIBE do?
 [[nodiscard]] bool changes_connection(const request& commands);
 
 }  // namespace tranca::detail

@@ -12,6 +12,9 @@
 //   queue    with fairness: a sorted set of the waiting tokens by arrival
 //   seen     with fairness: a hash of when each of them last asked
 //
+// With fairness each waiter has its own wake list, which no script can declare. While a Cluster slot migrates, commands on it fail.
+// They use redis.pcall(), since the waiter retries within its waiter lease anyway.
+//
 // A release pushes as many wake-ups as permits, if somebody waits. Checked by model m7.
 
 #include <utility>
@@ -114,8 +117,8 @@ if ahead then
   redis.call('HDEL', seen, token)
   ahead = used + count < limit and redis.call('ZRANGE', queue, '0', '0')[1]
   if ahead then
-    redis.call('LPUSH', ARGV[8] .. ahead, '1')
-    redis.call('PEXPIRE', ARGV[8] .. ahead, '2000')
+    redis.pcall('LPUSH', ARGV[8] .. ahead, '1')
+    redis.pcall('PEXPIRE', ARGV[8] .. ahead, '2000')
   end
 end
 
@@ -167,11 +170,11 @@ for _, permit in ipairs(redis.call('ZRANGE', KEYS[1], '0', '-1')) do
 end
 redis.call('ZREM', KEYS[3], ARGV[1])
 redis.call('HDEL', KEYS[4], ARGV[1])
-redis.call('DEL', ARGV[2] .. ARGV[1])
+redis.pcall('DEL', ARGV[2] .. ARGV[1])
 local first = redis.call('ZRANGE', KEYS[3], '0', '0')[1]
-if first and redis.call('LLEN', ARGV[2] .. first) == 0 then
-  redis.call('LPUSH', ARGV[2] .. first, '1')
-  redis.call('PEXPIRE', ARGV[2] .. first, '2000')
+if first and redis.pcall('LLEN', ARGV[2] .. first) == 0 then
+  redis.pcall('LPUSH', ARGV[2] .. first, '1')
+  redis.pcall('PEXPIRE', ARGV[2] .. first, '2000')
 end
 return released
 )lua"};
@@ -229,8 +232,8 @@ public:
         std::vector<std::string> for_queue;
         if (is_fair()) for_queue = {std::to_string(rules_.waiter_lease->count()), wake_ + ":"};
         return scripts::acquire_numbered.call({main_key(), limit_, waiting_, numbers_, fence_, queue_, seen_},
-                                              rules_.limit, rules_.ttl, owner, rules_.label, rules_.count,
-                                              waits ? 1 : 0, for_queue);
+                                              rules_.limit, rules_.ttl, owner, label_or_default(rules_.label),
+                                              rules_.count, waits ? 1 : 0, for_queue);
     }
 
     acquire_result read(std::span<const reply> replies) const override {
@@ -289,7 +292,7 @@ private:
         std::vector<std::string> all;
         for (std::size_t i = 0; std::cmp_less(i, rules_.count); ++i) {
             const auto number = i < held.permits.size() ? std::to_string(held.permits[i]) : '-' + std::to_string(i);
-            all.push_back(std::string{owner.text()} + "|" + number + "|" + rules_.label);
+            all.push_back(std::string{owner.text()} + "|" + number + "|" + label_or_default(rules_.label));
         }
         return all;
     }

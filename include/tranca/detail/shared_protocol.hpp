@@ -181,9 +181,10 @@ public:
     request acquire(const token& owner, attempt how) const override {
         const int waits = how == attempt::first ? 0 : how == attempt::waiting ? 1 : 2;
         if (role_ == roles::upgrade)
-            return scripts::upgrade_shared.call({main_key(), writers_, fence_}, owner, label_, waits == 0 ? 0 : 1);
-        return scripts::acquire_shared.call({main_key(), writers_, readers_, fence_, wake_readers_}, owner, label_,
-                                            ttl_, role_ == roles::writer ? "w" : "r", waits);
+            return scripts::upgrade_shared.call({main_key(), writers_, fence_}, owner, label_or_default(label_),
+                                                waits == 0 ? 0 : 1);
+        return scripts::acquire_shared.call({main_key(), writers_, readers_, fence_, wake_readers_}, owner,
+                                            label_or_default(label_), ttl_, role_ == roles::writer ? "w" : "r", waits);
     }
 
     acquire_result read(std::span<const reply> replies) const override {
@@ -199,7 +200,7 @@ public:
     request release(const token& owner, const grant&) const override {
         if (role_ == roles::upgrade)
             return scripts::downgrade_shared.call({main_key(), writers_, readers_, fence_, wake_readers_}, owner,
-                                                  label_);
+                                                  label_or_default(label_));
         return scripts::release_shared.call(
             {main_key(), writers_, readers_, wake_writers_, wake_readers_, wake_upgrade_}, owner, member(owner, "|r|"),
             member(owner, "|w|"));
@@ -214,7 +215,9 @@ public:
 
 private:
     /// A holder's member of the sorted set.
-    std::string member(const token& owner, const char* side) const { return std::string{owner.text()} + side + label_; }
+    std::string member(const token& owner, const char* side) const {
+        return std::string{owner.text()} + side + label_or_default(label_);
+    }
 
     milliseconds ttl_;
     std::string label_;

@@ -21,20 +21,19 @@ client::~client() {
     if (pool_) pool_->close();
 }
 
-reply client::run(const request& command) {
-    return pool_->with_connection(detail::resend::unsafe, detail::first_key(command), [&](detail::connection& redis) {
+// `send`: connection::command or connection::transaction.
+static reply run_for_user(detail::connection_pool& pool, const request& commands, auto send) {
+    return pool.with_connection(detail::resend::unsafe, detail::first_key(commands), [&](detail::connection& redis) {
         redis.mode.allows_long_replies = true;
-        auto received = redis.command(command);
-        if (detail::changes_connection(command)) redis.retire();
-        return received;
+        redis.mode.is_last_use = detail::changes_connection(commands);
+        return std::invoke(send, redis, commands, std::nullopt);
     });
 }
 
+reply client::run(const request& command) { return run_for_user(*pool_, command, &detail::connection::command); }
+
 reply client::transaction(const request& commands) {
-    return pool_->with_connection(detail::resend::unsafe, detail::first_key(commands), [&](detail::connection& redis) {
-        redis.mode.allows_long_replies = true;
-        return redis.transaction(commands);
-    });
+    return run_for_user(*pool_, commands, &detail::connection::transaction);
 }
 
 const endpoint& client::where() const noexcept { return pool_->where(); }

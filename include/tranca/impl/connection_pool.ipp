@@ -180,8 +180,9 @@ void connection_pool::give_back(connection redis, std::optional<clock::time_poin
     }
     if (!redis.usable()) return;
     remember_reached();
+    if (redis.mode.is_last_use || redis.awaited() > 0) return;
     redis.mode = {};
-    if (redis.awaited() == 0) current_state().keep(std::move(redis));
+    current_state().keep(std::move(redis));
 } catch (const std::exception&) {
     // No memory to keep it, or no thread to close it later.
 }

@@ -186,7 +186,8 @@ private:
     received_replies send(const acquisition& one, const exchange& what) {
         if (what.over == connection_choice::other) leave_connection();
         route_.until = what.until;
-        route_.shares_failure = what.is_retry;
+        // Queued callers past their deadline take the result of this attempt: it must be a real one.
+        route_.shares_failure = what.is_retry && !(lock_.queues && lock_.queue().has_overdue_waiter());
         const auto& server = link_->connect(what, one.is_asleep() || one.waits_for_replicas(), route_);
         if (kills_.size() > 0) co_await link_->send(kills_, what.until, {});
         kills_ = {};
@@ -266,6 +267,9 @@ acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadlin
     } catch (const error& failure) {
         if (!failure.in_doubt() || !requester.is_stopped()) throw;
         co_return nullptr;  // a caller that has stopped gets no error: release_later() cleans up
+    } catch (const std::bad_alloc&) {
+        release_later(context(), owner);
+        throw;
     }
 }
 

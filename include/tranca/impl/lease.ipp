@@ -85,6 +85,7 @@ lease::due_work lease::on_time(clock::time_point now) noexcept {
     if (now >= safe_until()) return {.lost = lose("the lease ended")};
     if (now < renew_at_.load()) return {.next = next_event()};
     renew_at_ = now + (safe_until() - now) / 4 * 3;  // in case there is no reply
+    renewal_sent_at_ = now;
     return {.next = next_event(), .renew = true};
 }
 
@@ -326,7 +327,13 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
     io_.forget(*this);  // no renewal may follow
     thread_caller me;
     const auto until = std::min(safe_until(), context_->command_deadline());
-    const auto found = run_by_io_thread(me, *context_, extend_command(left), until).get();
+    const auto extend_to = [&](milliseconds ttl) {
+        return run_by_io_thread(me, *context_, extend_command(ttl), until).get();
+    };
+    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl. One round trip waits for that resend.
+    if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
+        extend_to(context_->times.ttl());
+    const auto found = extend_to(left);
     if (!found.failure) return found.value;
     if (!context_->times.is_endless()) io_.watch(shared_from_this());
     throw context_->cannot("extend", *found.failure);

@@ -80,7 +80,7 @@ std::shared_ptr<const lock> make(const client& redis, const Names& names, const 
         by_slot[redis.pool()->is_cluster() ? hash_slot(each) : 0].push_back(each);
     std::vector<std::shared_ptr<const lease_commands>> parts;
     for (const auto& [slot, some] : by_slot)
-        parts.push_back(std::make_shared<multi_mutex_protocol>(some, rules.ttl(), label_or_default(options.label)));
+        parts.push_back(std::make_shared<multi_mutex_protocol>(some, rules.ttl(), checked_label(options.label)));
     lock_context all{std::vector(parts.size(), redis.pool()), parts.front(), rules, options.replicas};
     if (parts.size() == 1) return std::make_shared<remote_lock>(all);
     all.parts = parts;

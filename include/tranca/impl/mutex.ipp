@@ -35,7 +35,7 @@ std::shared_ptr<const lock> make(const client& redis, std::string_view name, con
             .impl();
     const lease_times rules{options.lease};
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
-                                                           label_or_default(options.label), options.fencing);
+                                                           checked_label(options.label), options.fencing);
     return std::make_shared<remote_lock>(
         lock_context{{redis.pool()}, commands, rules, options.replicas, sharing::queue_and_pass_on}, kind_of(options));
 }

@@ -34,6 +34,7 @@ public:
         reply_reader read{};
         bool counts_first_failure = false;  // the decision does not wait for retries
         bool sends_twice = false;           // repeats the command 100 ms after its reply
+        milliseconds delay{0};              // before the first request
     };
 
     broadcast(const lock_context& lock, const lock_command& make, settings how)
@@ -47,7 +48,7 @@ public:
         std::vector<submission> all;
         all.reserve(self->nodes_.size());
         for (auto& each : self->nodes_)
-            all.push_back(self->submission_for(each, 0ms));
+            all.push_back(self->submission_for(each, self->how_.delay));
         lock.pool().io().submit_all(all);
         return self;
     }
@@ -209,7 +210,8 @@ lock_result run_on_lock(const lock_context& lock, const lock_command& make, cloc
         second.was_in_doubt = second.was_in_doubt || found.was_in_doubt;
         return second;
     }
-    if (clock::now() < repeat_until) run_in_background(lock, make, repeat_until, {});
+    if (clock::now() < repeat_until)
+        broadcast::start(lock, make, {.repeat_until = repeat_until, .delay = retry_delay(found.failure->reason())});
     return found;
 } catch (const error& failure) {
     return {.failure = failure, .was_in_doubt = true};

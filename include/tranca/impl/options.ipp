@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <tranca/detail/lease_times.hpp>
+#include <tranca/detail/process.hpp>
 
 namespace tranca::detail {
 
@@ -27,14 +28,23 @@ void refuse_not_a_number(std::string_view option) {
     throw error(errc::invalid_argument, fmt::format("{} is not a number", option));
 }
 
-std::string label_or_default(const std::string& label) {
-    constexpr std::size_t longest = 200;
-    if (label.size() > longest)
-        throw error(errc::invalid_argument, "label: at most 200 bytes, not " + std::to_string(label.size()));
-    if (!label.empty()) return label;
-    std::array<char, 256> host{};
-    if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown"};
-    return std::string{host.data()} + ":" + std::to_string(::getpid());
+const std::string& checked_label(const std::string& label) {
+    if (label.size() <= 200) return label;
+    throw error(errc::invalid_argument, "label: at most 200 bytes, not " + std::to_string(label.size()));
+}
+
+struct default_label {
+    default_label() {
+        std::array<char, 256> host{};
+        if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown"};
+        text = fmt::format("{}:{}", host.data(), ::getpid());
+    }
+    std::string text;
+};
+
+const std::string& label_or_default(const std::string& label) {
+    static const auto* const own = new per_process<default_label>;  // never destroyed: static guards use it
+    return label.empty() ? own->get().text : label;
 }
 
 void require_replicas(const replicas& wanted, milliseconds ttl) {

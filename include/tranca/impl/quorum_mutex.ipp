@@ -241,7 +241,7 @@ std::shared_ptr<const lock> make(const quorum_mutex::clients& masters, std::stri
                                   static_cast<int>(options.fencing), options.label);
     // Without fencing: quorum_lock proposes the fences itself.
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
-                                                           label_or_default(options.label), fencing::off);
+                                                           checked_label(options.label), fencing::off);
     return std::make_shared<quorum_lock>(lock_context{servers, commands, rules, {}, sharing::queue_and_pass_on}, kind,
                                          options.fencing, limit);
 }

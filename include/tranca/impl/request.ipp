@@ -53,6 +53,14 @@ std::string_view key_of(const std::vector<std::string_view>& arguments) {
     return has_none || arguments.size() < 2 ? "" : arguments[1];
 }
 
+bool changes_state(const std::vector<std::string_view>& arguments) {
+    if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
+        return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
+    return is_one_of(arguments.front(),
+                     {"SELECT", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE",
+                      "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"});
+}
+
 }  // namespace
 
 void request::begin_command(std::size_t arguments) {
@@ -113,14 +121,9 @@ std::string_view detail::first_key(const request& commands) {
 }
 
 bool detail::changes_connection(const request& commands) {
-    if (commands.size() == 0) return false;
-    auto rest = commands.bytes();
-    const auto arguments = take_command(rest);
-    if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
-        return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
-    return is_one_of(arguments.front(),
-                     {"SELECT", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE",
-                      "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"});
+    for (auto rest = commands.bytes(); !rest.empty();)
+        if (changes_state(take_command(rest))) return true;
+    return false;
 }
 
 }  // namespace tranca

@@ -36,7 +36,7 @@ std::shared_ptr<const lock> make(const client& redis, std::string_view name, std
     require_limit(limit);
     const lease_times lease{options.lease};
     permit_rules rules{
-        .limit = limit, .ttl = lease.ttl(), .label = label_or_default(options.label), .is_numbered = options.numbered};
+        .limit = limit, .ttl = lease.ttl(), .label = checked_label(options.label), .is_numbered = options.numbered};
     if (options.fairness == fairness::on) {
         require_positive(options.waiter_lease, "waiter_lease");
         rules.is_numbered = true;

@@ -24,12 +24,12 @@ public:
 
 private:
     static lock_context context_for(const client& redis, const key& name, const shared_options& options, roles role) {
-        return {.servers = {redis.pool()},
-                .commands =
-                    std::make_shared<shared_protocol>(name, options.lease.ttl, label_or_default(options.label), role),
-                .times = lease_times{options.lease},
-                .replicas = role == roles::upgrade ? replicas{} : options.replicas,
-                .threads = role == roles::writer ? sharing::try_then_queue : sharing::none};
+        return {
+            .servers = {redis.pool()},
+            .commands = std::make_shared<shared_protocol>(name, options.lease.ttl, checked_label(options.label), role),
+            .times = lease_times{options.lease},
+            .replicas = role == roles::upgrade ? replicas{} : options.replicas,
+            .threads = role == roles::writer ? sharing::try_then_queue : sharing::none};
     }
 };
 
