@@ -1,5 +1,6 @@
 // Bytes as a reply: a whole reply or errc::protocol; every look into one ends in a value or in errc::protocol.
 #include <tranca/command.hpp>
+#include <tranca/detail/failure.hpp>
 #include <tranca/detail/slot_map.hpp>
 
 #include "fuzz.hpp"

@@ -1,6 +1,7 @@
 #include <tranca/detail/connection.hpp>
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
