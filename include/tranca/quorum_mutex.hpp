@@ -19,15 +19,17 @@ namespace tranca {
 ///
 /// Guarantees
 /// - All masters are asked at once, and the first majority decides. One that is dead or slow costs its vote.
-/// - held.fence() is larger for every later holder, whatever clocks and delays do, as long as no master loses its data.
+/// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last one. They do for
+///   15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
 /// - A renewal puts the lock back on a master that has lost its data.
+/// - A waiter sleeps on one master until a release wakes it. It polls only in the first and last 0.3 s of its wait.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex. Clocks must run at equal rates.
 /// - A majority for an account that lacks rights on some of the masters: give it the same rights on all.
 /// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let them sync
 ///   every write.
-/// - That a release wakes a waiter: it asks again after random pauses of up to 64 ms.
+/// - A prompt wake-up if that master freezes or misses the release: the wait may double, by up to 15 seconds.
 ///
 /// After its last use each name takes about 230 bytes on each master for 15 minutes, unless fencing is off.
 ///

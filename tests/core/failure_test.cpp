@@ -26,6 +26,28 @@ TEST(Failure, OfAConnectionAsksForAnotherOne) {
         EXPECT_EQ(remedy_for(code), remedy::redirect);
 }
 
+TEST(RetryPolicy, RetriesAtOnceThenAfterGrowingPausesUntilTheDeadline) {
+    const clock::time_point now{};
+    retry_policy retries{.deadline = now + milliseconds{100}};
+    for (const int pause : {0, 40, 80, 100})
+        EXPECT_EQ(retries.on_failure(errc::connection_lost, now), now + milliseconds{pause});
+    EXPECT_FALSE(retries.on_failure(errc::loading, retries.deadline));
+    EXPECT_EQ(retries.on_failure(errc::moved, retries.deadline), retries.deadline);
+    retries.on_success();
+    EXPECT_EQ(retries.on_failure(errc::connection_lost, now), now);
+    EXPECT_FALSE(retries.on_failure(errc::no_permission, now));
+}
+
+TEST(RetryPolicy, EndsAnEndlessWaitIfTheServerIsUnknownOrStaysSilent) {
+    const clock::time_point now{};
+    retry_policy retries{clock::time_point::max(), false, milliseconds{500}};
+    EXPECT_FALSE(retries.on_failure(errc::connect_failed, now));
+    retries.on_success();
+    EXPECT_TRUE(retries.on_failure(errc::connect_failed, now));
+    for (const int time : {0, 499, 500})
+        EXPECT_EQ(retries.on_failure(errc::timeout, now + milliseconds{time}).has_value(), time < 500);
+}
+
 // A timeout of one server must not hide that the others refuse for good.
 TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     tally votes{.servers = 3, .needed = 2};

@@ -1,10 +1,45 @@
 // Waiting without a wake-up: an end in time, split votes, and nothing that grows meanwhile.
+#include "async/event_loop.hpp"
 #include "quorum/quorum_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-using QuorumWait = quorum_fixture;
+class QuorumWait : public quorum_fixture {
+protected:
+    static int sleepers_on(std::size_t number) { return std::stoi(node(number).raw().info("blocked_clients")); }
+};
+
+// Two threads and a coroutine. All sleep on the only master, so each holder must wake the next.
+TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
+    const voters holder{urls(1)}, third{urls(1)};
+    auto held = holder.lock(by_hand(60s)).acquire();
+    std::atomic<int> served = 0;
+    const auto wait = [&] { served += voters{urls(1)}.lock().try_acquire_for(30s).busy() ? 0 : 1; };
+    const std::jthread first{wait}, second{wait};
+    event_loop events;
+    async::acquire(third.lock(), 30s, events.executor(), [&](auto, async::guard got) { served += got ? 1 : 0; });
+    auto raw = node(0).raw();
+    EXPECT_TRUE(throughout(3s, [&] { return served == 0; }));
+    const auto sleeps = raw.calls("blpop");
+    ASSERT_TRUE(eventually(patience, [&] { return raw.calls("blpop") >= sleeps + 3; }));
+    EXPECT_LT(raw.calls("set"), 3 * 35);
+    held.release();
+    EXPECT_TRUE(events.run_until(1'500ms, [&] { return served == 3; })) << "a sleep lasts for 2.8 s by now";
+}
+
+TEST_F(QuorumWait, GoesOnIfTheMasterOnWhichItSleepsFreezes) {
+    const voters others{urls(3)};
+    auto held = held_on_all(others.lock(by_hand(60s)), 3);
+    std::jthread waiter{[&] { EXPECT_TRUE(mine.lock().try_acquire_for(60s)); }};
+    std::size_t number = 0;
+    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(++number %= 3) == 1; }));
+    const auto silence = frozen(node(number));
+    const stopwatch since_release;
+    held.release();
+    waiter.join();
+    EXPECT_LT(since_release.elapsed(), 10s);
+}
 
 // Not after its time limit.
 TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {

@@ -81,5 +81,12 @@ TEST_F(WallClock, DoesNotMoveTheEndOfAWait) {
     }
 }
 
+TEST_F(WallClock, UnsetClockLeavesNoQuorumLockBehind) {
+    const quorum_mutex lock{{redis}, "thing", {.time_limit = 5s}};
+    seconds_ahead = 1'000 - std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "clock", [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+}
+
 }  // namespace
 }  // namespace tranca::testing

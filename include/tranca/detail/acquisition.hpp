@@ -112,12 +112,13 @@ private:
     [[nodiscard]] request with_text_if_needed(request call) const {
         return needs_text_ ? script::with_text(call) : std::move(call);
     }
-    [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return cancelled_ || now >= deadline_; }
+    [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return now >= deadline_; }
 
     const protocol& lock_;
     token owner_;
     acquisition_rules rules_;
     clock::time_point deadline_;
+    retry_policy retries_{deadline_, rules_.was_reached};
     clock::time_point begun_{};
     clock::time_point last_reply_by_{};  // when to stop waiting for a silent server
 
@@ -128,7 +129,6 @@ private:
     std::size_t replies_before_attempt_ = 0;  // to commands in front of the attempt in one write
     bool must_release_ = false;  // the server may hold something for this token: release it before the next attempt
     bool has_queued_ = false;    // a refused attempt blocks others until it is withdrawn
-    bool cancelled_ = false;
     bool was_refused_ = false;
     std::optional<error> last_failure_;
     std::string slept_on_;        // a wake list
@@ -136,8 +136,6 @@ private:
     bool has_paused_ = false;     // since that sleep
     bool must_poll_ = false;      // until the next pause is over
     bool wakes_another_ = false;  // this waiter passed its last wake-up on to another
-    unsigned failures_ = 0;       // in a row
-    unsigned redirects_ = 0;      // in a row
     unsigned late_grants_ = 0;    // without a reply in time between them
     clock::time_point sent_{};
     granted granted_{};

@@ -25,8 +25,7 @@ struct routing {
     std::optional<endpoint::address> ask{};              ///< The Cluster node that ASK named, if any.
     unsigned redirects = 0;                              ///< In a row.
     clock::time_point until = clock::time_point::max();  ///< Limits finding the server and connecting.
-    bool shares_failure =
-        false;  ///< If another caller has just failed to connect, take its error instead of connecting.
+    bool shares_failure = false;  ///< If another caller has just failed to connect, take its error.
 };
 
 /// May a command be sent again when its reply was lost?
@@ -97,7 +96,7 @@ public:
     template <class Use>
     auto with_connection(resend again, std::string_view slot_key, Use&& use,
                          clock::time_point until = clock::time_point::min()) {
-        retries all{again, until};
+        retries all{again, {.deadline = until, .max_doublings = 0}};
         if (clock::now() < until) all.route.until = until;
         for (;;) {
             std::optional<borrowed> redis;
@@ -179,15 +178,14 @@ private:
     /// Of one call of with_connection().
     struct retries {
         resend again;
-        clock::time_point until;
+        retry_policy policy;
         routing route{};
         clock::time_point begun = clock::now();
-        bool is_first = true;
         bool in_doubt = false;
     };
 
     /// Returns when it is time for the next run. Throws `failure` if there is none.
-    void prepare_retry(retries& all, std::optional<borrowed>& used, const error& failure);
+    void prepare_retry(retries& all, std::optional<borrowed>& used, error failure);
     [[nodiscard]] bool apply_redirect(routing& route, const std::optional<redirect>& elsewhere);
     [[nodiscard]] connection connect(const endpoint::address& server, const routing& route);
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// What an error means for the operation that met it. The table is in error.ipp.
-// All functions are pure.
+// What an error means for the operation that got it, and when to retry. The table is in error.ipp.
+// No other file of the library compares error codes. No I/O, no clock.
 
 #include <tranca/command.hpp>
 #include <tranca/error.hpp>
@@ -60,6 +60,47 @@ constexpr bool is_cluster_change(errc reason) { return reason == errc::try_again
 constexpr bool is_rejection(errc reason) {
     return reason == errc::authentication || reason == errc::no_permission || reason == errc::unknown_master;
 }
+
+/// The server did not reply in time. It may still execute the request later.
+constexpr bool is_silence(errc reason) { return reason == errc::timeout; }
+
+/// The request was executed, but its reply cannot be understood.
+constexpr bool is_unreadable(errc reason) { return reason == errc::protocol; }
+
+/// Another program uses the key. For a holder that is the same as another owner.
+constexpr bool is_foreign_key(errc reason) { return reason == errc::wrong_type; }
+
+constexpr bool lacks_rights(errc reason) { return reason == errc::no_permission; }
+constexpr bool is_migrating(errc reason) { return reason == errc::ask; }
+constexpr bool needs_new_slot_map(errc reason) { return reason == errc::cluster_down; }
+
+/// Unless it is in doubt, this error shows that no part of a request was executed.
+constexpr bool precedes_execution(errc reason) { return reason == errc::connection_lost || is_cluster_change(reason); }
+
+/// The same error for a caller whose own request was not sent.
+[[nodiscard]] inline error not_in_doubt(const error& failure) { return {failure.reason(), failure.text()}; }
+
+/// Decides whether and when an operation retries. All waits and all blocking commands use it.
+///
+/// - A final error ends the operation.
+/// - A redirect, or a first failure that a stale connection explains, is retried at once, even after the deadline.
+/// - Other failures are retried after growing pauses, until the deadline.
+/// - An operation without a deadline ends if its server was never reached, or stays silent.
+struct retry_policy {
+    clock::time_point deadline;
+    bool was_reached = true;          ///< A server has replied before, so the address is right.
+    milliseconds silence_allowed{0};  ///< After the first time-out; for requests with a short time limit.
+    unsigned max_doublings = 5;       ///< Of the pause.
+
+    // Since the last success.
+    unsigned failures = 0;
+    unsigned redirects = 0;
+    clock::time_point silent_since = clock::time_point::max();
+
+    /// When to retry; `now`: at once. Empty: give up.
+    [[nodiscard]] std::optional<clock::time_point> on_failure(errc reason, clock::time_point now) noexcept;
+    void on_success() noexcept { *this = {deadline, true, silence_allowed, max_doublings}; }
+};
 
 /// A preallocated error, in doubt. Never destroyed: threads may still use it while the process exits.
 [[nodiscard]] inline const error& no_memory() {

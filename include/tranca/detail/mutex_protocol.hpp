@@ -165,7 +165,7 @@ public:
     request acquire(const token& owner, attempt how) const override {
         if (how != attempt::first)
             return scripts::acquire_mutex.call({main_key(), fence_}, value_for(owner, how), ttl_);
-        auto made = set_if_free(owner);
+        auto made = set_if_free(owner, how);
         if (!fence_.empty()) made.add("XADD", fence_, "MAXLEN", 0, "*", "f", 1).add("PEXPIRE", fence_, fence_life);
         return made;
     }
@@ -182,8 +182,8 @@ public:
         return fence == 0 ? acquire_result{incomplete{}} : acquire_result{grant{.fence = fence}};
     }
 
-    request set_if_free(const token& owner) const override {
-        return request{"SET", name(), value_for(owner, attempt::first), "NX", "PX", ttl_};
+    request set_if_free(const token& owner, attempt how) const override {
+        return request{"SET", name(), value_for(owner, how), "NX", "PX", ttl_};
     }
     request release(const token& owner, const grant&) const override {
         return scripts::release_mutex.call({main_key(), wake_}, owner);

@@ -43,7 +43,7 @@ struct tally {
         ++(result == 1 ? done : refused);
     }
     void add(const error& why) {
-        if (why.reason() == errc::wrong_type) return add(-1);  // another program has the key
+        if (is_foreign_key(why.reason())) return add(-1);
         ++failed;
         const bool is_permanent = is_final(why.reason());
         if (is_permanent) ++failed_permanently;

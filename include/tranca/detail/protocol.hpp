@@ -45,6 +45,12 @@ using acquire_result = std::variant<grant, refusal, incomplete>;
 /// Throws errc::protocol for anything else.
 [[nodiscard]] std::int64_t result_of(const reply_view& received);
 
+/// Redis checks its timers ten times a second, so a sleep on the server may last this much longer.
+inline constexpr milliseconds server_timer_precision{100};
+
+/// The BLPOP of a waiter.
+[[nodiscard]] request sleep_on(std::string_view wake_list, milliseconds time);
+
 /// How a held lock or permit is renewed and released.
 class lease_commands {
 public:
@@ -65,7 +71,7 @@ public:
     [[nodiscard]] virtual request probe(const token& nobody) const { return release(nobody, {}); }
 
     /// For the servers of a quorum: SET NX. Empty for other kinds than a mutex.
-    [[nodiscard]] virtual request set_if_free(const token&) const { return {}; }
+    [[nodiscard]] virtual request set_if_free(const token&, attempt) const { return {}; }
 
     /// The key. Errors and events show it, and it determines the Cluster node.
     [[nodiscard]] const key& name() const noexcept { return name_; }

@@ -6,19 +6,9 @@
 
 namespace tranca::detail {
 
-namespace {
-
 using namespace std::chrono_literals;
 
-// Redis looks at its timers ten times a second, so a shorter sleep on the server may last too long.
-constexpr milliseconds server_timer_precision{100};
 constexpr unsigned max_late_grants = 3;
-
-std::string seconds_text(milliseconds time) {
-    return fmt::format("{}.{:03}", time.count() / 1'000, time.count() % 1'000);
-}
-
-}  // namespace
 
 std::int64_t result_of(const reply_view& received) {
     const bool is_array = received.what() == reply_view::kind::array;
@@ -32,10 +22,13 @@ std::int64_t result_of(const reply_view& received) {
     return smallest;
 }
 
+request sleep_on(std::string_view wake_list, milliseconds time) {
+    return request{"BLPOP", wake_list, fmt::format("{}.{:03}", time.count() / 1'000, time.count() % 1'000)};
+}
+
 double jitter_of(const token& owner) {
     unsigned number = 0;
-    for (const char digit : owner.text().substr(30))
-        number = 16 * number + static_cast<unsigned>(digit <= '9' ? digit - '0' : digit - 'a' + 10);
+    std::from_chars(&owner.text()[token::size - 2], owner.text().data() + token::size, number, 16);
     return number / 255.0;
 }
 
@@ -56,12 +49,12 @@ action acquisition::send_attempt(clock::time_point now) {
 
 action acquisition::send(request commands, clock::time_point now, clock::time_point until) {
     sent_ = now;
-    const bool is_retry = failures_ > 1 && state_ == state::asking && !is_over(now);
+    const bool is_retry = retries_.failures > 1 && state_ == state::asking && !is_over(now);
     return exchange{std::move(commands), until, std::exchange(next_connection_, connection_choice::current), is_retry};
 }
 
 action acquisition::on_replies(const std::vector<reply>& replies, clock::time_point now) {
-    rules_.was_reached = true;
+    retries_.was_reached = true;
     was_refused_ = false;
     last_failure_.reset();
     if (const auto failed = std::ranges::find_if(replies, &reply::is_error); failed != replies.end()) {
@@ -70,13 +63,13 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
         must_poll_ = has_paused_ = true;
     }
     needs_text_ = false;
-    failures_ = redirects_ = 0;
+    retries_.on_success();
     must_release_ = false;
     if (state_ == state::cleaning_up) return ended{std::move(failure_)};
     try {
         return on_results(replies, now);
     } catch (const error& failure) {
-        must_release_ = failure.reason() == errc::protocol;
+        must_release_ = is_unreadable(failure.reason());
         return fail(failure, now);
     }
 }
@@ -84,7 +77,7 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
 // True if BLPOP got ASK but the attempt behind it was executed: the wake list has migrated before the lock's key.
 bool acquisition::was_blpop_redirected(const std::vector<reply>& replies) const {
     if (state_ != state::asleep || replies.size() == replies_before_attempt_) return false;
-    return reason_in(replies[replies_before_sleep()]) == errc::ask &&
+    return is_migrating(reason_in(replies[replies_before_sleep()])) &&
            std::ranges::none_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
 }
 
@@ -116,7 +109,7 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
         return wait_for_replicas(now);
     }
     if (state_ == state::asleep) {
-        const auto& woken = replies[replies_before_attempt_ - 1];
+        const auto& woken = replies[replies_before_sleep()];
         was_woken_ = !woken.is_nil();
         has_paused_ = false;
         if (was_woken_ && woken.what() != reply_view::kind::array) throw error(errc::protocol, "not a reply to BLPOP");
@@ -175,7 +168,7 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
     // Not twice in a row: if nobody else sleeps, our own BLPOP receives what we pushed.
     wakes_another_ = why.wake_another && was_woken_ && !wakes_another_;
     if (wakes_another_) all.add("LPUSH", slept_on_, 1).add("PEXPIRE", slept_on_, 2'000);
-    all.add("BLPOP", list, seconds_text(time));
+    all.add_request(sleep_on(list, time));
     slept_on_ = list;
     replies_before_attempt_ = all.size();
     next_attempt_ = attempt::after_sleep;
@@ -215,33 +208,24 @@ action acquisition::grant_if_in_time(clock::time_point now) {
 action acquisition::on_failure(const error& failure, clock::time_point now) {
     last_failure_ = failure;
     was_refused_ = false;
-    rules_.was_reached = rules_.was_reached || failure.temporary();                  // only a server reports these
-    const bool has_only_slept = state_ == state::asleep && lock_.asks_when_awake();  // it keeps its queue entry
-    must_release_ = must_release_ || (failure.in_doubt() && !has_only_slept);
+    const bool has_only_slept = is_asleep() && lock_.asks_when_awake();  // it keeps its queue entry
+    if (failure.in_doubt() && !has_only_slept) must_release_ = true;
     const auto help = remedy_for(failure.reason());
-    ++failures_;
     if (help == remedy::reconnect || help == remedy::redirect) next_connection_ = connection_choice::other;
-    // The slot is migrating. A script fails until all of its keys have arrived; plain commands would create them again.
-    if (failure.reason() == errc::ask && lock_.has_plain_attempt())
+    // A script fails until all of its keys have migrated. Plain commands would create them again.
+    if (is_migrating(failure.reason()) && lock_.has_plain_attempt())
         next_attempt_ = std::max(next_attempt_, attempt::waiting);
-    // Retry at once if an idle connection was closed or its server demoted, or if the key has moved.
-    const bool was_stale = failures_ == 1 && may_be_stale(failure.reason());
-    const bool is_redirect = help == remedy::redirect;
-    redirects_ = is_redirect ? redirects_ + 1 : 0;
-    const bool was_redirected = is_redirect && redirects_ <= max_redirects;
-    if (state_ == state::cleaning_up)
-        return was_redirected ? clean_up(std::move(failure_), now)
-                              : ended{failure_.value_or(failure).in_doubt_if(true)};
-    const bool is_endless = deadline_ == clock::time_point::max();
-    const bool is_silent = failure.reason() == errc::timeout && failures_ > 1;  // over another connection, too
-    const bool is_hopeless = is_endless && (is_silent || !rules_.was_reached);
-    if (is_final(failure.reason()) || (!was_stale && !was_redirected && (is_over(now) || is_hopeless))) {
-        if (now < last_reply_by_) return fail(failure, now);
-        return ended{failure.in_doubt_if(must_release_ || has_queued_)};
+
+    const auto retry_at = retries_.on_failure(failure.reason(), now);
+    if (state_ == state::cleaning_up) {  // it only follows redirects; the driver repeats the release in the background
+        if (help == remedy::redirect && retry_at == now) return clean_up(std::move(failure_), now);
+        return ended{failure_.value_or(failure).in_doubt_if(true)};
     }
-    if (was_stale || was_redirected) return send_attempt(now);
+    if (!retry_at)
+        return now < last_reply_by_ ? fail(failure, now) : ended{failure.in_doubt_if(must_release_ || has_queued_)};
+    if (retry_at == now) return send_attempt(now);
     state_ = state::pausing;
-    return pause{std::min(deadline_, now + retry_delay(failure.reason(), failures_ - 1))};
+    return pause{*retry_at};
 }
 
 action acquisition::on_timer(clock::time_point now) {
@@ -251,7 +235,6 @@ action acquisition::on_timer(clock::time_point now) {
 }
 
 action acquisition::on_cancel(clock::time_point now) {
-    cancelled_ = true;
     if (state_ == state::pausing && !must_release_ && !has_queued_ && !was_woken_) return ended{};
     if (state_ != state::pausing) next_connection_ = connection_choice::other;  // the old one has a pending request
     return clean_up(std::nullopt, now);

@@ -180,7 +180,7 @@ void channel::receive(std::vector<submission>& to_requeue) try {
 bool channel::prepare_resend(submission& one) try {
     const auto failed = std::ranges::find_if(one.replies, &reply::is_error);
     if (failed == one.replies.end()) return false;
-    if (reason_in(*failed) == errc::cluster_down) redis_->retire();  // other nodes may know a new master
+    if (needs_new_slot_map(reason_in(*failed))) redis_->retire();  // other nodes may know a new master
     if (!one.may_resend || !one.on_result) return false;
     if (remedy_for(reason_in(*failed)) == remedy::send_script && script::is_called_by(one.commands))
         one.commands = script::with_text(one.commands);

@@ -35,11 +35,10 @@ connection::connection(const endpoint& where, clock::time_point until, server_ro
     try {
         replies = pipeline(commands, deadline);
     } catch (const error& failure) {
-        throw error(failure.reason(), failure.text());  // nothing of the caller's was sent: not in doubt
+        throw not_in_doubt(failure);
     }
     for (std::size_t i = 0; i < replies.size(); ++i)
-        if (i < required || reason_in(replies[i]) != errc::no_permission)
-            throw_if_error(replies[i], commands, where, i);
+        if (i < required || !lacks_rights(reason_in(replies[i]))) throw_if_error(replies[i], commands, where, i);
     if (expected == server_role::any || replies.back().is_error()) return;
     const auto role = replies.back()[0].text();
     if (role != "master")

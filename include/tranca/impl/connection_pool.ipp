@@ -236,33 +236,29 @@ static error bad_redirect(std::string_view text) {
     return {errc::try_again, std::string{text} + "; this redirect is invalid, or one of too many"};
 }
 
-void connection_pool::prepare_retry(retries& all, std::optional<borrowed>& used, const error& found) {
-    all.in_doubt = all.in_doubt || found.in_doubt();
-    auto failure = found.in_doubt_if(all.in_doubt);
-    const bool has_deadline = all.until != clock::time_point::min();
+void connection_pool::prepare_retry(retries& all, std::optional<borrowed>& used, error failure) {
+    auto& deadline = all.policy.deadline;
+    const bool has_deadline = deadline != clock::time_point::min();
+    all.in_doubt = all.in_doubt || failure.in_doubt();
     if (is_cluster() && used && remedy_for(failure.reason()) == remedy::redirect) {
         if (apply_redirect(all.route, (*used)->redirected())) return;
-        failure = bad_redirect(failure.text()).in_doubt_if(all.in_doubt);
-        if (!has_deadline) throw failure;
+        failure = bad_redirect(failure.text());
+    } else if (is_cluster() && used && is_cluster_change(failure.reason()) && !has_deadline) {
+        deadline = deadline_after(where_.command_timeout, all.begun);
     }
     const auto reason = failure.reason();
-    if (is_cluster() && used && is_cluster_change(reason)) {
-        if (reason == errc::cluster_down) current_state().servers.suspect();
-        if (!has_deadline) all.until = deadline_after(where_.command_timeout, all.begun);
-        all.route = {.until = all.until};
-    }
-    const bool is_first = std::exchange(all.is_first, false);
-    const bool was_stale = is_first && used && used->was_idle() && reason == errc::connection_lost;
+    if (is_cluster() && needs_new_slot_map(reason)) current_state().servers.suspect();
+    if (is_cluster_change(reason)) all.route = {.until = deadline};
+    const bool was_stale = used && used->was_idle() && may_be_stale(reason);
     if (was_stale) suspect((*used)->where());
-    const auto pause = is_first && remedy_for(reason) == remedy::reconnect ? 0ms : retry_delay(reason);
-    const bool has_time = (was_stale && !has_deadline) || clock::now() + pause < all.until;
-    // Any other error may be the reply to the last of several commands, or come from a script that has run in part.
-    const bool has_not_run =
-        !failure.in_doubt() && (!used || reason == errc::connection_lost || is_cluster_change(reason));
-    const bool may_repeat = all.again == resend::safe || has_not_run;
-    if (!may_repeat || !has_time || is_final(reason) || is_full(reason)) throw failure;
+
+    const auto retry_at = all.policy.on_failure(reason, clock::now());
+    const bool has_time = retry_at && (*retry_at < deadline || (was_stale && !has_deadline));
+    const bool may_have_run = all.in_doubt || (used && !precedes_execution(reason));
+    if (!has_time || is_full(reason) || (may_have_run && all.again == resend::unsafe))
+        throw failure.in_doubt_if(all.in_doubt);
     used.reset();
-    std::this_thread::sleep_for(pause);
+    std::this_thread::sleep_until(*retry_at);
 }
 
 bool connection_pool::apply_redirect(routing& route, const std::optional<redirect>& elsewhere) {
@@ -275,7 +271,7 @@ bool connection_pool::apply_redirect(routing& route, const std::optional<redirec
 
 bool connection_pool::follow_redirect(routing& route, const endpoint& node, const reply_view& received) {
     if (!is_cluster() || !received.is_error()) return false;
-    if (reason_in(received) == errc::cluster_down) current_state().servers.suspect();
+    if (needs_new_slot_map(reason_in(received))) current_state().servers.suspect();
     if (remedy_for(reason_in(received)) != remedy::redirect) return false;
     if (apply_redirect(route, parse_redirect(received.text(), address_of(node)))) return true;
     route = {};

@@ -11,11 +11,12 @@ using received_replies = task<std::optional<std::vector<reply>>>;
 // The connection of one acquisition.
 class server_link {
 public:
-    server_link(caller& requester, const lock_context& lock) : requester_(requester), lock_(lock) {}
+    server_link(caller& requester, const lock_context& lock, const std::shared_ptr<connection_pool>& pool)
+        : requester_(requester), lock_(lock), pool_(pool) {}
     virtual ~server_link() = default;
 
     // Finds a connection for the next requests. `is_exclusive`: no other caller may use it meanwhile.
-    virtual const endpoint& connect(const exchange& what, bool is_exclusive, const routing& route) = 0;
+    virtual const endpoint& connect(connection_choice over, bool is_exclusive, const routing& route) = 0;
 
     // `sleeps_after`: the number of replies before the blocking command. Only then does a stop request end the call.
     virtual received_replies send(const request& commands, clock::time_point until,
@@ -29,7 +30,7 @@ public:
 protected:
     caller& requester_;
     const lock_context& lock_;
-    connection_pool& pool_ = lock_.pool();
+    const std::shared_ptr<connection_pool>& pool_;  // one of lock_.servers
     std::optional<connection::identity> id_;
 };
 
@@ -38,15 +39,15 @@ class thread_link final : public server_link {
 public:
     using server_link::server_link;
 
-    const endpoint& connect(const exchange& what, bool, const routing& route) override {
+    const endpoint& connect(connection_choice over, bool, const routing& route) override {
         // After a failover the connection may still lead to the old master.
-        if (connection_ && pool_.fails_over() && !pool_.can_reuse(**connection_, lock_.name().bytes(), what.until)) {
-            if (what.over == connection_choice::current_or_fail)
+        if (connection_ && pool_->fails_over() && !pool_->can_reuse(**connection_, lock_.name().bytes(), route.until)) {
+            if (over == connection_choice::current_or_fail)
                 throw error(errc::connection_lost,
                             "the master may have changed before the replicas acknowledged the lock", effect::in_doubt);
             connection_.reset();
         }
-        if (!connection_) connection_.emplace(pool_.borrow(lock_.name().bytes(), route));
+        if (!connection_) connection_.emplace(pool_->borrow(lock_.name().bytes(), route));
         return (*connection_)->where();
     }
 
@@ -54,7 +55,7 @@ public:
                           std::optional<std::size_t> sleeps_after) override {
         auto& redis = **connection_;
         redis.send(commands, until);
-        if (sleeps_after && !stop_) stop_.emplace(requester_.stop(), pool_.closing());
+        if (sleeps_after && !stop_) stop_.emplace(requester_.stop(), lock_.pool().closing());
         std::vector<reply> replies;
         replies.reserve(commands.size());
         while (replies.size() < commands.size()) {
@@ -88,11 +89,11 @@ public:
     using server_link::server_link;
     ~io_link() override { leave(); }
 
-    const endpoint& connect(const exchange& what, bool is_exclusive, const routing& route) override {
-        if (session_ == 0 && is_exclusive) session_ = pool_.io().new_session();
-        needs_open_connection_ = what.over == connection_choice::current_or_fail;
+    const endpoint& connect(connection_choice over, bool is_exclusive, const routing& route) override {
+        if (session_ == 0 && is_exclusive) session_ = lock_.pool().io().new_session();
+        needs_open_connection_ = over == connection_choice::current_or_fail;
         ask_ = route.ask;
-        return server_ = pool_.server(lock_.name().bytes());
+        return server_ = pool_->server(lock_.name().bytes());
     }
 
     received_replies send(const request& commands, clock::time_point until,
@@ -100,19 +101,19 @@ public:
         const auto is_stopped = [&] { return sleeps_after && requester_.is_stopped(); };
         if (is_stopped()) co_return std::nullopt;
         const auto found = std::make_shared<std::optional<call_result>>();
-        pool_.io().submit({.server = lock_.servers.front(),
-                           .slot_key = std::string{lock_.name().bytes()},
-                           .commands = commands,
-                           .until = until,
-                           .on_result =
-                               [found, to = requester_.get_waker()](call_result result) {
-                                   *found = std::move(result);
-                                   to->wake();
-                               },
-                           .session = session_,
-                           .needs_open_connection = needs_open_connection_,
-                           .may_resend = false,
-                           .route = {.ask = ask_}});
+        lock_.pool().io().submit({.server = pool_,
+                                  .slot_key = std::string{lock_.name().bytes()},
+                                  .commands = commands,
+                                  .until = until,
+                                  .on_result =
+                                      [found, to = requester_.get_waker()](call_result result) {
+                                          *found = std::move(result);
+                                          to->wake();
+                                      },
+                                  .session = session_,
+                                  .needs_open_connection = needs_open_connection_,
+                                  .may_resend = false,
+                                  .route = {.ask = ask_}});
         while (!*found && !is_stopped())
             co_await requester_.wait_until(clock::time_point::max());
         if (!*found) co_return std::nullopt;
@@ -126,7 +127,7 @@ public:
     bool leave() noexcept override {
         id_.reset();
         const bool may_still_run = std::exchange(may_still_run_, false);
-        return session_ == 0 || (pool_.io().end_session(std::exchange(session_, 0)) && !may_still_run);
+        return session_ == 0 || (lock_.pool().io().end_session(std::exchange(session_, 0)) && !may_still_run);
     }
 
 private:
@@ -136,6 +137,31 @@ private:
     bool needs_open_connection_ = false;
     bool may_still_run_ = false;  // a request whose reply was lost
 };
+
+static std::unique_ptr<server_link> link_for(caller& requester, const lock_context& lock, std::size_t server) {
+    if (requester.is_thread()) return std::make_unique<thread_link>(requester, lock, lock.servers[server]);
+    return std::make_unique<io_link>(requester, lock, lock.servers[server]);
+}
+
+task<std::monostate> sleep_until_release(caller& requester, const lock_context& lock, std::size_t server,
+                                         clock::time_point until) {
+    const auto link = link_for(requester, lock, server);
+    try {
+        link->connect(connection_choice::current, true, {.until = until});
+        const request read_ttl{"PTTL", lock.name()};
+        const auto replies = co_await link->send(read_ttl, until, 0);
+        const milliseconds ttl{replies ? replies->front().integer() : 0};  // -1: it never expires; -2: it is free
+        auto time = std::chrono::floor<milliseconds>(until - clock::now()) - 2 * server_timer_precision;
+        if (ttl != milliseconds{-1}) time = std::min(time, ttl - server_timer_precision);
+        const auto sleep = sleep_on(helper_key(lock.name().bytes(), "wake"), time);
+        if (time > milliseconds::zero()) co_await link->send(sleep, until, 0);
+    } catch (const error&) {
+        // One server decides nothing. The next attempt asks all of them.
+    }
+    if (requester.is_stopped())
+        release_later(lock, token::generate());  // passes on a wake-up that it may have received
+    co_return {};
+}
 
 // Reads the reply to CLIENT INFO: "id=7 addr=10.0.0.1:50412 ...".
 static connection::identity read_identity(const reply_view& info) {
@@ -152,10 +178,7 @@ static connection::identity read_identity(const reply_view& info) {
 // Performs the exchanges of one acquisition.
 class driver {
 public:
-    driver(caller& requester, const lock_context& lock) : lock_(lock) {
-        if (requester.is_thread()) link_ = std::make_unique<thread_link>(requester, lock);
-        else link_ = std::make_unique<io_link>(requester, lock);
-    }
+    driver(caller& requester, const lock_context& lock) : lock_(lock), link_(link_for(requester, lock, 0)) {}
 
     // Returns what the acquisition wants next.
     task<action> perform(acquisition& one, const exchange& what) {
@@ -188,7 +211,7 @@ private:
         route_.until = what.until;
         // Queued callers past their deadline take the result of this attempt: it must be a real one.
         route_.shares_failure = what.is_retry && !(lock_.queues && lock_.queue().has_overdue_waiter());
-        const auto& server = link_->connect(what, one.is_asleep() || one.waits_for_replicas(), route_);
+        const auto& server = link_->connect(what.over, one.is_asleep() || one.waits_for_replicas(), route_);
         if (kills_.size() > 0) co_await link_->send(kills_, what.until, {});
         kills_ = {};
         const auto limit = std::min(what.until, lock_.command_deadline());
@@ -213,7 +236,7 @@ private:
             read_rights(*replies, lock_.pool(), *lock_.commands, server);
             co_return {};
         } catch (const error& failure) {
-            throw error(failure.reason(), failure.text());  // nothing was requested yet: not in doubt
+            throw not_in_doubt(failure);
         }
     }
 

@@ -70,7 +70,7 @@ const meaning& meaning_of(errc code) noexcept {
 }
 
 // std::system_error appends the code's message. Remove it from the text, so that what() does not have it twice.
-std::string without_general_words(errc code, std::string text) {
+std::string without_code_message(errc code, std::string text) {
     const auto ending = std::string{": "} + meaning_of(code).text;
     if (text.ends_with(ending)) text.resize(text.size() - ending.size());
     return text;
@@ -128,9 +128,24 @@ milliseconds detail::retry_delay(errc reason, unsigned earlier_failures) noexcep
     return (is_migration ? 10ms : 20ms) * (1U << std::min(earlier_failures, 5U));
 }
 
+std::optional<clock::time_point> detail::retry_policy::on_failure(errc reason, clock::time_point now) noexcept {
+    const bool is_first = failures++ == 0;
+    redirects = remedy_for(reason) == remedy::redirect ? redirects + 1 : 0;
+    silent_since = is_silence(reason) ? std::min(silent_since, now) : clock::time_point::max();
+    was_reached = was_reached || is_temporary(reason);  // only a server reports these
+    if (is_final(reason)) return std::nullopt;
+    if ((is_first && may_be_stale(reason)) || (redirects > 0 && redirects <= max_redirects)) return now;
+
+    const bool may_be_dead_connection = is_first && was_reached;
+    const bool may_recover =
+        is_silence(reason) ? may_be_dead_connection || now < silent_since + silence_allowed : was_reached;
+    if (deadline == clock::time_point::max() ? !may_recover : now >= deadline) return std::nullopt;
+    return std::min(deadline, now + retry_delay(reason, std::min(failures - 1, max_doublings)));
+}
+
 error::error(errc code, const std::string& text, effect outcome)
-    : std::system_error(make_error_code(code), without_general_words(code, text)),
-      text_(std::make_shared<const std::string>(without_general_words(code, text))),
+    : std::system_error(make_error_code(code), without_code_message(code, text)),
+      text_(std::make_shared<const std::string>(without_code_message(code, text))),
       outcome_(outcome) {}
 
 errc detail::classify_error_reply(std::string_view reply_text) noexcept {

@@ -73,7 +73,7 @@ private:
             try {
                 const auto until = deadline_after(milliseconds{250});
                 const bool is_released = result_of(run_command(pool, commands.release(owner, {}), until)) == 1;
-                is_unconfirmed = !is_released && failure.reason() == errc::timeout;  // it may run late
+                is_unconfirmed = !is_released && is_silence(failure.reason());
             } catch (const error&) {
                 is_unconfirmed = is_unconfirmed || failure.in_doubt();
             }

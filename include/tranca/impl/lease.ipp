@@ -112,7 +112,7 @@ void lease::on_extension_failed(const error& failure) noexcept {
         const std::lock_guard lock{listener_mutex_};
         is_new = !last_failure_ || last_failure_->reason() != failure.reason();
         // Keep a refusal: a later time-out, with hardly any time left, explains less.
-        if (!last_failure_ || failure.reason() != errc::timeout) last_failure_ = failure;
+        if (!last_failure_ || !is_silence(failure.reason())) last_failure_ = failure;
     }
     if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
     schedule_renewal(clock::now() + std::max(context_->times.renew_every() / 8, milliseconds{5}));

@@ -31,7 +31,7 @@ static acquired_lease acquire_in_turn(caller& requester, const lock& primitive, 
         entry = co_await queue.enter(requester, deadline);
     }
     require_open(primitive.context());
-    if (entry.failure) throw error(entry.failure->reason(), entry.failure->text());  // not in doubt for this caller
+    if (entry.failure) throw not_in_doubt(*entry.failure);
     if (entry.must_ask) co_return co_await primitive.acquire(requester, deadline);
     if (!entry.turn) co_return nullptr;
     queue_turn turn{queue};
@@ -109,27 +109,21 @@ std::shared_ptr<lease> lock::start_lease(const token& owner, granted acquired) c
 
 acquired_lease lock::acquire_by_polling(caller& requester, clock::time_point deadline, const attempt_function& try_once,
                                         clock::duration interval, unsigned doublings) const {
-    auto silence_limit = context_->command_deadline();
-    for (unsigned failures = 0, refusals = 0; !requester.is_stopped();) {
-        clock::duration delay{};
+    retry_policy retries{.deadline = deadline, .silence_allowed = context_->pool().where().command_timeout};
+    for (unsigned refusals = 0; !requester.is_stopped();) {
+        std::optional<clock::time_point> retry_at;
         try {
             auto held = co_await try_once();
             if (held || clock::now() >= deadline) co_return held;
-            silence_limit = context_->command_deadline();
-            failures = 0;
-            delay = interval * (1U << std::min(refusals++, doublings));
+            retries.on_success();
+            retry_at = std::min(deadline, clock::now() + interval * (1U << std::min(refusals++, doublings)));
         } catch (const error& failure) {
-            if (requester.is_stopped()) break;
-            // A wait without a deadline ends if the servers stay silent, or if none was ever reached.
-            const bool is_silent = failure.reason() == errc::timeout;
-            if (!is_silent) silence_limit = context_->command_deadline();
-            const bool is_hopeless = is_silent ? clock::now() >= silence_limit
-                                               : std::ranges::none_of(context_->servers, &connection_pool::was_reached);
-            const bool is_over = deadline == clock::time_point::max() ? is_hopeless : clock::now() >= deadline;
-            if (is_over || is_final(failure.reason())) throw;
-            delay = retry_delay(failure.reason(), failures++);
+            retries.was_reached = std::ranges::any_of(context_->servers, &connection_pool::was_reached);
+            retry_at = retries.on_failure(failure.reason(), clock::now());
+            if (!retry_at && !requester.is_stopped()) throw;
         }
-        if (!requester.is_stopped()) co_await requester.wait_until(std::min(clock::now() + delay, deadline));
+        while (!requester.is_stopped() && clock::now() < *retry_at)
+            co_await requester.wait_until(*retry_at);
     }
     co_return nullptr;
 }
@@ -154,7 +148,7 @@ void read_rights(const std::vector<reply>& replies, connection_pool& pool, const
     for (const auto& one : replies) {
         if (!one.is_error()) continue;
         const auto reason = reason_in(one);
-        if (reason == errc::no_permission)
+        if (lacks_rights(reason))
             throw error(reason, "the account may not release or renew it: " + std::string{one.text()});
         if (is_temporary(reason)) throw error(reason, std::string{one.text()});
         has_failed = true;
@@ -167,7 +161,7 @@ void require_rights(connection& redis, connection_pool& pool, const lease_comman
     try {
         read_rights(redis.pipeline(rights_probe(lock), until), pool, lock, redis.where());
     } catch (const error& failure) {
-        throw error(failure.reason(), failure.text());  // nothing was requested yet: not in doubt
+        throw not_in_doubt(failure);
     }
 }
 

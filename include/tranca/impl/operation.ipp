@@ -169,7 +169,7 @@ task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, 
     std::optional<lock_result> found;
     while (!(found = all->try_result(clock::now() < latest && !requester.is_stopped())))
         co_await requester.wait_until(latest);
-    if (found->failure && found->failure->reason() == errc::timeout && sent < until && until <= clock::now())
+    if (found->failure && is_silence(found->failure->reason()) && sent < until && until <= clock::now())
         for (const auto& each : lock.servers)
             each->remember_silence(sent);
     found->sent = sent;
@@ -191,7 +191,7 @@ static lock_result run_on_this_thread(const lock_context& lock, const request& c
     try {
         found.value = result_of(lock.pool().with_connection(resend::safe, lock.name().bytes(), send, until));
     } catch (const error& failure) {
-        if (failure.reason() == errc::wrong_type) return {.value = -1};  // another program has the key
+        if (is_foreign_key(failure.reason())) return {.value = -1};
         found.failure = failure;
     }
     return found;

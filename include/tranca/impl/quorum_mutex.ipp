@@ -12,45 +12,35 @@ namespace {
 using namespace detail;
 using namespace std::chrono_literals;
 
-constexpr unsigned max_doublings = 5;  // of the pause between two attempts
+// A waiter polls during this time at the start and at the end of its wait. In between it sleeps on a server.
+constexpr milliseconds polling_time{300};
+constexpr unsigned max_doublings = 5;  // of the pause between two polls
 
-// Ids of a stream as one number: 64 for each millisecond.
-std::string id_text(std::uint64_t number) {
-    return fmt::format("{}-{}", number / grants_per_millisecond, number % grants_per_millisecond);
+// A fence whose id is larger than `id`.
+std::uint64_t fence_after(std::string_view id) {
+    if (const auto fence = fence_of(id); fence != 0) return fence + fences_per_grant;
+    // That millisecond has no fence left: use the first one of the next.
+    return fence_of(std::string{take_until(id, "-")} + "-0") + grants_per_millisecond * fences_per_grant;
 }
 
-std::uint64_t id_number(std::string_view id) {
-    if (const auto fence = fence_of(id); fence != 0)
-        return fence / fences_per_grant + start_of_2012 * grants_per_millisecond;
-    // The sequence number is too large for a fence: use the first id of the next millisecond.
-    const auto last = std::string{id.substr(0, id.find('-'))} + "-" + std::to_string(grants_per_millisecond - 1);
-    return fence_of(last) / fences_per_grant + start_of_2012 * grants_per_millisecond + 1;
-}
-
-// Proposes the id for the next fence of a quorum_mutex: the time of day, or a larger one if a master has had larger ids.
+// Proposes the next fence of a quorum_mutex: from the time of day, or a larger one if a master has had larger ones.
 //
-// A client whose clock is ahead raises the ids on the masters. Smaller proposals of other clients then cost a second round trip.
-// To avoid it the next time, a client remembers the largest id and advances it with time. It adds 63 ids a millisecond instead of 64,
-// so that the time of day catches up. Thread-safe.
+// A client whose clock is ahead raises the fences on the masters. Smaller proposals of other clients then cost two more round trips.
+// To avoid them the next time, a client remembers the largest fence and advances it with time. It adds 63 grants a millisecond instead
+// of 64, so that the time of day catches up. Thread-safe.
 class fence_proposer {
 public:
-    [[nodiscard]] std::uint64_t next() noexcept {
-        using std::chrono::microseconds;
-        const auto time_of_day =
-            std::chrono::duration_cast<microseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+    [[nodiscard]] std::uint64_t next() {
+        const auto time_of_day = std::chrono::system_clock::now().time_since_epoch() - milliseconds{start_of_2012};
+        if (time_of_day < 1s)
+            throw error(errc::invalid_argument, "fences need the date, but this machine's clock is not set");
         const std::lock_guard lock{mutex_};
         const auto now = clock::now();
-        const auto elapsed = std::chrono::duration_cast<microseconds>(now - seen_at_).count();
-        const auto ids_in = [](std::int64_t time, std::uint64_t ids_per_millisecond) {
-            return static_cast<std::uint64_t>(std::max<std::int64_t>(time, 0)) * ids_per_millisecond / 1'000;
-        };
-        largest_ = std::max(ids_in(time_of_day, grants_per_millisecond),
-                            largest_ + 1 + ids_in(elapsed, grants_per_millisecond - 1));
-        seen_at_ = now;
-        return largest_;
+        largest_ += fences_per_grant + fences_in(now - std::exchange(seen_at_, now), grants_per_millisecond - 1);
+        return largest_ = std::max(largest_, fences_in(time_of_day, grants_per_millisecond));
     }
 
-    // A master had the id `seen` at the time `when`.
+    // A master had the fence `seen` at the time `when`.
     void learn(std::uint64_t seen, clock::time_point when) noexcept {
         const std::lock_guard lock{mutex_};
         if (seen <= largest_) return;
@@ -59,6 +49,11 @@ public:
     }
 
 private:
+    // `rate`: grants in a millisecond.
+    static std::uint64_t fences_in(std::chrono::nanoseconds time, std::uint64_t rate) {
+        return static_cast<std::uint64_t>(std::max(time, 0ns) / 1us) * rate / 1'000 * fences_per_grant;
+    }
+
     std::mutex mutex_;
     std::uint64_t largest_ = 0;
     clock::time_point seen_at_ = clock::now();
@@ -66,48 +61,79 @@ private:
 
 class quorum_lock final : public lock {
 public:
-    quorum_lock(lock_context all, std::string kind, fencing fences, milliseconds limit)
-        : lock(std::move(all), std::move(kind)),
+    quorum_lock(lock_context all, std::string options_key, fencing fences, milliseconds limit)
+        : lock(std::move(all), std::move(options_key)),
           fence_(fences == fencing::on ? helper_key(context().name().bytes(), "fences") : ""),
           limit_(limit) {}
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        std::vector<token> unconfirmed;
-        const attempt_function one_attempt = [&] { return try_with_reconnect(requester, unconfirmed); };
+        waiter state{requester, deadline};
+        const attempt_function one_attempt = [&] { return try_once(state); };
         // Random, so that two clients that split the votes do not retry at the same time.
-        const auto interval =
-            std::chrono::duration_cast<clock::duration>(500us * (1 + 3 * jitter_of(token::generate())));
+        const auto interval = std::chrono::floor<clock::duration>(500us * (1 + 3 * jitter_of(token::generate())));
         co_return co_await acquire_by_polling(requester, deadline, one_attempt, interval, max_doublings);
     }
 
 private:
+    // The state of one acquisition.
+    struct waiter {
+        caller& requester;
+        clock::time_point deadline;
+        clock::time_point begun = clock::now();
+        attempt next_attempt = attempt::first;
+        const connection_pool* refused_by = nullptr;  // a server that refused the last attempt
+        std::vector<token> unconfirmed{};             // owners whose requests a frozen server may still execute
+    };
+
     // How the servers replied to an attempt. Some replies arrive after the decision.
     struct votes {
         std::atomic<std::size_t> granted{0}, with_fence{0}, refused{0};
+        std::atomic<const connection_pool*> refused_by{nullptr};
+
+        std::int64_t add(const connection_pool& server, const std::vector<reply>& replies) {
+            const bool is_granted = replies.front().is_ok();
+            ++(is_granted ? granted : refused);
+            if (!is_granted) refused_by = &server;
+            else if (replies.size() == 1 || !replies[1].is_error()) ++with_fence;
+            return is_granted ? 1 : 0;
+        }
     };
 
-    // One attempt, and a second one if connections were lost. `unconfirmed`: owners whose requests a frozen server may still execute.
-    [[nodiscard]] acquired_lease try_with_reconnect(caller& requester, std::vector<token>& unconfirmed) const {
-        for (bool is_first = true;; is_first = false) {
-            const auto owner = token::generate();
-            try {
-                co_await require_majority_rights(requester);
-                if (auto acquired = co_await try_once(requester, owner))
-                    co_return start_lease(owner, std::move(*acquired));
-                if (requester.is_stopped()) co_return nullptr;
-                context().queue().on_refusal();
-                for (const auto& each : std::exchange(unconfirmed, {}))
-                    release_later(context(), each);
-                co_return nullptr;
-            } catch (const error& failure) {
-                if (requester.is_stopped()) co_return nullptr;
-                context().queue().on_failure(failure);
-                if (failure.in_doubt()) unconfirmed.push_back(owner);
-                const bool was_stale =
-                    failure.reason() != errc::timeout && remedy_for(failure.reason()) == remedy::reconnect;
-                if (!is_first || !was_stale) throw;
-            }
+    // One attempt. Unless it wins, its keys are released. That release also sets the waiters flag in the holder's keys.
+    acquired_lease try_once(waiter& state) const {
+        if (state.refused_by != nullptr) co_await sleep(state);
+        if (state.requester.is_stopped()) co_return nullptr;
+        std::optional<token> owner;
+        try {
+            co_await require_majority_rights(state.requester);
+            owner = token::generate();
+            if (auto acquired = co_await collect_votes(state, *owner))
+                co_return start_lease(*owner, std::move(*acquired));
+        } catch (const error& failure) {
+            if (owner) release_later(context(), *owner);
+            if (owner && failure.in_doubt()) state.unconfirmed.push_back(*owner);
+            if (!state.requester.is_stopped()) context().queue().on_failure(failure);
+            throw;
         }
+        release_later(context(), *owner);
+        for (const auto& each : std::exchange(state.unconfirmed, {}))
+            release_later(context(), each);
+        if (!state.requester.is_stopped()) context().queue().on_refusal();
+        co_return nullptr;
+    }
+
+    // The server may freeze, or miss the release. So no sleep is longer than the wait before it.
+    task<std::monostate> sleep(waiter& state) const {
+        const auto& all = context().servers;
+        const auto server = std::ranges::find(all, std::exchange(state.refused_by, nullptr),
+                                              [](const auto& each) { return each.get(); });
+        const auto now = clock::now();
+        const auto longest = static_cast<const protocol&>(*context().commands).longest_sleep(now - state.begun);
+        const auto time = std::min({now - state.begun, state.deadline - now, longest});
+        if (time < polling_time) co_return {};
+        state.next_attempt = attempt::after_sleep;
+        co_return co_await sleep_until_release(state.requester, context(),
+                                               static_cast<std::size_t>(server - all.begin()), now + time);
     }
 
     // Throws unless the account may release and renew on a majority of the servers.
@@ -122,66 +148,51 @@ private:
         };
         const auto command = rights_probe(commands);
         const auto found = co_await ask_all(requester, command, read);
-        if (found.failure) throw error(found.failure->reason(), found.failure->text());  // not in doubt
+        if (found.failure) throw not_in_doubt(*found.failure);
         co_return {};
     }
 
-    // One attempt. Whatever it leaves on a minority is released. Empty: taken, or stopped.
-    [[nodiscard]] task<std::optional<granted>> try_once(caller& requester, token owner) const {
+    // Asks all servers for the lock. Empty: no majority granted it.
+    task<std::optional<granted>> collect_votes(waiter& state, token owner) const {
         const auto sent = clock::now();
-        const auto number = fences_.next();
-        auto command = context().commands->set_if_free(owner);
-        if (!fence_.empty())
-            command.add("XADD", fence_, "MAXLEN", 0, id_text(number), "f", 1).add("PEXPIRE", fence_, fence_life);
+        auto fence = fence_.empty() ? 0 : fences_.next();
+        auto command = context().commands->set_if_free(owner, state.next_attempt);
+        if (fence != 0)
+            command.add("XADD", fence_, "MAXLEN", 0, id_of(fence), "f", 1).add("PEXPIRE", fence_, fence_life);
         const auto all = std::make_shared<votes>();
-        const reply_reader read = [all](connection_pool&, const std::vector<reply>& replies) {
-            const bool is_granted = replies.front().is_ok();
-            ++(is_granted ? all->granted : all->refused);
-            if (is_granted && (replies.size() == 1 || !replies[1].is_error())) ++all->with_fence;
-            return is_granted ? 1 : 0;
-        };
-        const auto found = co_await ask_all(requester, command, read);
-        const bool has_majority = !found.failure && found.value == 1;
-        const bool has_enough_replies = all->granted + all->refused >= context().majority();
-        auto failure = has_enough_replies || requester.is_stopped() ? std::nullopt : found.failure;
-        const bool needs_fence = has_majority && all->with_fence < context().majority();
-        const auto count = static_cast<std::int64_t>(all->granted);
-        auto fence = fence_.empty() ? 0 : fence_of(id_text(number));
-        try {
-            if (needs_fence) fence = co_await raise_fence(requester);
-        } catch (const error& why) {
-            fence = 0;
-            failure = why;
+        const reply_reader read = std::bind_front(&votes::add, all);
+        const auto found = co_await ask_all(state.requester, command, read);
+        if (found.failure && all->granted + all->refused < context().majority()) throw *found.failure;
+        if (found.failure || found.value != 1) {
+            state.refused_by = all->refused_by;
+            co_return std::nullopt;
         }
-        const bool is_in_time = clock::now() < context().times.safe_until(sent);
-        if (has_majority && is_in_time && (fence != 0 || fence_.empty()))
-            co_return granted{{.fence = fence}, sent, count};
-        release_later(context(), owner);
-        if (has_majority && !is_in_time) throw context().times.late_grant(clock::now() - sent);
-        if (failure) throw *failure;
-        co_return std::nullopt;
+        const bool needs_fence = all->with_fence < context().majority();
+        if (needs_fence) fence = co_await raise_fence(state.requester);
+        if (clock::now() >= context().times.safe_until(sent)) throw context().times.late_grant(clock::now() - sent);
+        if (needs_fence && fence == 0) co_return std::nullopt;
+        co_return granted{{.fence = fence}, sent, static_cast<std::int64_t>(all->granted)};
     }
 
-    // The servers have had larger numbers: asks for the largest, and stores a larger one on a majority. 0: not stored, or stopped.
+    // The servers have had larger fences: asks for the largest, and stores a larger one on a majority. 0: not stored.
     [[nodiscard]] task<std::uint64_t> raise_fence(caller& requester) const {
         const auto asked = clock::now();
         const request next_id{"XADD", fence_, "MAXLEN", 0, "*", "f", 1};
         const auto largest = std::make_shared<std::atomic<std::uint64_t>>(0);
         const reply_reader read = [largest](connection_pool&, const std::vector<reply>& replies) {
-            *largest = std::max(largest->load(), id_number(replies.front().text()));
+            *largest = std::max(largest->load(), fence_after(replies.front().text()));
             return 1;
         };
         const auto found = co_await ask_all(requester, next_id, read);
-        if (requester.is_stopped()) co_return 0;
         if (found.failure) throw *found.failure;
         if (found.value != 1) throw error(errc::wrong_type, "the key of the fences");
-        const auto number = *largest + 1;
+        const auto fence = largest->load();
         // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
-        fences_.learn(number, asked - 2 * (clock::now() - asked));
-        const request larger_id{"XADD", fence_, "MAXLEN", 0, id_text(number), "f", 1};
+        fences_.learn(fence, asked - 2 * (clock::now() - asked));
+        const request larger_id{"XADD", fence_, "MAXLEN", 0, id_of(fence), "f", 1};
         const reply_reader accept = [](connection_pool&, const std::vector<reply>&) { return 1; };
         const auto stored = co_await ask_all(requester, larger_id, accept);
-        co_return stored.failure || stored.value != 1 ? 0 : fence_of(id_text(number));
+        co_return stored.failure || stored.value != 1 ? 0 : fence;
     }
 
     // Returns as soon as a majority has decided, on a stop request, or after the time limit.
