@@ -1,13 +1,13 @@
 #pragma once
 
-// One lock and many who want it: each acquires, does nothing and releases, over and over.
+// Many workers contend for one lock: each acquires and releases it in a loop.
 //
 //     const auto found = run_contest({"mutex", 16, worker_kind::process}, redis, {.seconds = 2});
 //
 // A worker is a process with a client of its own, or a thread of one process whose threads share a client. The raw lock is
 // hand-written: SET NX PX every millisecond until it is granted; there each worker has its own connection.
-// Promises: each worker has acquired before the time begins, so that nothing is connected or loaded within it. What is
-// granted after the time is over counts for the commands and the waits, not for the rate: it came without competition.
+// Each worker acquires once before timing starts, so connecting and loading scripts are not measured.
+// A grant after timing ends had no contention. It counts for the commands and the waits, but not for the rate.
 
 #include <cstdint>
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Contests for people and for programs. Pure.
+// Formats the results of the contention benchmark. No I/O.
 
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// A lock in the hands of one worker.
+// The lock object of one worker.
 //
 //     const auto lock = make_player("mutex", redis, "name");
 //     lock->acquire();

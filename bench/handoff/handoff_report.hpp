@@ -1,6 +1,6 @@
 #pragma once
 
-// Hand-overs for people and for programs. Pure.
+// Formats the results of the hand-over benchmark. No I/O.
 
 #include <string>
 #include <vector>

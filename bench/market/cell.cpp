@@ -13,7 +13,7 @@
 namespace tranca::bench {
 namespace {
 
-// A worker's own data connection serves its looks and its trades; locks have the library's connection beside it.
+// A worker reads and trades on its own connection. Its locks use the library's connection.
 void trade(int user, const cell& setting, const endpoint& where, const market_keys& keys, ledger& book,
            run_control& control) {
     wire redis(where);

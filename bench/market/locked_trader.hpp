@@ -10,7 +10,7 @@
 // most 10 s; not to get it in that time is the only retry there is. The market's own commands go through a raw
 // connection, as in a program that keeps its own Redis client and takes only its locks from the library.
 //
-// With a lock an item each buyer's check of its funds is safe only because a buyer does one purchase at a time.
+// With one lock per item, the check of a buyer's funds is safe only because a buyer makes one purchase at a time.
 
 #include <tranca/client.hpp>
 #include <tranca/ladder/locks.hpp>

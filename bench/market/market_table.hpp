@@ -1,6 +1,6 @@
 #pragma once
 
-// The marketplace for people at a terminal and for programs. Pure.
+// Formats the marketplace results as a table and as JSON rows. No I/O.
 
 #include "market/results.hpp"
 #include "report/section_result.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-// The market before the first trade, and its end.
+// Fills the market before the first trade, and deletes it afterwards.
 
 #include <span>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // How one worker lists and buys: the step that differs between the modes. One attempt a call, so that the worker's loop
-// counts retries and looks at its stop sign between them.
+// counts retries and checks the stop flag between attempts.
 
 #include <memory>
 #include <string>

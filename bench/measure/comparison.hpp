@@ -1,6 +1,6 @@
 #pragma once
 
-// Two ways to do the same, timed against each other so that what the machine does meanwhile hits both alike.
+// Times two implementations against each other, so that background load affects both equally.
 //
 // Short blocks of one and of the other alternate, and so does who goes first; each pair of blocks gives one ratio, and the
 // median of the ratios is the result. Pairs that another process disturbed, which took half as long again as the faster

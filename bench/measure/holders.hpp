@@ -1,6 +1,6 @@
 #pragma once
 
-// Holders of a semaphore that sit there while others come and go.
+// Idle holders that keep their permits during a measurement.
 
 #include <string>
 

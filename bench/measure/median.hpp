@@ -1,6 +1,6 @@
 #pragma once
 
-// The middle of some measurements.
+// The median of a list of measurements.
 
 #include <algorithm>
 #include <cstddef>

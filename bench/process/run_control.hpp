@@ -2,7 +2,7 @@
 
 // The start and stop control that a group of worker processes shares with its parent, in shared memory.
 //
-// A worker calls arrive() when it is connected and returns from it when all of its workers are; it works until stopped().
+// arrive() is a barrier: each worker calls it once it is connected. The worker then runs until stopped().
 // Promises no more than that: no ordering between workers.
 
 #include <linux/futex.h>

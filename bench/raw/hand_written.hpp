@@ -5,7 +5,7 @@
 // hiredis as everybody uses it, with format strings: the same commands in the same round trips as the rung of that name
 // (a test compares what the server receives), a fresh token from the system for each cycle, every reply looked at, and
 // nothing more: no guard, no lease, no recovery. The release scripts are the library's, because their hash is sent.
-// A cycle acquires and releases; what it does not get it throws std::runtime_error for.
+// A cycle acquires and releases. It throws std::runtime_error if it fails.
 
 #include <array>
 #include <chrono>

@@ -1,7 +1,7 @@
 #pragma once
 
 // One hiredis connection, used by hand: what the benchmark's own commands go through, and what the library is measured
-// against. Of the library it uses no more than the words for a server and for a command.
+// against. From the library it uses only the types for an endpoint and a request.
 //
 //     wire redis(where);
 //     redis.ask("SET", "name", 7).integer();

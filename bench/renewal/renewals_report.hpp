@@ -1,6 +1,6 @@
 #pragma once
 
-// The renewals of a run, for people and for programs. Pure.
+// Formats the results of the renewal benchmark. No I/O.
 
 #include "renewal/renewals.hpp"
 #include "report/section_result.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-// The run as one HTML page that needs nothing beside itself: what had to be shown, the plots, the tables.
+// The run as one self-contained HTML page: claims, plots and tables.
 
 #include <string>
 #include <vector>

@@ -1,6 +1,6 @@
 #pragma once
 
-// The run for programs: under each section's name its rows, and under "claims" what had to be shown.
+// The run as JSON: the rows of each section under its name, and the performance targets under "claims".
 
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// A network that takes its time: passes connections on to a server and keeps every piece for a while in each direction.
+// Simulates network latency: a TCP proxy that delays the data in both directions.
 //
 //     const delaying_proxy network(redis.over_tcp(), 500us);
 //     wire far(network.where());                    // each reply takes 1 ms more than over the loopback
@@ -8,8 +8,8 @@
 // What is measured through it has a known distance to the server, whatever the machine's own loopback costs.
 // Promises: bytes keep their order and none is lost; each piece leaves `one_way_delay` after it came, however many follow it; a
 // connection that ends is ended on the other side, after the same delay. One process of its own, ended with the object.
-// Does not promise less than the time that process needs to wake up: that is part of what a measurement sees, for a bare
-// round trip as for a lock.
+// The delay is never shorter than the time that this process needs to wake up. That time is included both in a bare
+// round trip and in a lock operation.
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a server has done so far, by INFO. Of a server with other clients theirs is counted, too.
+// The server's counters from INFO. They include the work of all its clients.
 //
 //     const server_stats before(redis);
 //     ...

@@ -3,7 +3,7 @@
 // The Redis that is measured: a private throw-away server, or the one that REDIS_URL names.
 //
 // A private server gets the book's bare key names and is pinned to a core for each measurement. Somebody's own server
-// is treated as somebody's own: every key begins with prefix(), which is new in each run; only those keys are ever
+// may hold other data, so every key begins with prefix(), which is new in each run; only those keys are ever
 // deleted, each by its name; nothing is flushed, configured or pinned.
 
 #include <memory>

@@ -54,7 +54,7 @@ TEST_F(DelayingProxy, LosesNothingOfALongReply) {
     EXPECT_EQ(redis.ask("GET", "long").text(), value);
 }
 
-TEST_F(DelayingProxy, ASleeperHoldsUpNobodyElse) {
+TEST_F(DelayingProxy, BlockedConnectionDoesNotDelayOthers) {
     const delaying_proxy network(server_.over_tcp(), 1ms);
     wire sleeper(network.where()), other(network.where());
     sleeper.send("BLPOP", "list", 20);

@@ -17,7 +17,7 @@ cell_result sold(int listers, int buyers, mode how, std::uint64_t bought, std::u
     return made;
 }
 
-TEST(MarketClaims, FineMustSellThreeTimesWhatLockSells) {
+TEST(MarketClaims, ItemLocksMustSellThreeTimesAsMuchAsOneLock) {
     const auto enough = market_claims({sold(5, 5, mode::lock, 100), sold(5, 5, mode::fine, 300)});
     ASSERT_EQ(enough.size(), 2U);
     EXPECT_TRUE(enough[1].holds);
@@ -32,12 +32,12 @@ TEST(MarketClaims, OneRetryWithALockIsTooMany) {
     EXPECT_TRUE(market_claims({sold(1, 1, mode::watch, 10, 500), sold(1, 1, mode::lock, 10)})[0].holds);
 }
 
-TEST(MarketClaims, SayNothingOfWhatWasNotMeasured) {
+TEST(MarketClaims, OmitWhatWasNotMeasured) {
     EXPECT_TRUE(market_claims({}).empty());
     EXPECT_TRUE(market_claims({sold(5, 5, mode::watch, 3), sold(5, 5, mode::script, 100)}).empty());
 }
 
-TEST(MarketRow, HasTheNamesProgramsReadItBy) {
+TEST(MarketRow, HasStableFieldNames) {
     const auto row = market_row(sold(5, 1, mode::fine, 8));
     for (const char* name : {"listers", "buyers", "mode", "primitive", "seconds", "listed", "bought", "retries",
                              "wait_us_mean", "wait_us_p50", "wait_us_p99"}) {
@@ -52,7 +52,7 @@ TEST(MarketRow, HasNoWaitWhereNobodyBought) {
     EXPECT_TRUE(market_row(sold(5, 1, mode::watch, 0, 9))["wait_us_mean"].is_null());
 }
 
-TEST(MarketTable, StandsBesideTheBook) {
+TEST(MarketTable, IncludesTheFiguresOfTheBook) {
     const auto made = market_table({sold(5, 5, mode::lock, 100), sold(5, 5, mode::fine, 400)});
     ASSERT_EQ(made.rows.size(), 2U);
     for (const auto& row : made.rows)

@@ -29,7 +29,7 @@ std::vector<contest_result> contest_of(int workers, std::uint64_t raw, std::uint
     return {granted("raw", workers, worker_kind::thread, raw), granted("mutex", workers, worker_kind::thread, mutex)};
 }
 
-TEST(ContestRow, HasTheNamesProgramsReadItBy) {
+TEST(ContestRow, HasStableFieldNames) {
     const auto row = contest_row(granted("mutex", 16, worker_kind::process, 400));
     for (const char* name : {"primitive", "workers", "kind", "acquisitions_per_s", "requests_per_acquire",
                              "wait_us_p50", "wait_us_p99", "wait_us_max", "fairness"})
@@ -39,19 +39,19 @@ TEST(ContestRow, HasTheNamesProgramsReadItBy) {
     EXPECT_DOUBLE_EQ(row["fairness"].get<double>(), 1.2);
 }
 
-TEST(ContestRow, HasNoFairnessWhereSomebodyGotNothing) {
+TEST(ContestRow, FairnessIsNullIfAWorkerStarved) {
     auto starved = granted("raw", 64, worker_kind::thread, 400);
     starved.fewest = 0;
     EXPECT_TRUE(contest_row(starved)["fairness"].is_null());
 }
 
-TEST(ContestClaims, SayNothingOfWhatWasNotMeasured) {
+TEST(ContestClaims, OmitWhatWasNotMeasured) {
     EXPECT_TRUE(contest_claims({}).empty());
     EXPECT_TRUE(contest_claims({granted("raw", 64, worker_kind::thread, 400)}).empty());
     EXPECT_EQ(contest_claims({granted("mutex", 64, worker_kind::process, 400)}).size(), 2U);
 }
 
-TEST(ContestClaims, FiveTimesTheRawLockFromFourThreadsAndTwentyTimesWith64) {
+TEST(ContestClaims, RequireASpeedupOf5With4ThreadsAnd20With64) {
     const auto four = contest_claims(contest_of(4, 100, 500));
     ASSERT_EQ(four.size(), 3U);
     EXPECT_TRUE(four[2].holds);
@@ -83,7 +83,7 @@ TEST(ContestTable, HasACellForEveryColumn) {
     EXPECT_EQ(made.rows[0][3], "7.0");
 }
 
-TEST(HandoffRow, HasTheNamesProgramsReadItBy) {
+TEST(HandoffRow, HasStableFieldNames) {
     const auto row = handoff_row({"mutex", "tcp", 1'000, 100, 1'100.0, 1'900.0});
     for (const char* name : {"primitive", "transport", "delay_us", "p50_us", "p99_us"})
         EXPECT_TRUE(row.contains(name)) << name;
@@ -102,14 +102,14 @@ TEST(HandoffClaims, CountInRoundTrips) {
     EXPECT_TRUE(handoff_claims({{"raw", "tcp", 0, 9, 100, 120}}).empty());
 }
 
-TEST(RenewalsRow, HasTheNamesProgramsReadItBy) {
+TEST(RenewalsRow, HasStableFieldNames) {
     const auto row = renewals_row({.setting = {100, 3'000ms}, .renewals = 300});
     for (const char* name : {"guards", "threads", "connections", "renewals", "lost", "missed"})
         EXPECT_TRUE(row.contains(name)) << name;
     EXPECT_EQ(row["guards"], 100);
 }
 
-TEST(RenewalsClaim, NoneLostNoneMissedAndThreeEach) {
+TEST(RenewalsClaim, RequiresThreeRenewalsPerLockAndNoLossOrMiss) {
     const renewals_result good{.setting = {100, 3'000ms}, .renewals = 300};
     EXPECT_TRUE(renewals_claim(good).holds);
     auto bad = good;

@@ -103,7 +103,7 @@ TEST_F(Program, MeasuresACellAndWritesItsFiles) {
 }
 
 // bench/run shows the file, without building the program.
-TEST_F(Program, SaysForHelpWhatTheFileSays) {
+TEST_F(Program, HelpOutputMatchesHelpTxt) {
     std::ifstream file(TRANCA_BENCH_HELP);
     std::ostringstream text;
     text << file.rdbuf();
@@ -111,7 +111,7 @@ TEST_F(Program, SaysForHelpWhatTheFileSays) {
     EXPECT_EQ(ending_, "exit code 0");
 }
 
-TEST_F(Program, RefusesABadCommandLineWithTwo) {
+TEST_F(Program, BadCommandLineExitsWithCode2) {
     const std::vector<std::vector<std::string>> bad{{"--modes", "nonsense"},
                                                     {"--seconds", "0"},
                                                     {"--seconds", "many"},
@@ -143,7 +143,7 @@ TEST_F(Program, ReportsWhatItMeasuredWhenInterrupted) {
     EXPECT_TRUE(nothing_left());
 }
 
-TEST_F(Program, GoesOnAfterACellThatATimeOutSpoilt) {
+TEST_F(Program, ContinuesAfterACellTimesOut) {
     std::filesystem::create_directories(path("tmp"));
     auto program = start({"--sections", "semaphore", "--quick"});
     ASSERT_TRUE(wait_for_text("with 10 holders"));

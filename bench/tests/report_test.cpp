@@ -38,7 +38,7 @@ TEST(Numbers, TimesCarryTheUnitThatFits) {
     EXPECT_EQ(time_text(2'500'000), "2.50 s");
 }
 
-TEST(Median, IsTheMiddleOfWhateverOrder) {
+TEST(Median, DoesNotDependOnInputOrder) {
     EXPECT_EQ(median_of({}), 0.0);
     EXPECT_EQ(median_of({3, 1, 2}), 2.0);
 }
@@ -73,7 +73,7 @@ TEST(HtmlReport, EscapesWhatItShows) {
     EXPECT_NE(made.find("MISSED"), std::string::npos);
 }
 
-TEST(HtmlReport, NeedsNothingBesideItself) {
+TEST(HtmlReport, IsSelfContained) {
     const auto made = as_html({}, {some_result()});
     for (const char* outside : {"<script", "<link", "src=", "@import"}) {
         EXPECT_EQ(made.find(outside), std::string::npos) << outside;

@@ -49,7 +49,7 @@ protected:
     private_server server_;
 };
 
-TEST_P(SameCommands, AsByHand) {
+TEST_P(SameCommands, LibraryMatchesHandWrittenCode) {
     const auto& what = GetParam();
     wire redis(server_.over_tcp());
     hand_written hand(redis);

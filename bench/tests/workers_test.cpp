@@ -52,7 +52,7 @@ TEST(Workers, EndsWhenTheWorkersDo) {
               "");
 }
 
-TEST(Workers, AWorkersExceptionFailsTheRunWithItsWords) {
+TEST(Workers, ExceptionInAWorkerFailsTheRunWithItsMessage) {
     const auto why = failure_of({.size = 2,
                                  .length = std::chrono::seconds(20),
                                  .work =

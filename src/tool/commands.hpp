@@ -1,6 +1,6 @@
 #pragma once
 
-// What main() reads from the arguments, and the functions that do it.
+// The subcommands of `tranca` and their options.
 
 #include <cstdint>
 #include <string>
@@ -11,28 +11,28 @@
 
 namespace tranca::tool {
 
-/// What `tranca` ends with, unless a command that it ran decides: as in sysexits.h, and as a shell.
+/// Exit codes, following sysexits.h and the shell. Otherwise `tranca run` exits with the code of its command.
 enum exit_code {
     success = 0,
-    found_problems = 1,  ///< Of `tranca audit`; and `tranca break` found nobody.
+    found_problems = 1,  ///< `tranca audit` found a problem, or `tranca break` released nothing.
     usage = 64,
-    unavailable = 69,  ///< Redis cannot be asked.
+    unavailable = 69,  ///< Redis is unreachable, or another operation failed.
     busy = 75,
     lost = 76,
     cannot_execute = 126,
     not_found = 127,
-    signalled = 128  ///< And the number of the signal.
+    signalled = 128  ///< Plus the signal number.
 };
 
-/// What `tranca run` was asked for.
+/// The options of `tranca run`.
 struct job_options {
     std::string name;
     std::vector<std::string> command;
     milliseconds wait = milliseconds::max();
     milliseconds ttl{30'000};
     milliseconds grace{5'000};  ///< From SIGTERM to SIGKILL.
-    milliseconds at_least{0};   ///< The lock stays taken for so long, counted from its start.
-    milliseconds at_most{0};    ///< Then the command is ended; 0: never.
+    milliseconds at_least{0};   ///< Minimum time to keep the lock, counted from the grant.
+    milliseconds at_most{0};    ///< Maximum run time of the command; 0: no limit.
     std::int64_t limit = 0;     ///< Of a semaphore; 0: a mutex.
     bool is_reader = false;     ///< Of a shared_mutex.
     bool is_writer = false;
@@ -46,20 +46,20 @@ struct job_options {
 ///
 /// Guarantees
 /// - The command and all processes of its group are dead before the key can expire: also if Redis is out of reach, if they ignore
-///   SIGTERM, and if this process is killed or stopped. A second process, the guardian, sees to it.
+///   SIGTERM, and if this process is killed or stopped. A second process, the guardian, enforces this.
 /// - Signals end a wait, and are passed on to the command.
-/// - As process 1 of a container it collects the exit codes of all processes.
+/// - As process 1 of a container it reaps orphaned processes.
 ///
 /// Not guaranteed
-/// - An end in time for processes that leave the session, as daemons do, and for those of another user, as those of sudo. After kill -9 of
-///   this process the same is true of those that make a group of their own, as timeout does.
-/// - An end before the next holder starts if an operator breaks the lock: the command learns of it by the next renewal.
+/// - Killing processes that leave the session (daemons) or belong to another user (sudo).
+/// - Killing processes that create their own process group (timeout), if this process dies by kill -9.
+/// - Exclusion after an operator breaks the lock: the command runs on until the next renewal detects the loss.
 [[nodiscard]] int run_job(const client& redis, const job_options& options);
 
-/// What the commands for operators were asked for.
+/// The options of all other subcommands.
 struct report_options {
-    std::string pattern;  ///< Of keys. Empty: all locks and semaphores with the usual prefixes.
-    std::string label;    ///< Of the holder that is meant, where there are several.
+    std::string pattern;  ///< A key pattern (empty: all keys with the default prefixes). For show and break: a name.
+    std::string label;    ///< Selects one holder if there are several.
     bool is_json = false;
     bool skips_question = false;  ///< Do not ask before a lock is taken from its holder.
 };
@@ -68,16 +68,16 @@ struct report_options {
 [[nodiscard]] int list_locks(client& redis, const report_options& options);
 [[nodiscard]] int show_lock(client& redis, const report_options& options);
 
-/// Takes a lock from the holder that was seen, and from nobody who came after. Asks first if a terminal is there.
+/// Force-releases the holder that it finds, never a later one. Needs --yes, or a confirmation on a terminal.
 [[nodiscard]] int break_lock(client& redis, const report_options& options);
 
-/// A line for each change, until interrupted. Looks once a second.
+/// Prints a line for each change, until interrupted. Polls once a second.
 [[nodiscard]] int watch_locks(client& redis, const report_options& options);
 
-/// Locks that never expire, an eviction policy that may remove locks, and rights that the account lacks. 1: there are some.
+/// Reports locks that never expire, an eviction policy that may remove locks, and missing rights. Returns 1 if it finds any.
 [[nodiscard]] int audit(client& redis, const report_options& options);
 
-/// For Prometheus, as a text file.
+/// Prints gauges in the Prometheus text format.
 [[nodiscard]] int print_metrics(client& redis, const report_options& options);
 
 }  // namespace tranca::tool

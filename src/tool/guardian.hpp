@@ -20,12 +20,12 @@
 
 namespace tranca::tool {
 
-/// The process that kills the command if this one cannot: it gets the time by which the command must be dead, again after each renewal.
+/// A watchdog process. It kills the command's process group when the deadline passes or `tranca` dies.
 class guardian {
 public:
     explicit guardian(pid_t group) {
         std::array<int, 2> ends{};
-        // Not a pipe: where the guardian has ended, a write must not raise SIGPIPE.
+        // A socket allows MSG_NOSIGNAL. A write to a pipe would raise SIGPIPE if the guardian has exited.
         if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
             throw std::system_error(errno, std::generic_category(), "socketpair");
         process_ = ::fork();
@@ -44,7 +44,7 @@ public:
         ::close(socket_);
     }
 
-    // Its exit code was collected: the number may be another process's by now.
+    // Call after reaping the guardian: another process may reuse its pid.
     void forget() noexcept { process_ = 0; }
     [[nodiscard]] pid_t process() const noexcept { return process_; }
 
@@ -54,19 +54,19 @@ public:
     }
 
 private:
-    // Only what is allowed after fork() in a process with threads.
+    // Runs after fork() in a process with threads, so it must not allocate or lock.
     [[noreturn]] static void watch(pid_t group, const std::array<int, 2>& ends) noexcept {
         ::close(ends[1]);
-        ::prctl(PR_SET_NAME, "lock-guardian");  // killall tranca is not for it
-        ::setpgid(0, 0);                        // a signal from the terminal is not for it
+        ::prctl(PR_SET_NAME, "lock-guardian");  // survives `killall tranca`
+        ::setpgid(0, 0);                        // gets no signals from the terminal
         const sched_param lowest{.sched_priority = 1};
-        ::sched_setscheduler(0, SCHED_FIFO, &lowest);  // where it may: a busy machine must not delay it
+        ::sched_setscheduler(0, SCHED_FIFO, &lowest);  // if permitted: a busy machine must not delay the kill
         auto deadline = clock::time_point::max();
         for (;;) {
             const auto left = std::chrono::ceil<milliseconds>(deadline - clock::now()).count();
-            pollfd news{.fd = ends[0], .events = POLLIN, .revents = 0};
+            pollfd parent{.fd = ends[0], .events = POLLIN, .revents = 0};
             const auto longest = static_cast<std::int64_t>(60'000);
-            const int ready = ::poll(&news, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, longest)));
+            const int ready = ::poll(&parent, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, longest)));
             clock::rep count = 0;
             const bool has_new_deadline = ready > 0 && ::read(ends[0], &count, sizeof count) == sizeof count;
             if (has_new_deadline) deadline = clock::time_point{clock::duration{count}};

@@ -36,11 +36,11 @@ namespace {
 using namespace std::chrono_literals;
 
 // The guardian kills the command this long before the key can expire.
-milliseconds safety_of(const job_options& options) { return options.ttl / 10; }
+milliseconds kill_margin(const job_options& options) { return options.ttl / 10; }
 
 lease_options lease_of(const job_options& options) {
     lease_options lease{.ttl = options.ttl};
-    lease.margin = options.grace + 2 * safety_of(options);
+    lease.margin = options.grace + 2 * kill_margin(options);
     if (*lease.margin > options.ttl * 3 / 4)
         throw error(errc::invalid_argument,
                     "--grace must be at most 0.55 of --ttl: the command must be dead before the lock is free");
@@ -69,21 +69,21 @@ std::string text_of(std::span<const std::int64_t> numbers) {
 class job {
 public:
     job(const client& redis, const job_options& options) : options_(options), lock_(lock_of(redis, options)) {
-        ::signal(SIGCHLD, SIG_DFL);          // where it is ignored, the kernel drops the exit code
-        ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // what the command leaves behind is ours to end and to collect
+        ::signal(SIGCHLD, SIG_DFL);          // if SIGCHLD is ignored, the kernel drops the exit code
+        ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // adopt the command's orphans, to kill and reap them
         sigemptyset(&signals_);
         for (const int each :
              {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGCHLD, SIGCONT, SIGTSTP}) {
             struct sigaction now {};
             ::sigaction(each, nullptr, &now);
-            if (now.sa_handler != SIG_IGN) sigaddset(&signals_, each);  // nohup
+            if (now.sa_handler != SIG_IGN) sigaddset(&signals_, each);  // respects nohup
         }
         terminal_ = ::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
         signal_source_ = ::signalfd(-1, &signals_, SFD_CLOEXEC | SFD_NONBLOCK);
-        sigaddset(&signals_, SIGPIPE);  // a message that nobody reads must not end the job
-        pthread_sigmask(SIG_BLOCK, &signals_, &usual_signals_);
+        sigaddset(&signals_, SIGPIPE);  // a write to a closed pipe must not end the job
+        pthread_sigmask(SIG_BLOCK, &signals_, &original_mask_);
         for (const pid_t each : children())
-            earlier_.push_back(each);  // of a script that has called exec
+            inherited_children_.push_back(each);  // started by a script before it exec'd tranca
     }
     job(const job&) = delete;
     job& operator=(const job&) = delete;
@@ -104,7 +104,7 @@ public:
         watch_command();
         end_group();
         if (is_lost_) return lost;
-        if (!keep_taken()) {
+        if (!release_lock()) {
             if (!options_.is_quiet) std::cerr << "tranca: " << options_.name << " was lost while the command ran\n";
             return lost;
         }
@@ -132,7 +132,7 @@ private:
                 }
     }
 
-    // Runs what has completed, and returns the signals that came.
+    // Sleeps until an event, a signal or `until`. Runs the ready completions and returns the received signals.
     std::vector<int> wait(clock::time_point until) {
         std::array<pollfd, 2> sources{pollfd{.fd = signal_source_, .events = POLLIN, .revents = 0},
                                       pollfd{.fd = events_.descriptor(), .events = POLLIN, .revents = 0}};
@@ -157,16 +157,16 @@ private:
         for (const auto& each : options_.command)
             arguments.push_back(const_cast<char*>(each.c_str()));
         arguments.push_back(nullptr);
-        // Not in a pipeline: others of it may need the terminal. A command that asks for it later gets it then.
+        // In a pipeline, other processes may need the terminal. There the command gets it only on SIGTTIN or SIGTTOU.
         const bool has_terminal =
-            ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1 && is_in_front(::getpgrp());
+            ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1 && is_foreground(::getpgrp());
         command_ = ::fork();
         if (command_ < 0) throw std::system_error(errno, std::generic_category(), "fork");
         if (command_ == 0) {
             ::prctl(PR_SET_PDEATHSIG, SIGKILL);
             ::setpgid(0, 0);
             if (has_terminal) give_terminal_to(::getpid());
-            pthread_sigmask(SIG_SETMASK, &usual_signals_, nullptr);
+            pthread_sigmask(SIG_SETMASK, &original_mask_, nullptr);
             ::execvp(arguments[0], arguments.data());
             const int why = errno;
             std::cerr << "tranca: " << arguments[0] << ": " << std::strerror(why) << std::endl;
@@ -188,7 +188,7 @@ private:
         guardian_->set_deadline(kill_deadline());
     }
 
-    [[nodiscard]] bool is_in_front(pid_t group) const noexcept {
+    [[nodiscard]] bool is_foreground(pid_t group) const noexcept {
         return terminal_ >= 0 && ::tcgetpgrp(terminal_) == group;
     }
 
@@ -204,20 +204,20 @@ private:
 
     // The key can expire `margin` after safe_until().
     [[nodiscard]] clock::time_point kill_deadline() const {
-        return held_.safe_until() + options_.grace + safety_of(options_);
+        return held_.safe_until() + options_.grace + kill_margin(options_);
     }
 
     void watch_command() {
         const std::stop_callback on_loss{held_.lost(),
                                          [this, wake = events_.executor()] { wake([this] { on_loss_of_lock(); }); }};
         auto ends_at = options_.at_most > 0ms ? deadline_after(options_.at_most) : clock::time_point::max();
-        // Often enough for a machine that is busy: the guardian kills the command if it gets no news in time.
-        const auto news_every = std::min<clock::duration>(1s, options_.ttl / 10);
+        // The guardian kills the command unless it gets a later deadline in time. Send often: the machine may be busy.
+        const auto update_interval = std::min<clock::duration>(1s, options_.ttl / 10);
         auto dead_by = clock::time_point::max();
-        while (!is_over_) {
+        while (!has_exited_) {
             dead_by = is_lost_ ? std::min(kill_at_, kill_deadline()) : kill_deadline();
             guardian_->set_deadline(dead_by);
-            const auto signals = wait(std::min({clock::now() + news_every, ends_at, kill_at_}));
+            const auto signals = wait(std::min({clock::now() + update_interval, ends_at, kill_at_}));
             if (clock::now() >= kill_at_) {
                 signal_group(SIGKILL);
                 kill_at_ = clock::time_point::max();
@@ -232,9 +232,9 @@ private:
                     signal_group(signal);
                     if (signal == SIGTERM || signal == SIGHUP) signal_group(SIGCONT);
                 }
-            collect();
+            reap_children();
         }
-        is_lost_ = is_lost_ || clock::now() >= dead_by;  // the guardian was faster
+        is_lost_ = is_lost_ || clock::now() >= dead_by;  // the guardian may have killed the command
     }
 
     void on_loss_of_lock() {
@@ -251,8 +251,8 @@ private:
 
     void signal_group(int signal) const noexcept { ::kill(-command_, signal); }
 
-    // Also children of others, if this is process 1 of a container.
-    void collect() {
+    // Also reaps adopted orphans, and replaces a guardian that has died.
+    void reap_children() {
         int status = 0;
         for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
             if (ended == guardian_->process() && !WIFSTOPPED(status)) {
@@ -265,11 +265,11 @@ private:
                 continue;
             }
             status_ = status;
-            is_over_ = true;
+            has_exited_ = true;
         }
     }
 
-    // Ends at once where no shell could continue this process.
+    // Returns at once in an orphaned process group: the kernel discards SIGTSTP there.
     static void stop_self() noexcept {
         sigset_t stop;
         sigemptyset(&stop);
@@ -281,24 +281,24 @@ private:
 
     void stop_with_command(int signal) const {
         if (terminal_ < 0 || signal == SIGSTOP) return;
-        const bool asks = signal == SIGTTIN || signal == SIGTTOU;
-        if (!asks || !is_in_front(::getpgrp())) {
-            if (is_in_front(command_)) give_terminal_to(::getpgrp());
+        const bool wants_terminal = signal == SIGTTIN || signal == SIGTTOU;
+        if (!wants_terminal || !is_foreground(::getpgrp())) {
+            if (is_foreground(command_)) give_terminal_to(::getpgrp());
             stop_self();
         }
-        if (is_in_front(::getpgrp())) give_terminal_to(command_);
-        else if (asks) return;
+        if (is_foreground(::getpgrp())) give_terminal_to(command_);
+        else if (wants_terminal) return;
         signal_group(SIGCONT);
     }
 
-    // What the command has left in its group must not go on without the lock.
+    // Processes that the command left behind must not run without the lock.
     void end_group() {
-        if (is_in_front(command_)) give_terminal_to(::getpgrp());
-        if (!signal_rest(0)) return;
-        signal_rest(SIGTERM);
+        if (is_foreground(command_)) give_terminal_to(::getpgrp());
+        if (!signal_remaining(0)) return;
+        signal_remaining(SIGTERM);
         const auto end = std::min(deadline_after(options_.grace), kill_deadline());
-        while (signal_rest(0)) {
-            if (clock::now() >= end) signal_rest(SIGKILL);
+        while (signal_remaining(0)) {
+            if (clock::now() >= end) signal_remaining(SIGKILL);
             static_cast<void>(wait(clock::now() + 10ms));
             for (pid_t ended = 0; (ended = ::waitpid(-1, nullptr, WNOHANG)) > 0;)
                 if (ended == guardian_->process()) guardian_->forget();
@@ -313,17 +313,17 @@ private:
         return all;
     }
 
-    // Also groups that the command has made in its session, as timeout(1) does. False if nobody is left.
-    bool signal_rest(int signal) const {
-        bool is_any = ::kill(-command_, signal) == 0;
+    // Signals the command's group and adopted children in our session, such as timeout(1). False if it reached none.
+    bool signal_remaining(int signal) const {
+        bool reached_any = ::kill(-command_, signal) == 0;
         for (const pid_t each : children())
             if (each != guardian_->process() && ::getsid(each) == ::getsid(0) &&
-                std::ranges::find(earlier_, each) == earlier_.end())
-                is_any |= ::kill(::getpgid(each) == each ? -each : each, signal) == 0;
-        return is_any;
+                std::ranges::find(inherited_children_, each) == inherited_children_.end())
+                reached_any |= ::kill(::getpgid(each) == each ? -each : each, signal) == 0;
+        return reached_any;
     }
 
-    [[nodiscard]] bool keep_taken() {
+    [[nodiscard]] bool release_lock() {
         auto held = std::move(held_).take();
         if (held.lost().stop_requested()) return false;
         if (options_.at_least == 0ms) {
@@ -341,20 +341,20 @@ private:
 
     const job_options& options_;
     acquirable lock_;
-    std::vector<pid_t> earlier_;
+    std::vector<pid_t> inherited_children_;
     sigset_t signals_{};
-    sigset_t usual_signals_{};
+    sigset_t original_mask_{};
     int signal_source_ = -1;
     async::event_queue events_;
     async::guard held_;
     std::exception_ptr failure_;
-    int signal_ = 0;  // that ended the wait
+    int signal_ = 0;  // the signal that ended the wait for the lock
 
     pid_t command_ = 0;
     int terminal_ = -1;
     std::optional<guardian> guardian_;
     int status_ = 0;
-    bool is_over_ = false;
+    bool has_exited_ = false;
     bool is_lost_ = false;
     clock::time_point kill_at_ = clock::time_point::max();
 };

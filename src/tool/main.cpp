@@ -37,7 +37,7 @@ std::string default_url() {
     return "redis://localhost:6379";
 }
 
-// The password stands in a file, so that no list of processes shows it.
+// The password comes from a file, so that `ps` does not show it.
 client connect(const std::string& url, const std::string& password_file) {
     if (password_file.empty()) return client{url};
     std::ifstream file{password_file};
@@ -65,7 +65,7 @@ struct program {
         auto* const wait =
             run->add_option("--wait", wait_ms, "how long to wait for the lock (default: for as long as it takes)");
         wait->transform(duration())->check(CLI::NonNegativeNumber);
-        run->add_flag("--try", is_single, "do not wait")->excludes(wait);
+        run->add_flag("--try", is_try, "do not wait")->excludes(wait);
         auto* const limit = run->add_option("-n,--limit", job.limit, "how many may run at a time (a semaphore)");
         limit->check(CLI::Range(1, 1'000'000'000));
         auto* const reader = run->add_flag("--shared", job.is_reader, "as a reader, beside other readers");
@@ -95,9 +95,9 @@ struct program {
         run->callback([this, run] {
             if (run->count("--grace") == 0) job.grace = std::min(job.grace, job.ttl / 2);
             if (job.command.empty()) throw CLI::RequiredError("a command after --");
-            // A short job that many machines start runs once: who comes late must not wait and run it again.
+            // A short job that many machines start must run once, so a late machine must not wait for the lock.
             const bool is_once = job.at_least > milliseconds{0};
-            job.wait = wait_ms ? milliseconds{*wait_ms} : is_single || is_once ? milliseconds{0} : milliseconds::max();
+            job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || is_once ? milliseconds{0} : milliseconds::max();
             action = [this](client& redis) { return run_job(redis, job); };
         });
     }
@@ -133,7 +133,7 @@ struct program {
     job_options job;
     report_options report;
     std::optional<std::int64_t> wait_ms;
-    bool is_single = false;
+    bool is_try = false;
     std::function<int(client&)> action;
 };
 
@@ -143,7 +143,7 @@ struct program {
 
 int main(int argc, char** argv) {
     using namespace tranca::tool;
-    // A socket must not become 2: messages would go to Redis. The command finds them closed, as they were.
+    // Fill closed descriptors 0 to 2, or a Redis socket could become stderr. O_CLOEXEC closes them again for the command.
     for (int unused = 0; unused <= STDERR_FILENO;) {
         unused = ::open("/dev/null", O_RDWR | O_CLOEXEC);
         if (unused < 0) break;

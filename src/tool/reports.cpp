@@ -39,7 +39,7 @@ std::vector<lock_state> find(const client& redis, const report_options& options)
     return all;
 }
 
-// A name as a program gives it, or a key. What another program keeps under a key without our prefix need not be a lock.
+// Accepts a lock name or a full key. A key without a default prefix may be application data, so it must hold a tranca token.
 lock_state find_one(const client& redis, const std::string& name) {
     bool is_prefixed = false;
     for (const std::string prefix : {"lock:", "semaphore:"}) {
@@ -86,7 +86,7 @@ std::string age_text(std::chrono::system_clock::time_point since) {
     return seconds < 7'200 ? std::to_string(seconds / 60) + " min" : std::to_string(seconds / 3'600) + " h";
 }
 
-// What a person wants to know of a holder: "web-1:4711, held for 42 s, expires in 8.2 s, reader".
+// For example "web-1:4711, held for 42 s, expires in 8.2 s, reader".
 std::string text_of(const lock_state& lock, const lock_holder& holder) {
     auto text = holder.label.empty() ? "not a tranca lock" : detail::printable(holder.label);
     if (holder.since) text += ", held for " + age_text(*holder.since);
@@ -105,8 +105,8 @@ void print(const lock_state& lock) {
         std::cout << "    " << text_of(lock, each) << '\n';
 }
 
-// Throws what keeps this account from using a lock of a kind.
-void try_rights(const client& redis, const std::string& name) {
+// Throws if the account lacks a right that a mutex, a semaphore or a shared_mutex needs.
+void check_rights(const client& redis, const std::string& name) {
     static_cast<void>(mutex{redis, name}.try_acquire());
     static_cast<void>(semaphore{redis, name, 1}.try_acquire());
     static_cast<void>(shared_mutex{redis, name + ":shared"}.try_acquire());
@@ -138,8 +138,8 @@ int show_lock(client& redis, const report_options& options) {
 
 int break_lock(client& redis, const report_options& options) {
     const auto found = find_one(redis, options.pattern);
-    const auto is_meant = [&](const lock_holder& each) { return options.label.empty() || each.label == options.label; };
-    const auto count = std::ranges::count_if(found.holders, is_meant);
+    const auto matches = [&](const lock_holder& each) { return options.label.empty() || each.label == options.label; };
+    const auto count = std::ranges::count_if(found.holders, matches);
     if (count == 0) {
         std::cerr << "tranca: " << options.pattern << " is not held\n";
         return found_problems;
@@ -150,7 +150,7 @@ int break_lock(client& redis, const report_options& options) {
             std::cerr << "    " << text_of(found, each) << '\n';
         return usage;
     }
-    const auto& holder = *std::ranges::find_if(found.holders, is_meant);
+    const auto& holder = *std::ranges::find_if(found.holders, matches);
     if (!options.skips_question && ::isatty(STDIN_FILENO) != 1) {
         std::cerr << "tranca: nobody can be asked here whether to take " << found.name << " away; use --yes\n";
         return usage;
@@ -171,7 +171,7 @@ int watch_locks(client& redis, const report_options& options) {
     using holders = std::map<std::string, std::string>;  // by token
     holders known;
     bool was_reached = false;
-    bool is_silent = false;
+    bool error_reported = false;
     for (;; std::this_thread::sleep_for(1s)) {
         holders now;
         try {
@@ -182,11 +182,11 @@ int watch_locks(client& redis, const report_options& options) {
                         (each.label.empty() ? "another program" : detail::printable(each.label));
         } catch (const error& failure) {
             if (!was_reached) throw;
-            if (!std::exchange(is_silent, true)) std::cerr << "tranca: " << failure.what() << '\n';
+            if (!std::exchange(error_reported, true)) std::cerr << "tranca: " << failure.what() << '\n';
             continue;
         }
         was_reached = true;
-        is_silent = false;
+        error_reported = false;
         for (const auto& [token, text] : known)
             if (!now.contains(token)) std::cout << "free   " << text << '\n';
         for (const auto& [token, text] : now)
@@ -210,7 +210,7 @@ int audit(client& redis, const report_options& options) {
                                ": the server may remove locks that are held; use noeviction");
     }
     try {
-        try_rights(redis, "tranca-audit-" + std::to_string(::getpid()));
+        check_rights(redis, "tranca-audit-" + std::to_string(::getpid()));
     } catch (const error& failure) {
         problems.emplace_back(failure.what());
     }

@@ -1,4 +1,4 @@
-// Locks for an event loop: what completes where, what a stop request leaves behind, and what the end of a guard costs.
+// Locks on an event loop: where completions run, cleanup after a stop request, and the cost of destroying a guard.
 #include "async/event_loop.hpp"
 
 namespace tranca::testing {
@@ -182,7 +182,7 @@ TEST_F(Async, StoppedBeforeTheServerReadsItsRequestsTakesNothing) {
     EXPECT_TRUE(throughout(100ms, [&] { return raw.exists("lock:thing") == 0; }));
 }
 
-TEST_F(Async, ACompletionThatThrowsKeepsTheOthers) {
+TEST_F(Async, ThrowingCompletionDoesNotDropTheOthers) {
     int completions = 0;
     for (int i = 0; i < 5; ++i)
         async::acquire(mutex{*redis, std::to_string(i)}, 5s, events.executor(),
@@ -201,7 +201,7 @@ TEST_F(Async, ACompletionThatThrowsKeepsTheOthers) {
     EXPECT_EQ(failures, 1);
 }
 
-TEST_F(Async, TheEndOfAGuardDoesNotWaitForAFrozenServer) {
+TEST_F(Async, GuardDestructorDoesNotWaitForAFrozenServer) {
     outcome one;
     acquire(lock, 5s, one);
     ASSERT_TRUE(completes(one));
@@ -227,7 +227,7 @@ TEST_F(Async, ReportsHowAReleaseWent) {
 }
 
 // The end of a program: what it held is free when main() returns.
-TEST_F(Async, TheEndOfTheClientSendsItsReleases) {
+TEST_F(Async, ClientDestructorSendsPendingReleases) {
     for (int i = 0; i < 20; ++i) {
         std::vector<outcome> all(10);
         std::optional<client> own{server.url()};

@@ -1,5 +1,5 @@
-// A master dies or falls silent, and a replica takes its place: waits go on, what was replicated is renewed there, and where
-// asynchronous replication lets two in, their fences show which is newer.
+// A replica replaces a dead or silent master. Waits continue, and replicated locks are renewed on the new master.
+// If asynchronous replication admits two holders, their fences show which is newer.
 #include "cluster/cluster_fixture.hpp"
 
 namespace tranca::testing {

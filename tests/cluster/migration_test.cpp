@@ -84,7 +84,7 @@ TEST_F(ClusterMigration, WaiterAtTheNewNodeCanBeStopped) {
 }
 
 // The keys of a lock are here and there, which no script can use. Nobody hammers on the nodes meanwhile.
-TEST_F(ClusterMigration, LeavesAReleaseUnknownThatCanBeRepeatedAfterwards) {
+TEST_F(ClusterMigration, ReleaseIsUnknownMidwayAndSucceedsAfterwards) {
     const client hasty{set.url() + "?command_timeout=300ms"};
     auto held = mutex{hasty, name, {.lease = {.ttl = 60s}}}.acquire();
     set.begin_move(slot, *from, *to);

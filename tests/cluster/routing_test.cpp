@@ -1,4 +1,4 @@
-// Where commands go: to the node of their key, also if that changes, and with few words about it.
+// Commands go to the node of their key, even after its hash slot moves, with few redirects and slot map requests.
 #include "cluster/cluster_fixture.hpp"
 
 namespace tranca::testing {
@@ -9,7 +9,7 @@ protected:
     client redis{url + "&client_name=mine"};
 };
 
-TEST_F(ClusterRouting, LeadsToTheNodeOfAKeyOverConnectionsThatAreKept) {
+TEST_F(ClusterRouting, SendsToTheNodeOfTheKeyAndReusesConnections) {
     const auto maps = set.calls("cluster|slots");
     std::vector<std::jthread> threads;
     for (int i = 0; i < 16; ++i)
@@ -82,7 +82,7 @@ TEST_F(ClusterRouting, FollowsAMigratingSlot) {
 }
 
 // What was tried at one node says nothing of another one: what cannot be released there is not taken.
-TEST_F(ClusterRouting, TriesTheRightsOfAnAccountAtEachNode) {
+TEST_F(ClusterRouting, ChecksRightsAtEachNode) {
     set.set_account(
         "worker", "secret",
         "+cluster|slots +asking +eval +evalsha +script|load +set +setrange +xadd +get +mget +del +time +pttl +pexpire "
@@ -105,7 +105,7 @@ TEST_F(ClusterRouting, TriesTheRightsOfAnAccountAtEachNode) {
     EXPECT_THAT(wrong.text(), Not(HasSubstr("wrong@")));
 }
 
-TEST(ClusterRefusal, OfAServerWithoutClusterIsFinal) {
+TEST(ClusterRefusal, StandaloneServerIsAPermanentError) {
     redis_server alone;
     const client redis{"redis-cluster://" + alone.tcp().text()};
     const stopwatch since;
@@ -149,7 +149,7 @@ protected:
     const std::string url = "redis-cluster://127.0.0.1:" + std::to_string(port);
 };
 
-TEST_F(ClusterNonsense, IsNotFollowed) {
+TEST_F(ClusterNonsense, RedirectLoopsAndInvalidRepliesFail) {
     for (const std::string word : {"MOVED", "ASK"}) {
         reply_with("-" + word + " 15495 127.0.0.1:" + std::to_string(port) + "\r\n", port);
         EXPECT_EQ(gets(), 1u + 5u) << word << " in a circle";

@@ -22,7 +22,7 @@ protected:
     client redis{set.tls_url() + trusting};
 };
 
-TEST_F(ClusterTls, IsSpokenWithEveryNodeAndWhereASlotMoves) {
+TEST_F(ClusterTls, WorksWithEveryNodeAndAfterASlotMoves) {
     const client other{set.tls_url() + trusting};
     for (std::size_t node = 0; node < cluster_set::masters; ++node) {
         const auto name = name_at(node);
@@ -41,7 +41,7 @@ TEST_F(ClusterTls, IsSpokenWithEveryNodeAndWhereASlotMoves) {
     }
 }
 
-TEST_F(ClusterTls, RefusesNodesItHasNoReasonToTrust) {
+TEST_F(ClusterTls, RefusesUntrustedNodes) {
     const client stranger{set.tls_url() + "?ca_file=" + certificates().unrelated_ca().native()};
     EXPECT_TRUE(fails_with(errc::tls_failed, "certificate", [&] { return mutex(stranger, name_at(0)).try_acquire(); }));
 }

@@ -1,4 +1,4 @@
-// Every primitive is acquirable; what each has besides.
+// Every primitive is acquirable. Also checks main_key(), and that the ladder refuses renewal options.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {

@@ -1,4 +1,4 @@
-// Never more holders than allowed, and losers who change nothing.
+// There are never more holders than allowed, and a failed attempt changes nothing.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {

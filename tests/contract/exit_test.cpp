@@ -27,13 +27,13 @@ TEST_F(Exit, ByReturnOrExitReleases) {
     }
 }
 
-TEST_F(Exit, WhileAnotherThreadUsesAStaticLockIsInOrder) {
+TEST_F(Exit, IsCleanWhileAnotherThreadUsesAStaticLock) {
     for (int i = 0; i < 10; ++i)
         for (const std::string how : {"working", "waiting"})
             EXPECT_EQ(end_by(how), in_order) << how;
 }
 
-TEST_F(Exit, AfterAnErrorAndWithoutItsServerIsInOrder) {
+TEST_F(Exit, IsCleanAfterAnErrorWithTheServerDown) {
     const redis_server own;
     EXPECT_EQ(end_by("alone", own), in_order);
 }

@@ -1,4 +1,4 @@
-// Extending sets the time left; it never adds, never creates, and a refusal is for good.
+// extend() resets the ttl. It never adds to the ttl or creates a key, and a refusal is final.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {

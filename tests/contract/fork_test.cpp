@@ -1,4 +1,4 @@
-// A child after fork() owns nothing of its parent's: it sends nothing for it, and hangs on nothing.
+// After fork(), the child owns none of its parent's locks. It sends no command for them and never hangs.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {

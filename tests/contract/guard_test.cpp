@@ -1,4 +1,4 @@
-// The one thing that owns: moved, replaced, dropped, handed over, kept in containers, left by an exception.
+// A guard owns its lock: moves, assignment, abandon(), destruction and exceptions.
 #include <deque>
 
 #include <tranca/detail/ladder_scripts.hpp>
@@ -116,7 +116,7 @@ TEST_P(Guard, MovedIntoItselfStaysAsItIs) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_P(Guard, LetsTheCallersExceptionThroughWhateverBecameOfTheLock) {
+TEST_P(Guard, PropagatesTheCallersExceptionInAnyLockState) {
     for (const bool taken : {false, true}) {
         try {
             const auto held = make().acquire();
@@ -131,7 +131,7 @@ TEST_P(Guard, LetsTheCallersExceptionThroughWhateverBecameOfTheLock) {
     EXPECT_TRUE(is_foreign());
 }
 
-TEST_P(Guard, ThatAbandonsLeavesTheKeyAndIsSilent) {
+TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
     const milliseconds ttl = 10s;
     {
         auto held = make({.ttl = ttl}).acquire();
@@ -161,7 +161,7 @@ TEST_P(GuardInTime, TurnsFalseByItself) {
     EXPECT_LT(held.safe_until() - clock::now(), 400ms);
 }
 
-TEST_P(GuardInTime, DestroyedAfterItsLeaseSendsNothingAndSaysSo) {
+TEST_P(GuardInTime, DestructorAfterExpirySendsNothingAndReportsIt) {
     monitor_reader monitor{server};
     {
         auto held = make({.ttl = 200ms}).acquire();

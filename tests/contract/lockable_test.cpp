@@ -1,4 +1,4 @@
-// A primitive in the standard's own guards.
+// tranca::lockable with std::scoped_lock and std::unique_lock.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -54,7 +54,7 @@ TEST_P(Lockable, IsBusyWhenAnotherHolds) {
     EXPECT_FALSE(lock.last_release());
 }
 
-TEST_P(Lockable, TakesTimesOfAnyKind) {
+TEST_P(Lockable, AcceptsAnyDurationOrTimePoint) {
     expect_locked(lock.try_lock_for(std::chrono::duration<double>{0.5}));
     expect_locked(lock.try_lock_for(500us));
     expect_locked(lock.try_lock_for(std::chrono::hours::max()));
@@ -85,7 +85,7 @@ struct slow_clock {
     [[nodiscard]] static time_point now() { return time_point{clock::now().time_since_epoch() / 2}; }
 };
 
-TEST_P(Lockable, WaitsUntilTheClockOfItsDeadlineSaysSo) {
+TEST_P(Lockable, WaitsByTheClockOfItsDeadline) {
     occupy();
     const auto deadline = slow_clock::now() + 50ms;
     EXPECT_FALSE(lock.try_lock_until(deadline));
@@ -118,7 +118,7 @@ TEST_P(Lockable, RequireThrowsUnlessLocked) {
     EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
-TEST_P(Lockable, EndsWhatAUniqueLockLeftLocked) {
+TEST_P(Lockable, DestructorReleasesIfStillLocked) {
     {
         lockable left{make({.name = "other"})};
         std::unique_lock{left}.release();
@@ -166,7 +166,7 @@ OVER_MODELS_WHERE(of.is_sample, Lockable);
 
 SUITE_OVER_MODELS_WHERE(of.is_sample, LockableInTime);
 
-TEST_P(LockableInTime, RequiresTheLeaseToLast) {
+TEST_P(LockableInTime, RequireThrowsAfterTheLeaseExpires) {
     lockable lock{make({.ttl = 200ms})};
     const std::unique_lock held{lock};
     const auto lost = lock.lost();

@@ -105,7 +105,7 @@ TEST_P(Loss, CallbackMayDestroyGuardAndClient) {
     EXPECT_TRUE(eventually(5s, [&] { return done.load(); }));
 }
 
-TEST_P(Loss, OfOneIsNotDelayedByTheListenersOfOthers) {
+TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
     std::atomic<bool> go_on{false};
     std::atomic<int> blocked{0};
     const auto block = [&] {

@@ -1,4 +1,4 @@
-// A name is bytes: none of them is a format, a blank, an end or a line break.
+// Names are binary-safe: '%', space, NUL and newline have no special meaning.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -30,7 +30,7 @@ protected:
     }
 };
 
-TEST_P(Names, OfAnyBytesAreKeysOfTheirOwn) {
+TEST_P(Names, ArbitraryBytesGiveDistinctKeys) {
     std::vector<guard> held;
     for (const auto& odd : odd_names()) {
         held.push_back(make({.name = odd}).acquire());
@@ -47,7 +47,7 @@ TEST_P(Names, OfAnyBytesAreKeysOfTheirOwn) {
         EXPECT_EQ(of.holders(raw, odd), 0) << odd;
 }
 
-TEST_P(Names, WithAProperHashTagAreTaken) {
+TEST_P(Names, MayHaveAValidHashTag) {
     for (const std::string tagged : {"{x}", "a{b}c", "{user:7}:calls"}) {
         auto held = make({.name = tagged}).acquire();
         EXPECT_EQ(of.holders(raw, tagged), 1);

@@ -1,4 +1,4 @@
-// An account that may not do everything, and keys that hold something else.
+// Accounts with restricted ACL rights, and keys that hold foreign data.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -138,7 +138,7 @@ TEST_F(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
 }
 
 // TTL returns 0 in the last half second of a lock: that one has a time, though the book's first printing renewed it.
-TEST_F(KeyWithoutTtl, IsNotTakenForOneThatIsAboutToExpire) {
+TEST_F(KeyWithoutTtl, ExpiringKeyIsNotMistakenForOne) {
     client redis{server.url()};
     const ladder::timeout_lock lock{redis, "thing", {.lease = {.ttl = 60s}}};
     raw.set("lock:thing", "dead", 400ms);

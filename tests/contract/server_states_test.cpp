@@ -71,7 +71,7 @@ TEST_P(ServerState, WaitWithoutADeadlineSurvivesAnOutage) {
 TEST_P(ServerState, HolderSurvivesNoreplicas) { holder_outlives(no_replicas); }
 TEST_P(ServerState, HolderSurvivesReadonly) { holder_outlives(demoted); }
 
-TEST_P(ServerState, WithoutMemoryLetsAHolderExtendAndRelease) {
+TEST_P(ServerState, HolderExtendsAndReleasesDuringOom) {
     auto held = make().acquire();
     const auto full = out_of_memory(server);
     EXPECT_TRUE(held.extend());
@@ -147,7 +147,7 @@ class SlowServerState : public ServerState {};
 TEST_P(SlowServerState, HolderSurvivesBusy) { holder_outlives(busy_script); }
 TEST_P(SlowServerState, HolderSurvivesMisconf) { holder_outlives(disk_error); }
 
-TEST_P(SlowServerState, SwitchedOverToAnotherMasterIsFollowed) {
+TEST_P(SlowServerState, HolderFollowsASwitchover) {
     replica_pair pair;
     const client through{pair.url()};
     const auto primitive = make_on(through, {.ttl = 60s});

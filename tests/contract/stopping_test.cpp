@@ -53,7 +53,7 @@ TEST_P(Stopping, MakesATimedWaitReturnBusy) {
     EXPECT_TRUE(is_foreign());
 }
 
-TEST_P(Stopping, EndsAWaitForAServerStateToPass) {
+TEST_P(Stopping, EndsAWaitDuringATemporaryServerError) {
     const auto primitive = make({.poll = 1h});
     warm_up(primitive);
     auto refusing = no_replicas(server);

@@ -113,7 +113,7 @@ TEST_P(UnknownOutcome, IsInDoubtIfTheCleanupGetsNoReply) {
     EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }));
 }
 
-TEST_P(UnknownOutcome, OnAFrozenServerIsAnErrorAndUndoneWhenItGoesOn) {
+TEST_P(UnknownOutcome, AttemptOnAFrozenServerFailsAndIsUndoneLater) {
     {
         const auto freeze = frozen(server);
         const stopwatch since_start;

@@ -1,4 +1,4 @@
-// How long a caller waits: exactly one attempt without time, never past the deadline, a last attempt at it.
+// A zero timeout makes exactly one attempt. A longer wait ends at its deadline, with a last attempt.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -128,7 +128,7 @@ OVER_EVERY_MODEL(Waiting);
 
 SUITE_OVER_MODELS_WHERE(of.has_ttl, WaitingWithTtl);
 
-TEST_P(WaitingWithTtl, MayTakeLongerThanTheTtlWhichCountsFromTheWinningAttempt) {
+TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
     const milliseconds ttl = 800ms;
     const auto start = clock::now();
     make({.ttl = 1s}).acquire().abandon();

@@ -44,7 +44,7 @@ TEST_P(With, LetsTheBodysExceptionThroughAlsoWhenTheLockIsGone) {
     EXPECT_EQ(events.count(event::kind::release_expired), 1) << events.text();
 }
 
-TEST_P(With, ThrowsWhenALossWasFoundOut) {
+TEST_P(With, ThrowsIfALossWasDetected) {
     EXPECT_THROW(with(make(),
                       [&](guard& held) {
                           raw.flush();

@@ -12,7 +12,7 @@ const clock::time_point start{1'000h};
 
 /// Speaks a language of its own: ACQUIRE and RELEASE. The replies to ACQUIRE are
 ///   +OK          granted
-///   :500         taken; the lease in the way ends in 500 ms
+///   :500         taken; the holder's lease ends in 500 ms
 ///   *1 :500      the same, and another waiter may be able to use what is free
 ///   $-1          taken by nobody knows whom
 ///   +INCOMPLETE  see protocol.hpp
@@ -309,7 +309,7 @@ const std::vector<conversation> waits{
                {901, ":60000", "BLPOP wake 3.000"},
                {3'401, "$-1", "ACQUIRE after-sleep"},
                {3'402, ":60000", "BLPOP wake 3.000"},
-               {4'000, "lost", "elsewhere: ACQUIRE after-sleep"},  // no release: it would lose its place
+               {4'000, "lost", "elsewhere: ACQUIRE after-sleep"},  // no release: it would leave the queue
                {4'001, "+OK", "granted 4000"}},
      .has_queue = true,
      .asks_awake = true},

@@ -56,7 +56,7 @@ std::vector<std::string> commands_in(const request& all) {
 
 class Cancellation : public ::testing::Test {
 protected:
-    /// Follows every way on from here. `cancelled`: the caller has given up, and does not do so again.
+    /// Explores every continuation of this state. `cancelled`: the caller has given up, and does not do so again.
     void explore(const acquisition& one, const server& redis, const action& next, int depth, bool cancelled) {
         if (const auto* const held = std::get_if<granted>(&next); held != nullptr) return check(redis, true);
         if (const auto* const result = std::get_if<ended>(&next); result != nullptr) {

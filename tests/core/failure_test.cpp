@@ -1,10 +1,10 @@
-// What an error means for the operation that met it, and what the id of a stream is as a fencing number.
+// Which errors are retried, and how a stream id becomes a fencing number.
 #include <tranca/detail/operation.hpp>
 
 namespace tranca::detail {
 namespace {
 
-TEST(Failure, OfAServerStateThatPassesIsNeverTheEnd) {
+TEST(Failure, TemporaryErrorsAreRetried) {
     for (int code = 1; code <= static_cast<int>(errc::no_resources); ++code)
         if (is_temporary(static_cast<errc>(code))) {
             EXPECT_NE(remedy_for(static_cast<errc>(code)), remedy::give_up) << code;
@@ -12,14 +12,14 @@ TEST(Failure, OfAServerStateThatPassesIsNeverTheEnd) {
         }
 }
 
-TEST(Failure, ThatNoOtherAttemptCanMendIsTheEnd) {
+TEST(Failure, PermanentErrorsAreNotRetried) {
     for (const auto code :
          {errc::invalid_argument, errc::authentication, errc::no_permission, errc::wrong_type, errc::protocol,
           errc::server, errc::stopped, errc::forked, errc::limit_differs, errc::tls_failed})
         EXPECT_EQ(remedy_for(code), remedy::give_up) << make_error_code(code).message();
 }
 
-TEST(Failure, OfAConnectionAsksForAnotherOne) {
+TEST(Failure, ConnectionErrorsReconnectAndRedirectsAreFollowed) {
     for (const auto code : {errc::connection_lost, errc::timeout, errc::connect_failed, errc::read_only})
         EXPECT_EQ(remedy_for(code), remedy::reconnect) << make_error_code(code).message();
     for (const auto code : {errc::moved, errc::ask})
@@ -64,7 +64,7 @@ TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     EXPECT_TRUE(silent.is_hopeless());
 }
 
-TEST(Fence, OfALaterIdIsLargerWithRoomForThoseOfOneProcess) {
+TEST(Fence, GrowsWithTheStreamIdAndLeavesRoomForHandOvers) {
     const auto first = fence_of("1766213671000-0");
     EXPECT_EQ(first % fences_per_grant, 0u);
     EXPECT_EQ(fence_of("1766213671000-1"), first + fences_per_grant);
@@ -76,9 +76,9 @@ TEST(Fence, IsBelowTwoToThe53ForALongTime) {
     EXPECT_LT(fence_of("3500000000000-63"), std::uint64_t{1} << 53) << "in the year 2080";
 }
 
-TEST(Fence, IsNoneOfTooManyInAMillisecond) { EXPECT_EQ(fence_of("1766213671000-64"), 0u); }
+TEST(Fence, IsZeroAfter64IdsInAMillisecond) { EXPECT_EQ(fence_of("1766213671000-64"), 0u); }
 
-TEST(Fence, OfAnythingElseIsRefused) {
+TEST(Fence, InvalidStreamIdIsRefused) {
     for (const std::string text : {"", "1766213671000", "1766213671000-", "-1", "1766213671000-x", "1766213671000-1 ",
                                    "x-1", "1766213671000-99999999999999999999", "99999999999999999999-1", "5-1"})
         EXPECT_THROW(static_cast<void>(fence_of(text)), error) << text;

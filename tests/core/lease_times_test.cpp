@@ -46,7 +46,7 @@ TEST(LeaseTimes, IsSafeUntilTheTtlLessPrecisionDriftAndMargin) {
     EXPECT_EQ(lease_times{lease_options{}}.safe_until(sent), sent + 10s - 1ms - 10ms - 1s);
 }
 
-TEST(LeaseTimes, LeavesSomethingOfEveryLeaseItAcceptsButOfAMillisecond) {
+TEST(LeaseTimes, EveryValidLeaseAboveOneMillisecondHasSafeTime) {
     for (const auto ttl : ttls)
         for (milliseconds margin = 0ms; margin < ttl; margin += std::max(1ms, ttl / 1'000)) {
             const auto rules = [&]() -> std::optional<lease_times> {
@@ -104,7 +104,7 @@ TEST(LeaseTimes, RefusesATtlOutOfRange) {
                     {{.ttl = longest_duration + 1ms}, {"ttl (3153600000001 ms)", "3153600000000 ms"}}});
 }
 
-TEST(LeaseTimes, RefusesOptionsThatContradictEachOtherWithBothNumbers) {
+TEST(LeaseTimes, ErrorForConflictingOptionsShowsBothValues) {
     expect_refused(
         {{{.ttl = 500ms, .margin = 500ms}, {"margin (500 ms)", "ttl (500 ms)"}},
          {{.ttl = 500ms, .margin = 2s}, {"margin (2000 ms)", "ttl (500 ms)"}},
@@ -136,7 +136,7 @@ TEST(Renewal, DefaultIntervalFitsALargeMargin) {
     EXPECT_EQ(lease_times{{.ttl = 2ms}}.renew_every(), 0ms);
 }
 
-TEST(Renewal, StopsWhenItWasHeldForLongEnough) {
+TEST(Renewal, RenewedUntilFollowsMaxHold) {
     EXPECT_EQ((lease_times{{.ttl = 30s, .max_hold = 5min}}.renewed_until(sent)), sent + 5min);
     EXPECT_EQ(lease_times{{.ttl = 30s}}.renewed_until(sent), clock::time_point::max());
 }

@@ -1,6 +1,6 @@
 // What the fault programme runs: each cell is a workload, the faults that it meets, and what the checkers must find.
 //
-// A cell that breaks shows that the checkers see what they are there for: either its clients make a mistake, or the fault takes the lock
+// Some cells must produce a violation, to show that the checkers work. Either the clients make a mistake, or the fault takes the lock
 // from its holder. No lock with a ttl survives that; then nothing but exclusion may break, and the fences must hold.
 #pragma once
 

@@ -12,7 +12,7 @@
 //   C8  A lock, or a key without a ttl, is left when all is over.
 //   C9  No order of the operations explains the replies. A search, on histories of few attempts.
 //
-// An outcome that nobody knows counts as whatever is right. checker_test.cpp has a violation of each kind.
+// An unknown outcome is read in the library's favour. checker_test.cpp has a violation of each kind.
 #pragma once
 
 #include <chrono>

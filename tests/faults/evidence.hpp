@@ -1,4 +1,4 @@
-// What the checkers read: the attempts to acquire of a history, each put together from its records.
+// The input of the checkers: the records of a history, grouped by acquire attempt.
 #pragma once
 
 #include <functional>

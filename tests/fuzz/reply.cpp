@@ -1,4 +1,4 @@
-// Bytes as a reply: a whole reply or errc::protocol; every look into one ends in a value or in errc::protocol.
+// Parsing any bytes gives a whole reply or errc::protocol. Every accessor gives a value or errc::protocol.
 #include <tranca/command.hpp>
 #include <tranca/detail/failure.hpp>
 #include <tranca/detail/slot_map.hpp>

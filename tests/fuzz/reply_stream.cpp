@@ -1,4 +1,4 @@
-// Replies off a socket: as many as the bytes hold, the same however the bytes are cut, and an end in time.
+// Reading from a socket gives the same replies however the bytes are split, and never hangs.
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>

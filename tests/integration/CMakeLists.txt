@@ -1,4 +1,4 @@
-# The lower layers on a real redis-server, and on peers that are none.
+# The lower layers, against a real redis-server and against fake servers.
 tranca_add_test(
   connection_test
   connection_bad_server_test.cpp

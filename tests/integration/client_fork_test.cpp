@@ -64,7 +64,7 @@ TEST_F(ClientFork, ClosesNoDescriptorThatCameLater) {
 
 // Forked by one thread while others are in the middle of everything, also while connections are killed: no deadlock, and no reply of
 // somebody else's.
-TEST_F(ClientFork, OfAProcessWhoseThreadsAreBusyWorks) {
+TEST_F(ClientFork, WorksWhileOtherThreadsUseTheClient) {
     client redis{server.url(), {.max_idle_connections = 2}};
     for (const bool kills : {false, true}) {
         const auto ask = [&](const std::string& text) {
@@ -96,7 +96,7 @@ TEST_F(ClientFork, OfAProcessWhoseThreadsAreBusyWorks) {
     EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; })) << "more are kept than asked for";
 }
 
-TEST_F(ClientFork, ClosesTheSocketOfAConnectUnderWayToo) {
+TEST_F(ClientFork, ClosesASocketThatIsStillConnecting) {
     const full_listener nobody;
     const auto before = open_sockets();
     const std::jthread caller{[&] {
@@ -108,7 +108,7 @@ TEST_F(ClientFork, ClosesTheSocketOfAConnectUnderWayToo) {
 }
 
 // A child has a copy of the stop source, with the callbacks of its parent's waits.
-TEST_F(ClientFork, EndsNoWaitOfTheParentByAStopRequestInTheChild) {
+TEST_F(ClientFork, StopRequestInTheChildDoesNotAffectTheParent) {
     std::stop_source stop;
     const interrupt cut{stop.get_token(), {}};
     in_child([&] { stop.request_stop(); });

@@ -195,7 +195,7 @@ TEST_F(ClientPool, DropsAConnectionToADemotedServer) {
 }
 
 // Behind one name there is another server after a failover; the old one refuses to write.
-TEST_F(ClientPool, FailsNobodyByIdleConnectionsToADemotedServer) {
+TEST_F(ClientPool, IdleConnectionsToADemotedServerCauseNoError) {
     replica_pair pair;
     const client redis{pair.url()};
     const mutex lock{redis, "a"};
@@ -208,7 +208,7 @@ TEST_F(ClientPool, FailsNobodyByIdleConnectionsToADemotedServer) {
 }
 
 // A firewall has forgotten them: they lead nowhere, and nobody says so. One caller at most pays for that.
-TEST_F(ClientPool, FailsOneCallerAtMostByConnectionsThatDiedSilently) {
+TEST_F(ClientPool, SilentlyDeadConnectionsFailAtMostOneCall) {
     const client redis{proxy.url() + "?command_timeout=500ms"};
     const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
     lock.acquire().release();

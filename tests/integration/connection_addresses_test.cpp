@@ -62,7 +62,7 @@ TEST_F(ConnectionAddresses, AreTriedWhileTheFirstOneIsSilent) {
     EXPECT_EQ(redis.command(request{"PING"}).text(), "PONG");
 }
 
-TEST_F(ConnectionAddresses, ShareAShortTime) {
+TEST_F(ConnectionAddresses, AreAllTriedWithinAShortTimeout) {
     const full_listener nobody;
     const full_listener nobody_either;
     ports() = {nobody.where().port, nobody_either.where().port, static_cast<std::uint16_t>(server.port())};

@@ -1,4 +1,4 @@
-// Peers that do not speak the Redis protocol, or not to its end: each is an error, in time and with little memory.
+// Peers that send invalid or incomplete RESP. Each causes an error, within bounded time and memory.
 #include <sys/socket.h>
 
 namespace tranca::testing {
@@ -86,7 +86,7 @@ TEST(BadServer, LargeReplyIsAccepted) {
     EXPECT_EQ(client{arrays.url() + "?command_timeout=30s"}.command("GET", "a").size(), 500'000U);
 }
 
-TEST(BadServer, ThatHangsUpOnEveryCallerIsCalledOnceForEachCommand) {
+TEST(BadServer, ImmediateCloseCostsAtMostOneConnectionPerCommand) {
     for (const auto how : {ending::close, ending::reset}) {
         const auto server = fake_server::greeting({.then = how});
         client redis{server.url()};
@@ -97,7 +97,7 @@ TEST(BadServer, ThatHangsUpOnEveryCallerIsCalledOnceForEachCommand) {
     }
 }
 
-TEST(BadServer, ThatRefusesWithAReasonBeforeItHangsUpIsQuoted) {
+TEST(BadServer, ErrorQuotesTheReasonSentBeforeTheClose) {
     const auto full = fake_server::greeting({.bytes = "-ERR max number of clients reached\r\n", .then = ending::close});
     const auto guarded =
         fake_server::greeting({.bytes = "-DENIED Redis is running in protected mode\r\n", .then = ending::close});

@@ -1,4 +1,4 @@
-// How a connection comes to a server, or not, in time; and which descriptors it uses.
+// Connecting: success, failure, timeouts, and the use of file descriptors.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -101,7 +101,7 @@ TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
 
 // Or else what the program prints to a closed stream would be sent to the server. And a program that this one starts would keep
 // the connection alive.
-TEST_F(ConnectionConnect, IsNeverAStandardStreamNorPassedOn) {
+TEST_F(ConnectionConnect, DescriptorsAreAboveStderrAndCloseOnExec) {
     child_process detached{[&] {
         for (const int stream : {0, 1, 2})
             ::close(stream);
@@ -117,7 +117,7 @@ TEST_F(ConnectionConnect, IsNeverAStandardStreamNorPassedOn) {
 }
 
 // A firewall forgets idle connections, and a machine may vanish.
-TEST_F(ConnectionConnect, HasTheKernelNoticeWithinSecondsThatThePeerIsGone) {
+TEST_F(ConnectionConnect, SetsTcpKeepaliveAndUserTimeout) {
     const connection redis{endpoint::parse(server.url())};
     const auto option = [&](int level, int name) {
         int value = 0;

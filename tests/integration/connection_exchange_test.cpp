@@ -17,7 +17,7 @@ protected:
 };
 
 // The server refuses while most of the argument is still in flight, and hangs up.
-TEST_F(ConnectionExchange, OfMoreThanTheServerTakesIsAnError) {
+TEST_F(ConnectionExchange, OversizedRequestIsAnError) {
     redis_server narrow{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
     const request large{"SET", "large", bytes(std::size_t{32} << 20U)};
     for (int i = 0; i < 5; ++i) {
@@ -126,7 +126,7 @@ TEST_F(ConnectionExchange, MayLeaveTheRepliesForLater) {
 }
 
 // By an exception, say: the next borrower must not receive it.
-TEST_F(ConnectionExchange, WhoseReplyNobodyReceivedEndsThePooledConnection) {
+TEST_F(ConnectionExchange, UnreadReplyClosesThePooledConnection) {
     client pool{server.url()};
     pool.pool()->borrow()->send(request{"ECHO", "of somebody else"});
     EXPECT_EQ(pool.command("ECHO", "mine").text(), "mine");
@@ -135,7 +135,7 @@ TEST_F(ConnectionExchange, WhoseReplyNobodyReceivedEndsThePooledConnection) {
 }
 
 // The server closes after an error reply, and the next request cannot be sent any more: this reply is not its own.
-TEST_F(ConnectionExchange, ThatCannotBeSentDoesNotFailByAnEarlierReply) {
+TEST_F(ConnectionExchange, FailedSendDoesNotReportAnEarlierErrorReply) {
     const fake_server closes{always("-WRONGTYPE not a list\r\n", ending::close), transport::unix_socket};
     connection one{endpoint::parse(closes.url())};
     one.send(request{"LPUSH", "a", "x"});
@@ -149,7 +149,7 @@ TEST_F(ConnectionExchange, ThatCannotBeSentDoesNotFailByAnEarlierReply) {
 #ifdef TRANCA_TEST_RESP3
 
 // Redis reports changed keys to a tracking client whenever they change, also between two replies.
-TEST_F(ConnectionExchange, InResp3IsTheSameAndNoMessageIsTakenForAReply) {
+TEST_F(ConnectionExchange, Resp3WorksAndPushMessagesAreNotReplies) {
     redis.command(request{"HELLO", 3});
     redis.command(request{"CLIENT", "TRACKING", "ON", "BCAST"});
     for (int i = 0; i < 20; ++i) {
@@ -168,7 +168,7 @@ TEST_F(ConnectionExchange, InResp3IsTheSameAndNoMessageIsTakenForAReply) {
 
 #else
 
-TEST_F(ConnectionExchange, InResp3IsAProtocolErrorForAHiredisThatDoesNotKnowIt) {
+TEST_F(ConnectionExchange, Resp3IsAProtocolErrorIfHiredisLacksIt) {
     EXPECT_EQ(error_of([&] { return redis.command(request{"HELLO", 3}); }).code(), errc::protocol);
     EXPECT_FALSE(redis.usable());
 }

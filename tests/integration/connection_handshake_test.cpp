@@ -41,7 +41,7 @@ TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
     EXPECT_EQ(raw.get("counter"), "5");
 }
 
-TEST_F(ConnectionHandshake, DoesWithoutANameButNotWithoutItsDatabase) {
+TEST_F(ConnectionHandshake, ToleratesARefusedSetnameButNotARefusedSelect) {
     const auto no_client = without(server, {"client"});
     EXPECT_TRUE(connection{endpoint::parse(no_client.url() + "?client_name=worker")}.usable());
     const auto no_select = without(server, {"select"});

@@ -48,11 +48,9 @@ protected:
     }
 };
 
-TEST_F(Sigpipe, ReachesNoProcessThatWritesToAClosedConnection) {
-    expect_no_signal(server, {server.url(), server.unix_url()});
-}
+TEST_F(Sigpipe, IsNotRaisedByAWriteToAClosedConnection) { expect_no_signal(server, {server.url(), server.unix_url()}); }
 
-TEST_F(Sigpipe, ReachesNoProcessThatWritesToAClosedTlsConnection) {
+TEST_F(Sigpipe, IsNotRaisedByAWriteToAClosedTlsConnection) {
     redis_server secure{{.tls = &certificates()}};
     const auto url = secure.tls_url() + "?ca_file=" + certificates().ca().native();
     expect_no_signal(secure, {url});

@@ -72,7 +72,7 @@ TEST_F(ConnectionTimeout, SignalsDoNotShortenIt) {
     EXPECT_GT(storm.count(), 200);
 }
 
-TEST_F(ConnectionTimeout, MayBeInThePastOrTheEndOfTime) {
+TEST_F(ConnectionTimeout, DeadlineMayBePastOrInfinite) {
     connection redis{endpoint::parse(server.url())};
     EXPECT_EQ(redis.exchange(request{"PING"}, clock::time_point::max()).text(), "PONG");
     const auto next = connections(server.url() + "?command_timeout=20s");

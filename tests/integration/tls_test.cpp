@@ -64,7 +64,7 @@ TEST_F(Tls, ShowsItsCertificateWhereTheServerAsksForOne) {
     EXPECT_THAT(failure.text(), ::testing::ContainsRegex("certificate|closed|reset|peer")) << failure.what();
 }
 
-TEST_F(Tls, CarriesTheHandshakeOfRedis) {
+TEST_F(Tls, SetsUserDatabaseAndClientName) {
     server.must({"ACL", "SETUSER", "worker", "on", ">p@ss", "~*", "+@all"});
     const auto url = "rediss://worker:p%40ss@" + server.tls().text() + "/5" + trusting + "&client_name=over-tls";
     connection redis{endpoint::parse(url)};
@@ -153,7 +153,7 @@ TEST_F(Tls, CarriesLargeArgumentsAndRepliesInPiecesAlsoUnderSignals) {
     EXPECT_EQ(redis.pipeline(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
 }
 
-TEST_F(Tls, ConnectionsAreUsedAgainReplacedWhenKilledAndClosed) {
+TEST_F(Tls, ConnectionsAreReusedReplacedAndClosed) {
     kill_connections(server);  // by a connection of the test, which stays
     const auto before = open_sockets();
     {

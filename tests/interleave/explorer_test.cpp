@@ -1,4 +1,4 @@
-// The explorer itself: it runs every order once, and finds what is wrong on purpose.
+// The explorer itself: it runs every order once, and finds deliberate bugs.
 #include "interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -51,7 +51,7 @@ TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
     expect_flaw(what, "is not above 2");
 }
 
-TEST(Holders, MayNotHaveTheSamePermitOrAFenceOfBefore) {
+TEST(Holders, DuplicatePermitOrStaleFenceIsAFlaw) {
     holders permits{3, 3};
     permits.enter(0, {{"it"}, mode::counted, {}, {0}});
     permits.enter(1, {{"it"}, mode::counted, {}, {1}});

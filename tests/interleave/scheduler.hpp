@@ -8,8 +8,8 @@
 // these orders are all there are, with one exception: while somebody sleeps, two requests may arrive together. Redis wakes the sleeper
 // with the first one, and executes what the sleeper has sent only after the second one. Such pairs are choices of their own.
 //
-// Time stands still, unless a choice lets it pass: leases last for a minute, and end on the server alone. Whose lease has ended no
-// longer counts as a holder, since its guard would be false, unless the scenario says that it does not ask.
+// Time stands still, unless a choice lets it pass: leases last for a minute, and end on the server alone. A client with an expired lease no
+// longer counts as a holder, since its guard would be false. The exception is a scenario whose clients ignore their guards.
 //
 // These are flaws, besides those of holders.hpp:
 // - Somebody sleeps while the lock is free, and only sleepers and holders are left. Not if a lease has ended or a client that did not

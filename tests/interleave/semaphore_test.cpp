@@ -49,7 +49,7 @@ TEST_F(InterleavedSemaphore, SurvivesFaultsWhileSomebodyWaits) {
         semaphore_scenario(2, "waited for, two faults", times(4, wait_for_permits(2)), two_faults));
 }
 
-TEST_F(InterleavedSemaphore, GrantsEachNumberToOne) {
+TEST_F(InterleavedSemaphore, GrantsEachNumberToOneHolder) {
     const auto wait = [](worker& me) { hold_when_free(me, the_semaphore(me, 2, true), mode::counted); };
     expect_no_flaw_in_a_sample(semaphore_scenario(2, "numbered, waited for, two faults", times(3, wait), two_faults));
 }

@@ -22,7 +22,7 @@ protected:
     client slow{proxy.url() + "?command_timeout=60s"};
 };
 
-TEST_F(Flaw, OfNaiveLockIsThatACrashedHolderKeepsItForEver) {
+TEST_F(Flaw, NaiveLockStaysHeldAfterACrash) {
     const auto is_free_after_a_crash = [&](const acquirable& lock) {
         lock.acquire().abandon();
         let_expire();
@@ -46,7 +46,7 @@ TEST(NaiveLock, IsNotReleasedAfterItsClientWhileTheServerIsFrozen) {
 }
 
 // The first client sends its PEXPIRE late. By then the lock has another owner, whose lease it shortens.
-TEST_F(Flaw, OfTimeoutLockIsThatItsTtlIsSetByASecondCommand) {
+TEST_F(Flaw, TimeoutLockSetsItsTtlInASecondCommand) {
     const auto holders = [&]<class Lock>(const Lock& late, const Lock& next) {
         proxy.hold("PEXPIRE");
         auto attempt = begin_attempt(late);
@@ -64,7 +64,7 @@ TEST_F(Flaw, OfTimeoutLockIsThatItsTtlIsSetByASecondCommand) {
     EXPECT_EQ(holders(px_lock{slow, "thing", brief}, px_lock{redis, "thing", lasting}), 1);
 }
 
-TEST_F(Flaw, OfPxLockIsThatItHasNoFence) {
+TEST_F(Flaw, PxLockHasNoFence) {
     const auto fences = [&](const acquirable& lock) {
         const auto late = lock.acquire().fence();  // released, or expired while its holder was paused
         return std::pair{late, lock.acquire().fence()};
@@ -74,7 +74,7 @@ TEST_F(Flaw, OfPxLockIsThatItHasNoFence) {
     EXPECT_GT(next, late);
 }
 
-TEST_F(Flaw, OfClockSemaphoreIsThatASlowClockTakesAPermitThatIsHeld) {
+TEST_F(Flaw, ClockSemaphoreGivesAHeldPermitToASlowClock) {
     const auto holders = [&]<class Semaphore>(std::in_place_type_t<Semaphore>, std::chrono::milliseconds skew) {
         raw.flush();
         const auto first = Semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();

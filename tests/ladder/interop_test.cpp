@@ -7,7 +7,7 @@ namespace {
 using Interop = ladder_fixture;
 
 // What another client of the book sends: listings 6.8, and 6.14 without its first step, which removes expired permits.
-TEST_F(Interop, WithClientsOfTheBookCountsTheirHolders) {
+TEST_F(Interop, LadderRespectsHoldersThatUseTheBooksCode) {
     ASSERT_EQ(raw.must({"SETNX", "lock:market:", "theirs"}), 1);
     EXPECT_TRUE((ladder::naive_lock{redis, "market:"}.try_acquire().busy()));
 

@@ -19,7 +19,7 @@ TEST_F(MultiMutex, TakesAllNamesOrNone) {
     EXPECT_TRUE(others({"c", "d"}).try_acquire());
 }
 
-TEST_F(MultiMutex, IsAMutexOfEachName) {
+TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
     const auto held = both().acquire();
     for (const std::string name : {"a", "b"}) {
         const auto seen = mutex{stranger, name}.inspect();

@@ -1,4 +1,4 @@
-# What only the mutex has, and what a lease that is renewed has.
+# Features that only the mutex has, and lease renewal.
 tranca_add_test(
   mutex_test
   elector_test.cpp

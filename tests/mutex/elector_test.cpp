@@ -36,7 +36,7 @@ TEST_F(Elector, HasOneLeaderAtATimeWithGrowingTerms) {
     EXPECT_FALSE(first.leader());
 }
 
-TEST_F(Elector, ALeaderWhoseClientIsDestroyedIsOver) {
+TEST_F(Elector, DestroyingTheClientEndsTheTerm) {
     auto own = std::make_unique<client>(server.url());
     const elector mine{*own, "cleanup", "mine"};
     std::atomic<bool> is_leading{false};
@@ -50,7 +50,7 @@ TEST_F(Elector, ALeaderWhoseClientIsDestroyedIsOver) {
     own.reset();
 }
 
-TEST_F(Elector, ALeaderThatIsStoppedIsFollowedAtOnce) {
+TEST_F(Elector, StoppedLeaderIsReplacedAtOnce) {
     std::jthread one{[&](const std::stop_token& stop) {
         first.run(stop, [](const term&, const std::stop_token& over) { wait_for(over); });
     }};

@@ -1,5 +1,5 @@
 // Threads of one process queue inside it: one waiter on the server, first come first served, and a lock that is passed on costs no
-// command. A failure is one for every thread that asks.
+// command. A server failure reaches every queued thread.
 #include <list>
 
 #include "mutex/mutex_fixture.hpp"
@@ -109,7 +109,7 @@ TEST_F(LocalQueue, PassesOnALeaseThatIsRenewedAndCanBeLost) {
     EXPECT_TRUE(loss.reported_within(5s));
 }
 
-TEST_F(LocalQueue, GivesNobodyALeaseItDidNotAskFor) {
+TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
     auto plain = lasting(5s);
     plain.fencing = fencing::off;
     auto wanted = lasting(60s);
@@ -147,7 +147,7 @@ TEST_F(LocalQueue, AttemptFailsOnAFrozenServerWhileAnotherThreadSleeps) {
 class LocalQueueTurns : public LocalQueue, public ::testing::WithParamInterface<fencing> {};
 INSTANTIATE_TEST_SUITE_P(Mutex, LocalQueueTurns, ::testing::Values(fencing::on, fencing::off));
 
-TEST_P(LocalQueueTurns, EndAfterSixtyFourForOtherProcesses) {
+TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
     auto options = lasting(60s);
     options.fencing = GetParam();
     const auto lock = lock_with(options);
@@ -178,7 +178,7 @@ TEST_P(LocalQueueTurns, EndAfterSixtyFourForOtherProcesses) {
 }
 
 // A listener may be waiting for the very thread that is next.
-TEST_F(LocalQueue, IsNotHeldUpByAHolderThatLostItsLeaseOrByItsListener) {
+TEST_F(LocalQueue, IsNotBlockedByALostLeaseOrItsCallback) {
     for (const bool is_renewed : {false, true}) {
         const auto lock = lock_with(is_renewed ? lasting(60s, 200ms) : lasting(600ms, 0ms));
         const auto lost = lock.acquire();
@@ -192,7 +192,7 @@ TEST_F(LocalQueue, IsNotHeldUpByAHolderThatLostItsLeaseOrByItsListener) {
 }
 
 // The one that waits on the server for all of them gives up: the next in the queue takes its place there.
-TEST_F(LocalQueue, GoesOnWhenItsFirstGivesUp) {
+TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
     const auto lock = lock_with();
     occupy();
     waiter first{lock};
@@ -246,7 +246,7 @@ TEST_F(LocalQueue, IsNotBlockedByAReleaseWithoutAReply) {
     EXPECT_TRUE(lock.try_acquire_for(10s));
 }
 
-TEST_F(LocalQueue, PassesNothingOnThatAnotherProcessHasTakenAway) {
+TEST_F(LocalQueue, DoesNotPassOnALockThatAnotherProcessTook) {
     const auto lock = lock_with(lasting(60s));
     auto first = lock.acquire();
     std::atomic<bool> is_granted{false};

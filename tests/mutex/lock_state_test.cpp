@@ -1,4 +1,4 @@
-// A lock as an operator sees it, and taken from its holder.
+// The functions for operators: inspect(), find_locks() and force_release().
 #include <unistd.h>
 
 #include "mutex/mutex_fixture.hpp"

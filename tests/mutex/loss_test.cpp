@@ -42,7 +42,7 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
 
 using MutexWait = MutexLoss;
 
-TEST_F(MutexWait, OfAThreadForItselfIsReported) {
+TEST_F(MutexWait, SelfDeadlockIsReported) {
     const client own{server.url(), log.options()};
     const mutex lock{own, "thing", lasting(60s)};
     std::jthread stuck{[&] {
@@ -54,7 +54,7 @@ TEST_F(MutexWait, OfAThreadForItselfIsReported) {
 }
 
 // The key may be there, with other holders.
-TEST_F(MutexLoss, OfAPermitSaysNothingOfItsKey) {
+TEST_F(MutexLoss, LostPermitIsReportedAsNoLongerHeld) {
     const client own{server.url(), log.options()};
     const auto held = semaphore{own, "thing", 2, {.lease = {.ttl = 60s, .renew_every = 200ms}}}.acquire();
     raw.del("semaphore:thing");

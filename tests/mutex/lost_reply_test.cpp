@@ -1,4 +1,4 @@
-// Replies that are lost to a waiter that sleeps on the server, and to a release. What a single attempt does is in the contract.
+// Lost replies during a wait and during a release. contract/unknown_outcome_test.cpp covers single attempts.
 #include "mutex/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -17,7 +17,7 @@ protected:
 };
 
 // The first connection may still carry a request, although the second one, which was to end it, broke too.
-TEST_F(LostReply, ToAWaiterIsSettledThoughTheNextConnectionBreaks) {
+TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
     const auto kill = text_like("^CLIENT KILL ");
     occupy();
     waiter next{lock};
@@ -32,7 +32,7 @@ TEST_F(LostReply, ToAWaiterIsSettledThoughTheNextConnectionBreaks) {
 }
 
 // However often it is cut off in flight, and whether the server has run it or not.
-TEST_F(LostReply, ToAReleaseIsSettledByAskingAgain) {
+TEST_F(LostReply, ReleaseIsSentAgain) {
     const client patient{proxy.url() + "?command_timeout=20s", {.sink = events}};
     const mutex mine{patient, "thing", lasting(60s)};
     for (const auto how : {ending::reset, ending::close}) {
@@ -55,7 +55,7 @@ TEST_F(LostReply, ToAReleaseIsSettledByAskingAgain) {
 }
 
 // Whether this one or an earlier expiry had ended it cannot be known.
-TEST_F(LostReply, ToAReleaseIsUnknownWhereAnotherOwnerHasCome) {
+TEST_F(LostReply, ReleaseIsUnknownIfAnotherOwnerHasTheLock) {
     auto held = lock.acquire();
     proxy.hold_reply(release());
     const std::jthread other{[&] {

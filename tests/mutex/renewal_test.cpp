@@ -10,7 +10,7 @@ protected:
     client through{proxy.url() + "?command_timeout=300ms", {.sink = events}};
 };
 
-TEST_F(Renewal, ComesEveryThirdOfTheTtlOrAsOftenAsAskedForAndSetsTheTtl) {
+TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
     struct rule {
         milliseconds ttl;
         std::optional<milliseconds> renew_every;

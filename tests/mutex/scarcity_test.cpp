@@ -121,7 +121,7 @@ TEST_F(Scarcity, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
     EXPECT_EQ(redis.command("PING").text(), "PONG");
 }
 
-TEST_F(Scarcity, AHolderReplacesTheConnectionOfTheRenewalsIfThatHasBroken) {
+TEST_F(Scarcity, AcquireReplacesABrokenRenewalConnection) {
     static_cast<void>(lock_with(lasting(60s)).acquire());
     kill_connections(server);
     EXPECT_TRUE(eventually(10s, [&] {
@@ -156,7 +156,7 @@ TEST_F(Scarcity, AnAsynchronousAcquireWithoutADescriptorFailsWithAReason) {
                            [&] { async::acquire(lock_with(), 5s, async::executor{}, async::completion{}); }));
 }
 
-TEST_F(Scarcity, LostNeedsNoMemoryAndAReleaseWithoutItIsUnknown) {
+TEST_F(Scarcity, WithoutMemoryLostWorksAndReleaseIsUnknown) {
     auto held = lock_with(lasting(60s)).acquire();
     const auto not_renewed = mutex{redis, "other", lasting(60s, 0ms)}.acquire();
     auto result = release_result::released;
@@ -170,7 +170,7 @@ TEST_F(Scarcity, LostNeedsNoMemoryAndAReleaseWithoutItIsUnknown) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(Scarcity, TheEndOfAGuardNeedsNoMemory) {
+TEST_F(Scarcity, GuardDestructorNeedsNoMemory) {
     std::optional<guard> held{lock_with(lasting(100ms, 0ms)).acquire()};
     std::this_thread::sleep_for(200ms);  // the lease is over
     const scarce no_memory{percent_refused_here, 100};

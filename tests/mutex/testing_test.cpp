@@ -42,7 +42,7 @@ TEST(FakeLock, IsLostAtOnce) {
     lose([&] { lock.set(state::silent); }, release_result::unknown);
 }
 
-TEST(FakeLock, IsTakenOrInDoubtWhenATestWantsIt) {
+TEST(FakeLock, SimulatesBusyAndInDoubt) {
     const fake_lock lock;
     lock.set(state::taken);
     EXPECT_TRUE(lock.try_acquire_for(5ms).busy());

@@ -1,4 +1,4 @@
-// A release wakes exactly one waiter, and never nobody.
+// A release wakes exactly one waiter, and no waiter starves.
 #include "mutex/mutex_fixture.hpp"
 
 namespace tranca::testing {

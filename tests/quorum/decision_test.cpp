@@ -1,4 +1,4 @@
-// Who is granted it: the client to which more than half of the masters say yes, with a fence larger than every earlier one.
+// A client gets the lock if more than half of the masters grant it. Its fence is larger than every earlier one.
 #include "quorum/quorum_fixture.hpp"
 
 namespace tranca::testing {
@@ -29,7 +29,7 @@ TEST_F(QuorumMutex, IsAMutexOnEachMaster) {
 class QuorumOf : public quorum_fixture, public ::testing::WithParamInterface<std::size_t> {};
 
 // With one master too few it is busy and leaves nothing, with as many as needed it is granted.
-TEST_P(QuorumOf, MastersNeedsMoreThanHalf) {
+TEST_P(QuorumOf, GrantNeedsMoreThanHalfOfTheMasters) {
     const auto nodes = GetParam();
     const auto most_taken = nodes - (nodes / 2 + 1);
     const voters own{urls(nodes)};
@@ -92,7 +92,7 @@ TEST_F(QuorumMutex, GivesLargerFencesThoughAMinorityForgets) {
 }
 
 // What a clock that was an hour ahead has left costs each client a second request, but not every time.
-TEST_F(QuorumMutex, GetsOverAClockThatWasWrong) {
+TEST_F(QuorumMutex, FenceAheadOfTheClockCostsFewExtraRequests) {
     const voters others{urls(3)};
     const std::array locks{mine.lock(), others.lock()};
     for (const auto& lock : locks)

@@ -1,4 +1,4 @@
-// Masters that are dead, silent, slow or refuse: a minority costs its votes and nothing else, a majority is an error in time.
+// Dead, silent, slow or refusing masters. A faulty minority is tolerated; a faulty majority causes an error, not a hang.
 #include "quorum/quorum_fixture.hpp"
 
 namespace tranca::testing {
@@ -33,7 +33,7 @@ struct state {
 
 class MinorityOfAQuorum : public quorum_fixture, public ::testing::WithParamInterface<state> {};
 
-TEST_P(MinorityOfAQuorum, CostsItsVoteUntilItIsWellAgain) {
+TEST_P(MinorityOfAQuorum, FaultyMasterIsToleratedAndVotesAgainAfterRecovery) {
     EXPECT_LT(longest_cycle(mine), short_time);
     {
         const auto sick = GetParam().begin(node(0));
@@ -59,7 +59,7 @@ INSTANTIATE_TEST_SUITE_P(That, MinorityOfAQuorum,
 
 using QuorumFaults = quorum_fixture;
 
-TEST_F(QuorumFaults, OfASlowOrStrangeMasterCostItsVote) {
+TEST_F(QuorumFaults, OneSlowOrInvalidMasterCausesNoDelay) {
     tcp_proxy slow{node(0).tcp()};
     slow.delay_replies(2'000ms);
     tcp_proxy closed{node(0).tcp()};
@@ -71,7 +71,7 @@ TEST_F(QuorumFaults, OfASlowOrStrangeMasterCostItsVote) {
         EXPECT_LT(longest_cycle(voters{{url, node(1).url(), node(2).url()}}), short_time) << url;
 }
 
-TEST_F(QuorumFaults, OfIdleConnectionsToAllMastersCostNothing) {
+TEST_F(QuorumFaults, BrokenIdleConnectionsAreHarmless) {
     EXPECT_LT(longest_cycle(mine), short_time);
     for (std::size_t i = 0; i < 3; ++i)
         node(i).restart();
@@ -79,7 +79,7 @@ TEST_F(QuorumFaults, OfIdleConnectionsToAllMastersCostNothing) {
 }
 
 // A majority that cannot be asked is a failure, not "busy", and it says why.
-TEST_F(QuorumFaults, OfADeadMajorityAreAnErrorThatNamesIt) {
+TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     node(0).kill_hard();
     node(1).kill_hard();
     const auto failure = error_of([&] { return mine.lock().try_acquire_for(500ms); });
@@ -91,7 +91,7 @@ TEST_F(QuorumFaults, OfADeadMajorityAreAnErrorThatNamesIt) {
     EXPECT_TRUE(eventually(patience, [&] { return !exists(2); }));
 }
 
-TEST_F(QuorumFaults, OfASilentMajorityAreAnErrorInDoubt) {
+TEST_F(QuorumFaults, SilentMajorityIsAnErrorInDoubt) {
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     {
         const std::array silence{frozen(node(0)), frozen(node(1))};
@@ -116,7 +116,7 @@ TEST_F(QuorumFaults, WaitSurvivesABrieflyFrozenMajority) {
 }
 
 // Most likely the account lacks the right on all masters: nobody is to wait for that.
-TEST_F(QuorumFaults, OfAMajorityThatRefusesScriptsAreAnErrorAtOnce) {
+TEST_F(QuorumFaults, MajorityThatRefusesScriptsFailsAtOnce) {
     const std::array refusals{without_scripts(node(0)), without_scripts(node(1))};
     const stopwatch since_start;
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return mine.lock().try_acquire_for(60s); }));

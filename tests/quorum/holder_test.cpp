@@ -1,4 +1,4 @@
-// What a holder is promised: more time by a majority, the truth in time, and a release that reaches every master.
+// A majority renews the lease, a loss is reported in time, and a release reaches every master.
 #include "quorum/quorum_fixture.hpp"
 
 namespace tranca::testing {
@@ -101,7 +101,7 @@ TEST_F(QuorumHolder, ReleaseIsUnknownIfAMajorityIsFrozen) {
 }
 
 // A container that is asked to stop has 10 s.
-TEST_F(QuorumHolder, OfManyLocksWaitsForASilentMajorityOnce) {
+TEST_F(QuorumHolder, ManyReleasesWaitForAFrozenMajorityOnlyOnce) {
     std::vector<guard> all;
     for (int i = 0; i < 30; ++i)
         all.push_back(mine.lock(by_hand(60s), "of many " + std::to_string(i)).acquire());

@@ -1,4 +1,4 @@
-// Waiting without a wake-up: an end in time, split votes, and nothing that grows meanwhile.
+// Waiting for a quorum: sleeps, stop requests, split votes, and bounded resources.
 #include "async/event_loop.hpp"
 #include "quorum/quorum_fixture.hpp"
 

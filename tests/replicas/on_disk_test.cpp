@@ -1,4 +1,4 @@
-// A grant that has to be on a disk: what each reply of WAITAOF means, and that nothing stays held where a server cannot say.
+// Grants that must reach the disk: each reply of WAITAOF. If the server cannot confirm a grant, no lock stays held.
 
 namespace tranca::testing {
 namespace {

@@ -1,4 +1,4 @@
-// A grant that replicas must have acknowledged: how many did, and that too few of them leave nothing held.
+// Grants that replicas must acknowledge. With too few acknowledgements, no lock stays held.
 #include "mutex/sleeping_thread.hpp"
 
 namespace tranca::testing {
@@ -121,7 +121,7 @@ TEST_F(Replicas, LeaveNothingWhenTheirReplyIsLost) {
 }
 
 // A thread that gets the lock from another one of its process has asked for the same replicas.
-TEST_F(Replicas, AreThoseOfTheLockThatIsPassedOn) {
+TEST_F(Replicas, LockIsPassedOnOnlyWithEnoughAcknowledgements) {
     for (const auto& [first, waits] : {std::pair{one_replica, 1}, std::pair{replicas{}, 2}}) {
         auto held = lock_with(first).acquire();
         guard next;

@@ -57,7 +57,7 @@ TEST_F(Permits, ShowTheirHolders) {
     EXPECT_LE(found[1].remaining, 60s);
 }
 
-TEST_F(Permits, KeepTheirNumbersBesideHoldersWithout) {
+TEST_F(Permits, NumbersStayUniqueBesideUnnumberedHolders) {
     const semaphore numbered{redis, "thing", 2, {.lease = {.ttl = 60s}, .numbered = true}};
     const auto first = numbered.acquire();
     auto other = limited_to(2).acquire();
@@ -94,7 +94,7 @@ TEST_F(Permits, AreRefusedForBadInputBeforeAnythingIsSent) {
 
 using Holder = Permits;
 
-TEST_F(Holder, KeepsItsTimeWhateverTtlAContenderHas) {
+TEST_F(Holder, LeaseIsNotChangedByAContendersTtl) {
     const auto held = limited_to(2, 60s).acquire();
     const auto permit = raw.must({"ZRANGE", "semaphore:thing", "0", "0"})[0].text;
     const auto end = raw.must({"ZSCORE", "semaphore:thing", permit}).text;
@@ -198,7 +198,7 @@ TEST_F(Limit, ThatDiffersIsRefusedAtOnceAndWhenWaiting) {
 }
 
 // Those that were deployed with the old one go on.
-TEST_F(Limit, ThatWasSetCountsWhateverClientsDeclare) {
+TEST_F(Limit, SetLimitOverridesDeclaredLimits) {
     limited_to(2).set_limit(4);
     std::vector<guard> held;
     for (const auto declared : {2, 4, 1, 7})
@@ -222,7 +222,7 @@ TEST_F(Limit, ThatIsRaisedWakesWaiters) {
     EXPECT_LT(since_then.elapsed(), 700ms);
 }
 
-TEST_F(Limit, ThatIsLoweredTakesNobodysPermitAndLetsNobodyIn) {
+TEST_F(Limit, LoweringKeepsHoldersAndRefusesNewOnes) {
     const auto calls = numbered(4);
     std::vector<guard> held;
     for (int i = 0; i < 4; ++i)
@@ -238,7 +238,7 @@ TEST_F(Limit, ThatIsLoweredTakesNobodysPermitAndLetsNobodyIn) {
 }
 
 // More than there is, since the limit was lowered: it waits, and keeps nobody out.
-TEST_F(Limit, ThatIsTooLowForAWaiterKeepsNobodyElseOut) {
+TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
     const auto calls = limited_to(3);
     calls.set_limit(2);
     std::stop_source enough;
@@ -252,7 +252,7 @@ TEST_F(Limit, ThatIsTooLowForAWaiterKeepsNobodyElseOut) {
 // Many waiters of one process.
 using Waiters = semaphore_fixture;
 
-TEST_F(Waiters, OfOneProcessCostOneOnTheServerAndAreAllServed) {
+TEST_F(Waiters, ThreadsShareOneServerWaitAndAreAllServed) {
     const auto calls = limited_to(4);
     auto all = calls.weighted(4).acquire();
     overlap_counter above_limit{4}, above_one{1};

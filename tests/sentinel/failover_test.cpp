@@ -1,5 +1,5 @@
-// Real sentinels replace the master: killed, frozen, or demoted by an operator. Waits go on, holders keep what the next master has, and
-// are notified of the loss of what it has not.
+// Real sentinels replace the master: killed, frozen, or demoted by an operator. Waits continue.
+// A holder keeps its lock if the new master has it, and is notified of the loss otherwise.
 #include "sentinel/sentinel_fixture.hpp"
 
 namespace tranca::testing {

@@ -25,7 +25,7 @@ TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     EXPECT_EQ(set.master().must({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
 }
 
-TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatRepliedFirst) {
+TEST_F(SentinelSearch, SkipsDeadSentinelsAndRemembersTheWorkingOne) {
     fake_server working{always(naming(set.master_port()))};
     fake_server silent{never_replying()};
     auto where = asking({silent.where().port, free_port(), working.where().port});
@@ -39,7 +39,7 @@ TEST_F(SentinelSearch, AsksTheNextSentinelAndThenTheOneThatRepliedFirst) {
     EXPECT_EQ(silent.connections_seen(), 1u);
 }
 
-TEST_F(SentinelSearch, PassesOverASentinelThatIsBehind) {
+TEST_F(SentinelSearch, SkipsAnOutdatedSentinel) {
     const auto master = set.master_port();
     const auto replica = set.server(set.server(0).port() == master ? 1 : 0).port();
     fake_server behind{always(naming(replica))};
@@ -62,7 +62,7 @@ TEST_F(SentinelSearch, SkipsASentinelWithAnInvalidReply) {
     }
 }
 
-TEST_F(SentinelSearch, OfAnUnknownNameFailsForGood) {
+TEST_F(SentinelSearch, UnknownMasterNameIsAPermanentError) {
     auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
     where.master_name = "nobody";
     const client redis{where};
@@ -71,7 +71,7 @@ TEST_F(SentinelSearch, OfAnUnknownNameFailsForGood) {
     EXPECT_LT(since_start.elapsed(), 20s);
 }
 
-TEST_F(SentinelSearch, WithAllSentinelsDeadNamesThemAndNoPassword) {
+TEST_F(SentinelSearch, ErrorNamesAllDeadSentinelsButNoPassword) {
     const auto one = free_port();
     const auto two = free_port();
     auto where = asking({one, two});
@@ -194,7 +194,7 @@ protected:
     }
 };
 
-TEST_F(SentinelStates, OfAMasterThatRefusesAreWaitedOut) {
+TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
     client redis{url + "&client_name=to-be-killed"};
     const mutex lock{redis, "thing"};
     EXPECT_TRUE(lock.try_acquire());

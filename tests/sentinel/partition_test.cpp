@@ -1,5 +1,5 @@
-// The network splits while eight clients hold and wait. Where nobody reaches the old master any more, nobody is let in twice; where half
-// of them still do, two hold at a time, and their fences say who is the newer one.
+// The network splits while eight clients hold and wait. If no client reaches the old master, exclusion holds. If half
+// of the clients still reach it, two hold the lock at once, and their fences show which is newer.
 #include "sentinel/sentinel_fixture.hpp"
 #include "support/contenders.hpp"
 

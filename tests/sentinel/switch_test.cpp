@@ -1,4 +1,4 @@
-// Another master, without a failure that would say so: what the client notices by itself, one sentinel and two servers at a time.
+// The client must notice a new master even if no connection fails. Each test has one sentinel and two servers.
 #include <tranca/detail/lock.hpp>
 
 #include "sentinel/sentinel_fixture.hpp"
@@ -102,7 +102,7 @@ TEST_F(SentinelSwitch, ClientKeepsItsMasterIfASentinelFails) {
 }
 
 // What the account may do at one master says nothing of the next one. What it cannot release there it does not take.
-TEST_F(SentinelSwitch, LeadsToAMasterWhoseRightsAreTriedAnew) {
+TEST_F(SentinelSwitch, RightsAreCheckedAgainAtTheNewMaster) {
     redis_server next;
     next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     const client redis = checking_every(1ms);
@@ -130,7 +130,7 @@ TEST_F(SentinelSwitch, LeadsToAMasterWhoseRightsAreTriedAnew) {
 }
 
 // One thread still checks its rights at the old master, while another one has found the next master.
-TEST_F(SentinelSwitch, KeepsTheRightsAtBothMastersApart) {
+TEST_F(SentinelSwitch, RightsAtTheOldMasterDoNotCountForTheNewOne) {
     redis_server next;
     next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     client redis = checking_every(1ms);

@@ -10,7 +10,7 @@ protected:
     const std::string trusting = "?command_timeout=500ms&ca_file=" + certificates().ca().native();
 };
 
-TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
+TEST_F(SentinelTls, WorksBeforeAndAfterAFailover) {
     const client redis{set.tls_url() + trusting};
     const mutex lock{redis, "thing"};
     auto held = lock.acquire();
@@ -27,7 +27,7 @@ TEST_F(SentinelTls, IsSpokenWithSentinelsAndMastersBeforeAndAfterAFailover) {
     EXPECT_EQ(redis.server().kind, endpoint::transport::tls);
 }
 
-TEST_F(SentinelTls, RefusesSentinelsItHasNoReasonToTrust) {
+TEST_F(SentinelTls, RefusesUntrustedSentinels) {
     client stranger{set.tls_url() + "?ca_file=" + certificates().unrelated_ca().native()};
     const auto failure = error_of([&] { stranger.command("PING"); });
     EXPECT_THAT(failure.what(), HasSubstr("certificate"));

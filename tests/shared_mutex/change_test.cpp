@@ -1,4 +1,4 @@
-// A guard changes sides in one step: a writer becomes a reader, and a reader the writer once the others have left.
+// Atomic downgrade and upgrade. An upgrade waits until the other readers have left.
 #include "shared_mutex/shared_fixture.hpp"
 
 namespace tranca::testing {
@@ -41,7 +41,7 @@ TEST_F(Change, IsRefusedForTheGuardOfAnotherLock) {
     EXPECT_EQ(lock.try_upgrade(empty), upgrade_result::lost);
 }
 
-TEST_F(Change, OfAWriterLetsNoReaderPassAWaitingWriter) {
+TEST_F(Change, DowngradeLetsNoReaderPassAWaitingWriter) {
     auto held = lock.acquire();
     auto writer = wait_for(another());
     ASSERT_TRUE(asleep(1));
@@ -51,7 +51,7 @@ TEST_F(Change, OfAWriterLetsNoReaderPassAWaitingWriter) {
     EXPECT_TRUE(writer.is_done(soon));
 }
 
-TEST_F(Change, OfAReaderWaitsForTheOthersAndPassesAWaitingWriter) {
+TEST_F(Change, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
     auto held = readers.acquire();
     auto second = readers.acquire();
     auto third = readers.acquire();
@@ -71,7 +71,7 @@ TEST_F(Change, OfAReaderWaitsForTheOthersAndPassesAWaitingWriter) {
 }
 
 // Two that waited for each other to leave would wait for ever.
-TEST_F(Change, OfASecondReaderIsRefusedAtOnce) {
+TEST_F(Change, SecondUpgradeIsRefusedAtOnce) {
     auto first = readers.acquire();
     auto second = readers.acquire();
     auto upgrade = wait_to_upgrade(lock, first);
@@ -85,7 +85,7 @@ TEST_F(Change, OfASecondReaderIsRefusedAtOnce) {
     EXPECT_EQ(upgrade.result(), upgrade_result::upgraded);
 }
 
-TEST_F(Change, OfAReaderServesItOnceADeadOneHasExpired) {
+TEST_F(Change, UpgradeSucceedsOnceADeadReaderExpires) {
     auto held = readers.acquire();
     lock_for(400ms).shared().acquire().abandon();
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::busy);
@@ -144,7 +144,7 @@ TEST_F(Change, EndsWithTheReadersOwnLease) {
 }
 
 // A full server refuses what needs memory; a writer must still be able to let readers in.
-TEST_F(Change, OfAWriterNeedsNoMemory) {
+TEST_F(Change, DowngradeWorksDuringOom) {
     auto held = lock.acquire();
     {
         const auto full = out_of_memory(server);

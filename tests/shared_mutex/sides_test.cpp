@@ -109,7 +109,7 @@ protected:
     }
 };
 
-TEST_F(SharedState, IsAsDescribedAndNothingStaysForEver) {
+TEST_F(SharedState, KeysHaveTheDocumentedFormatAndTtl) {
     auto reading = readers.acquire();
     EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|r\\|me")));
     expect_keys({{"holders", 60}, {"fence", 960}});

@@ -1,4 +1,4 @@
-// A release wakes the waiters. A writer that waits keeps new readers out; one that gives up does not, and one that died not for long.
+// A release wakes the waiters. A waiting writer keeps new readers out until it gives up or its reservation expires.
 #include "shared_mutex/shared_fixture.hpp"
 
 namespace tranca::testing {
@@ -100,7 +100,7 @@ TEST_F(Reservation, OfAProcessThatDiedEndsAfterFiveSeconds) {
 }
 
 // Their ends lie an hour ahead, and nobody renews them.
-TEST_F(Reservation, OfTheDeadEndsWhenTheClockIsSetBack) {
+TEST_F(Reservation, IsIgnoredAfterTheClockIsSetBack) {
     const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
     const auto in_an_hour = std::to_string((now + 1h).count());
     raw.must({"ZADD", "{lock:thing}:writers", in_an_hour, "a dead writer", in_an_hour, "u of a dead reader"});
@@ -120,7 +120,7 @@ TEST_F(Reservation, OfTheDeadEndsWhenTheClockIsSetBack) {
 
 class SharedWaiting : public shared_fixture {};
 
-TEST_F(SharedWaiting, OfAllReadersEndsWithOneRelease) {
+TEST_F(SharedWaiting, OneReleaseWakesAllReaders) {
     constexpr int count = 40;
     auto held = lock.acquire();
     std::atomic<int> inside{0};
@@ -139,7 +139,7 @@ TEST_F(SharedWaiting, OfAllReadersEndsWithOneRelease) {
 }
 
 // Dead clients release nothing, so the last living holder must wake the next waiter.
-TEST_F(SharedWaiting, IsNotProlongedByTheDead) {
+TEST_F(SharedWaiting, IgnoresExpiredHoldersAndReservations) {
     readers.acquire().abandon();
     const auto dead = holders().front();
     auto held = readers.acquire();

@@ -207,7 +207,7 @@ void cluster_set::wait_for_failover(const redis_server& dead, unsigned slot) {
     });
 }
 
-// Those that a test left half-way: "[866->-id]" in the line of the node itself.
+// Migrations that a test left unfinished show as "[866->-id]" in the node's own line of CLUSTER NODES.
 void cluster_set::close_open_slots(redis_server& server) {
     const auto nodes = server.must({"CLUSTER", "NODES"}).text;
     for (auto open = nodes.find('['); open != std::string::npos; open = nodes.find('[', open + 1))

@@ -5,7 +5,7 @@
 //     set.move_slot(866, 2);                           // to server number 2
 //     auto& dead = set.owner_of(866);  dead.kill_hard();  set.wait_for_failover(dead);
 //
-// A node that is silent for the time given is taken for dead: long where none is to die, so that one that has to wait for its turn
+// The argument is the cluster-node-timeout. Tests without a failover use a long one, so that a node that is slow
 // on a busy machine does not look dead. Everything here asks the servers; nothing is remembered.
 #pragma once
 

@@ -1,4 +1,4 @@
-// deadline: bounded waiting and measuring, so that no test sleeps for luck.
+// deadline: polling with a time limit, and a stopwatch, so that tests need no fixed sleeps.
 //
 //     EXPECT_TRUE(eventually(2s, [&] { return raw.exists("lock:a") == 0; }));
 //     const stopwatch since_start;

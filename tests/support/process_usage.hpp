@@ -1,4 +1,4 @@
-// process_usage: what this process occupies, to find what is never given back.
+// process_usage: the resources that this process uses, to find leaks.
 //
 //     const auto before = open_descriptors();
 //     work();

@@ -1,7 +1,7 @@
 // sanitizer_locks: makes fork() safe under the address sanitizer of clang 16 and older. Only process.cpp includes it.
 //
-// That sanitizer leaves its allocator to the child as some thread of the parent had it: a lock held at that moment stays held
-// in the child for good, and the child's next thread stands still before it has begun. Clang 17 takes these locks itself.
+// That sanitizer does not lock its allocator around fork(). A lock that another thread holds at the fork stays held
+// in the child, so the child's next thread deadlocks at its start. Clang 17 takes these locks itself.
 // Does nothing for the thread sanitizer, which does not let anybody take its locks.
 // Handlers run backwards before a fork: this one has to be installed first, before anything that installs another, since nobody
 // allocates once it has run.

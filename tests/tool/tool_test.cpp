@@ -53,7 +53,7 @@ TEST_F(Tool, EndsWithTheExitCodeOfTheCommand) {
     EXPECT_EQ(raw.exists("lock:job"), 0);
 }
 
-TEST_F(Tool, SaysByItsExitCodeWhyItDidNotRunTheCommand) {
+TEST_F(Tool, ExitCodeShowsWhyTheCommandDidNotRun) {
     raw.must({"SET", "lock:job", "theirs", "PX", "60000"});
     EXPECT_EQ(run({"run", "--try", "job", "--", "true"}), ended_with(75));
     EXPECT_EQ(run({"run", "--wait", "100ms", "job", "--", "true"}), ended_with(75));
@@ -134,7 +134,7 @@ protected:
     }
 };
 
-TEST_F(ToolLoss, OfTheConnectionEndsTheCommandBeforeTheNextOneStarts) {
+TEST_F(ToolLoss, CommandsDoNotOverlapIfTheConnectionIsLost) {
     tcp_proxy proxy{server.tcp()};
     expect_no_overlap(proxy.url(), [&](std::vector<process>& holders) {
         proxy.black_hole(direction::to_server);
@@ -145,14 +145,14 @@ TEST_F(ToolLoss, OfTheConnectionEndsTheCommandBeforeTheNextOneStarts) {
     });
 }
 
-TEST_F(ToolLoss, OfTheProgramEndsTheCommandBeforeTheNextOneStarts) {
+TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsKilled) {
     expect_no_overlap({}, [](std::vector<process>& holders) {
         for (auto& each : holders)
             each.kill_hard();
     });
 }
 
-TEST_F(ToolLoss, OfAProgramThatStandsStillEndsTheCommandBeforeTheNextOneStarts) {
+TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsFrozen) {
     expect_no_overlap({}, [](std::vector<process>& holders) {
         for (auto& each : holders)
             each.freeze();
@@ -221,7 +221,7 @@ TEST_F(Tool, BreaksALockForTheNextOne) {
     }
 }
 
-TEST_F(Tool, TakesNoDataOfAnApplicationForALock) {
+TEST_F(Tool, DoesNotMistakeApplicationDataForALock) {
     raw.set("invoices", "42");
     raw.must({"HSET", "orders", "a", "b"});
     EXPECT_EQ(run({"break", "--yes", "invoices"}), ended_with(1));

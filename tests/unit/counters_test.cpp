@@ -1,4 +1,4 @@
-// What the counting sink says of events, to people and to Prometheus.
+// tranca::counters: its accessors and its Prometheus output.
 #include <regex>
 
 namespace tranca::testing {
@@ -50,7 +50,7 @@ std::map<std::string, double> samples_of(const counters& numbers, std::string_vi
     return samples;
 }
 
-TEST(Counters, CountEveryKindByItself) {
+TEST(Counters, CountEachEventKindSeparately) {
     const auto kinds = every_kind();
     ASSERT_EQ(kinds.size(), 14U);
     counters numbers;
@@ -123,7 +123,7 @@ TEST(Counters, EndAHoldOnceWhateverEndsIt) {
     }
 }
 
-TEST(Counters, KnowThousandsOfHolds) {
+TEST(Counters, TrackAtMost4096Holds) {
     counters numbers;
     const auto start = clock::now();
     for (int hold = 0; hold < 5'000; ++hold)
@@ -189,7 +189,7 @@ TEST(CountersPrometheus, HasAllSeriesFromTheStart) {
     EXPECT_EQ(full["tranca_wait_seconds_count"], 5);
 }
 
-TEST(CountersPrometheus, HasCumulativeBucketsThatEndWithAll) {
+TEST(CountersPrometheus, BucketsAreCumulativeAndEndWithInfinity) {
     counters numbers;
     for (const auto elapsed : {50us, 900us, 2'000us, 2'000us, 70'000'000us})
         report(numbers, event::kind::acquired, elapsed);

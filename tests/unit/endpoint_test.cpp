@@ -131,7 +131,7 @@ TEST(Endpoint, DecodesPercentSignsOnce) {
     }
 }
 
-TEST(Endpoint, SharesItsAccountWithTheServersItLeadsTo) {
+TEST(Endpoint, DerivedEndpointsGetTheRightCredentials) {
     const auto sentinels = endpoint::parse(
         "rediss-sentinel://me:p@s1,s2/m/3?sentinel_user=watch&sentinel_password=q&sentinel_timeout=90ms&ca_file=/ca");
     EXPECT_EQ(members_of(sentinels.sentinel_at(sentinels.seeds[1])),
@@ -227,7 +227,7 @@ TEST(EndpointRefusal, SaysWhatIsWrong) {
             expect_refused(url, reason);
 }
 
-TEST(EndpointRefusal, IsOfEveryNumberOutOfRange) {
+TEST(EndpointRefusal, CoversEveryInvalidNumber) {
     for (const auto* port : {"0", "65536", "-1", "+1", "", "1x", "x", "0x1", "1.5", " 1", "99999999999999999999"})
         for (const auto* host : {"h:", "[::1]:"})
             expect_refused("redis://"s + host + port, "port");
@@ -268,7 +268,7 @@ TEST(EndpointRefusal, NeverShowsThePassword) {
     }
 }
 
-TEST(EndpointRefusal, OfMembersNamesTheMember) {
+TEST(EndpointRefusal, NamesTheInvalidMember) {
     struct mistake {
         std::function<void(endpoint&)> make;
         std::string_view reason;
@@ -296,7 +296,7 @@ TEST(EndpointRefusal, OfMembersNamesTheMember) {
     }
 }
 
-TEST(EndpointRefusal, OfMembersIsMadeForSentinelsAndClustersToo) {
+TEST(EndpointRefusal, CoversSentinelAndClusterMembers) {
     using enum endpoint::deployment;
     for (const auto& where : std::vector<endpoint>{
              {.servers = sentinel, .master_name = "m"},

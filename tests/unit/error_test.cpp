@@ -1,4 +1,4 @@
-// The exception type, its codes, and which of them an error reply of the server is.
+// The exception type, its codes, and the mapping from Redis error replies to codes.
 
 namespace tranca::testing {
 namespace {
@@ -37,7 +37,7 @@ TEST(Errc, IsTemporaryOnlyForServerStatesThatPass) {
     }
 }
 
-TEST(Error, SaysWhatWasDoneAndWhatItMeans) {
+TEST(Error, WhatContainsTheTextAndTheMessageOfItsCode) {
     const error failure{errc::no_replicas, "SET \"lock:a\" on redis://h:1: NOREPLICAS Not enough good replicas"};
     EXPECT_EQ(failure.text(), "SET \"lock:a\" on redis://h:1: NOREPLICAS Not enough good replicas");
     EXPECT_THAT(failure.what(), HasSubstr(failure.text()));
@@ -117,7 +117,7 @@ TEST(ErrorReply, OfTheGeneralKindIsClassifiedByItsPhrase) {
     });
 }
 
-TEST(ErrorReply, OfATransactionThatWasGivenUpNamesTheReason) {
+TEST(ErrorReply, AbortedTransactionNamesTheReason) {
     expect_all({{"OOM command not allowed when used memory > 'maxmemory'.", errc::out_of_memory},
                 {"READONLY You can't write against a read only replica.", errc::read_only},
                 {"NOREPLICAS Not enough good replicas to write.", errc::no_replicas}},
@@ -125,7 +125,7 @@ TEST(ErrorReply, OfATransactionThatWasGivenUpNamesTheReason) {
 }
 
 // Redis 6.2 checks some commands of a script itself (with a dash), and hands on what the others said (without one).
-TEST(ErrorReply, FromInsideAScriptOfRedis6IsClassifiedByTheWordBehindItsPrefix) {
+TEST(ErrorReply, Redis6ScriptErrorIsClassifiedByTheWordAfterItsPrefix) {
     const std::string call = "ERR Error running script (call to f_83e03ec05d6a3b6fb48483accf5e594597b6058f): ";
     expect_all({{"READONLY You can't write against a read only replica.", errc::read_only},
                 {"OOM command not allowed when used memory > 'maxmemory'.", errc::out_of_memory},
@@ -140,7 +140,7 @@ TEST(ErrorReply, FromInsideAScriptOfRedis6IsClassifiedByTheWordBehindItsPrefix) 
     expect_all({{"@user_script: 1: -READONLY You can't write against a read only replica.", errc::read_only}});
 }
 
-TEST(ErrorReply, FromInsideAScriptOfLaterServersIsClassifiedByItsFirstWord) {
+TEST(ErrorReply, NewerScriptErrorIsClassifiedByItsFirstWord) {
     for (const auto* const location :
          {" script: 8b2c77ae3a6a5b6e1a0ae0b2ca2d7c50ab8b2b9c, on @user_script:2.", " script: on @user_script:1.", ""})
         expect_all(

@@ -88,7 +88,7 @@ TEST(HashTag, IsWhatStandsBetweenTheFirstBraceAndTheNextClosingOne) {
 }
 
 // The checksum of the Cluster specification, appendix A; slots as CLUSTER KEYSLOT returns them.
-TEST(HashSlot, IsThatOfAServer) {
+TEST(HashSlot, MatchesTheServer) {
     static_assert(crc16("123456789") == 0x31c3 && crc16("") == 0);
     EXPECT_EQ(hash_slot("foo"), 12'182U);
     EXPECT_EQ(hash_slot("bar"), 5'061U);

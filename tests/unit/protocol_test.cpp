@@ -44,7 +44,7 @@ std::string result_of_attempt(const model& of, attempt how, const std::string& b
 constexpr attempt attempts[]{attempt::first, attempt::waiting, attempt::after_sleep};
 
 // A number, or nothing, is the reply of a mutex that is taken.
-TEST(Protocol, TakesNoNumberForAGrant) {
+TEST(Protocol, DoesNotMistakeNumbersOrNilForAGrant) {
     for (const auto& each : models())
         for (const auto how : attempts)
             for (const std::string bytes :

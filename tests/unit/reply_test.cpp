@@ -1,4 +1,4 @@
-// Replies of every kind, asked for rightly and wrongly, and bytes that are none.
+// Replies of every type, read with the right and the wrong accessor; and invalid RESP.
 
 namespace tranca::testing {
 namespace {
@@ -69,7 +69,7 @@ TEST(Reply, IsReadByItsKind) {
 }
 
 #ifdef TRANCA_TEST_RESP3
-TEST(Reply, OfResp3IsReadAsThatOfResp2) {
+TEST(Reply, Resp3IsReadLikeResp2) {
     expect_parsed(
         {{"_\r\n", "nil"},
          {"#t\r\n", "1"},
@@ -84,7 +84,7 @@ TEST(Reply, OfResp3IsReadAsThatOfResp2) {
 }
 #endif
 
-TEST(Reply, HoldsAsMuchAsThereIs) {
+TEST(Reply, HoldsLargeStringsAndArrays) {
     const std::string large(3'000'000, '\xff');
     EXPECT_EQ(reply::parse("$3000000\r\n" + large + "\r\n").text(), large);
     std::string bytes = "*100000\r\n";
@@ -102,7 +102,7 @@ TEST(Reply, KeepsItsMemoryWhenMoved) {
     EXPECT_EQ(second.text().data(), text.data());
 }
 
-TEST(Reply, RefusesWhatIsNotExactlyOne) {
+TEST(Reply, RefusesInvalidTruncatedOrTrailingBytes) {
     std::vector<std::string> all{
         "hello\r\n", "\0\0\0\0"s, "\xff\xff\r\n", "\x16\x03\x01\x02", "HTTP/1.1 400 Bad Request\r\n\r\n", "\r\n",
         "&1\r\n", ":x\r\n", ":\r\n", ":1x\r\n", ":99999999999999999999\r\n", "$x\r\n", "$-2\r\n",

@@ -1,4 +1,4 @@
-// Commands as counted arguments, and how they are described.
+// How commands are encoded in RESP, and how error texts describe them.
 #include "support/resp.hpp"
 
 namespace tranca::testing {
@@ -59,7 +59,7 @@ TEST(Request, BecomesAPipelineByAdding) {
 }
 
 // An array of no arguments is a command the server never answers.
-TEST(Request, RefusesACommandOfNothing) {
+TEST(Request, RefusesAnEmptyCommand) {
     request nothing;
     EXPECT_EQ(error_of([&] { nothing.add_all({}); }).code(), errc::invalid_argument);
     EXPECT_EQ(nothing.size(), 0U);

@@ -50,7 +50,7 @@ TEST(SlotMap, FindsTheMasterOfEachSlot) {
     EXPECT_TRUE(map_in("*0\r\n").empty());
 }
 
-TEST(SlotMap, TakesAnUnknownHostForTheOneThatWasAsked) {
+TEST(SlotMap, UnknownHostDefaultsToTheQueriedHost) {
     for (const std::string host : {"$-1\r\n", "$0\r\n\r\n", "$1\r\n?\r\n"})
         EXPECT_EQ(at(map_in("*1\r\n" + range_reply("0", "1", node_reply(host, "7005"))), 1), "10.0.0.1:7005") << host;
 }

@@ -11,7 +11,7 @@ using limits = std::numeric_limits<double>;
 static_assert(std::is_same_v<clock, std::chrono::steady_clock>);
 static_assert(ceil_milliseconds(1'001us) == 2ms, "by the compiler where it can");
 
-TEST(CeilMilliseconds, IsTheSmallestThatIsNotLess) {
+TEST(CeilMilliseconds, RoundsUp) {
     for (std::int64_t count = -3'000; count <= 3'000; ++count) {
         const std::chrono::microseconds exact{count};
         const auto rounded = ceil_milliseconds(exact);
@@ -61,7 +61,7 @@ TEST(RequirePositive, TakesOneMillisecondToOneHundredYears) {
     EXPECT_THAT(error_of([] { require_not_negative(-1ms, "wait"); }).text(), HasSubstr("wait (-1 ms)"));
 }
 
-TEST(DeadlineAfter, IsTheSumOrTheEndOfTime) {
+TEST(DeadlineAfter, SaturatesOnOverflow) {
     constexpr auto end = clock::time_point::max(), least = clock::time_point::min();
     const clock::time_point start{123'456ns};
     struct time_sum {

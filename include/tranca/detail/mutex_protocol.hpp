@@ -1,13 +1,13 @@
 #pragma once
 
-// The scripts of a mutex; also of a multi_mutex, whose names are mutexes, and of a quorum_mutex on each of its nodes.
+// The scripts of a mutex. A multi_mutex uses the same keys for each name, and a quorum_mutex on each node.
 //
 //   lock   "<token>-<label>"; the 33rd character is '+' instead of '-' if a release must wake a waiter
 //   fence  an empty stream, whose last id is the last fencing number: ids always grow, by the server's clock or by one.
 //          Its key ends in :fences, since version 0.1.0 has another type in :fence.
 //   wake   a list; a waiter sleeps on it by BLPOP, and each element wakes one
 //
-// The first attempt is no script but `SET lock VALUE NX PX ttl` and `XADD fence MAXLEN 0 * f 1` in one write.
+// The first attempt uses no script: it sends `SET lock VALUE NX PX ttl` and `XADD fence MAXLEN 0 * f 1` in one write.
 // While a waiter sleeps, the lock's value has '+', or a waiter that is awake will write it. Checked by model m7.
 // A waiter that finds the lock taken writes '+'. A holder that slept before its grant sets '+' at once: others may still sleep.
 
@@ -19,11 +19,11 @@ namespace scripts {
 
 // A waiter's attempt.
 // KEYS lock, fence (if wanted)   ARGV value, ttl in ms
-// Reply: the id that is its fence, or OK; or how many ms are left of another's lease (-1: it has no end)
+// Reply: the fence as a stream id, or OK without a fence. If busy: the ms left of the holder's lease (-1: no ttl)
 inline constexpr script acquire_mutex{R"lua(
 local value = redis.call('GET', KEYS[1])
 if value then
-  -- Only into a value of this format: another program's lock stays as it is.
+  -- Set the waiters flag only in a tranca value: another program's lock must not change.
   if string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[1], '32', '+') end
   return redis.call('PTTL', KEYS[1])
 end
@@ -41,7 +41,7 @@ return id
 
 // All names or none.
 // KEYS locks, then their fences   ARGV value, ttl in ms, '1' to wait
-// Reply: the id that is their common fence, or {which one is busy, how many ms are left of its lease (-1: it has no end)}
+// Reply: the common fence as a stream id. If busy: {index of the busy name, ms left of its lease (-1: no ttl)}
 inline constexpr script acquire_multi{R"lua(
 local count, highest = #KEYS / 2, 0
 if redis.call('EXISTS', unpack(KEYS, 1, count)) > 0 then
@@ -69,11 +69,11 @@ return fence
 )lua"};
 
 // For names in several Cluster slots: raises the fence of each name to the largest one of all slots.
-// KEYS fences   ARGV its id   Reply: 1
+// KEYS fences   ARGV the largest fence as a stream id   Reply: 1
 inline constexpr script raise_fences{R"lua(
 for _, fence in ipairs(KEYS) do
   local result = redis.pcall('XADD', fence, 'MAXLEN', '0', ARGV[1], 'f', '1')
-  if type(result) == 'table' and not string.find(result.err, 'smaller') then return result end  -- else there is a larger one
+  if type(result) == 'table' and not string.find(result.err, 'smaller') then return result end  -- 'smaller': already large enough
   redis.call('PEXPIRE', fence, '900000')
 end
 return 1
@@ -115,7 +115,7 @@ inline constexpr script release_multi{R"lua(
 local result, count = 1, #KEYS / 2
 for i = 1, count do
   local value = redis.pcall('GET', KEYS[i])
-  local waiters_flag = type(value) == 'string' and string.sub(value, 33, 33)  -- false also if somebody has put something else there
+  local waiters_flag = type(value) == 'string' and string.sub(value, 33, 33)  -- also false for a key of another type
   if value and (not waiters_flag or string.sub(value, 1, 32) ~= ARGV[1]) then
     result = -1
     if waiters_flag == '-' then redis.call('SETRANGE', KEYS[i], '32', '+') end

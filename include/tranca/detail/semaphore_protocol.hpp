@@ -2,20 +2,20 @@
 
 // The scripts of a semaphore. Time is the server's, in milliseconds.
 //
-//   holders  a sorted set of permits by the end of their lease; a permit is "<token>|<number>|<label>"
-//   limit    a number; followed by '*' once set_limit() was used, after which the limits that clients declare are not compared
+//   holders  a sorted set of permits, scored by expiry time; a permit is "<token>|<number>|<label>"
+//   limit    a number. set_limit() appends '*': then this number overrides the limits that clients declare.
 //            Its key ends in :state. Version 0.1.0 keeps a hash there, so the two versions never hold permits together.
 //   waiting  exists for 10 seconds after a waiter was refused
 //   wake     a list; a waiter sleeps on it by BLPOP, and each element wakes one
 //   numbers  a bitmap of the numbers in use; only if the permits are numbered
 //   fence    as that of a mutex; only if the permits are numbered
 //   queue    with fairness: a sorted set of the waiting tokens by arrival
-//   seen     with fairness: a hash of when each of them last asked
+//   seen     with fairness: a hash from each waiting token to the time of its last attempt
 //
-// With fairness each waiter has its own wake list, which no script can declare. While a Cluster slot migrates, commands on it fail.
-// They use redis.pcall(), since the waiter retries within its waiter lease anyway.
+// With fairness each waiter has its own wake list, which is not in KEYS. Commands on that list fail while its hash slot migrates.
+// The scripts ignore these errors with redis.pcall(): the waiter retries within its waiter lease anyway.
 //
-// A release pushes as many wake-ups as permits, if somebody waits. Checked by model m7.
+// If a client waits, a release pushes one wake-up per permit. Checked by model m7.
 
 #include <utility>
 
@@ -26,7 +26,7 @@ namespace tranca::detail {
 namespace scripts {
 
 // KEYS holders, limit, waiting (if it waits)   ARGV the declared limit, ttl in ms, the permits
-// Reply: OK; or {free permits, ms until the first lease ends (if it waits)}; or the limit, if another one is recorded
+// Reply: OK. If busy: {free permits, for a waiter also the ms until the first lease ends}. If the limits differ: the recorded one
 inline constexpr script acquire_permits{R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -36,7 +36,7 @@ if recorded ~= ARGV[1] then
     limit = tonumber(string.match(recorded, '^(%d+)%*$'))
     if not limit then return tonumber(recorded) end
     redis.call('PEXPIRE', KEYS[2], '86400000')
-  else  -- none, or an error: the hash of version 0.1.0 is replaced once that version has no holders
+  else  -- no key, or GET failed. Replace a hash of version 0.1.0 only if there are no holders.
     if recorded and (not string.find(recorded.err, 'WRONGTYPE') or redis.call('EXISTS', KEYS[1]) == 1) then return recorded end
     redis.call('SET', KEYS[2], limit, 'PX', ARGV[2] + 900000)
   end
@@ -57,11 +57,11 @@ if used == 0 or redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call(
 return 'OK'
 )lua"};
 
-// Also gives each permit a number below the limit that no other holder has, and each grant a fence. With the last two keys, waiters are
+// Like acquire_permits, but each permit gets a unique number and each grant a fence. If `queue` and `seen` are given, waiters are
 // served in the order of their arrival. A waiter that has not asked within its waiter lease is removed from the queue.
 // KEYS holders, limit, waiting, numbers, fence, queue, seen
 // ARGV the declared limit, ttl in ms, token, label, how many, '1' if it waits, waiter lease in ms, prefix of the wake lists
-// Reply: {the id that is its fence, number...}; or as above; if another waiter is first, the ms until its waiter lease ends
+// Reply: {fence as a stream id, number...}, or a refusal as above. Behind another waiter, the ms are the rest of its waiter lease.
 inline constexpr script acquire_numbered{R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -71,7 +71,7 @@ if recorded ~= ARGV[1] then
     limit = tonumber(string.match(recorded, '^(%d+)%*$'))
     if not limit then return tonumber(recorded) end
     redis.call('PEXPIRE', KEYS[2], '86400000')
-  else  -- none, or an error: the hash of version 0.1.0 is replaced once that version has no holders
+  else  -- no key, or GET failed. Replace a hash of version 0.1.0 only if there are no holders.
     if recorded and (not string.find(recorded.err, 'WRONGTYPE') or redis.call('EXISTS', KEYS[1]) == 1) then return recorded end
     redis.call('SET', KEYS[2], limit, 'PX', ARGV[2] + 900000)
   end
@@ -91,7 +91,7 @@ local token, queue, seen = ARGV[3], KEYS[6], KEYS[7]
 local ahead, left = queue and redis.call('ZRANGE', queue, '0', '0')[1]
 while ahead and ahead ~= token do
   left = (redis.call('HGET', seen, ahead) or 0) + ARGV[7] - now
-  if left > 0 and left <= tonumber(ARGV[7]) then break end  -- larger: the clock was set back; a waiter that is alive asks again
+  if left > 0 and left <= tonumber(ARGV[7]) then break end  -- more time left means that the clock was set back; a live waiter retries
   redis.call('ZREM', queue, ahead)
   redis.call('HDEL', seen, ahead)
   ahead = redis.call('ZRANGE', queue, '0', '0')[1]
@@ -150,7 +150,7 @@ for i = 2, #ARGV do
   local expires_at = redis.call('ZSCORE', KEYS[1], ARGV[i])
   if not expires_at or tonumber(expires_at) < now then return 0 end
 end
--- PEXPIRE first: without memory, Redis refuses a script that begins with ZADD.
+-- PEXPIRE first: when out of memory, Redis refuses a script whose first write is ZADD.
 for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], math.max(redis.call('PTTL', KEYS[i]), ARGV[1] + 900000)) end
 for i = 2, #ARGV do redis.call('ZADD', KEYS[1], now + ARGV[1], ARGV[i]) end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[1]) then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end
@@ -180,7 +180,7 @@ return released
 )lua"};
 
 // Also run by a waiter that gives up: it passes on a wake-up that it may have received.
-// KEYS holders, waiting, wake, numbers (if numbered)   ARGV the permits; or a token, whose permits are looked for
+// KEYS holders, waiting, wake, numbers (if numbered)   ARGV the permits, or a token to release all its permits
 // Reply: 1 released, 0 they were gone
 inline constexpr script release_permits{R"lua(
 local permits = ARGV
@@ -189,7 +189,7 @@ if #ARGV == 1 and #ARGV[1] == 32 then
   for _, permit in ipairs(redis.call('ZRANGE', KEYS[1], '0', '-1')) do
     if string.sub(permit, 1, 32) == ARGV[1] then permits[#permits + 1] = permit end
   end
-  if #permits == 0 then permits = ARGV end  -- removes nothing, but needs the same right
+  if #permits == 0 then permits = ARGV end  -- ZREM then removes nothing, but Redis still checks its ACL right
 end
 local released = 0
 for i = 1, #permits do

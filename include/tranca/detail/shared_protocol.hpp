@@ -2,11 +2,11 @@
 
 // The scripts of a readers/writer lock. Time is the server's, in milliseconds.
 //
-//   holders  a sorted set by the end of each lease: "<token>|r|<label>" for a reader, "<token>|w|<label>" for the writer
-//   writers  a sorted set of reservations by their end: "<token>" of a waiting writer, "u<token>" of a reader that waits to upgrade
+//   holders  a sorted set, scored by expiry time: "<token>|r|<label>" for a reader, "<token>|w|<label>" for the writer
+//   writers  a sorted set of reservations, scored by expiry time: "<token>" for a waiting writer, "u<token>" for a waiting upgrade
 //   readers  exists for 10 seconds after a waiting reader was refused
 //   fence    the last writer's fencing number; the readers after it share the next one
-//   wake     three lists on which they sleep: writers, readers, and the reader that waits to upgrade
+//   wake     three lists for BLPOP: one for writers, one for readers, one for the reader that waits to upgrade
 //
 // A reservation keeps new readers out. It lasts for 5 seconds, and a waiter renews it by asking again at least every 3 seconds.
 // A reservation that ends more than 5 seconds from now is ignored: the clock was set back. A live waiter renews it.
@@ -18,7 +18,7 @@ namespace tranca::detail {
 namespace scripts {
 
 // KEYS holders, writers, readers, fence, wake of readers
-// ARGV token, label, ttl in ms, 'r' or 'w', '0' one attempt, '1' it waits, '2' it waits and has slept
+// ARGV token, label, ttl in ms, mode ('r' or 'w'), waits ('0' single attempt, '1' waiter, '2' waiter that has slept)
 // Reply: its fence as text, or how many ms are left until the first blocking lease ends
 inline constexpr script acquire_shared{R"lua(
 local holders, writers, readers, fence, wake_readers = unpack(KEYS)
@@ -69,7 +69,7 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 for i = 2, 3 do
   if (tonumber(redis.call('ZSCORE', holders, ARGV[i])) or 0) >= now then
-    redis.call('PEXPIRE', fence, ttl + 900000)  -- first: a server without memory refuses to begin with ZADD
+    redis.call('PEXPIRE', fence, ttl + 900000)  -- before ZADD, which Redis refuses as a first write when out of memory
     redis.call('ZADD', holders, now + ttl, ARGV[i])
     if redis.call('PTTL', holders) < ttl then redis.call('PEXPIRE', holders, ttl) end
     return 1
@@ -103,8 +103,8 @@ return released
 
 // Makes the only reader the writer.
 // KEYS holders, writers, fence   ARGV token, label, '1' to wait
-// Reply: its fence as text; or how many ms are left until the first other lease ends; or 0: another reader waits to upgrade; or -1: it
-// holds nothing
+// Reply: the fence as text. If other readers hold the lock: the ms until the first of their leases ends.
+//        0: another reader waits to upgrade. -1: the token holds nothing.
 inline constexpr script upgrade_shared{R"lua(
 local holders, writers, fence = unpack(KEYS)
 local token, label, waits = unpack(ARGV)
@@ -119,7 +119,7 @@ for _, reservation in ipairs(redis.call('ZRANGEBYSCORE', writers, now, now + 500
   if string.sub(reservation, 1, 1) == 'u' and reservation ~= 'u' .. token then return 0 end
 end
 local first_two = redis.call('ZRANGE', holders, '0', '1', 'WITHSCORES')
-if #first_two > 2 then  -- it is not the only one
+if #first_two > 2 then  -- there are other readers
   if waits == '1' then
     redis.call('ZADD', writers, now + 5000, 'u' .. token)
     redis.call('PEXPIRE', writers, '5000')
@@ -134,7 +134,7 @@ redis.call('SET', fence, string.format('%.0f', last), 'PX', ends - now + 900000)
 return string.format('%.0f', last)
 )lua"};
 
-// Makes the writer a reader. Also run to take back an upgrade, and by a reader that no longer waits for one.
+// Makes the writer a reader. Also undoes an upgrade, or withdraws the reservation of a reader that gives up its upgrade.
 // KEYS holders, writers, readers, fence, wake of readers   ARGV token, label   Reply: its fence as text, or -1: it holds nothing
 inline constexpr script downgrade_shared{R"lua(
 local holders, writers, readers, fence, wake_readers = unpack(KEYS)

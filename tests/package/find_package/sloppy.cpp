@@ -1,4 +1,4 @@
-// A guest's own file that would not pass our warnings, and must not have to.
+// A user's file that fails with our warning flags: they must not leak into the user's project.
 int sloppy(int count, double unused) {
     unsigned char small = count;
     int shadow = small;
