@@ -44,7 +44,7 @@ endfunction()
 
 # What every test includes, compiled once.
 add_library(tranca_test_headers OBJECT headers.cpp)
-target_link_libraries(tranca_test_headers PRIVATE tranca::tranca GTest::gmock GTest::gtest)
+target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt GTest::gmock GTest::gtest)
 tranca_warnings(tranca_test_headers)
 tranca_test_flags(tranca_test_headers)
 target_include_directories(tranca_test_headers PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
@@ -57,7 +57,7 @@ function(tranca_add_test name)
   endif()
 
   add_executable(${name} ${arg_UNPARSED_ARGUMENTS})
-  target_link_libraries(${name} PRIVATE tranca::tranca)
+  target_link_libraries(${name} PRIVATE tranca::tranca fmt::fmt)
   if(TARGET tranca_test_support)
     target_link_libraries(${name} PRIVATE tranca_test_support)
   endif()

@@ -84,7 +84,7 @@ public:
     /// How many replicas acknowledged the grant. For a quorum_mutex: how many servers granted it. No I/O.
     [[nodiscard]] std::int64_t replicas() const noexcept;
 
-    /// Starts the lease anew. False: it is lost for good. Throws error if Redis cannot be asked; the lease then runs on as it was.
+    /// Starts the lease anew. False: it is lost for good. Throws error if Redis is unavailable; the lease then runs on as it was.
     /// One round trip.
     bool extend();
 
@@ -95,7 +95,7 @@ public:
     void abandon() noexcept;
 
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
-    /// Reports a loss if the lock is gone. Throws error if Redis cannot be asked, or if the lock has no ttl. Up to two round trips.
+    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. Up to two round trips.
     void release_after(milliseconds time);
 
     /// For the library.
@@ -127,10 +127,10 @@ public:
 
     /// Waits for as long as it takes. Throws errc::stopped on a stop request (the other forms return an empty guard then). Throws error
     /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply within a few command time
-    /// limits.
+    /// limits. After main() has returned it throws a second late, so that a detached thread does not abort the process.
     [[nodiscard]] guard acquire(std::stop_token stop = {}) const;
 
-    /// One attempt. Throws error if Redis cannot be asked.
+    /// One attempt. Throws error if Redis is unavailable.
     [[nodiscard]] guard try_acquire() const;
 
     /// Waits for as long as `wait`, rounded up to milliseconds; zero: one attempt. Throws errc::invalid_argument if it is negative.

@@ -53,7 +53,7 @@ public:
     /// Waits for as long as `wait`; zero or less: one attempt.
     template <class Rep, class Period>
     [[nodiscard]] bool try_lock_for(std::chrono::duration<Rep, Period> wait) {
-        return try_until(exclusive_, std::chrono::steady_clock::now(), wait, mode::exclusive);
+        return try_for(exclusive_, ceil_milliseconds(wait), mode::exclusive);
     }
 
     /// Waits until a point in time of any clock.
@@ -74,7 +74,7 @@ public:
     /// See try_lock_for().
     template <class Rep, class Period>
     [[nodiscard]] bool try_lock_shared_for(std::chrono::duration<Rep, Period> wait) {
-        return try_until(shared_.value(), std::chrono::steady_clock::now(), wait, mode::shared);
+        return try_for(shared_.value(), ceil_milliseconds(wait), mode::shared);
     }
 
     /// See try_lock_until().
@@ -105,35 +105,23 @@ private:
 
     bool keep(guard held, mode how);
     void release(mode how) noexcept;
-    [[nodiscard]] const holder* mine() const noexcept;
 
-    template <class Rep, class Period>
-    [[nodiscard]] bool try_until(const acquirable& side, clock::time_point start,
-                                 std::chrono::duration<Rep, Period> wait, mode how) {
-        const auto rounded = ceil_milliseconds(wait);
-        return keep(side.try_acquire_until(rounded > milliseconds::zero() ? deadline_after(rounded, start)
-                                                                          : clock::time_point::min()),
-                    how);
+    [[nodiscard]] bool try_for(const acquirable& side, milliseconds wait, mode how) {
+        return keep(wait > milliseconds::zero() ? side.try_acquire_for(wait) : side.try_acquire(), how);
     }
     template <class Clock, class Duration>
     [[nodiscard]] bool try_until(const acquirable& side, std::chrono::time_point<Clock, Duration> deadline, mode how) {
-        if constexpr (std::same_as<Clock, clock>) {
-            return keep(side.try_acquire_until(std::chrono::ceil<clock::duration>(deadline)), how);
-        } else {
-            for (;;) {  // that clock may run slower than ours, or be set back
-                // As long double, which holds every count of nanoseconds, so that no difference can overflow.
-                using wide = std::chrono::duration<long double, std::nano>;
-                const auto left = wide{deadline.time_since_epoch()} - wide{Clock::now().time_since_epoch()};
-                if (try_until(side, clock::now(), left, how)) return true;
-                if (Clock::now() >= deadline) return false;
-            }
-        }
+        using wide = std::chrono::duration<long double, std::nano>;  // so that no difference can overflow
+        const auto left = [&] { return wide{deadline.time_since_epoch()} - wide{Clock::now().time_since_epoch()}; };
+        while (!try_for(side, ceil_milliseconds(left()), how))  // that clock may run slower than ours, or be set back
+            if (left() <= wide::zero()) return false;
+        return true;
     }
 
     acquirable exclusive_;
     std::optional<acquirable> shared_;
-    mutable std::mutex mutex_;  // guards the next two
-    std::vector<holder> holders_;
+    mutable std::mutex mutex_;     // guards the next two
+    std::vector<holder> holders_;  // the latest first
     std::optional<release_result> last_release_;
 };
 

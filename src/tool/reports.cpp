@@ -152,7 +152,7 @@ int break_lock(client& redis, const report_options& options) {
     }
     const auto& holder = *std::ranges::find_if(found.holders, matches);
     if (!options.skips_question && ::isatty(STDIN_FILENO) != 1) {
-        std::cerr << "tranca: nobody can be asked here whether to take " << found.name << " away; use --yes\n";
+        std::cerr << "tranca: no terminal to confirm the release of " << found.name << "; use --yes\n";
         return usage;
     }
     if (!options.skips_question) {

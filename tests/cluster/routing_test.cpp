@@ -129,7 +129,7 @@ TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
 }
 
 /// Serves all slots, and replies `word` to everything else.
-class ClusterNonsense : public ::testing::Test {
+class ClusterBadReplies : public ::testing::Test {
 protected:
     void reply_with(const std::string& word, std::uint16_t owner) {
         const auto map = "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$9\r\n127.0.0.1\r\n:" + std::to_string(owner) + "\r\n";
@@ -149,7 +149,7 @@ protected:
     const std::string url = "redis-cluster://127.0.0.1:" + std::to_string(port);
 };
 
-TEST_F(ClusterNonsense, RedirectLoopsAndInvalidRepliesFail) {
+TEST_F(ClusterBadReplies, RedirectLoopsAndInvalidRepliesFail) {
     for (const std::string word : {"MOVED", "ASK"}) {
         reply_with("-" + word + " 15495 127.0.0.1:" + std::to_string(port) + "\r\n", port);
         EXPECT_EQ(gets(), 1u + 5u) << word << " in a circle";
@@ -166,7 +166,7 @@ TEST_F(ClusterNonsense, RedirectLoopsAndInvalidRepliesFail) {
     }
 }
 
-TEST_F(ClusterNonsense, SlotMapRequestsAreRateLimited) {
+TEST_F(ClusterBadReplies, SlotMapRequestsAreRateLimited) {
     reply_with("", free_port());  // its map leads nowhere
     client redis{url};
     const stopwatch since;

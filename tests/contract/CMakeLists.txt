@@ -1,6 +1,6 @@
 # One suite, run over every primitive: models.hpp says what they are.
 add_library(contract_models OBJECT models.cpp)
-target_link_libraries(contract_models PRIVATE tranca::tranca tranca_test_support)
+target_link_libraries(contract_models PRIVATE tranca::tranca tranca_test_support fmt::fmt)
 tranca_warnings(contract_models)
 tranca_test_flags(contract_models)
 target_precompile_headers(contract_models REUSE_FROM tranca_test_headers)

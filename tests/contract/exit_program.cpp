@@ -28,13 +28,9 @@ void use_from_another_thread(std::string_view name) {
     static std::atomic<bool> has_begun{false};
     static const tranca::mutex shared{redis(nullptr), name};
     std::thread{[] {
-        try {
-            for (;;) {
-                has_begun = true;
-                const auto mine = shared.acquire();
-            }
-        } catch (const tranca::error&) {
-            // The client is destroyed.
+        for (;;) {  // does not catch errc::stopped
+            has_begun = true;
+            const auto mine = shared.acquire();
         }
     }}.detach();
     while (!has_begun)
@@ -46,6 +42,7 @@ void use_from_another_thread(std::string_view name) {
 
 int main(int argc, char** argv) {
     if (argc != 3) return 2;
+    std::atexit([] { std::this_thread::sleep_for(std::chrono::milliseconds{20}); });  // after the client's end
     auto& where = redis(argv[1]);
     held() = tranca::ladder::px_lock{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
     if (held().lost().stop_requested()) return 3;  // starts the timer thread, which must not block the exit

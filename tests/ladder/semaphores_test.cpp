@@ -94,7 +94,7 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     }
 }
 
-class Entrance : public ladder_fixture {
+class HelperLock : public ladder_fixture {
 protected:
     /// Another client stands in the entrance for a minute.
     void block() { raw.set("lock:thing", "another", 60s); }
@@ -104,7 +104,7 @@ protected:
     }
 };
 
-TEST_F(Entrance, HasATtlAndIsReleasedAfterAnyOutcome) {
+TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const auto held = guarded_semaphore{through, "thing", 1}.acquire();
@@ -117,7 +117,7 @@ TEST_F(Entrance, HasATtlAndIsReleasedAfterAnyOutcome) {
     EXPECT_EQ(raw.exists("lock:thing"), 0);
 }
 
-TEST_F(Entrance, WaitEndsByTimeoutDeadlineOrStopRequest) {
+TEST_F(HelperLock, WaitEndsByTimeoutDeadlineOrStopRequest) {
     block();
     const stopwatch since_start;
     EXPECT_TRUE(wait_for(50ms).try_acquire().busy());
@@ -137,7 +137,7 @@ TEST_F(Entrance, WaitEndsByTimeoutDeadlineOrStopRequest) {
 }
 
 // Releasing the entrance takes time off the lease of the permit. A guard with no time left is never handed out.
-TEST_F(Entrance, SlowReleaseFailsTheAcquire) {
+TEST_F(HelperLock, SlowReleaseFailsTheAcquire) {
     tcp_proxy proxy{server.tcp()};
     const client slow{proxy.url()};
     { const auto connected = guarded_semaphore{slow, "thing", 1}.acquire(); }

@@ -131,5 +131,27 @@ TEST_F(LockState, ShowsNeitherHelperKeysNorNumbersOfPlainPermits) {
     EXPECT_THAT(found[1].holders.at(0).numbers, IsEmpty());
 }
 
+TEST_F(LockState, LockThatCannotBeReadIsNotShownAsFree) {
+    raw.must({"ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-get"});
+    const client blind{server.url_as("blind", "secret")};
+    const auto held = lock_with().acquire();
+    EXPECT_TRUE(fails_with(errc::no_permission, lock_key, [&] { return inspect(blind, lock_key); }));
+    EXPECT_TRUE(fails_with(errc::no_permission, lock_key, [&] { return find_locks(blind); }));
+}
+
+// If they expired, the next holder would get a number that is in use, or a fence that outdates a reader.
+TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
+    const auto use_briefly = [&] {
+        EXPECT_TRUE(semaphore(redis, "a", 2, {.numbered = true}).acquire());
+        EXPECT_TRUE(shared_mutex(redis, "b").shared().acquire().extend());
+    };
+    use_briefly();
+    const auto permit = semaphore{redis, "a", 2, {.lease = {.ttl = 2h}, .numbered = true}}.acquire();
+    const auto reader = shared_mutex{redis, "b", {.lease = {.ttl = 2h}}}.shared().acquire();
+    use_briefly();
+    EXPECT_GT(milliseconds{raw.pttl("{semaphore:a}:numbers")}, 2h);
+    EXPECT_GT(milliseconds{raw.pttl("{lock:b}:fence")}, 2h);
+}
+
 }  // namespace
 }  // namespace tranca::testing

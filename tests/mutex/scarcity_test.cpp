@@ -93,7 +93,7 @@ private:
     std::vector<int> taken_;
 };
 
-class Scarcity : public mutex_fixture {
+class ResourceLimits : public mutex_fixture {
 protected:
     /// For longer than its lease would last without a renewal.
     [[nodiscard]] static bool is_renewed(const guard& held) {
@@ -108,7 +108,7 @@ protected:
     }
 };
 
-TEST_F(Scarcity, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
+TEST_F(ResourceLimits, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
     const auto held = lock_with(lasting(1s)).acquire();
     {
         const no_descriptors none;
@@ -121,7 +121,7 @@ TEST_F(Scarcity, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
     EXPECT_EQ(redis.command("PING").text(), "PONG");
 }
 
-TEST_F(Scarcity, AcquireReplacesABrokenRenewalConnection) {
+TEST_F(ResourceLimits, AcquireReplacesABrokenRenewalConnection) {
     static_cast<void>(lock_with(lasting(60s)).acquire());
     kill_connections(server);
     EXPECT_TRUE(eventually(10s, [&] {
@@ -131,7 +131,7 @@ TEST_F(Scarcity, AcquireReplacesABrokenRenewalConnection) {
     }));
 }
 
-TEST_F(Scarcity, NothingIsAcquiredWithoutAThreadToRenewIt) {
+TEST_F(ResourceLimits, NothingIsAcquiredWithoutAThreadToRenewIt) {
     {
         const scarce no_threads{refuses_threads, true};
         EXPECT_TRUE(lock_with(lasting(10s, 0ms)).try_acquire()) << "it needs no renewal";
@@ -141,7 +141,7 @@ TEST_F(Scarcity, NothingIsAcquiredWithoutAThreadToRenewIt) {
     EXPECT_TRUE(lock_with().acquire());
 }
 
-TEST_F(Scarcity, NothingIsAcquiredWithoutADescriptorForTheThreadThatRenewsIt) {
+TEST_F(ResourceLimits, NothingIsAcquiredWithoutADescriptorForTheThreadThatRenewsIt) {
     redis.command("PING");  // leaves an idle connection
     {
         const no_descriptors none;
@@ -150,13 +150,13 @@ TEST_F(Scarcity, NothingIsAcquiredWithoutADescriptorForTheThreadThatRenewsIt) {
     EXPECT_EQ(raw.exists(lock_key), 0);
 }
 
-TEST_F(Scarcity, AnAsynchronousAcquireWithoutADescriptorFailsWithAReason) {
+TEST_F(ResourceLimits, AnAsynchronousAcquireWithoutADescriptorFailsWithAReason) {
     const no_descriptors none;
     EXPECT_TRUE(fails_with(errc::no_resources,
                            [&] { async::acquire(lock_with(), 5s, async::executor{}, async::completion{}); }));
 }
 
-TEST_F(Scarcity, WithoutMemoryLostWorksAndReleaseIsUnknown) {
+TEST_F(ResourceLimits, WithoutMemoryLostWorksAndReleaseIsUnknown) {
     auto held = lock_with(lasting(60s)).acquire();
     const auto not_renewed = mutex{redis, "other", lasting(60s, 0ms)}.acquire();
     auto result = release_result::released;
@@ -170,14 +170,14 @@ TEST_F(Scarcity, WithoutMemoryLostWorksAndReleaseIsUnknown) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(Scarcity, GuardDestructorNeedsNoMemory) {
+TEST_F(ResourceLimits, GuardDestructorNeedsNoMemory) {
     std::optional<guard> held{lock_with(lasting(100ms, 0ms)).acquire()};
     std::this_thread::sleep_for(200ms);  // the lease is over
     const scarce no_memory{percent_refused_here, 100};
     held.reset();
 }
 
-TEST_F(Scarcity, AsynchronousAcquisitionsCompleteWhenAllocationsFailNowAndThen) {
+TEST_F(ResourceLimits, AsynchronousAcquisitionsCompleteWhenAllocationsFailNowAndThen) {
     constexpr int count = 500;
     std::atomic<int> completions{0};
     const async::executor at_once = [](const std::function<void()>& what) { what(); };
@@ -188,7 +188,7 @@ TEST_F(Scarcity, AsynchronousAcquisitionsCompleteWhenAllocationsFailNowAndThen) 
     EXPECT_TRUE(eventually(20s, [&] { return completions == count; })) << completions;
 }
 
-TEST_F(Scarcity, RenewalGoesOnAfterTheMemoryHadRunOut) {
+TEST_F(ResourceLimits, RenewalGoesOnAfterTheMemoryHadRunOut) {
     const auto all = acquire_many(20, lasting(1500ms));
     const auto brief = lock_with(lasting(150ms)).acquire();  // lost while there is none
     const std::stop_callback on_loss{brief.lost(), [] {}};
@@ -200,7 +200,7 @@ TEST_F(Scarcity, RenewalGoesOnAfterTheMemoryHadRunOut) {
         3s, [&] { return std::ranges::all_of(all, [](const guard& each) { return static_cast<bool>(each); }); }));
 }
 
-TEST_F(Scarcity, BackgroundThreadsSurviveAllocationsThatFailNowAndThen) {
+TEST_F(ResourceLimits, BackgroundThreadsSurviveAllocationsThatFailNowAndThen) {
     const auto all = acquire_many(20, lasting(300ms));
     for (const auto& each : all)
         static_cast<void>(each.lost());
@@ -211,7 +211,7 @@ TEST_F(Scarcity, BackgroundThreadsSurviveAllocationsThatFailNowAndThen) {
     EXPECT_TRUE(is_renewed(lock_with(lasting(1s)).acquire()));
 }
 
-TEST_F(Scarcity, ManyLossesAtOnceStartFewThreads) {
+TEST_F(ResourceLimits, ManyLossesAtOnceStartFewThreads) {
     constexpr int count = 500;
     std::atomic<int> reported{0};
     const client own{server.url(), {.on_event = [&](const event&) {
@@ -233,7 +233,7 @@ TEST_F(Scarcity, ManyLossesAtOnceStartFewThreads) {
         each.abandon();
 }
 
-TEST_F(Scarcity, AcquireWithOneFailedAllocationLeavesNoLock) {
+TEST_F(ResourceLimits, AcquireWithOneFailedAllocationLeavesNoLock) {
     for (int i = 1; i < 40; ++i) {
         const mutex lock{redis, std::to_string(i), lasting(60s)};
         lock.acquire().release();

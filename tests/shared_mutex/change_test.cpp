@@ -4,12 +4,12 @@
 namespace tranca::testing {
 namespace {
 
-class Change : public shared_fixture {
+class ModeChange : public shared_fixture {
 protected:
     [[nodiscard]] lock_mode mode() { return lock.holders().at(0).mode; }
 };
 
-TEST_F(Change, IsOneRoundTripAndKeepsTheLease) {
+TEST_F(ModeChange, IsOneRoundTripAndKeepsTheLease) {
     auto held = readers.acquire();
     ASSERT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);  // the account's rights are known
     const auto lost = held.lost();
@@ -25,7 +25,7 @@ TEST_F(Change, IsOneRoundTripAndKeepsTheLease) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(Change, IsRefusedForTheGuardOfAnotherLock) {
+TEST_F(ModeChange, IsRefusedForTheGuardOfAnotherLock) {
     const client second{server.url()};
     std::vector<guard> others;
     others.push_back(shared_mutex{redis, "other"}.shared().acquire());
@@ -41,7 +41,7 @@ TEST_F(Change, IsRefusedForTheGuardOfAnotherLock) {
     EXPECT_EQ(lock.try_upgrade(empty), upgrade_result::lost);
 }
 
-TEST_F(Change, DowngradeLetsNoReaderPassAWaitingWriter) {
+TEST_F(ModeChange, DowngradeLetsNoReaderPassAWaitingWriter) {
     auto held = lock.acquire();
     auto writer = wait_for(another());
     ASSERT_TRUE(asleep(1));
@@ -51,7 +51,7 @@ TEST_F(Change, DowngradeLetsNoReaderPassAWaitingWriter) {
     EXPECT_TRUE(writer.is_done(soon));
 }
 
-TEST_F(Change, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
+TEST_F(ModeChange, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
     auto held = readers.acquire();
     auto second = readers.acquire();
     auto third = readers.acquire();
@@ -71,7 +71,7 @@ TEST_F(Change, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
 }
 
 // Two that waited for each other to leave would wait for ever.
-TEST_F(Change, SecondUpgradeIsRefusedAtOnce) {
+TEST_F(ModeChange, SecondUpgradeIsRefusedAtOnce) {
     auto first = readers.acquire();
     auto second = readers.acquire();
     auto upgrade = wait_to_upgrade(lock, first);
@@ -85,7 +85,7 @@ TEST_F(Change, SecondUpgradeIsRefusedAtOnce) {
     EXPECT_EQ(upgrade.result(), upgrade_result::upgraded);
 }
 
-TEST_F(Change, UpgradeSucceedsOnceADeadReaderExpires) {
+TEST_F(ModeChange, UpgradeSucceedsOnceADeadReaderExpires) {
     auto held = readers.acquire();
     lock_for(400ms).shared().acquire().abandon();
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::busy);
@@ -94,7 +94,7 @@ TEST_F(Change, UpgradeSucceedsOnceADeadReaderExpires) {
     EXPECT_LT(since_then.elapsed(), soon);
 }
 
-TEST_F(Change, EndsWithItsClient) {
+TEST_F(ModeChange, EndsWithItsClient) {
     const auto other = readers.acquire();
     auto own = std::make_unique<client>(server.url());
     const shared_mutex its{*own, "thing", lasting(60s)};
@@ -107,7 +107,7 @@ TEST_F(Change, EndsWithItsClient) {
     EXPECT_TRUE(held);
 }
 
-TEST_F(Change, IsRenewedBeforeAndAfter) {
+TEST_F(ModeChange, IsRenewedBeforeAndAfter) {
     const shared_mutex renewed{redis, "thing", {.lease = {.ttl = 1500ms}}};
     auto held = renewed.shared().acquire();
     auto other = readers.acquire();
@@ -120,7 +120,7 @@ TEST_F(Change, IsRenewedBeforeAndAfter) {
 }
 
 // The call that finds the loss returns only after the listeners have run.
-TEST_F(Change, OfALostLeaseReportsTheLossAndMayDestroyTheGuard) {
+TEST_F(ModeChange, OfALostLeaseReportsTheLossAndMayDestroyTheGuard) {
     for (const bool upgrades : {true, false}) {
         auto held = std::make_unique<guard>(upgrades ? readers.acquire() : lock.acquire());
         const auto lost = held->lost();
@@ -134,7 +134,7 @@ TEST_F(Change, OfALostLeaseReportsTheLossAndMayDestroyTheGuard) {
     }
 }
 
-TEST_F(Change, EndsWithTheReadersOwnLease) {
+TEST_F(ModeChange, EndsWithTheReadersOwnLease) {
     const auto other = readers.acquire();
     auto held = lock_for(400ms).shared().acquire();
     const stopwatch since_then;
@@ -144,7 +144,7 @@ TEST_F(Change, EndsWithTheReadersOwnLease) {
 }
 
 // A full server refuses what needs memory; a writer must still be able to let readers in.
-TEST_F(Change, DowngradeWorksDuringOom) {
+TEST_F(ModeChange, DowngradeWorksDuringOom) {
     auto held = lock.acquire();
     {
         const auto full = out_of_memory(server);
@@ -153,7 +153,7 @@ TEST_F(Change, DowngradeWorksDuringOom) {
     EXPECT_TRUE(readers.try_acquire());
 }
 
-TEST_F(Change, NeedsNoMoreRightsThanTheReadmeSays) {
+TEST_F(ModeChange, NeedsNoMoreRightsThanTheReadmeSays) {
     std::istringstream words{
         "~lock:* ~{lock:* +eval +evalsha "
         "+time +get +set +exists +pexpire +pttl +llen +lpush +blpop +zadd +zcount +zrange "
@@ -175,7 +175,7 @@ TEST_F(Change, NeedsNoMoreRightsThanTheReadmeSays) {
 }
 
 // Changes through a connection that loses replies, or delivers requests late.
-class UnconfirmedChange : public Change {
+class UnconfirmedChange : public ModeChange {
 protected:
     void SetUp() override {
         ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);  // the scripts and the rights are known

@@ -119,6 +119,7 @@ private:
     [[nodiscard]] std::vector<submission> take_waiting_until(clock::time_point when);
     void receive(std::vector<submission>& to_requeue);
     void expire(clock::time_point now, std::vector<submission>& to_requeue);
+    void serve_waiting(clock::time_point now, std::vector<submission>& to_requeue);
     void connect(clock::time_point now);
     void end_connecting(clock::time_point now);
     [[nodiscard]] bool has_room() const noexcept;

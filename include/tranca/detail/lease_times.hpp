@@ -48,6 +48,9 @@ public:
         return endless_ ? clock::time_point::max() : now + ttl_ + precision + drift();
     }
 
+    /// Equal for equal settings.
+    [[nodiscard]] std::string as_text() const;
+
     /// The error for a grant whose reply came after safe_until().
     [[nodiscard]] error late_grant(clock::duration took) const;
 

@@ -27,6 +27,7 @@ enum class attempt {
 struct grant {
     std::uint64_t fence = 0;              ///< 0: none.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
+    bool is_lease_gone = false;           ///< Why an upgrade got no fence. False: another reader waits to upgrade.
 };
 
 /// Another owner has the lock, or all permits are taken.

@@ -137,7 +137,7 @@ for i = 1, count do
   reply[i + 1] = number
 end
 if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-redis.call('PEXPIRE', KEYS[4], ARGV[2] + 900000)
+redis.call('PEXPIRE', KEYS[4], redis.call('PTTL', KEYS[1]) + 900000)
 redis.call('PEXPIRE', KEYS[5], '900000')
 return reply
 )lua"};

@@ -46,7 +46,7 @@ local last = redis.call('GET', fence)
 if mode == 'w' or not last then
   last = string.format('%.0f', math.max((last or 0) + 2, (now - 1325376000000) * 4096))  -- ms since 2012, as for a mutex
   redis.call('SET', fence, last, 'PX', ttl + 900000)
-end
+elseif redis.call('PTTL', fence) < tonumber(ttl) then redis.call('PEXPIRE', fence, ttl + 900000) end
 redis.call('ZADD', holders, now + ttl, token .. '|' .. mode .. '|' .. label)
 if not first[1] or redis.call('PTTL', holders) < tonumber(ttl) then redis.call('PEXPIRE', holders, ttl) end
 if mode == 'w' then
@@ -69,7 +69,7 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 for i = 2, 3 do
   if (tonumber(redis.call('ZSCORE', holders, ARGV[i])) or 0) >= now then
-    redis.call('PEXPIRE', fence, ttl + 900000)  -- before ZADD, which Redis refuses as a first write when out of memory
+    redis.call('PEXPIRE', fence, math.max(redis.call('PTTL', fence), ttl + 900000))  -- before ZADD, which Redis refuses as a first write when out of memory
     redis.call('ZADD', holders, now + ttl, ARGV[i])
     if redis.call('PTTL', holders) < ttl then redis.call('PEXPIRE', holders, ttl) end
     return 1
@@ -168,12 +168,10 @@ return string.format('%.0f', (redis.call('GET', fence) or (now - 1325376000000) 
 }
 
 /// The commands of a writer, a reader, or an upgrade. An upgrade uses the token of the reader's lease.
+/// An upgrade that cannot succeed ends with a grant without a fence.
 class shared_protocol final : public protocol {
 public:
     enum class roles { writer, reader, upgrade };
-
-    /// A failed upgrade has its reason in grant::permits[0]. 0: another reader waits to upgrade; -1: the lease has ended.
-    static constexpr std::int64_t another_upgrades = 0;
 
     shared_protocol(key name, milliseconds ttl, std::string label, roles role)
         : protocol(kinds::shared, std::move(name)), ttl_(ttl), label_(std::move(label)), role_(role) {}
@@ -190,9 +188,7 @@ public:
     acquire_result read(std::span<const reply> replies) const override {
         const auto& received = replies.front();
         if (const auto fence = fence_in(received)) return grant{.fence = *fence};
-        // Waiting cannot help this upgrade. A grant without a fence ends the acquisition, and its permit says why.
-        const bool can_never_upgrade = role_ == roles::upgrade && received.integer() <= 0;
-        if (can_never_upgrade) return grant{.permits = {received.integer()}};
+        if (role_ == roles::upgrade && received.integer() <= 0) return grant{.is_lease_gone = received.integer() < 0};
         return refusal{.retry_after = milliseconds{received.integer()}};
     }
 

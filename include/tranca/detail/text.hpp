@@ -4,13 +4,18 @@
 
 #include <algorithm>
 #include <charconv>
-#include <optional>
-#include <string_view>
-#include <system_error>
+
+#include <fmt/format.h>
 
 #include <tranca/client.hpp>
 
 namespace tranca::detail {
+
+/// Throws errc::invalid_argument with a formatted text.
+template <class... Values>
+[[noreturn]] void refuse_argument(fmt::format_string<Values...> text, Values&&... values) {
+    throw error(errc::invalid_argument, fmt::format(text, std::forward<Values>(values)...));
+}
 
 /// Removes and returns the text before the first character that is in `ends`; all of it if there is none.
 [[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {

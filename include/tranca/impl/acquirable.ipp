@@ -44,13 +44,17 @@ static void report_if_held_here(const detail::lock_context& lock) {
         lock.pool().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
-guard acquirable::acquire(std::stop_token stop) const {
+guard acquirable::acquire(std::stop_token stop) const try {
     const auto primitive = impl_;  // *this may be destroyed during the wait
     const auto& lock = primitive->context();
     report_if_held_here(lock);
-    auto held = try_acquire_until(clock::time_point::max(), std::move(stop));
+    auto held = try_acquire_until(clock::time_point::max(), stop);
     if (held.busy()) throw error(errc::stopped, "cannot acquire \"" + lock.name().printable() + "\"");
     return held;
+} catch (const error&) {
+    // exit() has destroyed a static client. A thread that does not catch the error would abort the process, so let that end first.
+    if (is_exiting && ::gettid() != ::getpid()) detail::interrupt{stop}.wait_until(deadline_after(milliseconds{1'000}));
+    throw;
 }
 
 guard acquirable::try_acquire() const { return try_acquire_until(clock::time_point::min()); }
@@ -139,46 +143,35 @@ bool lockable::try_lock() {
 bool lockable::keep(guard held, mode how) {
     if (held.busy()) return false;
     const std::lock_guard lock{mutex_};
-    holders_.push_back({std::this_thread::get_id(), how, std::move(held)});
+    holders_.insert(holders_.begin(), {std::this_thread::get_id(), how, std::move(held)});
     return true;
 }
 
 void lockable::release(mode how) noexcept {
-    guard held;
-    {
-        const std::lock_guard lock{mutex_};
-        const auto me = std::this_thread::get_id();
-        const auto found = std::find_if(holders_.rbegin(), holders_.rend(),
-                                        [&](const holder& one) { return one.thread == me && one.how == how; });
-        if (found == holders_.rend()) return;
-        held = std::move(found->held);
-        holders_.erase(std::next(found).base());
-    }
+    std::unique_lock lock{mutex_};
+    const auto is_meant = [&](const holder& one) { return one.thread == std::this_thread::get_id() && one.how == how; };
+    const auto found = std::ranges::find_if(holders_, is_meant);
+    if (found == holders_.end()) return;
+    const guard held = std::move(found->held);
+    holders_.erase(found);
+    lock.unlock();
     const auto result = held.lease()->release_if_held();
-    {
-        const std::lock_guard lock{mutex_};
-        last_release_ = result;
-    }
+    lock.lock();
+    last_release_ = result;
+    lock.unlock();
     pause_after_refusals();
-}
-
-const lockable::holder* lockable::mine() const noexcept {
-    const auto me = std::this_thread::get_id();
-    const auto found =
-        std::find_if(holders_.rbegin(), holders_.rend(), [&](const holder& one) { return one.thread == me; });
-    return found == holders_.rend() ? nullptr : &*found;
 }
 
 std::stop_token lockable::lost() const noexcept {
     const std::lock_guard lock{mutex_};
-    const auto* const found = mine();
-    return found == nullptr ? std::stop_token{} : found->held.lost();
+    const auto found = std::ranges::find(holders_, std::this_thread::get_id(), &holder::thread);
+    return found == holders_.end() ? std::stop_token{} : found->held.lost();
 }
 
 void lockable::require() const {
     const std::lock_guard lock{mutex_};
-    const auto* const found = mine();
-    if (found == nullptr || !found->held) throw lease_lost("a lock that was required is not held");
+    const auto found = std::ranges::find(holders_, std::this_thread::get_id(), &holder::thread);
+    if (found == holders_.end() || !found->held) throw lease_lost("a lock that was required is not held");
 }
 
 std::optional<release_result> lockable::last_release() const noexcept {

@@ -7,9 +7,6 @@ namespace tranca::async {
 
 namespace {
 
-using detail::io_caller;
-using detail::lock;
-
 // Reports the result to the user. Made when the operation begins: there may be no memory left when it ends.
 class receiver {
 public:
@@ -54,8 +51,8 @@ struct detached {
     std::coroutine_handle<> frame;
 };
 
-detached acquire_on_io_thread(std::shared_ptr<io_caller> requester, std::shared_ptr<const lock> primitive,
-                              clock::time_point deadline, receiver user) {
+detached acquire_and_report(std::shared_ptr<detail::caller> requester, std::shared_ptr<const detail::lock> primitive,
+                            clock::time_point deadline, receiver user) {
     std::exception_ptr failure;
     tranca::guard held;
     std::function<void(release_result)> after_release;
@@ -69,24 +66,6 @@ detached acquire_on_io_thread(std::shared_ptr<io_caller> requester, std::shared_
     requester->ignore_stop();
     if (after_release) held.lease()->release_in_background(std::move(after_release));
     else user.complete(failure, std::move(held));
-}
-
-// The locks of the ladder use blocking I/O, so they cannot run on the I/O thread.
-void acquire_on_thread(const std::shared_ptr<const lock>& primitive, clock::time_point deadline, receiver user,
-                       std::stop_token stop) {
-    auto work = [=, user = std::move(user), stop = std::move(stop)]() mutable noexcept {
-        std::exception_ptr failure;
-        tranca::guard held;
-        try {
-            detail::thread_caller me{stop, primitive->context().pool().closing()};
-            held = detail::acquire(me, primitive, deadline).get();
-        } catch (const std::exception&) {
-            failure = std::current_exception();
-        }
-        if (stop.stop_requested()) held = {};
-        user.complete(failure, std::move(held));
-    };
-    detail::start_thread(std::move(work)).detach();
 }
 
 }  // namespace
@@ -123,9 +102,18 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     const auto deadline = wait == milliseconds::zero() ? clock::time_point::min() : deadline_after(wait);
     const auto& impl = primitive.impl();
     receiver user{std::move(where), std::move(done)};
-    if (impl->blocks()) return acquire_on_thread(impl, deadline, std::move(user), std::move(stop));
-    const auto requester = std::make_shared<io_caller>(impl->context().pool(), std::move(stop));
-    requester->start(acquire_on_io_thread(requester, impl, deadline, std::move(user)).frame);
+    if (!impl->blocks()) {
+        const auto requester = std::make_shared<detail::io_caller>(impl->context().pool(), std::move(stop));
+        return requester->start(acquire_and_report(requester, impl, deadline, std::move(user)).frame);
+    }
+    const auto requester = std::make_shared<detail::thread_caller>(std::move(stop), impl->context().pool().closing());
+    const auto work = acquire_and_report(requester, impl, deadline, std::move(user)).frame;
+    try {
+        detail::start_thread(work).detach();
+    } catch (const std::exception&) {
+        work.destroy();
+        throw;
+    }
 }
 
 struct event_queue::state {

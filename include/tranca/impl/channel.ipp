@@ -83,7 +83,10 @@ void channel::serve(clock::time_point now, std::vector<submission>& to_requeue) 
         receive(to_requeue);
     }
     expire(now, to_requeue);
-    if (waiting_.empty()) return;
+    if (!waiting_.empty()) serve_waiting(now, to_requeue);
+}
+
+void channel::serve_waiting(clock::time_point now, std::vector<submission>& to_requeue) {
     const auto pool = waiting_.front().server;
     // A failover may have replaced the server.
     const bool is_replaced = redis_ && pool->asks_sentinels() && pool->address_for({}) != address_of(redis_->where());

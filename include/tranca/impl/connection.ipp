@@ -56,8 +56,7 @@ clock::time_point connection::until(std::optional<clock::time_point> deadline) c
 
 reply connection::exchange(const request& command, std::optional<clock::time_point> deadline) {
     if (command.size() != 1)
-        throw error(errc::invalid_argument,
-                    fmt::format("{}: one command is expected here, not {}", command.describe(), command.size()));
+        refuse_argument("{}: one command is expected here, not {}", command.describe(), command.size());
     return std::move(pipeline(command, deadline).front());
 }
 
@@ -74,8 +73,8 @@ std::vector<reply> connection::pipeline(const request& commands, std::optional<c
     if (commands.size() == 0) return replies;
     if (!usable()) throw_unusable(commands.describe());
     if (awaited_ > 0)
-        throw error(errc::invalid_argument, fmt::format("{}: {} replies to {} are still to be received",
-                                                        commands.describe(), awaited_, last_sent_.describe()));
+        refuse_argument("{}: {} replies to {} are still to be received", commands.describe(), awaited_,
+                        last_sent_.describe());
     const auto limit = until(deadline);
     send(commands, limit);
     replies.reserve(commands.size());

@@ -41,9 +41,7 @@ constexpr std::array<url_scheme, 7> schemes{{
     throw error(errc::invalid_url, fmt::format("the Redis URL cannot be read: {}", reason));
 }
 
-[[noreturn]] void refuse_member(std::string_view text) {
-    throw error(errc::invalid_argument, fmt::format("endpoint: {}", text));
-}
+[[noreturn]] void refuse_member(std::string_view text) { detail::refuse_argument("endpoint: {}", text); }
 
 std::string decoded(std::string_view text, std::string_view part) {
     std::string result;
@@ -82,38 +80,28 @@ bool yes_or_no(std::string_view text, std::string_view option) {
     return text == "yes";
 }
 
-bool apply_tls_option(tls_options& tls, std::string_view name, const std::string& value) {
-    if (name == "ca_file") tls.ca_file = value;
-    else if (name == "ca_directory") tls.ca_directory = value;
-    else if (name == "certificate") tls.certificate = value;
-    else if (name == "private_key") tls.private_key = value;
-    else if (name == "server_name") tls.server_name = value;
-    else if (name == "verify") tls.verify = yes_or_no(value, name);
-    else return false;
-    return true;
-}
-
-bool apply_sentinel_option(endpoint& target, std::string_view name, const std::string& value) {
-    if (name == "sentinel_user") target.sentinel_user = value;
-    else if (name == "sentinel_password") target.sentinel_password = value;
-    else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
-    else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
-    else return false;
-    return true;
-}
-
 void apply_option(endpoint& target, std::string_view name, const std::string& value) {
+    const auto tls = [&]() -> tls_options& {
+        if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
+        return target.tls;
+    };
     if (name == "db") target.database = database_number(value);
     else if (name == "connect_timeout") target.connect_timeout = duration_with_unit(value, name);
     else if (name == "command_timeout") target.command_timeout = duration_with_unit(value, name);
     else if (name == "client_name") target.client_name = value;
-    else if (apply_tls_option(target.tls, name, value)) {
-        if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
-    } else if (!apply_sentinel_option(target, name, value)) {
-        refuse_url(fmt::format("there is no option \"{}\"; client.hpp lists them", detail::printable(name, 30)));
-    } else if (target.servers != deployment::sentinel) {
+    else if (name == "ca_file") tls().ca_file = value;
+    else if (name == "ca_directory") tls().ca_directory = value;
+    else if (name == "certificate") tls().certificate = value;
+    else if (name == "private_key") tls().private_key = value;
+    else if (name == "server_name") tls().server_name = value;
+    else if (name == "verify") tls().verify = yes_or_no(value, name);
+    else if (name == "sentinel_user") target.sentinel_user = value;
+    else if (name == "sentinel_password") target.sentinel_password = value;
+    else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
+    else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
+    else refuse_url(fmt::format("there is no option \"{}\"; client.hpp lists them", detail::printable(name, 30)));
+    if ((name.starts_with("sentinel_") || name == "check_every") && target.servers != deployment::sentinel)
         refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
-    }
 }
 
 void apply_query(endpoint& target, std::string_view query) {
@@ -161,18 +149,11 @@ endpoint::address address_in(std::string_view text, std::uint16_t usual_port) {
 
 void apply_hosts(endpoint& target, std::string_view hosts) {
     const std::uint16_t usual_port = target.servers == deployment::sentinel ? 26379 : 6379;
-    for (bool more = true; more;) {
-        const auto one = take_until(hosts, ",");
-        more = !hosts.empty();
-        if (more) hosts.remove_prefix(1);
-        target.seeds.push_back(address_in(one, usual_port));
-    }
-    if (target.servers != deployment::single) {
-        target.host.clear();
-        return;
-    }
-    if (target.seeds.size() > 1) refuse_url("several hosts need redis-sentinel:// or redis-cluster://");
-    target = target.at(target.seeds.front());
+    for (auto commas = std::ranges::count(hosts, ','); commas >= 0; --commas)
+        target.seeds.push_back(address_in(take_item(hosts, ","), usual_port));
+    if (target.servers != deployment::single) target.host.clear();
+    else if (target.seeds.size() == 1) target = target.at(target.seeds.front());
+    else refuse_url("several hosts need redis-sentinel:// or redis-cluster://");
 }
 
 void apply_path(endpoint& target, std::string_view path) {

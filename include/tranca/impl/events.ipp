@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/error.hpp>
+#include <tranca/detail/text.hpp>
 
 namespace tranca {
 
@@ -126,14 +126,10 @@ using detail::histogram;
 
 // Avoids isalnum(), which depends on the locale. Refuses colons: Prometheus reserves them for recording rules.
 void require_metric_name(std::string_view prefix) {
-    constexpr std::string_view digits = "0123456789";
     constexpr std::string_view allowed = "0123456789_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-    if (prefix.empty() || digits.find(prefix.front()) != digits.npos ||
-        prefix.find_first_not_of(allowed) != prefix.npos)
-        throw error(errc::invalid_argument,
-                    fmt::format("the prefix of metrics must be made of letters, digits and _, and not begin with a "
-                                "digit: \"{}\" is not",
-                                prefix));
+    if (prefix.empty() || prefix.find_first_of("0123456789") == 0 || prefix.find_first_not_of(allowed) != prefix.npos)
+        detail::refuse_argument("the prefix of metrics must be letters, digits and _, with no digit first: \"{}\"",
+                                prefix);
 }
 
 void append_sample(std::string& page, std::string_view name, std::string_view group, const std::string& label,

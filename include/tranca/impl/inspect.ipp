@@ -1,7 +1,5 @@
 #include <tranca/inspect.hpp>
 
-#include <set>
-
 #include <tranca/detail/ladder_scripts.hpp>
 #include <tranca/detail/lock.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
@@ -15,7 +13,6 @@ namespace {
 using namespace detail;
 
 constexpr std::size_t keys_per_request = 1'000;
-constexpr std::size_t replies_of_a_set = 3;
 
 std::int64_t number_in(std::string_view digits) {
     std::int64_t value = 0;
@@ -41,7 +38,11 @@ void read_string(const reply_view& value, const reply_view& left, lock_state& in
 
 // "<token>|r|<label>" and "<token>|w|<label>" of a shared_mutex, "<token>|<number>|<label>" of a semaphore, by the end of the lease. The
 // permits of one holder stand together, since their leases end together.
-void read_set(const reply_view& members, std::int64_t now, lock_state& into) {
+void read_set(std::span<const reply> replies, std::int64_t now, lock_state& into) {
+    // The helper keys may be unreadable, as while their hash slot migrates.
+    if (replies[1].what() == reply_view::kind::text) into.limit = number_in(replies[1].text());
+    into.waiters = !replies[2].is_error() && replies[2].integer() > 0;
+    const auto& members = replies[0];
     for (std::size_t i = 0; i + 1 < members.size(); i += 2) {
         const auto member = members[i].text();
         const auto left = number_in(members[i + 1].text()) - now;
@@ -64,44 +65,40 @@ void read_set(const reply_view& members, std::int64_t now, lock_state& into) {
     }
 }
 
-// "none" counts, too: a semaphore without holders has no sorted set, but may have a limit.
-bool may_be_set(const reply& type) { return type.text() == "zset" || type.text() == "none"; }
-
-request state_queries(const std::vector<std::string>& names, const std::vector<reply>& types) {
-    request all{"TIME"};
-    for (std::size_t i = 0; i < names.size(); ++i) {
-        const auto& name = names[i];
-        const auto key_for = [&](std::string_view role) { return helper_key(name, role); };
-        if (types[i].text() == "string") all.add("GET", name).add("PTTL", name);
-        if (!may_be_set(types[i])) continue;
-        all.add("ZRANGE", name, 0, -1, "WITHSCORES").add("GET", key_for("state"));
-        all.add("EXISTS", key_for("waiting"), key_for("queue"), key_for("writers"), key_for("readers"));
-    }
-    return all;
+// The commands that read a lock, by the type of its key. A semaphore without holders has no key, but may have a limit.
+request queries_for(std::string_view name, std::string_view type) {
+    if (type == "string") return request{"GET", name}.add("PTTL", name);
+    if (type != "zset" && type != "none") return {};
+    const auto key_for = [&](std::string_view role) { return helper_key(name, role); };
+    auto all = request{"ZRANGE", name, 0, -1, "WITHSCORES"}.add("GET", key_for("state"));
+    return all.add("EXISTS", key_for("waiting"), key_for("queue"), key_for("writers"), key_for("readers"));
 }
 
-// The state of a key that holds no lock has only its name.
-std::vector<lock_state> read_states(connection& redis, const std::vector<std::string>& names) {
+// A scan leaves out the keys that hold something else, that have migrated, or that the account may not access. Otherwise these are errors.
+std::vector<lock_state> read_states(connection& redis, std::span<const std::string> names, bool is_scan) {
     redis.mode.allows_long_replies = true;
-    request type_queries;
+    request type_queries, queries{"TIME"};
     for (const auto& name : names)
         type_queries.add("TYPE", name);
     const auto types = redis.pipeline(type_queries);
-    const auto replies = redis.pipeline(state_queries(names, types));
+    if (!is_scan) throw_if_error(types.front(), type_queries, redis.where());
+    std::vector<std::size_t> starts{queries.size()};  // of the replies for each name
+    for (std::size_t i = 0; i < names.size(); ++i)
+        starts.push_back(queries.add_request(queries_for(names[i], types[i].text())).size());
+    const auto replies = redis.pipeline(queries);
+    throw_if_error(replies.front(), queries, redis.where());
     const auto now = 1'000 * number_in(replies[0][0].text()) + number_in(replies[0][1].text()) / 1'000;
     std::vector<lock_state> all;
-    auto next = replies.begin() + 1;
     for (std::size_t i = 0; i < names.size(); ++i) {
+        const auto own = std::span{replies}.subspan(starts[i], starts[i + 1] - starts[i]);
+        if (own.empty()) continue;
         auto& state = all.emplace_back(lock_state{.name = names[i]});
-        const auto count = types[i].text() == "string" ? 2 : may_be_set(types[i]) ? replies_of_a_set : 0;
-        const std::span some{next, count};
-        next += static_cast<std::ptrdiff_t>(count);
-        if (std::ranges::any_of(some, &reply::is_error)) continue;  // its type has changed, or its slot migrates
-        if (count == 2) read_string(some[0], some[1], state);
-        if (count != replies_of_a_set) continue;
-        read_set(some[0], now, state);
-        if (!some[1].is_nil()) state.limit = number_in(some[1].text());
-        state.waiters = some[2].integer() > 0;
+        const auto failure = reason_in(own.front());
+        if (is_foreign_key(failure)) continue;  // its type has changed, so it was free a moment ago
+        if (is_scan && remedy_for(failure) == remedy::redirect) continue;
+        throw_if_error(own.front(), queries, redis.where(), starts[i]);
+        if (types[i].text() == "string") read_string(own[0], own[1], state);
+        else read_set(own, now, state);
     }
     return all;
 }
@@ -116,23 +113,20 @@ bool is_helper_string(std::string_view name) {
     return std::ranges::any_of(std::array{"state", "waiting", "numbers", "fence", "readers"}, has_role);
 }
 
-void add_locks(connection& redis, std::string_view pattern, std::vector<lock_state>& all) {
-    std::set<std::string> names;  // SCAN may return a key twice
+// A map, since SCAN may return a key twice.
+void add_locks(connection& redis, std::string_view pattern, std::map<std::string, lock_state>& all) {
     redis.mode.allows_long_replies = true;
     std::string cursor = "0";
     do {
         const auto received = redis.command(request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_per_request});
         cursor = received[0].text();
+        std::vector<std::string> names;
         for (std::size_t i = 0; i < received[1].size(); ++i)
-            if (!is_helper_string(received[1][i].text())) names.emplace(received[1][i].text());
+            if (!is_helper_string(received[1][i].text())) names.emplace_back(received[1][i].text());
+        if (names.empty()) continue;
+        for (const auto& state : read_states(redis, names, true))
+            if (state.held()) all[state.name] = state;
     } while (cursor != "0");
-    std::vector<std::string> some;
-    for (auto each = names.begin(); each != names.end();) {
-        some.push_back(*each++);
-        if (some.size() < keys_per_request && each != names.end()) continue;
-        for (auto& state : read_states(redis, std::exchange(some, {})))
-            if (state.held()) all.push_back(std::move(state));
-    }
 }
 
 bool release_on_server(connection_pool& pool, const lock_state& lock, const lock_holder& holder) {
@@ -160,14 +154,11 @@ bool release_on_server(connection_pool& pool, const lock_state& lock, const lock
 }  // namespace
 
 lock_state detail::read_state(connection_pool& pool, std::string_view key) {
-    return pool.with_connection(resend::safe, key, [&](connection& redis) {
-        auto state = read_states(redis, {std::string{key}}).front();
-        if (state.held()) return state;
-        const auto type = redis.command(request{"TYPE", key});
-        if (type.text() != "none" && type.text() != "string" && type.text() != "zset")
-            throw error(errc::wrong_type, "\"" + printable(key) + "\" holds no lock");
-        return state;
-    });
+    const std::array names{std::string{key}};
+    const auto read = [&](connection& redis) { return read_states(redis, names, false); };
+    const auto found = pool.with_connection(resend::safe, key, read);
+    if (found.empty()) throw error(errc::wrong_type, "\"" + printable(key) + "\" holds no lock");
+    return found.front();
 }
 
 bool detail::release_holder(connection_pool& pool, const lock_state& lock, const lock_holder& holder) {
@@ -187,19 +178,13 @@ bool force_release(const client& redis, const lock_state& lock, const lock_holde
 
 std::vector<lock_state> find_locks(const client& redis, std::string_view pattern) {
     auto& pool = *redis.pool();
+    std::map<std::string, lock_state> by_name;
+    const auto scan = [&](connection& server) { add_locks(server, pattern, by_name); };
+    if (!pool.is_cluster()) pool.with_connection(resend::safe, {}, scan);
+    else std::ranges::for_each(pool.masters(), [&](const auto& node) { scan(*pool.borrow_from(node)); });
     std::vector<lock_state> all;
-    if (!pool.is_cluster()) {
-        pool.with_connection(resend::safe, {}, [&](connection& one) {
-            all.clear();
-            add_locks(one, pattern, all);
-        });
-        return all;
-    }
-    for (const auto& node : pool.masters())
-        add_locks(*pool.borrow_from(node), pattern, all);
-    std::ranges::sort(all, {}, &lock_state::name);
-    const auto is_same = [](const lock_state& one, const lock_state& other) { return one.name == other.name; };
-    all.erase(std::unique(all.begin(), all.end(), is_same), all.end());
+    for (auto& [name, state] : by_name)
+        all.push_back(std::move(state));
     return all;
 }
 

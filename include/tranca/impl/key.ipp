@@ -15,8 +15,7 @@ namespace tranca {
 key::key(std::string bytes) : bytes_(std::move(bytes)) {
     if (bytes_.empty()) throw error(errc::invalid_argument, "a key must not be empty");
     if (bytes_.size() > max_size)
-        throw error(errc::invalid_argument,
-                    fmt::format("key {} has {} bytes, more than the {} allowed", printable(), bytes_.size(), max_size));
+        detail::refuse_argument("key {} has {} bytes, more than the {} allowed", printable(), bytes_.size(), max_size);
 }
 
 std::string key::printable() const { return detail::printable(bytes_); }
@@ -39,10 +38,9 @@ std::string_view hash_tag(std::string_view key_bytes) noexcept {
 void require_proper_hash_tag(std::string_view name) {
     const bool has_braces = name.find_first_of("{}") != std::string_view::npos;
     if (has_braces && hash_tag(name).size() == name.size())
-        throw error(
-            errc::invalid_argument,
-            fmt::format("the braces in the name {} form no hash tag: use them as in \"{{tag}}rest\" or not at all",
-                        printable(name)));
+        detail::refuse_argument(
+            "the braces in the name {} form no hash tag: use them as in \"{{tag}}rest\" or not at all",
+            printable(name));
 }
 
 key main_key_for(std::string_view prefix, std::string_view name) {

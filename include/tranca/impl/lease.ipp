@@ -303,8 +303,7 @@ void lease::end_now() noexcept {
 
 void lease::release_after(milliseconds time) {
     if (context_->times.is_endless() && !context_->fake_server)
-        throw error(errc::invalid_argument,
-                    fmt::format("\"{}\" has no ttl that could end it", context_->name().printable()));
+        refuse_argument("\"{}\" has no ttl that could end it", context_->name().printable());
     const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
     if (left <= milliseconds::zero() || inherited()) {
         release();

@@ -4,6 +4,10 @@ namespace tranca::detail {
 
 lock::lock(lock_context context, std::string options_key) {
     require_replicas(context.replicas, context.times.ttl());
+    // A thread may pass its lease on only to a waiter that wants the same kind of lease.
+    if (context.can_pass_on())
+        options_key +=
+            fmt::format("|{}|{}|{}", context.times.as_text(), context.replicas.count, context.replicas.on_disk);
     if (context.threads != sharing::none)
         context.queues = context.pool().queues().find(context.name(), std::move(options_key));
     context_ = std::make_shared<const lock_context>(std::move(context));

@@ -2,8 +2,6 @@
 
 #include <set>
 
-#include <fmt/format.h>
-
 #include <tranca/detail/lock.hpp>
 #include <tranca/detail/mutex_protocol.hpp>
 
@@ -73,8 +71,7 @@ std::shared_ptr<const lock> make(const client& redis, const Names& names, const 
     for (const auto& name : names)
         keys.emplace(main_key_for(options.prefix, name).bytes());
     if (keys.empty() || keys.size() > max_names)
-        throw error(errc::invalid_argument,
-                    fmt::format("a lock needs from 1 to {} names, not {}", max_names, keys.size()));
+        refuse_argument("a lock needs from 1 to {} names, not {}", max_names, keys.size());
     std::map<unsigned, std::vector<std::string>> by_slot;
     for (const auto& each : keys)
         by_slot[redis.pool()->is_cluster() ? hash_slot(each) : 0].push_back(each);

@@ -12,32 +12,18 @@ namespace {
 
 using namespace detail;
 
-// Threads pass a lease on only to waiters with the same kind. So the kind contains all options that affect a lease.
-std::string kind_of(const mutex_options& options) {
-    const auto& lease = options.lease;
-    const auto count = [](const std::optional<milliseconds>& value) { return value ? value->count() : -1; };
-    return fmt::format("|{}|{}|{}|{}|{}|{}|{}|{}", lease.ttl.count(), count(lease.renew_every), count(lease.margin),
-                       lease.max_hold.count(), static_cast<int>(options.fencing), options.replicas.count,
-                       options.replicas.on_disk, options.label);
-}
-
 std::shared_ptr<const lock> make(const client& redis, std::string_view name, const mutex_options& options) {
-    if (options.fairness == fairness::on)
-        return semaphore{redis,
-                         name,
-                         1,
-                         {.prefix = options.prefix,
-                          .lease = options.lease,
-                          .fairness = fairness::on,
-                          .waiter_lease = options.waiter_lease,
-                          .replicas = options.replicas,
-                          .label = options.label}}
-            .impl();
+    if (options.fairness == fairness::on) {
+        const semaphore_options same{options.prefix,       options.lease,    true,         fairness::on,
+                                     options.waiter_lease, options.replicas, options.label};
+        return semaphore{redis, name, 1, same}.impl();
+    }
     const lease_times rules{options.lease};
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
                                                            checked_label(options.label), options.fencing);
     return std::make_shared<remote_lock>(
-        lock_context{{redis.pool()}, commands, rules, options.replicas, sharing::queue_and_pass_on}, kind_of(options));
+        lock_context{{redis.pool()}, commands, rules, options.replicas, sharing::queue_and_pass_on},
+        fmt::format("mutex|{}|{}", options.fencing == fencing::on, options.label));
 }
 
 }  // namespace

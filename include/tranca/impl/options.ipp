@@ -8,25 +8,22 @@
 
 #include <tranca/detail/lease_times.hpp>
 #include <tranca/detail/process.hpp>
+#include <tranca/detail/text.hpp>
 
 namespace tranca::detail {
 
 void require_positive(milliseconds value, std::string_view option) {
-    if (value <= milliseconds::zero())
-        throw error(errc::invalid_argument, fmt::format("{} ({} ms) must be longer than 0 ms", option, value.count()));
+    if (value <= milliseconds::zero()) refuse_argument("{} ({} ms) must be longer than 0 ms", option, value.count());
     if (value > longest_duration)
-        throw error(errc::invalid_argument, fmt::format("{} ({} ms) must not be longer than {} ms (100 years)", option,
-                                                        value.count(), longest_duration.count()));
+        refuse_argument("{} ({} ms) must not be longer than {} ms (100 years)", option, value.count(),
+                        longest_duration.count());
 }
 
 void require_not_negative(milliseconds value, std::string_view option) {
-    if (value < milliseconds::zero())
-        throw error(errc::invalid_argument, fmt::format("{} ({} ms) must not be negative", option, value.count()));
+    if (value < milliseconds::zero()) refuse_argument("{} ({} ms) must not be negative", option, value.count());
 }
 
-void refuse_not_a_number(std::string_view option) {
-    throw error(errc::invalid_argument, fmt::format("{} is not a number", option));
-}
+void refuse_not_a_number(std::string_view option) { refuse_argument("{} is not a number", option); }
 
 const std::string& checked_label(const std::string& label) {
     if (label.size() <= 200) return label;
@@ -50,12 +47,11 @@ const std::string& label_or_default(const std::string& label) {
 void require_replicas(const replicas& wanted, milliseconds ttl) {
     constexpr std::int64_t max_replicas = 1'000;
     if (wanted.count < 0 || wanted.count > max_replicas)
-        throw error(errc::invalid_argument,
-                    fmt::format("replicas: count must be from 0 to {}, not {}", max_replicas, wanted.count));
+        refuse_argument("replicas: count must be from 0 to {}, not {}", max_replicas, wanted.count);
     require_positive(wanted.within, "replicas: within");
     if (wanted.wanted() && wanted.within >= ttl)
-        throw error(errc::invalid_argument, fmt::format("replicas: within ({} ms) must be less than the ttl ({} ms)",
-                                                        wanted.within.count(), ttl.count()));
+        refuse_argument("replicas: within ({} ms) must be less than the ttl ({} ms)", wanted.within.count(),
+                        ttl.count());
 }
 
 lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
@@ -65,9 +61,8 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
         const auto certain = ttl_ > precision ? ttl_ - precision : ttl_;
         // In milliseconds first: a huge margin overflows in the finer unit of drift.
         if (*options.margin >= options.ttl || *options.margin >= certain - drift())
-            throw error(errc::invalid_argument,
-                        fmt::format("margin ({} ms) must be less than ttl ({} ms) less 1 ms and a thousandth of it",
-                                    options.margin->count(), options.ttl.count()));
+            refuse_argument("margin ({} ms) must be less than ttl ({} ms) less 1 ms and a thousandth of it",
+                            options.margin->count(), options.ttl.count());
     }
     margin_ = options.margin ? clock::duration{*options.margin} : clock::duration{options.ttl} / 10;
     require_not_negative(options.max_hold, "max_hold");
@@ -77,9 +72,13 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     const auto usable = options.ttl - std::chrono::ceil<milliseconds>(margin_);
     if (renew_every_ == milliseconds::zero() || renew_every_ < usable) return;
     if (options.renew_every)
-        throw error(errc::invalid_argument, fmt::format("renew_every ({} ms) must be less than ttl - margin ({} ms)",
-                                                        renew_every_.count(), usable.count()));
+        refuse_argument("renew_every ({} ms) must be less than ttl - margin ({} ms)", renew_every_.count(),
+                        usable.count());
     renew_every_ = usable / 2;  // the default would come too late
+}
+
+std::string lease_times::as_text() const {
+    return fmt::format("{}|{}|{}|{}", ttl_.count(), renew_every_.count(), margin_.count(), max_hold_.count());
 }
 
 error lease_times::late_grant(clock::duration took) const {

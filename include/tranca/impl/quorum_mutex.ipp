@@ -221,8 +221,8 @@ lease_times rules_of(const quorum_options& options) {
     if (drift == 0ms) return lease_times{lease};
     const auto margin = lease.margin.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 10));
     if (drift >= lease.ttl || margin + drift >= lease.ttl)
-        throw error(errc::invalid_argument, fmt::format("drift ({} ms) and margin ({} ms) leave nothing of ttl ({} ms)",
-                                                        drift.count(), margin.count(), lease.ttl.count()));
+        refuse_argument("drift ({} ms) and margin ({} ms) leave nothing of ttl ({} ms)", drift.count(), margin.count(),
+                        lease.ttl.count());
     lease.margin = margin + drift;
     return lease_times{lease};
 }
@@ -246,10 +246,7 @@ std::shared_ptr<const lock> make(const quorum_mutex::clients& masters, std::stri
     const auto limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
     require_positive(limit, "time_limit");
     const auto rules = rules_of(options);
-    const auto usable_time = rules.safe_until({}).time_since_epoch();  // the ttl without the margin
-    const auto kind = fmt::format("|quorum|{}|{}|{}|{}|{}|{}|{}", fmt::join(known, " "), rules.ttl().count(),
-                                  usable_time.count(), rules.renew_every().count(), options.lease.max_hold.count(),
-                                  static_cast<int>(options.fencing), options.label);
+    const auto kind = fmt::format("quorum|{}|{}|{}", known, options.fencing == fencing::on, options.label);
     // Without fencing: quorum_lock proposes the fences itself.
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
                                                            checked_label(options.label), fencing::off);

@@ -15,8 +15,7 @@ constexpr std::int64_t largest_limit = std::int64_t{1} << 31;
 constexpr std::int64_t largest_weight = 1'000;
 
 void require_limit(std::int64_t limit) {
-    if (limit <= 0 || limit > largest_limit)
-        throw error(errc::invalid_argument, fmt::format("limit: must be from 1 to 2^31, not {}", limit));
+    if (limit <= 0 || limit > largest_limit) refuse_argument("limit: must be from 1 to 2^31, not {}", limit);
 }
 
 std::shared_ptr<const lock> make_lock(const std::shared_ptr<connection_pool>& pool, const key& name, permit_rules rules,
@@ -52,8 +51,7 @@ semaphore::semaphore(const client& redis, std::string_view name, std::int64_t li
 
 semaphore semaphore::weighted(std::int64_t count) const {
     const auto most = std::min(limit(), largest_weight);
-    if (count <= 0 || count > most)
-        throw error(errc::invalid_argument, fmt::format("weight: must be from 1 to {}, not {}", most, count));
+    if (count <= 0 || count > most) refuse_argument("weight: must be from 1 to {}, not {}", most, count);
     auto rules = commands_of(*this).rules();
     rules.count = count;
     const auto& context = impl()->context();

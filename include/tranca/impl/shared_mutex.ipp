@@ -90,7 +90,7 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     });
     if (!found) return mine->held() ? upgrade_result::busy : upgrade_result::lost;
     if (found->fence != 0) mine->set_fence(found->fence);
-    else if (found->permits.front() == shared_protocol::another_upgrades) return upgrade_result::refused;
+    else if (!found->is_lease_gone) return upgrade_result::refused;
     else mine->report_lost("the lease had ended on the server");
     return mine->held() ? upgrade_result::upgraded : upgrade_result::lost;
 }

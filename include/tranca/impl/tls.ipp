@@ -34,11 +34,8 @@ const char* or_null(const std::string& text) { return text.empty() ? nullptr : t
 
 void trust(SSL_CTX* context, const endpoint& where) {
     const auto& tls = where.tls;
-    if (!tls.verify) {
-        ::SSL_CTX_set_verify(context, SSL_VERIFY_NONE, nullptr);
-        return;
-    }
-    ::SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+    ::SSL_CTX_set_verify(context, tls.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+    if (!tls.verify) return;
     const bool of_system = tls.ca_file.empty() && tls.ca_directory.empty();
     const int loaded = of_system
                            ? ::SSL_CTX_set_default_verify_paths(context)
