@@ -4,7 +4,7 @@
 #   tranca_add_test(NAME sources... [LABELS label...] [TIMEOUT seconds] [SHARDS count] [SERIAL])
 #
 # LABELS: unit (no server), contract, ladder, integration, interleave, wire (what hiredis may change), threaded (also run
-# under the thread sanitizer), load, faults, package, guest (packages that compile the library again), examples, check, tools
+# under the thread sanitizer), load, faults, package, guest (slow package tests, only with --all), examples, check, tools
 # (tests of the benchmarks and of the checkers). SHARDS: run as so many ctest tests, NAME_0 and so on,
 # side by side. SERIAL: never beside another test (for those that measure time). The target tranca_tests_LABEL builds those of
 # one label.
