@@ -336,7 +336,7 @@ private:
             if (!options_.is_quiet)
                 std::cerr << "tranca: " << options_.name << " may be free too early: " << failure.what() << '\n';
         }
-        return true;
+        return !held.lost().stop_requested();
     }
 
     const job_options& options_;

@@ -251,5 +251,11 @@ TEST_F(Tool, ReadsThePasswordFromAFile) {
     raw.must({"CONFIG", "SET", "requirepass", ""});
 }
 
+TEST_F(Tool, AtLeastReportsALossThatItFindsAtTheEnd) {
+    const auto port = std::to_string(server.port());
+    EXPECT_EQ(run({"run", "--at-least", "60s", "job", "--", "redis-cli", "-p", port, "del", "lock:job"}),
+              ended_with(76));
+}
+
 }  // namespace
 }  // namespace tranca::testing
