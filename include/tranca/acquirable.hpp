@@ -25,7 +25,7 @@ enum class release_result {
     released,  ///< It was ours and is free now.
     expired,   ///< There was nothing left to release: the lease had ended, or it was released before.
     taken,     ///< The key is another owner's, and was left alone.
-    unknown,   ///< No reply in time. The release is repeated in the background; at the latest the ttl ends the lock.
+    unknown,  ///< Not confirmed. A temporary failure is retried in the background; at the latest the ttl ends the lock.
 };
 
 /// Holds a lock or a permit, and releases it at the end of the scope.
@@ -42,7 +42,7 @@ enum class release_result {
 /// - Exclusion for a process that is paused between `if (held)` and the next line. Pass fence() to the resource, and let the
 ///   resource refuse smaller numbers.
 ///
-/// To hold it longer, call extend(). `held = lock.acquire()` waits for the lock that `held` still has. A mutex
+/// To hold it longer, call extend(). Do not acquire it again: `held = lock.acquire()` waits for `held` itself. A mutex
 /// without fairness and a quorum_mutex report that as event::kind::waits_for_itself.
 /// Thread-safe, except for moving and destroying. Any thread may release it.
 class [[nodiscard("a guard that is dropped releases at once")]] guard {
@@ -127,7 +127,7 @@ public:
 
     /// Waits for as long as it takes. Throws errc::stopped on a stop request (the other forms return an empty guard then). Throws error
     /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply within a few command time
-    /// limits. After main() has returned it throws a second late, so that a detached thread does not abort the process.
+    /// limits. After main() has returned, it waits one second before it throws: an uncaught error would abort the exit.
     [[nodiscard]] guard acquire(std::stop_token stop = {}) const;
 
     /// One attempt. Throws error if Redis is unavailable.

@@ -138,7 +138,7 @@ auto async_acquire(const acquirable& primitive, milliseconds wait, Token&& token
 
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic push
-// GCC warns of a body that is a lambda if sources are compiled as one.
+// In a unity build, GCC warns if `body` is a lambda.
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 

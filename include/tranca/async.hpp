@@ -51,10 +51,10 @@ public:
     using tranca::guard::replicas;
     using tranca::guard::safe_until;
 
-    /// Releases it. Returns at once.
+    /// Releases it in the background. Blocks only if its client was destroyed.
     void release() noexcept;
 
-    /// The same; then `where` runs done(result).
+    /// Releases it in the background; then `where` runs done(result).
     void release(executor where, std::function<void(release_result)> done);
 
     /// Converts it to a tranca::guard, whose destructor may block. No I/O.
@@ -103,7 +103,7 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     return awaitable{primitive, wait, std::move(where), std::move(stop)};
 }
 
-/// Completions for an event loop of the program's own: poll(), epoll, libuv, libevent, GLib or Qt can watch a descriptor. A child after
+/// Queues completions for any event loop that can watch a descriptor: poll(), epoll, libuv, libevent, GLib, Qt. A child after
 /// fork() needs its own.
 class event_queue {
 public:

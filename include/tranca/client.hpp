@@ -82,7 +82,7 @@ struct endpoint {
     std::string sentinel_user{};      ///< ACL user on the sentinels; empty: the default user.
     std::string sentinel_password{};  ///< Of the sentinels; empty: no AUTH is sent to them.
     timespan sentinel_timeout{milliseconds{500}};  ///< For each sentinel: connecting and its reply together.
-    /// How long the address of the master is used before a sentinel is asked again, by the next caller that needs a connection. After a
+    /// After this time, the next caller that needs a connection asks a sentinel for the master again. After a
     /// manual failover the old master still accepts commands for some seconds. 0: ask only after a failure.
     timespan check_every{milliseconds{1'000}};
 
@@ -151,9 +151,9 @@ public:
 
     /// Runs one command of yours. Throws error replies. One round trip; not sent again if its
     /// reply is lost (`in_doubt()` then says so). SELECT, MULTI and WATCH end with the call:
-    /// the next command has the endpoint's database, account and name. In a Cluster it goes to the node of its
-    /// first key, taken to be its first argument, or the first key named by EVAL, EVALSHA and FCALL; PING, INFO and
-    /// their like to the owner of slot 0. MOVED and ASK are followed (a round trip more each), five of them at most.
+    /// the next command has the endpoint's database, account and name. In a Cluster the first argument selects the node;
+    /// for EVAL, EVALSHA and FCALL the first key does. Commands without a key, such as PING, go to the node of hash slot 0.
+    /// Follows at most five redirects (MOVED, ASK), at one more round trip each.
     template <request_argument... Arguments>
     reply command(const Arguments&... arguments) {
         return run(request{arguments...});

@@ -107,7 +107,7 @@ private:
 
     std::string bytes_;
     std::size_t size_ = 0;
-    const detail::script* script_ = nullptr;  // set if the only command calls this script by its hash
+    const detail::script* script_ = nullptr;  // set if script::call() made the first command
 };
 
 /// Points to a reply or to an element of one. As cheap to copy as a pointer; no I/O.

@@ -13,10 +13,10 @@ enum class errc {
     invalid_url,           ///< The URL cannot be read; nothing was sent.
     connect_failed,        ///< No connection: refused, unreachable, unknown host, too slow.
     tls_failed,            ///< No trusted TLS session, or TLS is not built in.
-    timeout,               ///< Sent, but no reply within the time limit.
+    timeout,               ///< No reply within the time limit, or a grant came too late to be used.
     connection_lost,       ///< The connection broke while a command was under way.
-    protocol,              ///< The peer does not speak the Redis protocol.
-    authentication,        ///< NOAUTH or WRONGPASS.
+    protocol,              ///< A reply is malformed, too long, or not of the expected kind.
+    authentication,        ///< NOAUTH, WRONGPASS or DENIED.
     no_permission,         ///< NOPERM: the account may not run this command or touch this key.
     wrong_type,            ///< The key holds something that is not ours.
     out_of_memory,         ///< OOM: the server is over its memory limit and may not evict. Temporary.
@@ -40,7 +40,7 @@ enum class errc {
     forked,                ///< The object belongs to the parent of this process.
     unknown_master,        ///< The sentinels that replied watch no master of this name.
     too_few_replicas,      ///< A grant was undone since fewer replicas (or disks) than asked for acknowledged it.
-    no_resources,          ///< This process has no thread or descriptor left; nothing was acquired.
+    no_resources,          ///< This process has no thread, descriptor or memory left.
 };
 
 /// The category of `errc`; its name is "tranca".
@@ -79,7 +79,7 @@ public:
         return {reason(), text(), is_unconfirmed ? effect::in_doubt : outcome_};
     }
 
-    /// True if trying again later can succeed without anybody changing anything. No I/O.
+    /// True for the server states that `errc` marks as temporary. False for time-outs and connection failures. No I/O.
     [[nodiscard]] bool temporary() const noexcept { return is_temporary(reason()); }
 
     /// What was being done, to which key, and why it failed, without code().message(). No I/O.

@@ -29,7 +29,7 @@ struct event {
         // Failures that cannot be thrown. Also reported to client_options::on_event.
         release_expired,  ///< A release found nothing: the lease had ended before.
         release_taken,    ///< A release found another owner's key, and left it alone.
-        release_unknown,  ///< A release got no reply; the key expires after its ttl.
+        release_unknown,  ///< A release was not confirmed; at the latest the key expires after its ttl.
         lease_lost,       ///< A lease ended, or was found ended, while its guard still held it; `detail` says why.
         renewal_refused,  ///< The server refuses to renew a lease. Consecutive refusals for one reason are reported once.
         waits_for_itself,  ///< A thread waits for a lock that it holds itself. Another thread may release it.
@@ -39,7 +39,7 @@ struct event {
         busy,      ///< Another owner held it until the deadline, or the caller stopped.
         failed,    ///< The acquire failed, and nothing is held; `detail` says why.
         in_doubt,  ///< The acquire failed, and it is not known whether it took effect.
-        released,  ///< What was still held was released or abandoned; `elapsed` is how long it was held.
+        released,  ///< The holder released or abandoned it within its lease; `elapsed` is how long it was held.
         renewed,   ///< A lease was renewed in the background.
         spurious_wakeup,  ///< An attempt after a wake-up found the lock taken by somebody else.
     };
@@ -76,7 +76,7 @@ public:
 /// - on() never blocks and never allocates. Several clients may share one object.
 ///
 /// Not guaranteed
-/// - Numbers for each key. Name groups of keys to tell them apart.
+/// - Metrics per key. Pass key prefixes as `groups` to get metrics per group.
 /// - A consistent snapshot: one metric may already count an event that another does not.
 /// - held() and longest_hold() beyond 4,096 holds at once in a group.
 /// - Correct gauges after fork(): a child also counts its parent's waiters and holds.

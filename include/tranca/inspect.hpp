@@ -40,7 +40,7 @@ struct lock_state {
     std::string name;                     ///< The key.
     kinds kind = kinds::mutex;            ///< A mutex with fairness is a semaphore of one permit.
     std::vector<lock_holder> holders{};   ///< The first to expire first.
-    bool waiters = false;                 ///< Does somebody wait for it?
+    bool waiters = false;                 ///< Somebody waits, or has waited: the server's flag can outlast a waiter.
     std::optional<std::int64_t> limit{};  ///< Of a semaphore.
 
     /// Does anybody hold it?

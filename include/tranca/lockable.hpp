@@ -29,8 +29,8 @@ class shared_mutex;
 ///
 /// Not guaranteed
 /// - That std::unique_lock::owns_lock() notices a loss: it stays true. Ask lost() or require().
-/// - Recursion: a second lock() by the same thread waits for itself. So does std::scoped_lock over two lockables of one name. Of a
-///   mutex that is reported as event::kind::waits_for_itself.
+/// - Recursion: a second lock() by the same thread waits for itself. So does std::scoped_lock over two lockables of one name. A mutex
+///   without fairness reports that as event::kind::waits_for_itself.
 /// - Speed with std::scoped_lock over several of them, which tries and backs off: a multi_mutex takes them in one step. With
 ///   fairness::on it may take minutes, since an attempt fails while anybody waits.
 /// - A use with std::condition_variable_any: a wait would release and acquire over the network.

@@ -25,8 +25,8 @@ class client;
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
 /// - That it is served while others keep taking single names.
-/// - One round trip on a Redis Cluster, unless all names have one hash tag, as "{bank}:7" and "{bank}:9". Others take one for each hash
-///   slot and one more, and a refused attempt may hold some of the names for that moment.
+/// - One round trip on a Redis Cluster, unless all names have one hash tag, as "{bank}:7" and "{bank}:9". Otherwise it takes one per hash
+///   slot plus one, and a refused attempt may briefly hold some of the names.
 class multi_mutex : public acquirable {
 public:
     /// From 1 to 100 names; one given twice counts once. Throws errc::invalid_argument for a bad name or option. No I/O.

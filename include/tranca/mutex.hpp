@@ -19,7 +19,7 @@ class client;
 ///
 /// Guarantees
 /// - Acquire and release take one round trip each.
-/// - Waiters sleep on the server until a release wakes one of them. Threads of one process queue inside the process.
+/// - Waiters sleep on the server until a release wakes one of them. Threads that share a client queue inside the process.
 /// - The lease is renewed in the background. held.lost() is requested before the key can expire, even if Redis hangs.
 /// - held.fence() is larger for every later holder. Pass it to the resource, and let the resource refuse smaller numbers.
 ///

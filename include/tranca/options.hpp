@@ -33,7 +33,7 @@ struct timespan : milliseconds {
     }
 };
 
-/// The longest duration accepted anywhere: about 100 years. Longer ones are surely a mistake.
+/// The longest ttl or time limit accepted: about 100 years. Longer ones are surely a mistake.
 inline constexpr milliseconds longest_duration = std::chrono::hours{24 * 365 * 100};
 
 namespace detail {
@@ -82,7 +82,7 @@ struct lease_options {
     /// nullopt: ttl / 3, or (ttl - margin) / 2 if that would be too late. The ladder never renews.
     std::optional<timespan> renew_every{};
 
-    /// How long before Redis may expire the key the lease counts as lost. nullopt: ttl / 10.
+    /// The lease counts as lost this long before Redis may expire the key. nullopt: ttl / 10.
     std::optional<timespan> margin{};
 
     /// For how long it is renewed in the background; 0: as long as it is held.

@@ -18,7 +18,7 @@ namespace tranca {
 ///     tranca::guard held = invoices.acquire();
 ///
 /// Guarantees
-/// - All masters are asked at once, and the first majority decides. One that is dead or slow costs its vote.
+/// - All masters are asked at once, and the first majority decides. A dead or slow master does not delay that majority.
 /// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last one. They do for
 ///   15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
 /// - A renewal puts the lock back on a master that has lost its data.
@@ -29,7 +29,7 @@ namespace tranca {
 /// - A majority for an account that lacks rights on some of the masters: give it the same rights on all.
 /// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let them sync
 ///   every write.
-/// - A prompt wake-up if that master freezes or misses the release: the wait may double, by up to 15 seconds.
+/// - A prompt wake-up if the waiter's master freezes or misses the release. The wait may double, but grows by 15 s at most.
 ///
 /// After its last use each name takes about 230 bytes on each master for 15 minutes, unless fencing is off.
 ///

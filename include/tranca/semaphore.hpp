@@ -21,7 +21,7 @@ class client;
 /// Guarantees
 /// - Never more than the limit, whatever the clients' clocks say: the server counts.
 /// - Each holder has a lease of its own, which is renewed. One that crashes blocks its permits for its ttl.
-/// - Waiters sleep on the server until a release wakes as many as there are permits.
+/// - Waiters sleep on the server until a release wakes one of them for each freed permit.
 /// - The limit is recorded on the server. A client that declares another one is refused with errc::limit_differs.
 ///
 /// Not guaranteed

@@ -15,8 +15,8 @@ namespace tranca::testing {
 ///     invoices.set(tranca::testing::fake_lock::state::silent);
 ///     EXPECT_FALSE(write_invoices(invoices));                        // it must survive that Redis does not reply
 ///
-/// One holder at a time, with a fence. Never expires by itself, but is free at once after release_after() and abandon(), unlike a real
-/// lock: set(state::taken) stands for that. Thread-safe.
+/// One holder at a time, with a fence. Never expires by itself. Unlike a real lock, it is free at once after release_after()
+/// and abandon(): call set(state::taken) to keep it taken. Thread-safe.
 class fake_lock : public acquirable {
 public:
     /// What a test wants it to be.

@@ -15,7 +15,7 @@
 //   cleaning_up  releases what the server may hold for this token
 //
 // If a reply is lost, the request may have been executed. So the next write goes over another connection and starts
-// with a release by the same token. No lock is left without an owner.
+// with a release by the same token. If the lost request runs after all releases, the ttl ends that lock.
 
 #include <tranca/detail/failure.hpp>
 #include <tranca/detail/lease_times.hpp>
@@ -27,7 +27,7 @@ namespace tranca::detail {
 enum class connection_choice {
     current,          ///< The one in use.
     current_or_fail,  ///< The one in use; fails if it is lost. WAIT counts only the writes of its own connection.
-    other,            ///< Another one. Requests on the old one must not be executed after this.
+    other,            ///< Another one. If a reply is pending, closes the old one, and kills it if its id is known.
 };
 
 /// Send `commands`, then report the replies, or a time-out at `until`.
@@ -35,7 +35,7 @@ struct exchange {
     request commands;
     clock::time_point until;
     connection_choice over = connection_choice::current;
-    bool is_retry = false;  ///< Attempts keep failing, and there is time for another one after this.
+    bool is_retry = false;  ///< Two or more attempts in a row have failed, and the deadline has not passed.
 };
 
 /// Wait, then call on_timer().
@@ -60,8 +60,8 @@ struct acquisition_rules {
     lease_times lease;
     milliseconds command_timeout;
     tranca::replicas replicas{};
-    bool was_reached = true;    ///< False: no reply yet. A wait without a deadline then ends at the first failure.
-    bool is_contended = false;  ///< It was taken the last time: a waiter skips the plain attempt.
+    bool was_reached = true;    ///< False: the server has never replied to this client; see retry_policy.
+    bool is_contended = false;  ///< The previous acquire met a refusal, so a waiter skips attempt::first.
 };
 
 /// The state machine described above. For one thread at a time.
@@ -110,7 +110,7 @@ private:
     [[nodiscard]] action fail(const error& failure, clock::time_point now);
     [[nodiscard]] action send(request commands, clock::time_point now, clock::time_point until);
     [[nodiscard]] request with_text_if_needed(request call) const {
-        return needs_text_ ? script::with_text(call) : std::move(call);
+        return needs_script_text_ ? script::with_text(call) : std::move(call);
     }
     [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return now >= deadline_; }
 
@@ -120,23 +120,23 @@ private:
     clock::time_point deadline_;
     retry_policy retries_{deadline_, rules_.was_reached};
     clock::time_point begun_{};
-    clock::time_point last_reply_by_{};  // when to stop waiting for a silent server
+    clock::time_point reply_deadline_{};  // when to stop waiting for a silent server
 
     state state_ = state::asking;
     attempt next_attempt_ = attempt::first;
-    bool needs_text_ = false;  // the server does not know a script by its hash
+    bool needs_script_text_ = false;  // the server does not know a script by its hash
     connection_choice next_connection_ = connection_choice::current;
-    std::size_t replies_before_attempt_ = 0;  // to commands in front of the attempt in one write
+    std::size_t replies_before_attempt_ = 0;  // the same write may start with a release, a wake-up or BLPOP
     bool must_release_ = false;  // the server may hold something for this token: release it before the next attempt
     bool has_queued_ = false;    // a refused attempt blocks others until it is withdrawn
     bool was_refused_ = false;
     std::optional<error> last_failure_;
-    std::string slept_on_;        // a wake list
+    std::string slept_on_;        // the wake list of the last sleep
     bool was_woken_ = false;      // the last sleep ended by a wake-up, not by a timer
-    bool has_paused_ = false;     // since that sleep
-    bool must_poll_ = false;      // until the next pause is over
+    bool has_paused_ = false;     // the last attempt did not directly follow that sleep
+    bool must_poll_ = false;      // BLPOP was redirected: pause once instead of sleeping
     bool wakes_another_ = false;  // this waiter passed its last wake-up on to another
-    unsigned late_grants_ = 0;    // without a reply in time between them
+    unsigned late_grants_ = 0;    // grants that came too late to be used; a timely refusal resets it
     clock::time_point sent_{};
     granted granted_{};
     std::optional<error> failure_{};  // the result, after the cleanup

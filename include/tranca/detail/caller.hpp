@@ -106,7 +106,7 @@ public:
         return {{}, *this, when};
     }
 
-    /// Call this before the waker is destroyed.
+    /// Stop requests no longer wake this caller. Call this before the waker is destroyed.
     void ignore_stop() noexcept { listener_.reset(); }
 
 private:
@@ -118,7 +118,7 @@ private:
     std::optional<stop_listener> listener_;
 };
 
-/// The thread that constructs it.
+/// A caller that blocks its thread while it waits.
 class thread_caller final : public caller {
 public:
     using caller::caller;

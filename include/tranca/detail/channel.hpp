@@ -82,7 +82,7 @@ public:
     /// See io_loop::end_session().
     bool end_session() noexcept;
 
-    /// Without memory it throws, and leaves `one` as it was.
+    /// Queues a request. If there is no memory for that, throws and leaves `one` unchanged.
     void add(submission&& one);
 
     /// Takes over this connection, unless the channel already has one.
@@ -116,7 +116,7 @@ private:
         std::thread thread{};
     };
 
-    [[nodiscard]] std::vector<submission> take_waiting_until(clock::time_point when);
+    [[nodiscard]] std::vector<submission> take_expiring_by(clock::time_point when);
     void receive(std::vector<submission>& to_requeue);
     void expire(clock::time_point now, std::vector<submission>& to_requeue);
     void serve_waiting(clock::time_point now, std::vector<submission>& to_requeue);
@@ -134,7 +134,7 @@ private:
     std::optional<connection> redis_;
     std::deque<submission> waiting_;
     std::deque<submission> sent_;
-    std::size_t bytes_sent_ = 0;
+    std::size_t pending_bytes_ = 0;
     bool is_readable_ = false;
     bool is_polled_ = true;               // false after bytes that are no reply, until the next request
     bool is_closed_to_requests_ = false;  // takes no more requests: a reply is late, or the server refused one

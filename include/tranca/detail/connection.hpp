@@ -93,7 +93,7 @@ public:
     /// The node of a Cluster that the last MOVED or ASK on this connection named. No I/O.
     [[nodiscard]] const std::optional<redirect>& redirected() const noexcept { return redirected_; }
 
-    /// Settings of the current user; the pool resets them. Not to be changed while replies are awaited.
+    /// Settings of the current borrower; the pool resets them. Not to be changed while replies are awaited.
     struct settings {
         bool sends_asking = false;         ///< Sends ASKING before each command, and drops its reply.
         bool allows_long_replies = false;  ///< Up to 1 GB instead of 4 MB, which no reply to a lock's command reaches.
@@ -107,8 +107,8 @@ public:
     /// False for ever after a transport error, a time-out or retire(). No I/O.
     [[nodiscard]] bool usable() const noexcept { return can_receive() && !retired_; }
 
-    /// True after a transport error or a time-out, and if the server replied that it is demoted, loading, without its
-    /// master, or refusing. Not after retire(). No I/O.
+    /// True after a transport error, a time-out, READONLY, LOADING, MASTERDOWN, DENIED or "max number of clients".
+    /// retire() does not set it. No I/O.
     [[nodiscard]] bool failed() const noexcept { return broken_ || refused_; }
 
     /// True if an idle connection is of no more use: closed by the server, with bytes nobody asked for, or with replies

@@ -41,15 +41,15 @@ public:
     /// Returns its connection to the pool at the end.
     class borrowed {
     public:
-        /// `idle_until`: when the connection left the idle list; empty for a new connection.
-        borrowed(connection_pool& owner, connection redis, std::optional<clock::time_point> idle_until = {}) noexcept
-            : owner_(&owner), redis_(std::move(redis)), idle_until_(idle_until) {}
+        /// `taken_at`: when the connection left the idle list; empty for a new connection.
+        borrowed(connection_pool& owner, connection redis, std::optional<clock::time_point> taken_at = {}) noexcept
+            : owner_(&owner), redis_(std::move(redis)), taken_at_(taken_at) {}
         borrowed(borrowed&& other) noexcept
             : owner_(std::exchange(other.owner_, nullptr)),
               redis_(std::move(other.redis_)),
-              idle_until_(other.idle_until_) {}
+              taken_at_(other.taken_at_) {}
         ~borrowed() {
-            if (owner_ != nullptr) owner_->give_back(std::move(redis_), idle_until_);
+            if (owner_ != nullptr) owner_->give_back(std::move(redis_), taken_at_);
         }
 
         connection& operator*() noexcept { return redis_; }
@@ -62,12 +62,12 @@ public:
         }
 
         /// True if it was idle: the server may have closed it meanwhile.
-        [[nodiscard]] bool was_idle() const noexcept { return idle_until_.has_value(); }
+        [[nodiscard]] bool was_idle() const noexcept { return taken_at_.has_value(); }
 
     private:
         connection_pool* owner_;
         connection redis_;
-        std::optional<clock::time_point> idle_until_;
+        std::optional<clock::time_point> taken_at_;
     };
 
     /// An idle connection, or else a new one, which costs a connect and a handshake. In a Cluster: to the node of
@@ -89,8 +89,8 @@ public:
     /// node of `slot_key` (Cluster, unless ASK named its node). Searches first if the server is suspect or due for a check.
     [[nodiscard]] bool can_reuse(const connection& redis, std::string_view slot_key, clock::time_point until) noexcept;
 
-    /// Runs `use(connection)` on a borrowed connection. With `until`: retries temporary failures until then. Without: once more if
-    /// an idle connection turns out to be dead, and after TRYAGAIN and CLUSTERDOWN for command_timeout.
+    /// Runs `use(connection)` on a borrowed connection. With `until`, retries temporary failures until then.
+    /// Without it, retries once if an idle connection was dead, and retries TRYAGAIN and CLUSTERDOWN for command_timeout.
     /// Nothing that may have been executed is repeated unless a resend is safe. In a Cluster: uses the node of `slot_key`, and
     /// follows redirects. An error is in doubt if any run is.
     template <class Use>
@@ -161,8 +161,8 @@ public:
     [[nodiscard]] io_loop& io() const;
     [[nodiscard]] queue_registry& queues() const;
 
-    /// Returns a connection that was taken out. `idle_until`: when it was taken from the idle ones.
-    void give_back(connection redis, std::optional<clock::time_point> idle_until = {}) noexcept;
+    /// Returns a connection that was taken out. `taken_at`: when it was taken from the idle ones.
+    void give_back(connection redis, std::optional<clock::time_point> taken_at = {}) noexcept;
     void drop_idle() noexcept;
 
     /// Has the account passed the rights check number `index` (0..63) at this server? See has_rights().
@@ -175,7 +175,7 @@ private:
     [[nodiscard]] state& current_state() const;
     [[nodiscard]] unsigned slot_of(std::string_view slot_key) const noexcept;
 
-    /// Of one call of with_connection().
+    /// The retry state of one call of with_connection().
     struct retries {
         resend again;
         retry_policy policy;

@@ -80,7 +80,7 @@ constexpr bool precedes_execution(errc reason) { return reason == errc::connecti
 /// The same error for a caller whose own request was not sent.
 [[nodiscard]] inline error not_in_doubt(const error& failure) { return {failure.reason(), failure.text()}; }
 
-/// Decides whether and when an operation retries. All waits and all blocking commands use it.
+/// Decides whether and when an operation retries. Acquisitions and connection_pool::with_connection() use it.
 ///
 /// - A final error ends the operation.
 /// - A redirect, or a first failure that a stale connection explains, is retried at once, even after the deadline.
@@ -89,7 +89,7 @@ constexpr bool precedes_execution(errc reason) { return reason == errc::connecti
 struct retry_policy {
     clock::time_point deadline;
     bool was_reached = true;          ///< A server has replied before, so the address is right.
-    milliseconds silence_allowed{0};  ///< After the first time-out; for requests with a short time limit.
+    milliseconds silence_allowed{0};  ///< Without a deadline: for how long to retry after the first time-out.
     unsigned max_doublings = 5;       ///< Of the pause.
 
     // Since the last success.

@@ -148,7 +148,7 @@ private:
     std::vector<std::pair<target, connection>> adopted_;
     std::set<std::pair<time_point, lease*>> watched_;
     time_point poll_ends_at_ = time_point::min();  // min(): awake, or already woken
-    time_point wakes_at_ = time_point::max();      // the earliest requested wake-up; a release keeps it
+    time_point wakes_at_ = time_point::max();      // the earliest requested wake-up; forget() does not reset it
     bool is_idle_ = false;
     std::condition_variable became_idle_;
 

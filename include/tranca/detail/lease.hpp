@@ -17,13 +17,13 @@ enum class sharing {
 
 /// What all acquisitions of one lock have in common. Immutable.
 struct lock_context {
-    std::vector<std::shared_ptr<connection_pool>> servers;  ///< One, or the nodes of a quorum.
+    std::vector<std::shared_ptr<connection_pool>> servers;  ///< One, one per quorum node, or one per entry of `parts`.
     std::shared_ptr<const lease_commands> commands;
     lease_times times;
     tranca::replicas replicas{};
     sharing threads = sharing::none;
     std::shared_ptr<per_process<local_queue>> queues{};  ///< Null for sharing::none.
-    /// What to hold on each server, if it differs. Then all parts are needed, not a majority.
+    /// For a multi_mutex in several hash slots: the commands for each. All parts must succeed, not just a majority.
     std::vector<std::shared_ptr<const lease_commands>> parts{};
     std::function<lock_result()> fake_server{};  ///< Replies in place of the servers; see testing.hpp.
 
@@ -71,7 +71,7 @@ public:
     [[nodiscard]] const token& owner() const noexcept { return owner_; }
     [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
     void set_thread() noexcept { thread_ = std::this_thread::get_id(); }  // which acquired it
-    [[nodiscard]] bool is_of_this_thread() const noexcept { return thread_ == std::this_thread::get_id(); }
+    [[nodiscard]] bool was_acquired_by_this_thread() const noexcept { return thread_ == std::this_thread::get_id(); }
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
 
     /// See guard.
@@ -80,7 +80,7 @@ public:
     void release_after(milliseconds time);
     void abandon() noexcept;
 
-    /// For the guard's destructor: release(), unless nothing is left, and without waiting for a silent server again.
+    /// For the guard's destructor. Like release(), but sends nothing once the key has expired, and does not wait for a silent server.
     release_result release_if_held() noexcept;
 
     /// Releases without waiting. `done` gets the result, perhaps on the I/O thread.
@@ -102,9 +102,9 @@ public:
         bool renew = false;
         bool lost = false;
     };
-    [[nodiscard]] due_work on_time(clock::time_point now) noexcept;
+    [[nodiscard]] due_work on_timer(clock::time_point now) noexcept;
 
-    /// Applies a renewal's result. False: the lease is lost; call notify_loss().
+    /// Applies a renewal's result. False: this call marked the lease as lost; call notify_loss().
     [[nodiscard]] bool on_extension(std::int64_t result, clock::time_point sent) noexcept;
     void on_extension_failed(const error& failure) noexcept;
 
@@ -154,12 +154,12 @@ private:
     bool release_unconfirmed_ = false;  // a release may have been executed without a reply
     bool needs_release_ = false;        // the server has not replied to a release yet
 
-    std::mutex listener_mutex_;
+    std::mutex loss_mutex_;
     std::optional<std::stop_source> loss_;
     std::optional<error> last_failure_;  // of a renewal
     const char* why_lost_ = "";
 
-    clock::time_point watched_for_{};  // its key in io_loop::watched_; guarded by io_loop::mutex_
+    clock::time_point next_check_{};  // its key in io_loop::watched_; guarded by io_loop::mutex_
 };
 
 }  // namespace tranca::detail

@@ -6,7 +6,7 @@
 //     auto until = rules.safe_until(sent);           // sent + 10 s - 1 ms (precision) - 10 ms (drift) - 1 s (margin)
 //
 // A lease counts from before its request was sent. The server starts to count later, so its key lives longer.
-// Subtracted are the precision (the server counts whole milliseconds), the drift (two clocks may differ by a thousandth
+// safe_until() subtracts the precision (the server counts whole milliseconds), the drift (clocks may differ by a thousandth
 // of the ttl) and the margin. A ttl of 1 ms leaves nothing: such a grant always comes too late.
 // Not guaranteed: exclusion for a process that is paused. What it has sent may still arrive. Only a fence that the
 // resource checks covers that.
@@ -48,7 +48,7 @@ public:
         return endless_ ? clock::time_point::max() : now + ttl_ + precision + drift();
     }
 
-    /// Equal for equal settings.
+    /// The settings as text, for the `options_key` of a local queue.
     [[nodiscard]] std::string as_text() const;
 
     /// The error for a grant whose reply came after safe_until().
@@ -61,7 +61,7 @@ public:
 private:
     lease_times() noexcept : endless_(true) {}
 
-    // Between two clocks, during the ttl.
+    // How far the client's and the server's clock may diverge during one ttl.
     [[nodiscard]] clock::duration drift() const noexcept { return clock::duration{ttl_} / 1'000; }
 
     milliseconds ttl_{0};

@@ -1,6 +1,6 @@
 #pragma once
 
-// The threads of a process queue here for a name, so that only one at a time sends requests for it.
+// The threads and coroutines of a client queue here for a name, so that only one at a time sends requests for it.
 //
 //     auto entry = co_await queue->enter(requester, deadline);
 //     if (entry.turn) ...                       // ask the server, then end_turn(acquired)
@@ -37,7 +37,7 @@ public:
     /// Waits for a turn. Past the deadline, waits only for the pending reply to another thread.
     [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline);
 
-    /// Was the lock taken at the last attempt?
+    /// Did the server refuse any attempt during the previous turn?
     [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
 
     [[nodiscard]] bool has_overdue_waiter();

@@ -7,8 +7,8 @@
 //          Its key ends in :fences, since version 0.1.0 has another type in :fence.
 //   wake   a list; a waiter sleeps on it by BLPOP, and each element wakes one
 //
-// The first attempt uses no script: it sends `SET lock VALUE NX PX ttl` and `XADD fence MAXLEN 0 * f 1` in one write.
-// While a waiter sleeps, the lock's value has '+', or a waiter that is awake will write it. Checked by model m7.
+// attempt::first of a mutex uses no script: it pipelines `SET lock VALUE NX PX ttl`, `XADD fence MAXLEN 0 * f 1` and PEXPIRE.
+// While a waiter sleeps, the lock's value has '+', or a waiter that is awake will write it. See tests/models/m7_wait.pml.
 // A waiter that finds the lock taken writes '+'. A holder that slept before its grant sets '+' at once: others may still sleep.
 
 #include <tranca/detail/protocol.hpp>
@@ -194,7 +194,7 @@ public:
     std::string wake_list(const token&, const refusal&) const override { return wake_; }
     bool has_plain_attempt() const noexcept override { return true; }
 
-    /// A waiter sleeps too long only if a wake-up is lost. Long sleeps after a long wait cost the server less.
+    /// This limit matters only if a wake-up is lost. It grows with the wait, so that long waits cost the server less.
     clock::duration longest_sleep(clock::duration waited) const noexcept override {
         return std::clamp<clock::duration>(waited / 2, milliseconds{3'000}, milliseconds{15'000});
     }

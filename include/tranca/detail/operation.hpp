@@ -23,7 +23,7 @@ using reply_reader = std::function<std::int64_t(connection_pool& server, const s
 /// The result of a command on the servers of a lock; see result_of().
 struct lock_result {
     std::int64_t value = 0;
-    std::optional<error> failure{};  ///< Then there is no result.
+    std::optional<error> failure{};  ///< If set, `value` has no meaning.
     bool was_in_doubt = false;       ///< The command may have been executed more than once.
     clock::time_point sent{};        ///< When the command that got the reply was sent.
 };

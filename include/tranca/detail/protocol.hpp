@@ -18,7 +18,7 @@
 namespace tranca::detail {
 
 enum class attempt {
-    first,        ///< The first or only one. If refused, it leaves nothing on the server.
+    first,        ///< The first or only one. If refused, it does not register the caller as a waiter.
     waiting,      ///< If refused, the caller sleeps on the wake list: a release must wake a waiter.
     after_sleep,  ///< The same after a sleep: other waiters may still sleep.
 };
@@ -27,7 +27,7 @@ enum class attempt {
 struct grant {
     std::uint64_t fence = 0;              ///< 0: none.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    bool is_lease_gone = false;           ///< Why an upgrade got no fence. False: another reader waits to upgrade.
+    bool is_lease_gone = false;  ///< Only for a failed upgrade (fence 0). False: another reader waits to upgrade.
 };
 
 /// Another owner has the lock, or all permits are taken.
@@ -42,8 +42,8 @@ struct incomplete {};
 
 using acquire_result = std::variant<grant, refusal, incomplete>;
 
-/// The result of a release or an extension: 1 done, 0 nothing was held, -1 another owner has it; of several locks the smallest.
-/// Throws errc::protocol for anything else.
+/// The result of a release or an extension: 1 done, 0 nothing was held, -1 another owner has it.
+/// For an array of results, returns the smallest. Throws errc::protocol for anything else.
 [[nodiscard]] std::int64_t result_of(const reply_view& received);
 
 /// Redis checks its timers ten times a second, so a sleep on the server may last this much longer.
@@ -62,7 +62,7 @@ public:
     virtual ~lease_commands() = default;
 
     /// Releases what `owner` holds, if anything, and withdraws a waiter. One command; see result_of(). `held` is empty if the
-    /// reply to the acquire was lost.
+    /// caller knows of no grant, as after a refusal or a lost reply.
     [[nodiscard]] virtual request release(const token& owner, const grant& held) const = 0;
 
     /// Sets the lease's remaining time. One command; see result_of().

@@ -49,7 +49,7 @@ public:
 
     [[nodiscard]] constexpr std::string_view sha1() const noexcept { return {digits_.data(), digits_.size()}; }
 
-    /// EVALSHA. Empty keys are left out. An argument may be a container of texts.
+    /// Builds an EVALSHA. An argument may be a container of texts. Empty keys, and empty texts in a container, are left out.
     template <class Keys = std::initializer_list<std::string_view>>
     [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
         request made;
@@ -61,7 +61,7 @@ public:
     }
 
     /// Was this request made by call()?
-    [[nodiscard]] static bool is_called_by(const request& call) { return call.script_ != nullptr && call.size() == 1; }
+    [[nodiscard]] static bool is_evalsha(const request& call) { return call.script_ != nullptr && call.size() == 1; }
 
     /// The same call as EVAL, for a server that has replied NOSCRIPT. Any other request is returned unchanged.
     [[nodiscard]] static request with_text(const request& call);

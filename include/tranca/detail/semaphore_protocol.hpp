@@ -15,7 +15,7 @@
 // With fairness each waiter has its own wake list, which is not in KEYS. Commands on that list fail while its hash slot migrates.
 // The scripts ignore these errors with redis.pcall(): the waiter retries within its waiter lease anyway.
 //
-// If a client waits, a release pushes one wake-up per permit. Checked by model m7.
+// If a client waits, a release pushes one wake-up per permit. See tests/models/m7_wait.pml.
 
 #include <utility>
 
@@ -287,7 +287,7 @@ public:
 private:
     bool is_fair() const noexcept { return rules_.waiter_lease.has_value(); }
 
-    /// The members of the sorted set.
+    /// The owner's members of the sorted set. Permits without a number get "-0", "-1", ... instead.
     std::vector<std::string> permits(const token& owner, const grant& held) const {
         std::vector<std::string> all;
         for (std::size_t i = 0; std::cmp_less(i, rules_.count); ++i) {

@@ -54,8 +54,8 @@ void require_proper_hash_tag(std::string_view name);
 /// `prefix` + `name` as the main key of a primitive that has helper keys. Throws errc::invalid_argument for a bad name or hash tag. No I/O.
 [[nodiscard]] key main_key_for(std::string_view prefix, std::string_view name);
 
-/// Another key of a primitive, in the same Cluster slot: {lock:a}:wake, {shop}:wake:lock:{shop}:7. Two main keys never share one; and it
-/// is no main key, unless the prefix is empty. Pure.
+/// Another key of a primitive, in the same Cluster slot: {lock:a}:wake, {shop}:wake:lock:{shop}:7. Two main keys never share one.
+/// It can collide with a main key only if the prefix is empty or starts with '{'. Pure.
 [[nodiscard]] std::string helper_key(std::string_view main_key, std::string_view role);
 
 /// Bytes made fit for a terminal: printable ASCII stays, everything else becomes \xNN; at most `limit` characters.

@@ -40,7 +40,7 @@ acquirable::~acquirable() {
 
 static void report_if_held_here(const detail::lock_context& lock) {
     const auto holder = lock.can_pass_on() ? lock.queue().holder() : nullptr;
-    if (holder && holder->held() && holder->is_of_this_thread())
+    if (holder && holder->held() && holder->was_acquired_by_this_thread())
         lock.pool().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
@@ -52,7 +52,7 @@ guard acquirable::acquire(std::stop_token stop) const try {
     if (held.busy()) throw error(errc::stopped, "cannot acquire \"" + lock.name().printable() + "\"");
     return held;
 } catch (const error&) {
-    // exit() has destroyed a static client. A thread that does not catch the error would abort the process, so let that end first.
+    // exit() has destroyed a static client. An uncaught error would abort the process, so give exit() time to finish.
     if (is_exiting && ::gettid() != ::getpid()) detail::interrupt{stop}.wait_until(deadline_after(milliseconds{1'000}));
     throw;
 }
@@ -120,13 +120,13 @@ namespace {
 // one another for ever. So a thread that was refused several times pauses after such a release, when it holds nothing.
 struct refusals {
     unsigned in_a_row = 0;
-    bool is_last = false;
+    bool last_try_failed = false;
 };
 thread_local refusals refused;
 constexpr unsigned usual_refusals = 3;
 
 void pause_after_refusals() {
-    if (!std::exchange(refused.is_last, false) || refused.in_a_row <= usual_refusals) return;
+    if (!std::exchange(refused.last_try_failed, false) || refused.in_a_row <= usual_refusals) return;
     const auto most = std::chrono::nanoseconds{milliseconds{1U << std::min(refused.in_a_row - usual_refusals, 6U)}};
     std::this_thread::sleep_for(clock::now().time_since_epoch() % most);  // as good as random
 }
@@ -135,7 +135,7 @@ void pause_after_refusals() {
 
 bool lockable::try_lock() {
     const bool is_locked = keep(exclusive_.try_acquire(), mode::exclusive);
-    refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1, .is_last = !is_locked};
+    refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1, .last_try_failed = !is_locked};
     if (refused.in_a_row == usual_refusals) report_if_held_here(exclusive_.impl()->context());
     return is_locked;
 }
@@ -149,8 +149,8 @@ bool lockable::keep(guard held, mode how) {
 
 void lockable::release(mode how) noexcept {
     std::unique_lock lock{mutex_};
-    const auto is_meant = [&](const holder& one) { return one.thread == std::this_thread::get_id() && one.how == how; };
-    const auto found = std::ranges::find_if(holders_, is_meant);
+    const auto is_mine = [&](const holder& one) { return one.thread == std::this_thread::get_id() && one.how == how; };
+    const auto found = std::ranges::find_if(holders_, is_mine);
     if (found == holders_.end()) return;
     const guard held = std::move(found->held);
     holders_.erase(found);

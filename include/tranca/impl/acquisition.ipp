@@ -34,7 +34,7 @@ double jitter_of(const token& owner) {
 
 action acquisition::start(clock::time_point now) {
     begun_ = now;
-    last_reply_by_ = deadline_after(rules_.command_timeout, std::max(now, deadline_));
+    reply_deadline_ = deadline_after(rules_.command_timeout, std::max(now, deadline_));
     if (now < deadline_ && (rules_.is_contended || !lock_.has_plain_attempt())) next_attempt_ = attempt::waiting;
     return send_attempt(now);
 }
@@ -44,7 +44,7 @@ action acquisition::send_attempt(clock::time_point now) {
     auto all = with_text_if_needed(lock_.acquire(owner_, next_attempt_));
     if (must_release_) all = with_text_if_needed(lock_.release(owner_, {})).add_request(all);
     replies_before_attempt_ = must_release_ ? 1 : 0;
-    return send(std::move(all), now, std::min(now + rules_.command_timeout, last_reply_by_));
+    return send(std::move(all), now, std::min(now + rules_.command_timeout, reply_deadline_));
 }
 
 action acquisition::send(request commands, clock::time_point now, clock::time_point until) {
@@ -62,7 +62,7 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
         state_ = state::asking;
         must_poll_ = has_paused_ = true;
     }
-    needs_text_ = false;
+    needs_script_text_ = false;
     retries_.on_success();
     must_release_ = false;
     if (state_ == state::cleaning_up) return ended{std::move(failure_)};
@@ -82,7 +82,7 @@ bool acquisition::was_blpop_redirected(const std::vector<reply>& replies) const 
 }
 
 action acquisition::on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now) {
-    // A redirect is followed if the last command, that of the lock itself, got it.
+    // After a redirect, prefer the last command's error: the driver follows only that command's redirect.
     const bool is_redirect = remedy_for(reason_in(failed)) == remedy::redirect;
     const auto& why = is_redirect && replies.back().is_error() ? replies.back() : failed;
     const auto help = remedy_for(reason_in(why));
@@ -91,12 +91,12 @@ action acquisition::on_error_reply(const std::vector<reply>& replies, const repl
         (state_ == state::asking || state_ == state::asleep) &&
         !std::ranges::all_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
     const bool took_wake_up = is_asleep() && replies[replies_before_sleep()].what() == reply_view::kind::array;
-    // A script that failed may have run in part, too. A release passes the wake-up on.
+    // A script with a final error may also have run in part. If BLPOP took a wake-up, the release passes it on.
     if (has_run_in_part || took_wake_up || help == remedy::give_up) must_release_ = true;
 
-    if (help != remedy::send_script || needs_text_)
+    if (help != remedy::send_script || needs_script_text_)
         return on_failure({reason_in(why), printable(why.text(), 500)}, now);
-    needs_text_ = true;
+    needs_script_text_ = true;
     if (state_ == state::cleaning_up) return clean_up(std::move(failure_), now);
     return state_ == state::extending ? extend(now) : send_attempt(now);
 }
@@ -123,7 +123,7 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
         return send_attempt(now);
     }
     granted_ = {std::move(std::get<grant>(result)), sent_};
-    // The lease counts from before the sleep: start it anew.
+    // The lease counts from before the sleep. Extend it if the sleep used up much of it.
     return now - sent_ > rules_.lease.ttl() / 4 && state_ == state::asleep ? extend(now) : wait_for_replicas(now);
 }
 
@@ -131,7 +131,7 @@ action acquisition::extend(clock::time_point now) {
     state_ = state::extending;
     must_release_ = true;
     return send(with_text_if_needed(lock_.extend(owner_, granted_, rules_.lease.ttl())), now,
-                std::min(now + rules_.command_timeout, last_reply_by_));
+                std::min(now + rules_.command_timeout, reply_deadline_));
 }
 
 action acquisition::refused(const refusal& why, clock::time_point now) {
@@ -139,7 +139,7 @@ action acquisition::refused(const refusal& why, clock::time_point now) {
     if (now < rules_.lease.safe_until(sent_)) late_grants_ = 0;
     if (next_attempt_ != attempt::first) has_queued_ = lock_.queues_on_server();
     if (is_over(now)) {
-        const bool must_wake_another = why.wake_another && was_woken_;  // the release does it
+        const bool must_wake_another = why.wake_another && was_woken_;  // the cleanup release wakes it
         return has_queued_ || must_wake_another ? clean_up(std::nullopt, now) : action{ended{}};
     }
     if (next_attempt_ == attempt::first) {  // the waiters flag is not set yet
@@ -153,14 +153,14 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
     const auto list = lock_.wake_list(owner_, why);
     const auto longest_sleep = std::chrono::floor<milliseconds>(lock_.longest_sleep(now - begun_));
     const clock::duration left = deadline_ - now;
-    const auto spread = milliseconds{static_cast<milliseconds::rep>(10 * jitter_of(owner_))};
-    const auto lease_end =
-        why.retry_after < longest_sleep ? std::max(why.retry_after, 0ms) + 1ms + spread : longest_sleep;
+    const auto jitter = milliseconds{static_cast<milliseconds::rep>(10 * jitter_of(owner_))};
+    const auto lease_left =
+        why.retry_after < longest_sleep ? std::max(why.retry_after, 0ms) + 1ms + jitter : longest_sleep;
     const auto before_deadline = std::chrono::floor<milliseconds>(left) - server_timer_precision;
-    const auto time = std::min({lease_end, longest_sleep, before_deadline});
+    const auto time = std::min({lease_left, longest_sleep, before_deadline});
     if (time < server_timer_precision || must_poll_) {
         state_ = state::pausing;
-        const clock::duration rest = std::min(lease_end, 5ms + spread);
+        const clock::duration rest = std::min(lease_left, 5ms + jitter);
         return pause{rest < left ? now + rest : deadline_};
     }
     state_ = state::asleep;
@@ -212,17 +212,17 @@ action acquisition::on_failure(const error& failure, clock::time_point now) {
     if (failure.in_doubt() && !has_only_slept) must_release_ = true;
     const auto help = remedy_for(failure.reason());
     if (help == remedy::reconnect || help == remedy::redirect) next_connection_ = connection_choice::other;
-    // A script fails until all of its keys have migrated. Plain commands would create them again.
+    // During a migration use the script, which fails until all its keys have moved. Plain commands could duplicate a key.
     if (is_migrating(failure.reason()) && lock_.has_plain_attempt())
         next_attempt_ = std::max(next_attempt_, attempt::waiting);
 
     const auto retry_at = retries_.on_failure(failure.reason(), now);
-    if (state_ == state::cleaning_up) {  // it only follows redirects; the driver repeats the release in the background
+    if (state_ == state::cleaning_up) {  // retries only redirects; otherwise the driver releases in the background
         if (help == remedy::redirect && retry_at == now) return clean_up(std::move(failure_), now);
         return ended{failure_.value_or(failure).in_doubt_if(true)};
     }
     if (!retry_at)
-        return now < last_reply_by_ ? fail(failure, now) : ended{failure.in_doubt_if(must_release_ || has_queued_)};
+        return now < reply_deadline_ ? fail(failure, now) : ended{failure.in_doubt_if(must_release_ || has_queued_)};
     if (retry_at == now) return send_attempt(now);
     state_ = state::pausing;
     return pause{*retry_at};
@@ -249,7 +249,7 @@ action acquisition::clean_up(std::optional<error> failure, clock::time_point now
     failure_ = std::move(failure);
     const auto until = now + std::min(rules_.command_timeout / 4, 250ms);
     return send(with_text_if_needed(lock_.release(owner_, granted_)), now,
-                now < last_reply_by_ ? std::min(until, last_reply_by_) : until);
+                now < reply_deadline_ ? std::min(until, reply_deadline_) : until);
 }
 
 }  // namespace tranca::detail

@@ -9,7 +9,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Limits the bytes in flight to one server, so that a write never waits for socket buffer space.
-constexpr std::size_t max_bytes_sent = 64 * 1'024;
+constexpr std::size_t max_pending_bytes = 64 * 1'024;
 constexpr std::size_t max_waiting = 10'000;  // while a server is down; the oldest fail first
 
 // Threads that connect for sessions. Many callers may want a connection of their own at the same time.
@@ -59,8 +59,8 @@ void channel::add(submission&& one) {
     take_first(waiting_).finish(error(errc::connect_failed, "too many requests wait for the server"));
 }
 
-// Only removes them. The caller finishes them afterwards, since their handlers may add requests to the queue.
-std::vector<submission> channel::take_waiting_until(clock::time_point when) {
+// Removes the unsent requests that time out by `when`. The caller finishes them, since their handlers may add requests.
+std::vector<submission> channel::take_expiring_by(clock::time_point when) {
     const auto has_time = [&](const submission& one) { return one.until > when; };
     if (std::ranges::all_of(waiting_, has_time)) return {};  // std::stable_partition allocates memory
     const auto first = std::stable_partition(waiting_.begin(), waiting_.end(), has_time);
@@ -101,7 +101,7 @@ void channel::serve_waiting(clock::time_point now, std::vector<submission>& to_r
     if (has_room()) send(now);
 }
 
-// Also checks the master with a sentinel, if due.
+// Takes an idle connection, or starts a thread that connects. If already connected, that thread only checks the master.
 void channel::connect(clock::time_point now) {
     const auto& first = waiting_.front();
     const bool needs_one = !redis_;
@@ -154,7 +154,7 @@ void channel::end_connecting(clock::time_point now) {
     connect_failure_ = made->failure;
     if (!made->failure || redis_) return;
     retry_at_ = now + retry_delay(made->failure->reason(), failures_++);
-    for (auto& one : take_waiting_until(retry_at_))  // the others are tried again
+    for (auto& one : take_expiring_by(retry_at_))  // the others are tried again
         one.finish(*made->failure);
 }
 
@@ -170,7 +170,7 @@ void channel::receive(std::vector<submission>& to_requeue) try {
         const bool must_resend = prepare_resend(first);
         if (must_resend) to_requeue.push_back(std::move(first));
         auto complete = take_first(sent_);
-        bytes_sent_ -= size;
+        pending_bytes_ -= size;
         if (!must_resend) complete.finish(std::move(complete.replies));
     }
 } catch (const error& failure) {
@@ -185,7 +185,7 @@ bool channel::prepare_resend(submission& one) try {
     if (failed == one.replies.end()) return false;
     if (needs_new_slot_map(reason_in(*failed))) redis_->retire();  // other nodes may know a new master
     if (!one.may_resend || !one.on_result) return false;
-    if (remedy_for(reason_in(*failed)) == remedy::send_script && script::is_called_by(one.commands))
+    if (remedy_for(reason_in(*failed)) == remedy::send_script && script::is_evalsha(one.commands))
         one.commands = script::with_text(one.commands);
     else if (!one.server->follow_redirect(one.route, redis_->where(), *failed)) return false;
     one.replies.clear();
@@ -194,22 +194,22 @@ bool channel::prepare_resend(submission& one) try {
     return false;  // too many redirects
 }
 
-// Many small writes fill a Unix socket long before max_bytes_sent.
+// Many small writes fill a Unix socket long before max_pending_bytes.
 bool channel::has_room() const noexcept {
-    if (!redis_ || bytes_sent_ >= max_bytes_sent) return false;
+    if (!redis_ || pending_bytes_ >= max_pending_bytes) return false;
     return sent_.size() < 64 || wait_for_event(redis_->descriptor(), POLLOUT, clock::now());
 }
 
 void channel::send(clock::time_point now) try {
     request all;
-    for (auto each = waiting_.begin(); each != waiting_.end() && bytes_sent_ < max_bytes_sent;) {
+    for (auto each = waiting_.begin(); each != waiting_.end() && pending_bytes_ < max_pending_bytes;) {
         auto& next = *each;
         if (next.not_before > now) {
             ++each;
             continue;
         }
         all.add_request(next.commands);
-        bytes_sent_ += next.commands.bytes().size();
+        pending_bytes_ += next.commands.bytes().size();
         sent_.push_back(std::move(next));
         each = waiting_.erase(each);
     }
@@ -233,7 +233,7 @@ error channel::no_reply_to(const submission& one, effect outcome) const noexcept
 }
 
 void channel::expire(clock::time_point now, std::vector<submission>& to_requeue) {
-    for (auto& one : take_waiting_until(now))
+    for (auto& one : take_expiring_by(now))
         one.finish(!redis_ && connect_failure_ ? *connect_failure_ : no_reply_to(one));
     for (auto& one : sent_)
         if (one.on_result && now >= one.until) one.finish(no_reply_to(one, effect::in_doubt));
@@ -254,7 +254,7 @@ void channel::close_to_requests(std::vector<submission>& to_requeue) {
 void channel::fail(const error& failure) {
     if (const auto pool = target_.pool.lock(); pool && redis_) pool->suspect(redis_->where());
     redis_.reset();
-    bytes_sent_ = 0;
+    pending_bytes_ = 0;
     while (!sent_.empty())
         take_first(sent_).finish(failure);
 }

@@ -62,7 +62,7 @@ reply connection::exchange(const request& command, std::optional<clock::time_poi
 
 reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
     auto received = exchange(command, deadline);
-    if (script::is_called_by(command) && received.is_error() && remedy_for(reason_in(received)) == remedy::send_script)
+    if (script::is_evalsha(command) && received.is_error() && remedy_for(reason_in(received)) == remedy::send_script)
         received = exchange(script::with_text(command), deadline);
     throw_if_error(received, command, *where_);
     return received;
@@ -110,7 +110,7 @@ void connection::send(const request& commands, std::optional<clock::time_point> 
         stream_->send(mode.sends_asking ? with_asking(commands).bytes() : commands.bytes(), until(deadline));
     } catch (const error& failure) {
         if (const auto message = closing_message()) throw_if_error(*message, commands, *where_);
-        // A command that was not sent completely cannot have run.
+        // A partly sent command cannot have run, but an earlier one in the same pipeline can.
         fail(failure, commands.describe(), failure.in_doubt() && commands.size() > 1);
     }
     broken_ = false;

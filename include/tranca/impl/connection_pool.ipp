@@ -172,11 +172,11 @@ std::optional<connection> connection_pool::take_idle(std::string_view slot_key) 
     return current_state().take_idle(address_for(slot_key));
 }
 
-void connection_pool::give_back(connection redis, std::optional<clock::time_point> idle_until) noexcept try {
+void connection_pool::give_back(connection redis, std::optional<clock::time_point> taken_at) noexcept try {
     if (redis.failed()) {
         failed_at_ = clock::now();
         // What ended one idle connection, a firewall or a failover, has most likely ended the others.
-        suspect(redis.where(), idle_until.value_or(clock::time_point::min()));
+        suspect(redis.where(), taken_at.value_or(clock::time_point::min()));
     }
     if (!redis.usable()) return;
     remember_reached();

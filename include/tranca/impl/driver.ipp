@@ -18,9 +18,9 @@ public:
     // Finds a connection for the next requests. `is_exclusive`: no other caller may use it meanwhile.
     virtual const endpoint& connect(connection_choice over, bool is_exclusive, const routing& route) = 0;
 
-    // `sleeps_after`: the number of replies before the blocking command. Only then does a stop request end the call.
+    // A stop request ends the wait for the reply with the index `stoppable_reply`. Empty: stop requests are ignored.
     virtual received_replies send(const request& commands, clock::time_point until,
-                                  std::optional<std::size_t> sleeps_after) = 0;
+                                  std::optional<std::size_t> stoppable_reply) = 0;
 
     virtual std::optional<connection::identity>& id() noexcept { return id_; }
 
@@ -52,14 +52,14 @@ public:
     }
 
     received_replies send(const request& commands, clock::time_point until,
-                          std::optional<std::size_t> sleeps_after) override {
+                          std::optional<std::size_t> stoppable_reply) override {
         auto& redis = **connection_;
         redis.send(commands, until);
-        if (sleeps_after && !stop_) stop_.emplace(requester_.stop(), lock_.pool().closing());
+        if (stoppable_reply && !stop_) stop_.emplace(requester_.stop(), lock_.pool().closing());
         std::vector<reply> replies;
         replies.reserve(commands.size());
         while (replies.size() < commands.size()) {
-            const bool sleeps = replies.size() == sleeps_after;
+            const bool sleeps = replies.size() == stoppable_reply;
             if (auto woken = sleeps ? redis.try_receive(until, &*stop_) : std::nullopt)
                 replies.push_back(std::move(*woken));
             else if (sleeps && stop_->raised()) co_return std::nullopt;
@@ -97,8 +97,8 @@ public:
     }
 
     received_replies send(const request& commands, clock::time_point until,
-                          std::optional<std::size_t> sleeps_after) override {
-        const auto is_stopped = [&] { return sleeps_after && requester_.is_stopped(); };
+                          std::optional<std::size_t> stoppable_reply) override {
+        const auto is_stopped = [&] { return stoppable_reply && requester_.is_stopped(); };
         if (is_stopped()) co_return std::nullopt;
         const auto found = std::make_shared<std::optional<call_result>>();
         lock_.pool().io().submit({.server = pool_,
@@ -156,7 +156,7 @@ task<std::monostate> sleep_until_release(caller& requester, const lock_context& 
         const auto sleep = sleep_on(helper_key(lock.name().bytes(), "wake"), time);
         if (time > milliseconds::zero()) co_await link->send(sleep, until, 0);
     } catch (const error&) {
-        // One server decides nothing. The next attempt asks all of them.
+        // A quorum tolerates the failure of one server. The next attempt asks all of them.
     }
     if (requester.is_stopped())
         release_later(lock, token::generate());  // passes on a wake-up that it may have received
@@ -181,19 +181,19 @@ public:
     driver(caller& requester, const lock_context& lock) : lock_(lock), link_(link_for(requester, lock, 0)) {}
 
     // Returns what the acquisition wants next.
-    task<action> perform(acquisition& one, const exchange& what) {
+    task<action> perform(acquisition& machine, const exchange& what) {
         action next = ended{};
         try {
-            const auto replies = co_await send(one, what);
-            if (!replies) co_return one.on_cancel(clock::now());
-            next = one.on_replies(*replies, clock::now());
+            const auto replies = co_await send(machine, what);
+            if (!replies) co_return machine.on_cancel(clock::now());
+            next = machine.on_replies(*replies, clock::now());
         } catch (const error& failure) {
             route_ = {};  // the node that ASK named may be gone
-            next = one.on_failure(failure, clock::now());
+            next = machine.on_failure(failure, clock::now());
         }
-        if (one.was_woken_spuriously()) lock_.pool().report(event::kind::spurious_wakeup, lock_.name());
-        if (lock_.queues && one.is_refused()) lock_.queue().on_refusal();
-        else if (lock_.queues && one.last_failure()) lock_.queue().on_failure(*one.last_failure());
+        if (machine.was_woken_spuriously()) lock_.pool().report(event::kind::spurious_wakeup, lock_.name());
+        if (lock_.queues && machine.is_refused()) lock_.queue().on_refusal();
+        else if (lock_.queues && machine.last_failure()) lock_.queue().on_failure(*machine.last_failure());
         // After a pause the slot map decides again, unless the last reply was a redirect.
         if (std::holds_alternative<pause>(next) && route_.redirects == 0) route_ = {};
         co_return next;
@@ -206,25 +206,25 @@ public:
     }
 
 private:
-    received_replies send(const acquisition& one, const exchange& what) {
+    received_replies send(const acquisition& machine, const exchange& what) {
         if (what.over == connection_choice::other) leave_connection();
         route_.until = what.until;
-        // Queued callers past their deadline take the result of this attempt: it must be a real one.
+        // Queued callers past their deadline get this attempt's result, so it must not be a cached connect error.
         route_.shares_failure = what.is_retry && !(lock_.queues && lock_.queue().has_overdue_waiter());
-        const auto& server = link_->connect(what.over, one.is_asleep() || one.waits_for_replicas(), route_);
+        const auto& server = link_->connect(what.over, machine.is_asleep() || machine.waits_for_replicas(), route_);
         if (kills_.size() > 0) co_await link_->send(kills_, what.until, {});
         kills_ = {};
         const auto limit = std::min(what.until, lock_.command_deadline());
         if (!has_rights(lock_.pool(), *lock_.commands, server) && !route_.ask) co_await check_rights(server, limit);
-        if (one.is_asleep() && !link_->id()) {
+        if (machine.is_asleep() && !link_->id()) {
             // The id lets CLIENT KILL drop a request that is still on the connection when the caller is stopped.
             const request client_info{"CLIENT", "INFO"};
             const auto info = co_await link_->send(client_info, limit, 0);  // 0: a stop may end it at once
             if (!info) co_return std::nullopt;
             link_->id() = read_identity(info->front());
         }
-        const auto sleeps_after = one.is_asleep() ? std::optional{one.replies_before_sleep()} : std::nullopt;
-        auto replies = co_await link_->send(what.commands, what.until, sleeps_after);
+        const auto stoppable_reply = machine.is_asleep() ? std::optional{machine.replies_before_sleep()} : std::nullopt;
+        auto replies = co_await link_->send(what.commands, what.until, stoppable_reply);
         if (replies && lock_.pool().is_cluster()) follow_redirect(server, *replies);
         co_return replies;
     }
@@ -240,7 +240,7 @@ private:
         }
     }
 
-    // Only the last command is for the lock's own key. A redirect in another reply may hold for that command's key alone.
+    // Follows only the last reply. An earlier redirect may apply to one key alone, such as a wake list that has migrated.
     void follow_redirect(const endpoint& node, const std::vector<reply>& replies) try {
         if (!lock_.pool().follow_redirect(route_, node, replies.back())) route_.redirects = 0;
     } catch (const error& failure) {
@@ -261,16 +261,16 @@ task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token o
                                   .replicas = shared.replicas,
                                   .was_reached = shared.pool().was_reached(),
                                   .is_contended = shared.queues && shared.queue().is_contended()};
-    acquisition one{static_cast<const protocol&>(*shared.commands), owner, rules, deadline};
+    acquisition machine{static_cast<const protocol&>(*shared.commands), owner, rules, deadline};
     driver io{requester, shared};
-    for (action next = one.start(clock::now());;) {
+    for (action next = machine.start(clock::now());;) {
         if (auto* const what = std::get_if<exchange>(&next)) {
-            next = co_await io.perform(one, *what);
+            next = co_await io.perform(machine, *what);
         } else if (const auto* const delay = std::get_if<pause>(&next)) {
             io.leave_connection();
             while (clock::now() < delay->until && !requester.is_stopped())
                 co_await requester.wait_until(delay->until);
-            next = requester.is_stopped() ? one.on_cancel(clock::now()) : one.on_timer(clock::now());
+            next = requester.is_stopped() ? machine.on_cancel(clock::now()) : machine.on_timer(clock::now());
         } else if (auto* const held = std::get_if<granted>(&next)) {
             co_return std::move(*held);
         } else if (const auto& failure = std::get<ended>(next).failure) {

@@ -9,7 +9,7 @@ namespace {
 using namespace detail;
 
 constexpr milliseconds election_retry_delay{500};
-constexpr milliseconds longest_silence{10'000};  // of a watcher's connection
+constexpr milliseconds longest_block{10'000};  // of a watcher's XREAD
 constexpr milliseconds life_after_resignation{900'000};
 
 // Where the leader of an elector is. A mutex decides who leads; see mutex_protocol.hpp.
@@ -61,13 +61,13 @@ void pause_or_rethrow(const error& failure, connection_pool& pool, const std::st
     interrupt{stop, pool.closing()}.wait_until(deadline_after(election_retry_delay));
 }
 
-// The id of the first announcement after `last`, or nothing in time. One command that blocks on the server.
+// The id of the first announcement after `last`. Empty: none came in time, or stopped. One command that blocks on the server.
 std::string next_announcement(connection_pool& pool, std::string_view key, const std::string& last,
                               const interrupt& stopped) {
     return pool.with_connection(resend::safe, key, [&](connection& redis) {
-        const request read{"XREAD", "BLOCK", longest_silence, "STREAMS", key, last};
+        const request read{"XREAD", "BLOCK", longest_block, "STREAMS", key, last};
         redis.send(read);
-        const auto until = deadline_after(longest_silence + pool.where().command_timeout);
+        const auto until = deadline_after(longest_block + pool.where().command_timeout);
         auto received = redis.try_receive(until, &stopped);
         if (stopped.raised()) return std::string{};
         const auto found = received ? std::move(*received) : redis.receive(until);  // throws the time-out
@@ -123,8 +123,8 @@ std::optional<term> elector::leader() const {
     const auto* const end = std::from_chars(id.data(), id.data() + id.size(), found.number).ptr;
     // A new leader may hold the lock before it has announced itself.
     const auto holder = replies[1].text();  // "<token>-<address>"
-    const bool is_theirs = holder.size() == token::size + 1 + found.address.size() && holder.ends_with(found.address);
-    const bool is_leading = is_theirs && std::string_view{end, 2} == "-0";
+    const bool has_lock = holder.size() == token::size + 1 + found.address.size() && holder.ends_with(found.address);
+    const bool is_leading = has_lock && std::string_view{end, 2} == "-0";
     return is_leading ? std::optional{std::move(found)} : std::nullopt;
 }
 

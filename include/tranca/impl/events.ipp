@@ -203,8 +203,8 @@ counters::~counters() = default;
 
 void counters::on(const event& happening) noexcept {
     if (static_cast<std::size_t>(happening.what) >= kind_count) return;
-    const auto is_its = [&](const std::string& name) { return happening.key.starts_with(name); };
-    const auto index = std::ranges::find_if(names_, is_its) - names_.begin();
+    const auto is_prefix = [&](const std::string& name) { return happening.key.starts_with(name); };
+    const auto index = std::ranges::find_if(names_, is_prefix) - names_.begin();
     groups_[static_cast<std::size_t>(index)]->on(happening);
 }
 

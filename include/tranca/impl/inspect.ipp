@@ -36,8 +36,8 @@ void read_string(const reply_view& value, const reply_view& left, lock_state& in
     into.holders.push_back(std::move(holder));
 }
 
-// "<token>|r|<label>" and "<token>|w|<label>" of a shared_mutex, "<token>|<number>|<label>" of a semaphore, by the end of the lease. The
-// permits of one holder stand together, since their leases end together.
+// Members are "<token>|r|<label>" and "<token>|w|<label>" for a shared_mutex, "<token>|<number>|<label>" for a semaphore.
+// They are sorted by expiry time, so the permits of one holder are adjacent.
 void read_set(std::span<const reply> replies, std::int64_t now, lock_state& into) {
     // The helper keys may be unreadable, as while their hash slot migrates.
     if (replies[1].what() == reply_view::kind::text) into.limit = number_in(replies[1].text());
@@ -50,16 +50,16 @@ void read_set(std::span<const reply> replies, std::int64_t now, lock_state& into
         if (left < 0 || member.size() <= token::size || member[token::size] != '|' || second == member.npos) continue;
         const auto owner = member.substr(0, token::size);
         const auto role = member.substr(token::size + 1, second - token::size - 1);
-        const bool is_side = role == "r" || role == "w";
-        into.kind = is_side ? lock_state::kinds::shared_mutex : lock_state::kinds::semaphore;
+        const bool is_shared_mutex = role == "r" || role == "w";
+        into.kind = is_shared_mutex ? lock_state::kinds::shared_mutex : lock_state::kinds::semaphore;
         if (!into.held() || into.holders.back().token != owner)
             into.holders.push_back({.label = std::string{member.substr(second + 1)},
                                     .remaining = milliseconds{left},
                                     .since = token::of_text(owner).made_at(),
                                     .mode = role == "r" ? lock_mode::shared : lock_mode::exclusive,
-                                    .permits = is_side ? 1 : 0,
+                                    .permits = is_shared_mutex ? 1 : 0,
                                     .token = std::string{owner}});
-        if (is_side) continue;
+        if (is_shared_mutex) continue;
         ++into.holders.back().permits;
         if (!role.starts_with('-')) into.holders.back().numbers.push_back(number_in(role));
     }

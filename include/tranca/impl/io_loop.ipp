@@ -103,24 +103,24 @@ void io_loop::watch(const std::shared_ptr<lease>& held) {
     start();
     std::unique_lock lock{mutex_};
     const auto when = held->next_event();
-    watched_.erase({held->watched_for_, held.get()});
+    watched_.erase({held->next_check_, held.get()});
     watched_.emplace(when, held.get());
-    held->watched_for_ = when;
+    held->next_check_ = when;
     unlock_and_wake(lock, when);
 }
 
 void io_loop::reschedule(lease& held) noexcept {
     std::unique_lock lock{mutex_};
-    auto node = watched_.extract({held.watched_for_, &held});
+    auto node = watched_.extract({held.next_check_, &held});
     if (!node) return;
-    node.value().first = held.watched_for_ = held.next_event();
+    node.value().first = held.next_check_ = held.next_event();
     watched_.insert(std::move(node));
-    unlock_and_wake(lock, held.watched_for_);
+    unlock_and_wake(lock, held.next_check_);
 }
 
 void io_loop::forget(lease& ended) noexcept {
     const std::lock_guard lock{mutex_};
-    watched_.erase({ended.watched_for_, &ended});
+    watched_.erase({ended.next_check_, &ended});
 }
 
 void io_loop::post_loss(std::shared_ptr<lease> lost) noexcept try {
@@ -144,7 +144,7 @@ void io_loop::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point whe
 }
 
 void io_loop::add_notifier() {
-    notifiers_.reserve(max_notifiers);  // before the thread runs
+    notifiers_.reserve(max_notifiers);  // so that push_back() cannot throw once the thread runs
     notifiers_.push_back(start_thread([self = shared_from_this()] { self->run_notifier(); }));
 }
 
@@ -236,9 +236,9 @@ void io_loop::check_leases(time_point now) {
     while (!watched_.empty() && watched_.begin()->first <= now) {
         auto node = watched_.extract(watched_.begin());
         auto held = node.value().second->weak_from_this().lock();
-        if (!held) continue;  // it is being destroyed, and waits for the lock
-        const auto [next, is_due, is_lost] = held->on_time(now);
-        node.value().first = held->watched_for_ = next;
+        if (!held) continue;  // its destructor is waiting for `mutex_` in forget()
+        const auto [next, is_due, is_lost] = held->on_timer(now);
+        node.value().first = held->next_check_ = next;
         if (next != time_point::max()) watched_.insert(std::move(node));
         lock.unlock();
         if (is_lost) post_loss(held);

@@ -14,7 +14,7 @@ namespace {
 
 using namespace detail;
 
-lease_times rules_of(lease_options options) {
+lease_times times_of(lease_options options) {
     if (options.renew_every && *options.renew_every != milliseconds::zero())
         throw error(errc::invalid_argument, "renew_every: the ladder never renews by itself; call guard::extend()");
     if (options.max_hold != milliseconds::zero())
@@ -48,7 +48,7 @@ struct rung final : lease_commands {
 
     rung(std::string_view semaphore, std::int64_t permits, const semaphore_options& options, std::string order_key = {})
         : lease_commands(kinds::ladder_semaphore, semaphore_key(semaphore)),
-          times(rules_of(options.lease)),
+          times(times_of(options.lease)),
           poll(options.poll),
           limit(permits),
           order(std::move(order_key)),
@@ -238,11 +238,11 @@ naive_lock::naive_lock(const client& redis, std::string_view name, const naive_l
 
 timeout_lock::timeout_lock(const client& redis, std::string_view name, const lock_options& options)
     : acquirable(make_rung(redis, enter_timeout,
-                           {prefixed_key(options.prefix, name), rules_of(options.lease), options.poll})) {}
+                           {prefixed_key(options.prefix, name), times_of(options.lease), options.poll})) {}
 
 px_lock::px_lock(const client& redis, std::string_view name, const lock_options& options)
     : acquirable(
-          make_rung(redis, enter_px, {prefixed_key(options.prefix, name), rules_of(options.lease), options.poll})) {}
+          make_rung(redis, enter_px, {prefixed_key(options.prefix, name), times_of(options.lease), options.poll})) {}
 
 clock_semaphore::clock_semaphore(const client& redis, std::string_view name, std::int64_t limit,
                                  semaphore_options options)

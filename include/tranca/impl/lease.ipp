@@ -69,7 +69,7 @@ void lease::restart(clock::time_point sent) noexcept {
     expired_by_ = rules.expired_by(clock::now());
     const clock::duration interval = rules.renew_every();
     if (interval == clock::duration::zero()) return;
-    // Leases fall due at common times, so that one command renews many.
+    // Round the time down, so that many leases fall due together and one command renews them.
     const auto next = sent + interval;
     schedule_renewal(next - next.time_since_epoch() % (interval / 16));
 }
@@ -80,7 +80,7 @@ void lease::schedule_renewal(clock::time_point when) noexcept {
 
 bool lease::held() const noexcept { return state_ == state::held && clock::now() < safe_until() && !inherited(); }
 
-lease::due_work lease::on_time(clock::time_point now) noexcept {
+lease::due_work lease::on_timer(clock::time_point now) noexcept {
     if (state_ != state::held) return {};
     if (now >= safe_until()) return {.lost = lose("the lease ended")};
     if (now < renew_at_.load()) return {.next = next_event()};
@@ -95,7 +95,7 @@ bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
     if (clock::now() >= safe_until()) return !lose("the lease ended");  // a guard that was false stays false
     restart(sent);
     {
-        const std::lock_guard lock{listener_mutex_};
+        const std::lock_guard lock{loss_mutex_};
         last_failure_.reset();
     }
     io_.reschedule(*this);
@@ -109,9 +109,9 @@ void lease::report_lost(const char* why) noexcept {
 void lease::on_extension_failed(const error& failure) noexcept {
     bool is_new = false;
     {
-        const std::lock_guard lock{listener_mutex_};
+        const std::lock_guard lock{loss_mutex_};
         is_new = !last_failure_ || last_failure_->reason() != failure.reason();
-        // Keep a refusal: a later time-out, with hardly any time left, explains less.
+        // A time-out does not replace an earlier error, which explains more: the last retries have hardly any time.
         if (!last_failure_ || !is_silence(failure.reason())) last_failure_ = failure;
     }
     if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
@@ -122,7 +122,7 @@ void lease::on_extension_failed(const error& failure) noexcept {
 bool lease::lose(const char* why) noexcept {
     auto expected = state::held;
     if (!state_.compare_exchange_strong(expected, state::lost)) return false;
-    const std::lock_guard lock{listener_mutex_};
+    const std::lock_guard lock{loss_mutex_};
     why_lost_ = why;
     return true;
 }
@@ -133,7 +133,7 @@ void lease::notify_loss() noexcept {
     std::optional<std::stop_source> listeners;
     std::string why;
     try {
-        const std::lock_guard lock{listener_mutex_};
+        const std::lock_guard lock{loss_mutex_};
         listeners = loss_;
         why = why_lost_;
         if (last_failure_) why.append("; renewing it had failed: ").append(last_failure_->what());
@@ -147,7 +147,7 @@ void lease::notify_loss() noexcept {
 std::stop_token lease::lost() noexcept {
     if (inherited()) return stopped_token();
     try {
-        std::unique_lock lock{listener_mutex_};
+        std::unique_lock lock{loss_mutex_};
         if (!loss_) loss_.emplace();
         auto source = *loss_;
         lock.unlock();  // a listener may ask again
@@ -252,7 +252,7 @@ release_result lease::end_release(const lock_result& found) noexcept {
     release_unconfirmed_ = release_unconfirmed_ || found.was_in_doubt || may_still_run;
     if (found.failure) return release_result::unknown;
     needs_release_ = false;
-    // An earlier release, whose reply was lost, may have done it: then the lease had not ended.
+    // If an earlier release got no reply, it may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
     if (found.value < 0) return release_unconfirmed_ ? release_result::unknown : release_result::taken;
     const bool is_ours = was_held_ && (found.value == 1 || release_unconfirmed_);
     return is_ours ? release_result::released : release_result::expired;
@@ -321,7 +321,7 @@ void lease::release_after(milliseconds time) {
     if (result == 1) report(event::kind::released);
 }
 
-// The result of the extension; see result_of().
+// Stops the renewals, and lets the lock expire after `left`. Returns as result_of(). After a failure, renewals resume.
 std::int64_t lease::set_last_ttl(milliseconds left) {
     io_.forget(*this);  // no renewal may follow
     thread_caller me;

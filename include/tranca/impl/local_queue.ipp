@@ -20,13 +20,13 @@ std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, 
 std::vector<std::shared_ptr<lease>> queue_registry::holders(std::string_view name) {
     std::vector<std::shared_ptr<lease>> all;
     const std::lock_guard lock{mutex_};
-    for (const auto& [name_and_kind, known] : queues_)
-        if (const auto queue = known.lock(); queue && name_and_kind.first == name) all.push_back(queue->get().holder());
+    for (const auto& [queue_key, known] : queues_)
+        if (const auto queue = known.lock(); queue && queue_key.first == name) all.push_back(queue->get().holder());
     std::erase(all, nullptr);
     return all;
 }
 
-// Also during a release: a request sent meanwhile would overtake the waiters that the release wakes.
+// Also true during a release: a request sent meanwhile would overtake the waiters that the release wakes.
 bool local_queue::is_held() const noexcept {
     const auto holder = holder_.lock();
     return holder && (holder->held() || holder->is_releasing());

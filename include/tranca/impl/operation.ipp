@@ -9,7 +9,7 @@ namespace tranca::detail {
 
 using namespace std::chrono_literals;
 
-// One attempt is made even if `until` has passed.
+// If `until` has passed, one attempt still gets the whole command_timeout.
 static clock::time_point reply_deadline(const connection_pool& pool, clock::time_point until) {
     const auto usual = deadline_after(pool.where().command_timeout);
     return clock::now() >= until ? usual : std::min(until, usual);
@@ -80,7 +80,7 @@ private:
             .not_before = delay > 0ms ? deadline_after(delay) : clock::time_point::min()};
     }
 
-    // The release of a lock without a ttl could be repeated for ever: it ends soon after its client.
+    // Without a ttl, a release would be repeated for ever. So it gets a time limit once the client is destroyed.
     bool has_time() const {
         const auto& pool = *nodes_.front().server;
         const bool ends_with_client = how_.repeat_until == clock::time_point::max() && pool.closing().stop_requested();

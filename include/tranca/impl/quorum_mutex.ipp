@@ -212,8 +212,8 @@ std::string identity_of(const endpoint& where) {
     return fmt::format("{}:{}", is_loopback ? "localhost" : where.host, where.port);
 }
 
-// The drift is put into the margin.
-lease_times rules_of(const quorum_options& options) {
+// Adds the drift to the margin.
+lease_times times_of(const quorum_options& options) {
     auto lease = options.lease;
     static_cast<void>(lease_times{lease});  // first, so that errors show the user's own values
     const auto drift = options.drift.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 100) + 2ms);
@@ -245,7 +245,7 @@ std::shared_ptr<const lock> make(const quorum_mutex::clients& masters, std::stri
     }
     const auto limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
     require_positive(limit, "time_limit");
-    const auto rules = rules_of(options);
+    const auto rules = times_of(options);
     const auto kind = fmt::format("quorum|{}|{}|{}", known, options.fencing == fencing::on, options.label);
     // Without fencing: quorum_lock proposes the fences itself.
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),

@@ -9,8 +9,8 @@ namespace tranca::detail {
 
 namespace {
 
-// The server does nothing else while it renews them.
-constexpr std::size_t max_at_once = 100;
+// Leases per command. The server does nothing else while it renews them.
+constexpr std::size_t max_batch_size = 100;
 
 // One lease and the results of its servers.
 struct extension {
@@ -105,7 +105,7 @@ void send_extension(const group& some) {
 }
 
 // May it be renewed in a batch? Not if it ends soon: its short time limit would apply to the whole batch.
-bool can_share(const part& one) {
+bool can_batch(const part& one) {
     const auto& lock = one.held().context();
     const bool has_time = one.held().safe_until() - one.all->sent > lock.times.ttl() / 2;
     return has_time && lock.commands->kind() == lease_commands::kinds::mutex && !lock.servers[one.server]->is_cluster();
@@ -120,13 +120,13 @@ void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now
         const auto& lock = held->context();
         for (std::size_t i = 0; i < lock.servers.size(); ++i) {
             const part one{all, i};
-            if (!can_share(one)) {
+            if (!can_batch(one)) {
                 send_extension({one});
                 continue;
             }
             auto& others = groups[{lock.servers[i].get(), lock.times.ttl()}];
             others.push_back(one);
-            if (others.size() == max_at_once) send_extension(std::exchange(others, {}));
+            if (others.size() == max_batch_size) send_extension(std::exchange(others, {}));
         }
     }
     for (const auto& [server, some] : groups)

@@ -100,7 +100,7 @@ std::string request::describe(std::size_t index) const {
 }
 
 request detail::script::with_text(const request& call) {
-    if (!is_called_by(call)) return call;
+    if (!is_evalsha(call)) return call;
     auto rest = call.bytes();
     auto arguments = take_command(rest);
     arguments[0] = "EVAL";

@@ -6,7 +6,7 @@ namespace tranca::detail {
 
 namespace {
 
-// Servers take longer than this to agree on anything new.
+// Searching more often finds nothing new: a failover takes longer than this.
 constexpr milliseconds pause_between_searches{50};
 
 bool is_in(const std::vector<endpoint::address>& some, const endpoint::address& one) {
@@ -97,10 +97,10 @@ private:
             add_failure(is_cluster() ? errc::cluster_down : errc::unknown_master, printable(source) + " knows of none");
         } catch (const error& failure) {
             redis.reset();
-            const bool is_alone = failure.text().find("cluster support disabled") != std::string::npos;
-            add_failure(failure.reason(),
-                        is_alone ? fmt::format("{} is no node of a Cluster ({})", printable(source), failure.text())
-                                 : failure.text());
+            const bool is_standalone = failure.text().find("cluster support disabled") != std::string::npos;
+            add_failure(failure.reason(), is_standalone ? fmt::format("{} is no node of a Cluster ({})",
+                                                                      printable(source), failure.text())
+                                                        : failure.text());
         }
         owner_.ask_last(source);
         return std::nullopt;
@@ -213,7 +213,7 @@ bool router::is_check_due() const noexcept {
 std::optional<connection> router::refresh(clock::time_point until) {
     std::unique_lock lock{mutex_};
     if (!is_due()) return std::nullopt;
-    const auto limit = std::min(until, deadline_after(std::chrono::hours{1}));  // max() is more than a wait can count
+    const auto limit = std::min(until, deadline_after(std::chrono::hours{1}));  // max() may overflow in a wait
     if (!search_ended_.wait_until(lock, limit, [&] { return !is_searching_ || has_usable_map(); }))
         throw error(errc::connect_failed,
                     fmt::format("cannot find the servers of {}: no reply in time", where_.printable()));

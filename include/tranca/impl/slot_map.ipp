@@ -61,10 +61,10 @@ void slot_map::read_range(const reply_view& range, const address& asked) {
 
 slot_map::number slot_map::number_of(const address& master) {
     const auto found = std::ranges::find(masters_, master);
-    const auto place = static_cast<std::size_t>(found - masters_.begin());
-    if (place >= cluster_slots) refuse_map("more nodes than slots");
+    const auto index = static_cast<std::size_t>(found - masters_.begin());
+    if (index >= cluster_slots) refuse_map("more nodes than slots");
     if (found == masters_.end()) masters_.push_back(master);
-    return static_cast<number>(place + 1);
+    return static_cast<number>(index + 1);
 }
 
 const endpoint::address* slot_map::master_of(unsigned slot) const noexcept {

@@ -54,7 +54,7 @@ struct guarded_semaphore_options {
 
 /// Sixth rung: the fair semaphore, entered by one client at a time under a short-lived px_lock.
 ///
-/// Guarantees exactly `limit` holders, however the steps of two clients interleave. An attempt is also refused if others were entering for
+/// Guarantees at most `limit` holders, however the steps of two clients interleave. An attempt is also refused if others were entering for
 /// all of `helper_wait`.
 ///
 /// **Flaw: a client that is paused for longer than `helper_ttl` while it enters can exceed the limit all the same**; and it takes four
