@@ -95,7 +95,8 @@ public:
     void abandon() noexcept;
 
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
-    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. Up to two round trips.
+    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. After a failure the
+    /// lease is lost if less than a ttl was left of `time`; otherwise it is renewed as before. Up to two round trips.
     void release_after(milliseconds time);
 
     /// For the library.

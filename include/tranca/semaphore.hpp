@@ -26,6 +26,7 @@ class client;
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
+/// - That a recorded limit lasts: unless a lease is renewed, it expires after 15 minutes. The next client then records its own.
 /// - That a waiter for several permits is served while others take single ones. See semaphore_options::fairness.
 ///
 /// On the server a name costs two keys while it is in use, and one for 15 minutes after that; more if it is numbered or has waiters.

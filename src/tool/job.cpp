@@ -332,11 +332,12 @@ private:
         }
         try {
             held.release_after(options_.at_least);
+            return !held.lost().stop_requested();
         } catch (const error& failure) {
             if (!options_.is_quiet)
                 std::cerr << "tranca: " << options_.name << " may be free too early: " << failure.what() << '\n';
+            return true;
         }
-        return !held.lost().stop_requested();
     }
 
     const job_options& options_;

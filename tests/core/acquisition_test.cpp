@@ -487,5 +487,16 @@ TEST(AcquisitionTimes, SpreadWaitersOverTenMilliseconds) {
     EXPECT_LE(longest - shortest, 11ms);
 }
 
+// Other threads of the process would get it as the result of their own attempts.
+TEST(SharedFailure, IsNotOneThatIsRetriedAtOnce) {
+    const test_protocol lock;
+    acquisition one{lock, plain_token(), {lease_times{lease_options{}}, 1s}, start + 1min};
+    static_cast<void>(one.start(start));
+    for (const auto reason : {errc::connection_lost, errc::moved, errc::loading}) {
+        static_cast<void>(one.on_failure({reason, ""}, start));
+        EXPECT_EQ(one.last_failure().has_value(), reason == errc::loading);
+    }
+}
+
 }  // namespace
 }  // namespace tranca::detail

@@ -44,12 +44,13 @@ TEST_F(LockState, OfAnotherTypeIsAnErrorThatNamesTheKey) {
 
 // Of another program, or set by hand. Nobody repairs, shortens or takes it, whatever times its value names.
 TEST_F(LockState, OfALockWithoutTtlLastsForEver) {
-    for (const std::string value : {"foreign", "1000|1000|1000"}) {
+    for (const std::string value : {"foreign", "1000|1000|1000", "a value with a dash at offset 32-"}) {
         raw.set(lock_key, value);
         const auto seen = lock_with().inspect();
         EXPECT_TRUE(seen.never_expires());
         EXPECT_EQ(seen.label(), "");
         EXPECT_TRUE(lock_with().try_acquire_for(200ms).busy());
+        EXPECT_TRUE(multi_mutex(redis, {"thing", "other"}).try_acquire_for(20ms).busy());
         EXPECT_EQ(raw.get(lock_key), value);
         EXPECT_EQ(raw.pttl(lock_key), -1);
     }
@@ -151,6 +152,13 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
     use_briefly();
     EXPECT_GT(milliseconds{raw.pttl("{semaphore:a}:numbers")}, 2h);
     EXPECT_GT(milliseconds{raw.pttl("{lock:b}:fence")}, 2h);
+}
+
+TEST_F(LockState, UnusedWakeUpsOfASemaphoreAreBounded) {
+    raw.set("{semaphore:a}:waiting", "1");
+    for (int i = 0; i < 200; ++i)
+        EXPECT_TRUE(semaphore(redis, "a", 1).acquire());
+    EXPECT_LE(raw.must({"LLEN", "{semaphore:a}:wake"}).integer, 64);
 }
 
 }  // namespace

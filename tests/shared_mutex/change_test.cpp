@@ -219,5 +219,20 @@ TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
+TEST_F(UnconfirmedChange, RepeatedDowngradeForbidsAnUpgrade) {
+    ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);
+    proxy.swallow_reply("EVALSHA", ending::reset);
+    EXPECT_TRUE(far.downgrade(held));
+    EXPECT_EQ(far.try_upgrade(held), upgrade_result::refused) << "the first request may still arrive";
+}
+
+TEST_F(UnconfirmedChange, ShortReleaseAfterEndsTheLease) {
+    proxy.black_hole(direction::to_client);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { held.release_after(30s); }));
+    EXPECT_FALSE(held) << "the server may have shortened the lease";
+    EXPECT_TRUE(held.lost().stop_requested());
+    proxy.pass();
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -2,7 +2,8 @@
 
 // The scripts of a mutex. A multi_mutex uses the same keys for each name, and a quorum_mutex on each node.
 //
-//   lock   "<token>-<label>"; the 33rd character is '+' instead of '-' if a release must wake a waiter
+//   lock   "<token>-<label>"; the 33rd character is '+' instead of '-' if a release must wake a waiter.
+//          A value that does not begin with 32 hexadecimal digits ('%X' finds the first other character) is never changed.
 //   fence  an empty stream, whose last id is the last fencing number: ids always grow, by the server's clock or by one.
 //          Its key ends in :fences, since version 0.1.0 has another type in :fence.
 //   wake   a list; a waiter sleeps on it by BLPOP, and each element wakes one
@@ -24,7 +25,7 @@ inline constexpr script acquire_mutex{R"lua(
 local value = redis.call('GET', KEYS[1])
 if value then
   -- Set the waiters flag only in a tranca value: another program's lock must not change.
-  if string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[1], '32', '+') end
+  if string.sub(value, 33, 33) == '-' and string.find(value, '%X') == 33 then redis.call('SETRANGE', KEYS[1], '32', '+') end
   return redis.call('PTTL', KEYS[1])
 end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
@@ -48,7 +49,7 @@ if redis.call('EXISTS', unpack(KEYS, 1, count)) > 0 then
   for i = 1, count do
     local value = redis.call('GET', KEYS[i])
     if value then
-      if ARGV[3] == '1' and string.sub(value, 33, 33) == '-' then redis.call('SETRANGE', KEYS[i], '32', '+') end
+      if ARGV[3] == '1' and string.sub(value, 33, 33) == '-' and string.find(value, '%X') == 33 then redis.call('SETRANGE', KEYS[i], '32', '+') end
       return {i, redis.call('PTTL', KEYS[i])}
     end
   end
@@ -98,7 +99,7 @@ inline constexpr script release_mutex{R"lua(
 local value = redis.call('GET', KEYS[1])
 local waiters_flag = value and string.sub(value, 33, 33)
 if value and string.sub(value, 1, 32) ~= ARGV[1] then
-  if waiters_flag == '-' then redis.call('SETRANGE', KEYS[1], '32', '+') end
+  if waiters_flag == '-' and string.find(value, '%X') == 33 then redis.call('SETRANGE', KEYS[1], '32', '+') end
   return -1
 end
 local released = redis.call('DEL', KEYS[1])
@@ -118,7 +119,7 @@ for i = 1, count do
   local waiters_flag = type(value) == 'string' and string.sub(value, 33, 33)  -- also false for a key of another type
   if value and (not waiters_flag or string.sub(value, 1, 32) ~= ARGV[1]) then
     result = -1
-    if waiters_flag == '-' then redis.call('SETRANGE', KEYS[i], '32', '+') end
+    if waiters_flag == '-' and string.find(value, '%X') == 33 then redis.call('SETRANGE', KEYS[i], '32', '+') end
   else
     result = math.min(result, redis.call('DEL', KEYS[i]))
     if waiters_flag ~= '-' and redis.call('LLEN', KEYS[count + i]) == 0 then

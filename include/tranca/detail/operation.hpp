@@ -20,6 +20,9 @@ using lock_command = std::function<request(const lease_commands& part)>;
 /// Turns the replies of a server into a result; see result_of(). Called on the I/O thread.
 using reply_reader = std::function<std::int64_t(connection_pool& server, const std::vector<reply>& replies)>;
 
+/// A reply_reader for which every reply but an error is a success.
+inline std::int64_t any_reply(connection_pool&, const std::vector<reply>&) { return 1; }
+
 /// The result of a command on the servers of a lock; see result_of().
 struct lock_result {
     std::int64_t value = 0;
@@ -64,6 +67,9 @@ struct tally {
         return refused > servers - needed ? std::optional{refusal} : std::nullopt;
     }
 };
+
+/// As run_command(), for a lock on one server. Sets `sent` and `was_in_doubt` in `record`, also if it throws.
+reply run_for_holder(const lock_context& lock, const request& command, clock::time_point until, lock_result& record);
 
 /// Releases or extends a lock on all its servers. A majority decides; for a multi_mutex in several hash slots, all of them.
 /// `repeat_until`: until when to repeat it in the background for a silent server.

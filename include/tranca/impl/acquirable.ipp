@@ -163,9 +163,11 @@ void lockable::release(mode how) noexcept {
 }
 
 std::stop_token lockable::lost() const noexcept {
-    const std::lock_guard lock{mutex_};
+    std::unique_lock lock{mutex_};
     const auto found = std::ranges::find(holders_, std::this_thread::get_id(), &holder::thread);
-    return found == holders_.end() ? std::stop_token{} : found->held.lost();
+    const auto held = found == holders_.end() ? nullptr : found->held.lease();
+    lock.unlock();  // lost() may run listeners that use this object
+    return held ? held->lost() : std::stop_token{};
 }
 
 void lockable::require() const {

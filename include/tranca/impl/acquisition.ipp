@@ -206,7 +206,6 @@ action acquisition::grant_if_in_time(clock::time_point now) {
 }
 
 action acquisition::on_failure(const error& failure, clock::time_point now) {
-    last_failure_ = failure;
     was_refused_ = false;
     const bool has_only_slept = is_asleep() && lock_.asks_when_awake();  // it keeps its queue entry
     if (failure.in_doubt() && !has_only_slept) must_release_ = true;
@@ -217,6 +216,7 @@ action acquisition::on_failure(const error& failure, clock::time_point now) {
         next_attempt_ = std::max(next_attempt_, attempt::waiting);
 
     const auto retry_at = retries_.on_failure(failure.reason(), now);
+    last_failure_ = retry_at == now ? std::nullopt : std::optional{failure};  // queued callers wait for that retry
     if (state_ == state::cleaning_up) {  // retries only redirects; otherwise the driver releases in the background
         if (help == remedy::redirect && retry_at == now) return clean_up(std::move(failure_), now);
         return ended{failure_.value_or(failure).in_doubt_if(true)};

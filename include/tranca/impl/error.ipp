@@ -59,7 +59,7 @@ constexpr std::array meanings{
     meaning{errc::limit_differs, "", "another limit is recorded"},
     meaning{errc::forked, "", "belongs to the parent process"},
     meaning{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again},
-    meaning{errc::too_few_replicas, "", "too few replicas acknowledged it", remedy::ask_again},
+    meaning{errc::too_few_replicas, "", "too few replicas acknowledged it"},
     meaning{errc::unknown_master, "", "no sentinel knows the master"},
 };
 

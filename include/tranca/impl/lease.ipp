@@ -321,7 +321,7 @@ void lease::release_after(milliseconds time) {
     if (result == 1) report(event::kind::released);
 }
 
-// Stops the renewals, and lets the lock expire after `left`. Returns as result_of(). After a failure, renewals resume.
+// Stops the renewals, and lets the lock expire after `left`. Returns as result_of().
 std::int64_t lease::set_last_ttl(milliseconds left) {
     io_.forget(*this);  // no renewal may follow
     thread_caller me;
@@ -332,6 +332,7 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
     // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl. One round trip waits for that resend.
     if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
         extend_to(context_->times.ttl());
+    if (left < context_->times.ttl()) valid_until_ = clock::now();  // the key may expire early, even without a reply
     const auto found = extend_to(left);
     if (!found.failure) return found.value;
     if (!context_->times.is_endless()) io_.watch(shared_from_this());
@@ -339,7 +340,7 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
 }
 
 std::shared_ptr<lease> lease::create_successor() {
-    if (context_->times.renew_every() == milliseconds::zero() && !context_->times.is_endless())
+    if (context_->times.renew_every() == milliseconds::zero())
         return nullptr;  // the next holder would get only the rest of the ttl
     // The key may have been deleted meanwhile. Pass on only a lease that the server has just confirmed.
     if (context_->times.safe_until(clock::now()) - safe_until() > milliseconds{100}) return nullptr;
@@ -351,7 +352,7 @@ std::shared_ptr<lease> lease::create_successor() {
     next->valid_until_ = safe_until();
     next->expired_by_ = expired_by_.load();
     next->renew_at_ = std::min(next->renew_at_.load(), renew_at_.load());
-    next->start_renewals();
+    io_.watch(next);  // not start_renewals(): it may connect, and the local queue is locked
     return next;
 }
 

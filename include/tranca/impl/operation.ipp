@@ -145,7 +145,8 @@ private:
 void release_later(const lock_context& lock, const token& owner) noexcept try {
     const auto make = [&](const lease_commands& part) { return part.release(owner, {}); };
     // Twice: a server that was frozen may read the lost acquire after this release, from a connection that it had yet to accept.
-    broadcast::start(lock, make, {.repeat_until = lock.times.expired_by(clock::now()), .sends_twice = true});
+    broadcast::start(lock, make,
+                     {.repeat_until = lock.times.expired_by(clock::now()), .read = any_reply, .sends_twice = true});
 } catch (const std::exception&) {
     // Without memory or a thread the ttl ends the lock.
 }
@@ -176,20 +177,24 @@ task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, 
     co_return std::move(*found);
 }
 
-static lock_result run_on_this_thread(const lock_context& lock, const request& command, clock::time_point until) {
-    lock_result found;
+reply run_for_holder(const lock_context& lock, const request& command, clock::time_point until, lock_result& record) {
     const auto limit = reply_deadline(lock.pool(), until);
     const auto send = [&](connection& redis) {
         try {
-            found.sent = clock::now();
+            record.sent = clock::now();
             return redis.command(command, limit);
         } catch (const error& failure) {
-            found.was_in_doubt = found.was_in_doubt || failure.in_doubt();
+            record.was_in_doubt = record.was_in_doubt || failure.in_doubt();
             throw;
         }
     };
+    return lock.pool().with_connection(resend::safe, lock.name().bytes(), send, until);
+}
+
+static lock_result run_on_this_thread(const lock_context& lock, const request& command, clock::time_point until) {
+    lock_result found;
     try {
-        found.value = result_of(lock.pool().with_connection(resend::safe, lock.name().bytes(), send, until));
+        found.value = result_of(run_for_holder(lock, command, until, found));
     } catch (const error& failure) {
         if (is_foreign_key(failure.reason())) return {.value = -1};
         found.failure = failure;

@@ -190,7 +190,7 @@ private:
         // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
         fences_.learn(fence, asked - 2 * (clock::now() - asked));
         const request larger_id{"XADD", fence_, "MAXLEN", 0, id_of(fence), "f", 1};
-        const reply_reader accept = [](connection_pool&, const std::vector<reply>&) { return 1; };
+        const reply_reader accept = any_reply;
         const auto stored = co_await ask_all(requester, larger_id, accept);
         co_return stored.failure || stored.value != 1 ? 0 : fence;
     }

@@ -65,8 +65,11 @@ bool shared_mutex::downgrade(guard& held) const {
     require_guard_of(sides, held);
     const auto mine = held.lease();
     const auto command = sides.upgrades.context().commands->release(mine->owner(), {});
-    const auto received = change_side(*mine, "downgrade",
-                                      [&] { return run_command(sides.context().pool(), command, mine->safe_until()); });
+    const auto until = std::min(mine->safe_until(), sides.context().command_deadline());
+    lock_result record;
+    const auto received =
+        change_side(*mine, "downgrade", [&] { return run_for_holder(sides.context(), command, until, record); });
+    if (record.was_in_doubt) mine->forbid_upgrade();  // a retry succeeded, but the first request may still arrive
     if (const auto fence = fence_in(received)) mine->set_fence(*fence);
     else mine->report_lost("the lease had ended on the server");
     return mine->held();

@@ -1,6 +1,6 @@
 #include <tranca/detail/stream.hpp>
 
-#ifdef TRANCA_WITH_TLS
+#if defined(TRANCA_WITH_TLS) && TRANCA_WITH_TLS
 
 #include <arpa/inet.h>
 #include <openssl/err.h>
