@@ -97,6 +97,7 @@ public:
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
     /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. After a failure the
     /// lease is lost if less than a ttl was left of `time`; otherwise it is renewed as before. Up to two round trips.
+    /// Waiters are not woken: they may notice an early expiry some seconds late.
     void release_after(milliseconds time);
 
     /// For the library.
@@ -116,6 +117,7 @@ private:
 /// - A wait ends by its deadline, or one command time limit later if Redis does not reply. It goes on while Redis restarts, fails
 ///   over, or replies with temporary errors.
 /// - A wait that is stopped leaves nothing behind.
+/// - After main() has returned, other threads get their errors a second late. An uncaught one would abort the exit.
 ///
 /// Cheap to copy, thread-safe, and holds nothing itself.
 class acquirable {
@@ -128,7 +130,7 @@ public:
 
     /// Waits for as long as it takes. Throws errc::stopped on a stop request (the other forms return an empty guard then). Throws error
     /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply within a few command time
-    /// limits. After main() has returned, it waits one second before it throws: an uncaught error would abort the exit.
+    /// limits.
     [[nodiscard]] guard acquire(std::stop_token stop = {}) const;
 
     /// One attempt. Throws error if Redis is unavailable.

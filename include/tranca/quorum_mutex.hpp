@@ -31,12 +31,13 @@ namespace tranca {
 ///   every write.
 /// - A prompt wake-up if the waiter's master freezes or misses the release. The wait may double, but grows by 15 s at most.
 ///
-/// After its last use each name takes about 230 bytes on each master for 15 minutes, unless fencing is off.
+/// After its last use each name takes about 230 bytes on each master for 15 minutes, unless fencing is off. Each name
+/// that a client waits for takes one connection, as for a mutex.
 ///
 /// Source: Redis documentation, "Distributed locks"; tests/models/m9_quorum_fence.pml shows how the fences grow.
 class quorum_mutex : public acquirable {
 public:
-    /// One for each master. They must outlive the constructor only.
+    /// One for each master. Once the first one is destroyed, acquiring throws errc::stopped.
     using clients = std::vector<std::reference_wrapper<const client>>;
 
     /// Throws errc::invalid_argument for no client, for the same server twice, for Sentinel or a Cluster, or for a bad name or option.

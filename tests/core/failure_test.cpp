@@ -60,8 +60,9 @@ TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     silent.add(1);
     silent.add(error{errc::connection_lost, ""});
     EXPECT_FALSE(silent.is_hopeless());
-    silent.add(error{errc::connection_lost, ""});
+    silent.add(error{errc::connect_failed, ""});
     EXPECT_TRUE(silent.is_hopeless());
+    EXPECT_EQ(silent.failure->reason(), errc::connection_lost) << "a dead server must not prevent the retry";
 }
 
 TEST(Fence, GrowsWithTheStreamIdAndLeavesRoomForHandOvers) {

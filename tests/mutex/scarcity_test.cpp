@@ -234,11 +234,15 @@ TEST_F(ResourceLimits, ManyLossesAtOnceStartFewThreads) {
 }
 
 TEST_F(ResourceLimits, AcquireWithOneFailedAllocationLeavesNoLock) {
-    for (int i = 1; i < 40; ++i) {
-        const mutex lock{redis, std::to_string(i), lasting(60s)};
+    for (int i = 1; i < 120; ++i) {
+        const auto name = std::to_string(i);
+        const std::array<acquirable, 3> kinds{mutex{redis, name, lasting(60s)},
+                                              ladder::px_lock{redis, name, {.lease = {.ttl = 60s}}},
+                                              quorum_mutex{{redis}, name, {.lease = {.ttl = 60s}, .time_limit = 5s}}};
+        const auto& lock = kinds[static_cast<std::size_t>(i % 3)];
         lock.acquire().release();
         try {
-            failing_allocation = i;
+            failing_allocation = i / 3;
             const auto held = lock.try_acquire();
             failing_allocation = 0;
         } catch (const std::exception&) {

@@ -107,5 +107,12 @@ TEST_F(QuorumWait, FirstWaitOfAClientSurvivesAShortSilence) {
     EXPECT_TRUE(own.lock(by_hand(30s, 50ms)).acquire());
 }
 
+TEST_F(QuorumWait, RestoredKeyHasTheWaitersFlag) {
+    const auto held = held_on_all(mine.lock({.lease = {.renew_every = 50ms}, .time_limit = 1s}), 3);
+    node(0).must({"FLUSHALL"});
+    ASSERT_TRUE(eventually(patience, [&] { return exists(0); }));
+    EXPECT_TRUE(inspect(mine[0], lock_key).waiters);
+}
+
 }  // namespace
 }  // namespace tranca::testing

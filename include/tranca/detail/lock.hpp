@@ -59,9 +59,9 @@ public:
 [[nodiscard]] task<guard> acquire(caller& requester, std::shared_ptr<const lock> primitive, clock::time_point deadline);
 
 /// For a quorum: sleeps on one server until the lock is released or about to expire there. Ends by `until`, on a stop request, and
-/// if the server fails. Two round trips.
-[[nodiscard]] task<std::monostate> sleep_until_release(caller& requester, const lock_context& lock, std::size_t server,
-                                                       clock::time_point until);
+/// if the server fails (false). Two round trips.
+[[nodiscard]] task<bool> sleep_until_release(caller& requester, const lock_context& lock, std::size_t server,
+                                             clock::time_point until);
 
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);

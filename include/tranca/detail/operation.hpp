@@ -50,6 +50,7 @@ struct tally {
         ++failed;
         const bool is_permanent = is_final(why.reason());
         if (is_permanent) ++failed_permanently;
+        else if (failure && may_be_stale(failure->reason())) return;  // keep it: it allows a retry at once
         const bool rules_out_majority = failed_permanently > servers - needed;
         if (!failure || is_permanent == rules_out_majority) failure = why;
     }

@@ -24,12 +24,15 @@ struct exit_notice {
     }
 };
 
+const exit_notice& notice_exit() {
+    thread_local const exit_notice of_this_thread;
+    return of_this_thread;
+}
+[[maybe_unused]] const auto& of_loading_thread = notice_exit();  // main() may never construct a lock
+
 }  // namespace
 
-acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept : impl_(std::move(impl)) {
-    thread_local const exit_notice of_this_thread;
-    static_cast<void>(of_this_thread);
-}
+acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept : impl_(std::move(impl)) { notice_exit(); }
 
 // When main() returns, static locks are destroyed while other threads may still use them. So a reference to their state is leaked then.
 acquirable::~acquirable() {
@@ -44,24 +47,24 @@ static void report_if_held_here(const detail::lock_context& lock) {
         lock.pool().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
-guard acquirable::acquire(std::stop_token stop) const try {
+guard acquirable::acquire(std::stop_token stop) const {
     const auto primitive = impl_;  // *this may be destroyed during the wait
     const auto& lock = primitive->context();
     report_if_held_here(lock);
-    auto held = try_acquire_until(clock::time_point::max(), stop);
+    auto held = try_acquire_until(clock::time_point::max(), std::move(stop));
     if (held.busy()) throw error(errc::stopped, "cannot acquire \"" + lock.name().printable() + "\"");
     return held;
-} catch (const error&) {
-    // exit() has destroyed a static client. An uncaught error would abort the process, so give exit() time to finish.
-    if (is_exiting && ::gettid() != ::getpid()) detail::interrupt{stop}.wait_until(deadline_after(milliseconds{1'000}));
-    throw;
 }
 
 guard acquirable::try_acquire() const { return try_acquire_until(clock::time_point::min()); }
 
-guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token stop) const {
-    detail::thread_caller me{std::move(stop), impl_->context().pool().closing()};
+guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token stop) const try {
+    detail::thread_caller me{stop, impl_->context().pool().closing()};
     return detail::acquire(me, impl_, deadline).get();
+} catch (const error&) {
+    // exit() has destroyed a static client. An uncaught error would abort the process, so give exit() time to finish.
+    if (is_exiting && ::gettid() != ::getpid()) detail::interrupt{stop}.wait_until(deadline_after(milliseconds{1'000}));
+    throw;
 }
 
 const key& acquirable::main_key() const noexcept { return impl_->context().name(); }

@@ -143,24 +143,25 @@ static std::unique_ptr<server_link> link_for(caller& requester, const lock_conte
     return std::make_unique<io_link>(requester, lock, lock.servers[server]);
 }
 
-task<std::monostate> sleep_until_release(caller& requester, const lock_context& lock, std::size_t server,
-                                         clock::time_point until) {
+task<bool> sleep_until_release(caller& requester, const lock_context& lock, std::size_t server,
+                               clock::time_point until) {
     const auto link = link_for(requester, lock, server);
+    const auto reply_by = std::min(until, deadline_after(milliseconds{300}));
     try {
-        link->connect(connection_choice::current, true, {.until = until});
+        link->connect(connection_choice::current, true, {.until = reply_by});
         const request read_ttl{"PTTL", lock.name()};
-        const auto replies = co_await link->send(read_ttl, until, 0);
+        const auto replies = co_await link->send(read_ttl, reply_by, 0);
         const milliseconds ttl{replies ? replies->front().integer() : 0};  // -1: it never expires; -2: it is free
         auto time = std::chrono::floor<milliseconds>(until - clock::now()) - 2 * server_timer_precision;
         if (ttl != milliseconds{-1}) time = std::min(time, ttl - server_timer_precision);
         const auto sleep = sleep_on(helper_key(lock.name().bytes(), "wake"), time);
         if (time > milliseconds::zero()) co_await link->send(sleep, until, 0);
     } catch (const error&) {
-        // A quorum tolerates the failure of one server. The next attempt asks all of them.
+        co_return false;  // a quorum tolerates the failure of one server
     }
     if (requester.is_stopped())
         release_later(lock, token::generate());  // passes on a wake-up that it may have received
-    co_return {};
+    co_return true;
 }
 
 // Reads the reply to CLIENT INFO: "id=7 addr=10.0.0.1:50412 ...".

@@ -74,7 +74,7 @@ request queries_for(std::string_view name, std::string_view type) {
     return all.add("EXISTS", key_for("waiting"), key_for("queue"), key_for("writers"), key_for("readers"));
 }
 
-// A scan leaves out the keys that hold something else, that have migrated, or that the account may not access. Otherwise these are errors.
+// Leaves out keys of other types. A scan also skips keys that have migrated, or for which TYPE fails. Other error replies are thrown.
 std::vector<lock_state> read_states(connection& redis, std::span<const std::string> names, bool is_scan) {
     redis.mode.allows_long_replies = true;
     request type_queries, queries{"TIME"};

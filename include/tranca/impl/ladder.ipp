@@ -148,6 +148,9 @@ public:
         } catch (const error&) {
             if (is_unconfirmed) release_later(context(), owner);
             throw;
+        } catch (const std::bad_alloc&) {
+            release_later(context(), owner);
+            throw;
         }
         if (!held && is_unconfirmed) release_later(context(), owner);
         co_return held;

@@ -114,6 +114,9 @@ private:
             if (owner && failure.in_doubt()) state.unconfirmed.push_back(*owner);
             if (!state.requester.is_stopped()) context().queue().on_failure(failure);
             throw;
+        } catch (const std::bad_alloc&) {
+            if (owner) release_later(context(), *owner);
+            throw;
         }
         release_later(context(), *owner);
         for (const auto& each : std::exchange(state.unconfirmed, {}))
@@ -132,8 +135,10 @@ private:
         const auto time = std::min({now - state.begun, state.deadline - now, longest});
         if (time < polling_time) co_return {};
         state.next_attempt = attempt::after_sleep;
-        co_return co_await sleep_until_release(state.requester, context(),
-                                               static_cast<std::size_t>(server - all.begin()), now + time);
+        const auto index = static_cast<std::size_t>(server - all.begin());
+        const bool has_slept = co_await sleep_until_release(state.requester, context(), index, now + time);
+        if (!has_slept) state.begun = clock::now();  // polls again for a while
+        co_return {};
     }
 
     // Throws unless the account may release and renew on a majority of the servers.

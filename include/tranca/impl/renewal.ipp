@@ -68,8 +68,9 @@ void restore(extension& renewed) {
     const auto& held = *renewed.held;
     const auto& lock = held.context();
     if (renewed.votes.done < lock.majority() || !held.held()) return;
+    // after_sleep sets the waiters flag, since a waiter may sleep on that server.
     for (const auto server : std::exchange(renewed.servers_without_key, {}))
-        if (auto again = lock.commands->set_if_free(held.owner(), attempt::first); again.size() > 0)
+        if (auto again = lock.commands->set_if_free(held.owner(), attempt::after_sleep); again.size() > 0)
             lock.pool().io().enqueue({lock.servers[server], std::string{lock.name().bytes()}, std::move(again),
                                       held.safe_until(), [](const call_result&) {}});
 }
