@@ -95,9 +95,9 @@ public:
     void abandon() noexcept;
 
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
-    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. After a failure the
-    /// lease is lost if less than a ttl was left of `time`; otherwise it is renewed as before. Up to two round trips.
-    /// Waiters are not woken: they may notice an early expiry some seconds late.
+    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. If `time` ends
+    /// within one ttl, the guard turns false at once, and a failure is a loss. After other failures, renewals resume.
+    /// Up to two round trips. Waiters are not woken: they may notice an early expiry some seconds late.
     void release_after(milliseconds time);
 
     /// For the library.
@@ -117,7 +117,7 @@ private:
 /// - A wait ends by its deadline, or one command time limit later if Redis does not reply. It goes on while Redis restarts, fails
 ///   over, or replies with temporary errors.
 /// - A wait that is stopped leaves nothing behind.
-/// - After main() has returned, other threads get their errors a second late. An uncaught one would abort the exit.
+/// - After main() has returned, a failed acquire on another thread waits a second before it throws. So the process can exit first.
 ///
 /// Cheap to copy, thread-safe, and holds nothing itself.
 class acquirable {

@@ -21,7 +21,7 @@
 /// - A stop request ends a wait. A lock that was granted at the same time is released before the completion runs.
 /// - One thread serves all waits of a client. Coroutines and threads that want one mutex or semaphore share one connection.
 /// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for one command
-///   time limit. So does a guard that ends after its client: destroy the guards first.
+///   time limit. A guard that outlives its client waits, too: destroy the guards first.
 ///
 /// Not guaranteed
 /// - One thread for tranca::ladder: each wait for one of its locks takes a thread of its own.

@@ -25,6 +25,7 @@ class client;
 ///
 /// Not guaranteed
 /// - Exclusion for a process that is paused longer than its lease, or across a failover. The fence covers both.
+/// - Exclusion if the server's clock jumps forward: its keys expire early. The fence covers that, too.
 /// - A larger fence for a grant in the very millisecond in which its keys were lost, as by FLUSHALL.
 /// - First come, first served. See mutex_options::fairness.
 ///

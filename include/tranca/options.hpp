@@ -156,7 +156,7 @@ struct semaphore_options {
     /// Gives each permit a number below the limit that no other holder has, and each grant a fencing number. Costs the server twice
     /// as much.
     bool numbered = false;
-    tranca::fairness fairness = tranca::fairness::off;  ///< On: numbered, too.
+    tranca::fairness fairness = tranca::fairness::off;  ///< fairness::on implies `numbered`.
     timespan waiter_lease{milliseconds{1'000}};  ///< With fairness: a waiter that crashed blocks the next for so long.
     tranca::replicas replicas{};                 ///< How many must have a grant before acquire returns.
     std::string label{};                         ///< Shown to operators. Empty: "host:process id". At most 200 bytes.

@@ -22,7 +22,7 @@ namespace tranca {
 /// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last one. They do for
 ///   15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
 /// - A renewal puts the lock back on a master that has lost its data.
-/// - A waiter sleeps on one master until a release wakes it. It polls only in the first and last 0.3 s of its wait.
+/// - A waiter sleeps on one master until a release wakes it. It polls for 0.3 s at first, at the end, and if that master fails.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex. Clocks must run at equal rates.
@@ -37,7 +37,7 @@ namespace tranca {
 /// Source: Redis documentation, "Distributed locks"; tests/models/m9_quorum_fence.pml shows how the fences grow.
 class quorum_mutex : public acquirable {
 public:
-    /// One for each master. Once the first one is destroyed, acquiring throws errc::stopped.
+    /// One for each master. Once the first client in this list is destroyed, acquiring throws errc::stopped.
     using clients = std::vector<std::reference_wrapper<const client>>;
 
     /// Throws errc::invalid_argument for no client, for the same server twice, for Sentinel or a Cluster, or for a bad name or option.

@@ -56,7 +56,7 @@ public:
     [[nodiscard]] shared_side shared() const;
 
     /// Makes a writer's guard a reader's; a reader's stays as it is. False: it is lost. Throws errc::invalid_argument for a guard of
-    /// another lock, and error if Redis is unavailable: it then holds at least as a reader. One round trip.
+    /// another lock or ttl, and error if Redis is unavailable: it then holds at least as a reader. One round trip.
     [[nodiscard]] bool downgrade(guard& held) const;
 
     /// Makes a reader's guard the writer's if no other reader is in. Throws as downgrade(). Does not wait for replicas. One round trip.

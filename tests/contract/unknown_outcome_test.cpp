@@ -65,6 +65,24 @@ protected:
     std::size_t commands{0};  // of one attempt that succeeds
 };
 
+// Retries contain releases. The network may deliver one of them after a later retry has won.
+TEST_P(UnknownOutcome, LateRetryDoesNotReleaseTheGrant) {
+    proxy.black_hole(direction::to_client);
+    proxy.forget_commands();
+    guard held;
+    std::jthread waiter{[&] { held = primitive.try_acquire_for(30s); }};
+    EXPECT_TRUE(eventually(patience, [&] { return proxy.commands(named("EVAL|EVALSHA")) >= (of.polls ? 2U : 6U); }));
+    const auto unconfirmed = proxy.commands();
+    proxy.cut();
+    proxy.pass();
+    waiter.join();
+    for (const auto& late : unconfirmed) {
+        if (late.arguments.front().starts_with("EVAL")) raw.command(late.arguments);
+        ASSERT_GE(holders(), 1) << late.text();
+    }
+    EXPECT_TRUE(held);
+}
+
 TEST_P(UnknownOutcome, AnyReplyLostWithItsConnectionLeavesNothing) {
     for (const auto how : {ending::reset, ending::close})
         for (std::size_t i = 1; i <= commands; ++i) {

@@ -186,6 +186,9 @@ const std::vector<conversation> attempts{
       {5, "lost", retry},
       {9, "lost", "elsewhere: RELEASE"},
       {259, "silent", ended_by(errc::connection_lost, true)}}},
+    {"UnreadableReplyWithoutACleanupIsInDoubt",
+     0ms,
+     {{0, "start", "ACQUIRE first"}, {1, "+WHAT", "RELEASE"}, {251, "silent", ended_by(errc::protocol, true)}}},
     {"OfASilentServerEndsAfterOneTimeLimit",
      0ms,
      {{0, "start", "ACQUIRE first"}, {1'000, "silent", ended_by(errc::timeout, true)}}},
@@ -343,14 +346,14 @@ const std::vector<conversation> waits{
      {{0, "start", "ACQUIRE waiting"},
       {1, "lost", "elsewhere: RELEASE, ACQUIRE waiting"},
       {2, "lost", "pause until 42"},
-      {42, "timer", "elsewhere: RELEASE, ACQUIRE waiting"},
+      {42, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},  // the old token and the new one
       {43, "lost", "pause until 123"},
-      {123, "timer", "elsewhere: RELEASE, ACQUIRE waiting"},
+      {123, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},
       {124, "lost", "pause until 284"},
-      {284, "timer", "elsewhere: RELEASE, ACQUIRE waiting"},
+      {284, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},
       {285, "lost", "pause until 605"},
-      {605, "timer", "elsewhere: RELEASE, ACQUIRE waiting"},
-      {606, ":0 +OK", "granted 605"}}},
+      {605, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},
+      {606, ":0 :0 +OK", "granted 605"}}},
     {"OutlastsAServerThatLoads",
      60s,
      {{0, "start", "ACQUIRE waiting"},
@@ -496,6 +499,17 @@ TEST(SharedFailure, IsNotOneThatIsRetriedAtOnce) {
         static_cast<void>(one.on_failure({reason, ""}, start));
         EXPECT_EQ(one.last_failure().has_value(), reason == errc::loading);
     }
+}
+
+TEST(UnconfirmedRelease, EndsAnAcquisitionThatMustKeepItsToken) {
+    const test_protocol lock;
+    acquisition one{lock,
+                    plain_token(),
+                    {.lease = lease_times{lease_options{}}, .command_timeout = 1s, .may_change_token = false},
+                    start + 1min};
+    static_cast<void>(one.start(start));
+    EXPECT_EQ(text_of(happens(one, {1, "lost", ""})), "elsewhere: RELEASE, ACQUIRE waiting");
+    EXPECT_EQ(text_of(happens(one, {2, "lost", ""})), ended_by(errc::connection_lost, true));
 }
 
 }  // namespace

@@ -69,6 +69,7 @@ TEST_F(QuorumMutex, GivesLargerFencesToLaterHolders) {
     std::uint64_t last = *mutex(mine[0], "thing").acquire().fence();  // of a mutex on one of the masters, too
     for (int i = 0; i < 60; ++i) {
         if (i % 20 == 10) {  // one that only two masters know
+            last = fence_of(fence_id(60s * i));
             store_fence(0, 60s * i);
             store_fence(1, 60s * i + 1s);
         }

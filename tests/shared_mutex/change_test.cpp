@@ -138,7 +138,7 @@ TEST_F(ModeChange, EndsWithTheReadersOwnLease) {
     const auto other = readers.acquire();
     auto held = lock_for(400ms).shared().acquire();
     const stopwatch since_then;
-    EXPECT_EQ(lock.try_upgrade_for(held, long_wait), upgrade_result::lost);
+    EXPECT_EQ(lock_for(400ms).try_upgrade_for(held, long_wait), upgrade_result::lost);
     EXPECT_LT(since_then.elapsed(), soon);
     EXPECT_FALSE(held);
 }
@@ -232,6 +232,12 @@ TEST_F(UnconfirmedChange, ShortReleaseAfterEndsTheLease) {
     EXPECT_FALSE(held) << "the server may have shortened the lease";
     EXPECT_TRUE(held.lost().stop_requested());
     proxy.pass();
+}
+
+// The upgrade could restart the lease with that shorter ttl.
+TEST_F(UnconfirmedChange, LockWithAnotherTtlRefusesTheGuard) {
+    EXPECT_TRUE(fails_with(errc::invalid_argument,
+                           [&] { return shared_mutex(through, "thing", lasting(1s)).try_upgrade(held); }));
 }
 
 }  // namespace

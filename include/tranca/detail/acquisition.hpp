@@ -16,6 +16,7 @@
 //
 // If a reply is lost, the request may have been executed. So the next write goes over another connection and starts
 // with a release by the same token. If the lost request runs after all releases, the ttl ends that lock.
+// If that write gets no reply either, its release may run at any later time. So that token is never used to acquire again.
 
 #include <tranca/detail/failure.hpp>
 #include <tranca/detail/lease_times.hpp>
@@ -35,7 +36,7 @@ struct exchange {
     request commands;
     clock::time_point until;
     connection_choice over = connection_choice::current;
-    bool is_retry = false;  ///< Two or more attempts in a row have failed, and the deadline has not passed.
+    bool keeps_failing = false;  ///< Two or more attempts in a row have failed, and the deadline has not passed.
 };
 
 /// Wait, then call on_timer().
@@ -60,8 +61,9 @@ struct acquisition_rules {
     lease_times lease;
     milliseconds command_timeout;
     tranca::replicas replicas{};
-    bool was_reached = true;    ///< False: the server has never replied to this client; see retry_policy.
-    bool is_contended = false;  ///< The previous acquire met a refusal, so a waiter skips attempt::first.
+    bool was_reached = true;       ///< False: the server has never replied to this client; see retry_policy.
+    bool is_contended = false;     ///< The previous acquire met a refusal, so a waiter skips attempt::first.
+    bool may_change_token = true;  ///< False: an unconfirmed release ends the acquisition, in doubt.
 };
 
 /// The state machine described above. For one thread at a time.
@@ -78,6 +80,9 @@ public:
 
     /// The caller gives up. Only a release may follow.
     [[nodiscard]] action on_cancel(clock::time_point now);
+
+    /// The token of the next attempt. If it has changed, the driver must release the old one in the background.
+    [[nodiscard]] const token& owner() const noexcept { return owner_; }
 
     /// True while it sleeps on the server: the wait for the reply must be interruptible. No I/O.
     [[nodiscard]] bool is_asleep() const noexcept { return state_ == state::asleep; }
@@ -116,6 +121,7 @@ private:
 
     const protocol& lock_;
     token owner_;
+    std::optional<token> previous_owner_;  // until a release of it is confirmed
     acquisition_rules rules_;
     clock::time_point deadline_;
     retry_policy retries_{deadline_, rules_.was_reached};

@@ -90,7 +90,7 @@ struct retry_policy {
     clock::time_point deadline;
     bool was_reached = true;          ///< A server has replied before, so the address is right.
     milliseconds silence_allowed{0};  ///< Without a deadline: for how long to retry after the first time-out.
-    unsigned max_doublings = 5;       ///< Of the pause.
+    unsigned max_doublings = 5;       ///< How often the retry delay may double.
 
     // Since the last success.
     unsigned failures = 0;

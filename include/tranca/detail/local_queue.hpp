@@ -96,7 +96,7 @@ public:
 private:
     std::mutex mutex_;
     std::map<std::pair<std::string, std::string>, std::weak_ptr<per_process<local_queue>>> queues_;
-    std::size_t made_ = 0;  // since unused queues were last erased
+    std::size_t created_since_cleanup_ = 0;  // since unused queues were last erased
 };
 
 }  // namespace tranca::detail

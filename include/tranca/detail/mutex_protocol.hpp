@@ -10,7 +10,7 @@
 //
 // attempt::first of a mutex uses no script: it pipelines `SET lock VALUE NX PX ttl`, `XADD fence MAXLEN 0 * f 1` and PEXPIRE.
 // While a waiter sleeps, the lock's value has '+', or a waiter that is awake will write it. See tests/models/m7_wait.pml.
-// A waiter that finds the lock taken writes '+'. A holder that slept before its grant sets '+' at once: others may still sleep.
+// A waiter that finds the lock taken writes '+'. A waiter that wins after a sleep creates the key with '+': others may still sleep.
 
 #include <tranca/detail/protocol.hpp>
 

@@ -27,7 +27,7 @@ enum class attempt {
 struct grant {
     std::uint64_t fence = 0;              ///< 0: none.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    bool is_lease_gone = false;  ///< Only for a failed upgrade (fence 0). False: another reader waits to upgrade.
+    bool is_lease_gone = false;  ///< Why an upgrade failed (fence 0). If false, another reader waits to upgrade.
 };
 
 /// Another owner has the lock, or all permits are taken.

@@ -199,7 +199,7 @@ for i = 1, #permits do
     if number then redis.call('SETBIT', KEYS[4], number, '0') end
   end
 end
-if redis.call('EXISTS', KEYS[2]) == 1 and redis.call('LLEN', KEYS[3]) < 64 then  -- more wake-ups: the waiters have left
+if redis.call('EXISTS', KEYS[2]) == 1 and redis.call('LLEN', KEYS[3]) < 64 then  -- limits unused wake-ups
   for _ = 1, math.max(released, 1) do redis.call('LPUSH', KEYS[3], '1') end
   redis.call('PEXPIRE', KEYS[3], '2000')
 end

@@ -89,11 +89,11 @@ if redis.call('EXISTS', writers, readers) == 0 then return released end  -- nobo
 redis.call('ZREM', writers, ARGV[1], 'u' .. ARGV[1])
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local left = redis.call('ZCOUNT', holders, now, '+inf')  -- without expired leases
+local live_holders = redis.call('ZCOUNT', holders, now, '+inf')  -- without expired leases
 local list
 if redis.call('ZCOUNT', writers, now, now + 5000) == 0 then list = wake_readers
-elseif left == 0 then list = wake_writers
-elseif left == 1 then list = wake_upgrade end
+elseif live_holders == 0 then list = wake_writers
+elseif live_holders == 1 then list = wake_upgrade end
 if list and redis.call('LLEN', list) == 0 then
   redis.call('LPUSH', list, '1')
   redis.call('PEXPIRE', list, '2000')

@@ -32,6 +32,13 @@ public:
         return made;
     }
 
+    /// Another token, with the random digits in another order. No system call.
+    [[nodiscard]] token successor() const noexcept {
+        auto next = *this;
+        std::next_permutation(next.digits_.begin() + 8, next.digits_.end() - 2);  // keeps the time and the jitter
+        return next;
+    }
+
     /// When it was made, by the clock of its maker. No I/O.
     [[nodiscard]] std::chrono::system_clock::time_point made_at() const noexcept {
         std::uint32_t seconds = 0;

@@ -43,14 +43,16 @@ action acquisition::send_attempt(clock::time_point now) {
     state_ = state::asking;
     auto all = with_text_if_needed(lock_.acquire(owner_, next_attempt_));
     if (must_release_) all = with_text_if_needed(lock_.release(owner_, {})).add_request(all);
-    replies_before_attempt_ = must_release_ ? 1 : 0;
+    if (previous_owner_) all = with_text_if_needed(lock_.release(*previous_owner_, {})).add_request(all);
+    replies_before_attempt_ = (must_release_ ? 1U : 0U) + (previous_owner_ ? 1U : 0U);
     return send(std::move(all), now, std::min(now + rules_.command_timeout, reply_deadline_));
 }
 
 action acquisition::send(request commands, clock::time_point now, clock::time_point until) {
     sent_ = now;
-    const bool is_retry = retries_.failures > 1 && state_ == state::asking && !is_over(now);
-    return exchange{std::move(commands), until, std::exchange(next_connection_, connection_choice::current), is_retry};
+    const bool keeps_failing = retries_.failures > 1 && state_ == state::asking && !is_over(now);
+    return exchange{std::move(commands), until, std::exchange(next_connection_, connection_choice::current),
+                    keeps_failing};
 }
 
 action acquisition::on_replies(const std::vector<reply>& replies, clock::time_point now) {
@@ -65,6 +67,7 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
     needs_script_text_ = false;
     retries_.on_success();
     must_release_ = false;
+    previous_owner_.reset();
     if (state_ == state::cleaning_up) return ended{std::move(failure_)};
     try {
         return on_results(replies, now);
@@ -216,13 +219,17 @@ action acquisition::on_failure(const error& failure, clock::time_point now) {
         next_attempt_ = std::max(next_attempt_, attempt::waiting);
 
     const auto retry_at = retries_.on_failure(failure.reason(), now);
-    last_failure_ = retry_at == now ? std::nullopt : std::optional{failure};  // queued callers wait for that retry
+    // Queued callers do not get an error that is retried at once.
+    last_failure_ = retry_at == now ? std::nullopt : std::optional{failure};
     if (state_ == state::cleaning_up) {  // retries only redirects; otherwise the driver releases in the background
         if (help == remedy::redirect && retry_at == now) return clean_up(std::move(failure_), now);
         return ended{failure_.value_or(failure).in_doubt_if(true)};
     }
     if (!retry_at)
         return now < reply_deadline_ ? fail(failure, now) : ended{failure.in_doubt_if(must_release_ || has_queued_)};
+    const bool is_release_unconfirmed = failure.in_doubt() && state_ == state::asking && replies_before_attempt_ > 0;
+    if (is_release_unconfirmed && !rules_.may_change_token) return ended{failure};
+    if (is_release_unconfirmed) previous_owner_ = std::exchange(owner_, owner_.successor());
     if (retry_at == now) return send_attempt(now);
     state_ = state::pausing;
     return pause{*retry_at};

@@ -104,20 +104,20 @@ void channel::serve_waiting(clock::time_point now, std::vector<submission>& to_r
 // Takes an idle connection, or starts a thread that connects. If already connected, that thread only checks the master.
 void channel::connect(clock::time_point now) {
     const auto& first = waiting_.front();
-    const bool needs_one = !redis_;
-    if (needs_one && !target_.sends_asking) redis_ = first.server->take_idle(first.slot_key);
-    if ((needs_one && redis_) || connecting_ || now < retry_at_) return;
+    const bool needs_connection = !redis_;
+    if (needs_connection && !target_.sends_asking) redis_ = first.server->take_idle(first.slot_key);
+    if ((needs_connection && redis_) || connecting_ || now < retry_at_) return;
     const bool is_limited = target_.session != 0;  // the shared connection carries renewals: it must not wait
     if (is_limited && signals_->connecting_sessions >= max_connecting) {
         retry_at_ = now + 1ms;
         return;
     }
     const auto made = std::make_shared<connect_result>();
-    auto connect_or_check = [made, needs_one, is_limited, signals = signals_, pool = first.server,
+    auto connect_or_check = [made, needs_connection, is_limited, signals = signals_, pool = first.server,
                              slot_key = first.slot_key, route = first.route]() mutable {
         try {
             auto lent = pool->borrow(slot_key, route);
-            if (needs_one) made->redis = std::move(lent).take();
+            if (needs_connection) made->redis = std::move(lent).take();
         } catch (const error& failure) {
             made->failure = failure;
         } catch (const std::exception&) {

@@ -37,7 +37,7 @@ struct connection_pool::state {
     void close() {
         closing.request_stop();
         const std::lock_guard lock{mutex};
-        has_closed.notify_one();
+        close_signal.notify_one();
     }
 
     // Takes the most recently used idle connection to `server`. Drops stale ones.
@@ -70,7 +70,7 @@ struct connection_pool::state {
     // Connections beyond max_idle_connections stay for a second, since another thread may need one soon.
     void close_surplus() {
         std::unique_lock lock{mutex};
-        while (has_surplus && !has_closed.wait_for(lock, 250ms, [&] { return closing.stop_requested(); })) {
+        while (has_surplus && !close_signal.wait_for(lock, 250ms, [&] { return closing.stop_requested(); })) {
             has_surplus = false;
             for (auto& [address, server] : by_server) {
                 auto& idle = server.idle;
@@ -94,7 +94,7 @@ struct connection_pool::state {
     std::map<endpoint::address, server_state> by_server;
     std::uint64_t version_seen = 0;  // of the router's slot map
     bool has_surplus = false;        // `surplus_closer` runs
-    std::condition_variable has_closed;
+    std::condition_variable close_signal;
     std::thread surplus_closer;
 };
 

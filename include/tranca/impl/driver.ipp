@@ -211,7 +211,7 @@ private:
         if (what.over == connection_choice::other) leave_connection();
         route_.until = what.until;
         // Queued callers past their deadline get this attempt's result, so it must not be a cached connect error.
-        route_.shares_failure = what.is_retry && !(lock_.queues && lock_.queue().has_overdue_waiter());
+        route_.shares_failure = what.keeps_failing && !(lock_.queues && lock_.queue().has_overdue_waiter());
         const auto& server = link_->connect(what.over, machine.is_asleep() || machine.waits_for_replicas(), route_);
         if (kills_.size() > 0) co_await link_->send(kills_, what.until, {});
         kills_ = {};
@@ -220,7 +220,7 @@ private:
         if (machine.is_asleep() && !link_->id()) {
             // The id lets CLIENT KILL drop a request that is still on the connection when the caller is stopped.
             const request client_info{"CLIENT", "INFO"};
-            const auto info = co_await link_->send(client_info, limit, 0);  // 0: a stop may end it at once
+            const auto info = co_await link_->send(client_info, limit, 0);  // 0: a stop request ends the wait
             if (!info) co_return std::nullopt;
             link_->id() = read_identity(info->front());
         }
@@ -254,19 +254,21 @@ private:
     request kills_;  // for connections that may still carry a request
 };
 
-task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token owner,
-                                                      clock::time_point deadline) const {
+task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token& owner, clock::time_point deadline,
+                                                      bool may_change_token) const {
     const auto& shared = context();
     const acquisition_rules rules{.lease = shared.times,
                                   .command_timeout = shared.pool().where().command_timeout,
                                   .replicas = shared.replicas,
                                   .was_reached = shared.pool().was_reached(),
-                                  .is_contended = shared.queues && shared.queue().is_contended()};
+                                  .is_contended = shared.queues && shared.queue().is_contended(),
+                                  .may_change_token = may_change_token};
     acquisition machine{static_cast<const protocol&>(*shared.commands), owner, rules, deadline};
     driver io{requester, shared};
     for (action next = machine.start(clock::now());;) {
         if (auto* const what = std::get_if<exchange>(&next)) {
             next = co_await io.perform(machine, *what);
+            if (machine.owner() != owner) release_later(shared, std::exchange(owner, machine.owner()));
         } else if (const auto* const delay = std::get_if<pause>(&next)) {
             io.leave_connection();
             while (clock::now() < delay->until && !requester.is_stopped())
@@ -284,9 +286,9 @@ task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token o
 }
 
 acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
-    const auto owner = token::generate();
+    auto owner = token::generate();
     try {
-        auto acquired = co_await acquire_for(requester, owner, deadline);
+        auto acquired = co_await acquire_for(requester, owner, deadline, true);
         co_return acquired ? start_lease(owner, std::move(*acquired)) : nullptr;
     } catch (const error& failure) {
         if (!failure.in_doubt() || !requester.is_stopped()) throw;

@@ -139,51 +139,48 @@ public:
     bool blocks() const noexcept override { return true; }
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        const auto owner = token::generate();
-        bool is_unconfirmed = false;
-        const attempt_function one_attempt = [&]() -> acquired_lease { co_return try_once(owner, is_unconfirmed); };
-        std::shared_ptr<lease> held;
-        try {
-            held = co_await acquire_by_polling(requester, deadline, one_attempt, rules_.poll);
-        } catch (const error&) {
-            if (is_unconfirmed) release_later(context(), owner);
-            throw;
-        } catch (const std::bad_alloc&) {
-            release_later(context(), owner);
-            throw;
-        }
-        if (!held && is_unconfirmed) release_later(context(), owner);
-        co_return held;
+        std::optional<token> unconfirmed;
+        const attempt_function one_attempt = [&]() -> acquired_lease { co_return try_once(unconfirmed); };
+        co_return co_await acquire_by_polling(requester, deadline, one_attempt, rules_.poll);
     }
 
 private:
-    // `is_unconfirmed`: an earlier attempt may still take effect.
-    std::shared_ptr<lease> try_once(const token& owner, bool& is_unconfirmed) const {
+    // Each attempt has its own token, so that a late release cannot end a later grant.
+    // `unconfirmed`: the token of an earlier attempt that may still take effect.
+    std::shared_ptr<lease> try_once(std::optional<token>& unconfirmed) const {
         auto& pool = context().pool();
+        const auto owner = token::generate();
         auto sent = clock::now();
-        bool must_release = is_unconfirmed;  // some steps of an attempt may have been executed
+        bool has_sent = false;
         const auto enter = [&](connection& redis) {
             require_rights(redis, pool, rules_, context().command_deadline());
-            if (std::exchange(must_release, true)) redis.command(script::with_text(rules_.release(owner, {})));
+            if (unconfirmed) redis.command(rules_.release(*unconfirmed, {}));
+            if (std::exchange(has_sent, true)) redis.command(rules_.release(owner, {}));  // some steps may have run
             sent = clock::now();
             return enter_(redis, rules_.name(), owner, rules_);
         };
         try {
             if (!pool.with_connection(resend::safe, rules_.name().bytes(), enter)) return nullptr;
         } catch (const error& failure) {
-            try {
-                const auto until = deadline_after(milliseconds{250});
-                const bool is_released = result_of(run_command(pool, rules_.release(owner, {}), until)) == 1;
-                is_unconfirmed = !is_released && is_silence(failure.reason());
-            } catch (const error&) {
-                is_unconfirmed = is_unconfirmed || failure.in_doubt();
-            }
-            throw error(failure.reason(), failure.text(), is_unconfirmed ? effect::in_doubt : effect::none);
+            if (has_sent && !undo(owner, failure)) release_later(context(), unconfirmed.emplace(owner));
+            throw not_in_doubt(failure).in_doubt_if(unconfirmed.has_value());
+        } catch (const std::bad_alloc&) {
+            release_later(context(), owner);
+            throw;
         }
         auto held = start_lease(owner, {{}, sent});
         if (held->held()) return held;
         held->release();
         throw context().times.late_grant(clock::now() - sent);
+    }
+
+    // Releases after a failed attempt. False: the attempt may still take effect.
+    bool undo(const token& owner, const error& failure) const try {
+        const auto received =
+            run_command(context().pool(), rules_.release(owner, {}), deadline_after(milliseconds{250}));
+        return result_of(received) == 1 || !is_silence(failure.reason());
+    } catch (const error&) {
+        return !failure.in_doubt();
     }
 
     const rung& rules_ = static_cast<const rung&>(*context().commands);

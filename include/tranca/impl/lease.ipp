@@ -21,8 +21,8 @@ const char* reason_of(std::int64_t refusal, const lock_context& lock) {
     if (refusal != 0) return "another owner has the key";
     const auto kind = lock.commands->kind();
     using kinds = lease_commands::kinds;
-    const bool is_set = kind == kinds::semaphore || kind == kinds::fair_semaphore || kind == kinds::shared;
-    return is_set ? "it is no longer held" : "the key was gone";
+    const bool is_sorted_set = kind == kinds::semaphore || kind == kinds::fair_semaphore || kind == kinds::shared;
+    return is_sorted_set ? "it is no longer held" : "the key was gone";
 }
 
 }  // namespace
@@ -92,12 +92,14 @@ lease::due_work lease::on_timer(clock::time_point now) noexcept {
 bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
     if (state_ != state::held) return true;
     if (result != 1) return !lose(reason_of(result, *context_));
-    if (clock::now() >= safe_until()) return !lose("the lease ended");  // a guard that was false stays false
-    restart(sent);
-    {
-        const std::lock_guard lock{loss_mutex_};
+    std::unique_lock lock{loss_mutex_};
+    const bool is_in_time = clock::now() < safe_until();  // a guard that was false stays false
+    if (is_in_time) {
+        restart(sent);
         last_failure_.reset();
     }
+    lock.unlock();
+    if (!is_in_time) return !lose("the lease ended");
     io_.reschedule(*this);
     return true;
 }
@@ -332,7 +334,10 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
     // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl. One round trip waits for that resend.
     if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
         extend_to(context_->times.ttl());
-    if (left < context_->times.ttl()) valid_until_ = clock::now();  // the key may expire early, even without a reply
+    if (left < context_->times.ttl()) {  // the key may expire early, even without a reply
+        const std::lock_guard lock{loss_mutex_};
+        valid_until_ = clock::now();
+    }
     const auto found = extend_to(left);
     if (!found.failure) return found.value;
     if (!context_->times.is_endless()) io_.watch(shared_from_this());

@@ -10,9 +10,9 @@ std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, 
     if (auto found = known.lock()) return found;
     auto made = std::make_shared<per_process<local_queue>>();
     known = made;
-    if (++made_ > 64 && 2 * made_ > queues_.size()) {
+    if (++created_since_cleanup_ > 64 && 2 * created_since_cleanup_ > queues_.size()) {
         std::erase_if(queues_, [](const auto& each) { return each.second.expired(); });
-        made_ = 0;
+        created_since_cleanup_ = 0;
     }
     return made;
 }

@@ -33,7 +33,7 @@ public:
 private:
     // One attempt. Begins with slots_[slot]. After a refusal, `slot` is the index of the busy one.
     [[nodiscard]] acquired_lease acquire_all(caller& requester, std::size_t& slot, clock::time_point deadline) const {
-        const auto owner = token::generate();
+        auto owner = token::generate();
         granted all{{}, clock::time_point::max(), std::numeric_limits<std::int64_t>::max()};
         try {
             for (std::size_t count = 0; count < slots_.size(); ++count, slot = (slot + 1) % slots_.size()) {
@@ -55,7 +55,7 @@ private:
             if (clock::now() >= context().times.safe_until(all.sent))
                 throw context().times.late_grant(clock::now() - all.sent);
             co_return start_lease(owner, std::move(all));
-        } catch (const error&) {
+        } catch (const std::exception&) {
             release_later(context(), owner);
             throw;
         }

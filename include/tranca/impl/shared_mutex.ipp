@@ -38,8 +38,8 @@ const shared_mutex_lock& sides_of(const acquirable& one) { return static_cast<co
 void require_guard_of(const shared_mutex_lock& lock, const guard& held) {
     const auto& mine = lock.context();
     const auto& of_guard = held.lease()->context();
-    if (of_guard.servers != mine.servers || of_guard.name() != mine.name())
-        throw error(errc::invalid_argument, "the guard is not of the lock \"" + mine.name().printable() + "\"");
+    if (of_guard.servers != mine.servers || of_guard.name() != mine.name() || of_guard.times.ttl() != mine.times.ttl())
+        refuse_argument("the guard is not of the lock \"{}\", or has another ttl", mine.name().printable());
 }
 
 // After an error in doubt, the server may still execute a downgrade. It would undo a later upgrade, so forbid upgrades.
@@ -87,7 +87,8 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     const stop_listener on_stop_or_loss{stop, mine->lost(), [&] { end.request_stop(); }};
     thread_caller me{end.get_token(), sides.context().pool().closing()};
     const auto found = change_side(*mine, "upgrade", [&] {
-        auto upgraded = sides.upgrades.acquire_for(me, mine->owner(), deadline).get();
+        auto owner = mine->owner();
+        auto upgraded = sides.upgrades.acquire_for(me, owner, deadline).get();
         if (!upgraded) require_open(sides.context());
         return upgraded;
     });
