@@ -98,6 +98,7 @@ public:
     /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. If `time` ends
     /// within one ttl, the guard turns false at once, and a failure is a loss. After other failures, renewals resume.
     /// Up to two round trips. Waiters are not woken: they may notice an early expiry some seconds late.
+    /// A renewal that got no reply and arrives afterwards resets the expiry to one ttl.
     void release_after(milliseconds time);
 
     /// For the library.

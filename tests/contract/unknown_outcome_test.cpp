@@ -236,5 +236,24 @@ TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
     }
 }
 
+class LateCleanup : public UnknownOutcome {};
+
+TEST_P(LateCleanup, DoesNotReleaseTheGrant) {
+    auto held = make({.ttl = 60s}).acquire();
+    proxy.hold(named("ZREM"));
+    guard next;
+    std::jthread waiter{[&] { next = primitive.try_acquire_for(30s); }};
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    const auto unconfirmed = proxy.commands();
+    held.release();
+    proxy.cut_held();
+    waiter.join();
+    for (const auto& late : unconfirmed)
+        if (late.arguments.front() == "ZREM") raw.command(late.arguments);
+    EXPECT_EQ(holders(), 1);
+}
+
+OVER_MODELS_WHERE(of.polls&& of.has_limit, LateCleanup);
+
 }  // namespace
 }  // namespace tranca::testing

@@ -55,8 +55,8 @@ TEST_F(InterleavedLease, CountsFromBeforeTheRequest) {
 
 // The reply to the acquire is lost, and so is the release that follows.
 TEST_F(InterleavedLease, UnconfirmedGrantIsReportedAsInDoubt) {
-    auto what = of_a_lock("lease, tried, a reply and a request are lost", times(2, try_for(long_ttl)),
-                          {.lost_replies = 1, .lost_requests = 1, .together = 2});
+    auto what = of_a_lock("lease, tried, a reply and two requests are lost", times(2, try_for(long_ttl)),
+                          {.lost_replies = 1, .lost_requests = 2, .together = 3});
     what.alike = what.refuses_only_if_held = true;
     expect_no_flaw(what);
 }

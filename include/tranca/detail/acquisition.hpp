@@ -104,6 +104,7 @@ private:
     [[nodiscard]] bool was_blpop_redirected(const std::vector<reply>& replies) const;
     [[nodiscard]] action on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now);
     [[nodiscard]] action on_results(const std::vector<reply>& replies, clock::time_point now);
+    [[nodiscard]] request releases() const;
     [[nodiscard]] action send_attempt(clock::time_point now);
     [[nodiscard]] action wait_for_release(const refusal& why, clock::time_point now);
     [[nodiscard]] action extend(clock::time_point now);
@@ -134,6 +135,7 @@ private:
     connection_choice next_connection_ = connection_choice::current;
     std::size_t replies_before_attempt_ = 0;  // the same write may start with a release, a wake-up or BLPOP
     bool must_release_ = false;  // the server may hold something for this token: release it before the next attempt
+    bool may_run_late_ = false;  // an earlier request got no reply
     bool has_queued_ = false;    // a refused attempt blocks others until it is withdrawn
     bool was_refused_ = false;
     std::optional<error> last_failure_;

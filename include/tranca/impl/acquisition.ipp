@@ -39,12 +39,20 @@ action acquisition::start(clock::time_point now) {
     return send_attempt(now);
 }
 
+// Releases all that the server may hold for this acquisition.
+request acquisition::releases() const {
+    auto all = with_text_if_needed(lock_.release(owner_, {}));
+    if (previous_owner_) all.add_request(with_text_if_needed(lock_.release(*previous_owner_, {})));
+    return all;
+}
+
 action acquisition::send_attempt(clock::time_point now) {
     state_ = state::asking;
-    auto all = with_text_if_needed(lock_.acquire(owner_, next_attempt_));
-    if (must_release_) all = with_text_if_needed(lock_.release(owner_, {})).add_request(all);
-    if (previous_owner_) all = with_text_if_needed(lock_.release(*previous_owner_, {})).add_request(all);
-    replies_before_attempt_ = (must_release_ ? 1U : 0U) + (previous_owner_ ? 1U : 0U);
+    auto all = must_release_ ? releases() : request{};
+    replies_before_attempt_ = all.size();
+    auto asking = with_text_if_needed(lock_.acquire(owner_, next_attempt_));
+    if (must_release_) all.add_request(asking);
+    else all = std::move(asking);
     return send(std::move(all), now, std::min(now + rules_.command_timeout, reply_deadline_));
 }
 
@@ -126,8 +134,11 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
         return send_attempt(now);
     }
     granted_ = {std::move(std::get<grant>(result)), sent_};
-    // The lease counts from before the sleep. Extend it if the sleep used up much of it.
-    return now - sent_ > rules_.lease.ttl() / 4 && state_ == state::asleep ? extend(now) : wait_for_replicas(now);
+    if (!is_asleep() || now - sent_ <= rules_.lease.ttl() / 4) return wait_for_replicas(now);
+    if (!may_run_late_) return extend(now);  // the lease counts from before the sleep
+    // The key may have expired, and a late attempt may have set it again. An extension would then confirm an outdated fence.
+    must_release_ = true;
+    return send_attempt(now);
 }
 
 action acquisition::extend(clock::time_point now) {
@@ -211,7 +222,7 @@ action acquisition::grant_if_in_time(clock::time_point now) {
 action acquisition::on_failure(const error& failure, clock::time_point now) {
     was_refused_ = false;
     const bool has_only_slept = is_asleep() && lock_.asks_when_awake();  // it keeps its queue entry
-    if (failure.in_doubt() && !has_only_slept) must_release_ = true;
+    if (failure.in_doubt() && !has_only_slept) must_release_ = may_run_late_ = true;
     const auto help = remedy_for(failure.reason());
     if (help == remedy::reconnect || help == remedy::redirect) next_connection_ = connection_choice::other;
     // During a migration use the script, which fails until all its keys have moved. Plain commands could duplicate a key.
@@ -255,8 +266,7 @@ action acquisition::clean_up(std::optional<error> failure, clock::time_point now
     state_ = state::cleaning_up;
     failure_ = std::move(failure);
     const auto until = now + std::min(rules_.command_timeout / 4, 250ms);
-    return send(with_text_if_needed(lock_.release(owner_, granted_)), now,
-                now < reply_deadline_ ? std::min(until, reply_deadline_) : until);
+    return send(releases(), now, now < reply_deadline_ ? std::min(until, reply_deadline_) : until);
 }
 
 }  // namespace tranca::detail

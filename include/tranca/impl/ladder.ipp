@@ -149,13 +149,16 @@ private:
     // `unconfirmed`: the token of an earlier attempt that may still take effect.
     std::shared_ptr<lease> try_once(std::optional<token>& unconfirmed) const {
         auto& pool = context().pool();
-        const auto owner = token::generate();
+        auto owner = token::generate();
         auto sent = clock::now();
         bool has_sent = false;
         const auto enter = [&](connection& redis) {
             require_rights(redis, pool, rules_, context().command_deadline());
             if (unconfirmed) redis.command(rules_.release(*unconfirmed, {}));
-            if (std::exchange(has_sent, true)) redis.command(rules_.release(owner, {}));  // some steps may have run
+            if (std::exchange(has_sent, true)) {  // some steps may have run, or may still run
+                redis.command(rules_.release(owner, {}));
+                owner = token::generate();
+            }
             sent = clock::now();
             return enter_(redis, rules_.name(), owner, rules_);
         };

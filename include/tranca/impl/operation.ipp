@@ -66,6 +66,7 @@ private:
         request command;
         bool must_repeat;
         bool has_voted = false;
+        unsigned failures = 0;  // the retry delay doubles after every four
     };
 
     submission submission_for(node& to, milliseconds delay) {
@@ -92,7 +93,8 @@ private:
     bool retry(node& to, const std::optional<error>& failure) noexcept try {
         const bool is_due = failure ? !is_final(failure->reason()) && has_time() : std::exchange(to.must_repeat, false);
         if (is_due)
-            nodes_.front().server->io().submit(submission_for(to, failure ? retry_delay(failure->reason()) : 100ms));
+            nodes_.front().server->io().submit(
+                submission_for(to, failure ? retry_delay(failure->reason(), to.failures++ / 4) : 100ms));
         return is_due;
     } catch (const std::exception&) {
         return false;

@@ -46,6 +46,7 @@ struct naive_lock_options {
 /// Guarantees at most one holder, as long as nobody crashes. A release deletes only its own key, in one step.
 ///
 /// **Flaw: a holder that crashes keeps the lock for ever**, since the key has no ttl. Cure: timeout_lock, the next rung.
+/// A SETNX that arrives after its sender has given up also keeps it for ever.
 ///
 /// Its lease never expires: no timer requests lost(), and extend() only asks whether the lock is still held.
 /// Works together with the book's acquire_lock and release_lock. Source: Redis in Action, section 6.2.3, listings 6.8 to 6.10.
