@@ -198,6 +198,19 @@ TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
     }
 }
 
+TEST_F(UnconfirmedChange, IsRepeatedAfterSeveralLostReplies) {
+    const auto read_fence = held.fence();
+    proxy.hold_reply("EVALSHA");
+    auto upgrading = std::async(std::launch::async, [&] { return far.try_upgrade_for(held, long_wait); });
+    ASSERT_TRUE(proxy.wait_until_held(long_wait));
+    proxy.swallow_reply("EVALSHA", ending::reset);
+    proxy.cut_held();
+    EXPECT_EQ(upgrading.get(), upgrade_result::upgraded);
+    EXPECT_TRUE(proxy.wait_until_swallowed(long_wait));
+    EXPECT_EQ(mode(), lock_mode::exclusive);
+    EXPECT_GT(held.fence(), read_fence);
+}
+
 TEST_F(UnconfirmedChange, LeavesAReader) {
     proxy.swallow_reply("EVALSHA", ending::keep_open);
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.try_upgrade(held); }));

@@ -17,6 +17,7 @@
 // If a reply is lost, the request may have been executed. So the next write goes over another connection and starts
 // with a release by the same token. If the lost request runs after all releases, the ttl ends that lock.
 // If that write gets no reply either, its release may run at any later time. So that token is never used to acquire again.
+// An idempotent attempt, such as an upgrade, is repeated without a release.
 
 #include <tranca/detail/failure.hpp>
 #include <tranca/detail/lease_times.hpp>
@@ -102,6 +103,9 @@ private:
     enum class state { asking, asleep, pausing, extending, confirming, cleaning_up };
 
     [[nodiscard]] bool was_blpop_redirected(const std::vector<reply>& replies) const;
+    [[nodiscard]] bool has_run_in_part(std::span<const reply> replies) const;
+    void record_failure(const error& failure);
+    [[nodiscard]] action retry(const error& failure, clock::time_point when, clock::time_point now);
     [[nodiscard]] action on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now);
     [[nodiscard]] action on_results(const std::vector<reply>& replies, clock::time_point now);
     [[nodiscard]] request releases() const;

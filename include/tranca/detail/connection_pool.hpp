@@ -182,10 +182,13 @@ private:
         routing route{};
         clock::time_point begun = clock::now();
         bool in_doubt = false;
+
+        [[nodiscard]] bool has_deadline() const noexcept { return policy.deadline != clock::time_point::min(); }
     };
 
     /// Returns when it is time for the next run. Throws `failure` if there is none.
     void prepare_retry(retries& all, std::optional<borrowed>& used, error failure);
+    [[nodiscard]] bool reroute(retries& all, std::optional<borrowed>& used, error& failure);
     [[nodiscard]] bool apply_redirect(routing& route, const std::optional<redirect>& elsewhere);
     [[nodiscard]] connection connect(const endpoint::address& server, const routing& route);
 

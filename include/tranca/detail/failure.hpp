@@ -37,6 +37,8 @@ inline constexpr unsigned max_redirects = 5;
 /// Is there nothing more to try? NOSCRIPT counts as final: callers have already retried with the script's text.
 [[nodiscard]] inline bool is_final(errc reason) noexcept { return remedy_for(reason) >= remedy::send_script; }
 
+[[nodiscard]] inline bool is_redirect(errc reason) noexcept { return remedy_for(reason) == remedy::redirect; }
+
 /// May another server reply differently? Other errors concern the account or the settings, which all servers share.
 [[nodiscard]] inline bool may_differ_elsewhere(errc reason) noexcept {
     return is_temporary(reason) || reason == errc::protocol || remedy_for(reason) == remedy::reconnect;

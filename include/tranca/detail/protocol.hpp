@@ -107,6 +107,9 @@ public:
     /// Does the first attempt use plain commands, which cost less than a script?
     [[nodiscard]] virtual bool has_plain_attempt() const noexcept { return false; }
 
+    /// Does a repeated attempt with the same token return the first one's grant? Then a retry needs no release.
+    [[nodiscard]] virtual bool is_idempotent() const noexcept { return false; }
+
     /// Does the server keep an entry for a refused waiter? It blocks others until it expires, or release() removes it.
     [[nodiscard]] virtual bool queues_on_server() const noexcept { return false; }
 

@@ -207,6 +207,7 @@ public:
     std::string wake_list(const token&, const refusal&) const override {
         return role_ == roles::writer ? wake_writers_ : role_ == roles::reader ? wake_readers_ : wake_upgrade_;
     }
+    bool is_idempotent() const noexcept override { return role_ == roles::upgrade; }
     bool queues_on_server() const noexcept override { return role_ != roles::reader; }
 
 private:

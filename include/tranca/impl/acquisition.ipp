@@ -48,10 +48,11 @@ request acquisition::releases() const {
 
 action acquisition::send_attempt(clock::time_point now) {
     state_ = state::asking;
-    auto all = must_release_ ? releases() : request{};
+    const bool releases_first = must_release_ && !lock_.is_idempotent();
+    auto all = releases_first ? releases() : request{};
     replies_before_attempt_ = all.size();
     auto asking = with_text_if_needed(lock_.acquire(owner_, next_attempt_));
-    if (must_release_) all.add_request(asking);
+    if (releases_first) all.add_request(asking);
     else all = std::move(asking);
     return send(std::move(all), now, std::min(now + rules_.command_timeout, reply_deadline_));
 }
@@ -92,19 +93,19 @@ bool acquisition::was_blpop_redirected(const std::vector<reply>& replies) const 
            std::ranges::none_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
 }
 
+// True if a command of the attempt succeeded, or if BLPOP took a wake-up. A release undoes the one, and passes on the other.
+bool acquisition::has_run_in_part(std::span<const reply> replies) const {
+    if (state_ != state::asking && state_ != state::asleep) return false;
+    if (is_asleep() && replies[replies_before_sleep()].what() == reply_view::kind::array) return true;
+    return !std::ranges::all_of(replies.subspan(replies_before_attempt_), &reply::is_error);
+}
+
 action acquisition::on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now) {
     // After a redirect, prefer the last command's error: the driver follows only that command's redirect.
-    const bool is_redirect = remedy_for(reason_in(failed)) == remedy::redirect;
-    const auto& why = is_redirect && replies.back().is_error() ? replies.back() : failed;
+    const auto& why = is_redirect(reason_in(failed)) && replies.back().is_error() ? replies.back() : failed;
     const auto help = remedy_for(reason_in(why));
-
-    const bool has_run_in_part =
-        (state_ == state::asking || state_ == state::asleep) &&
-        !std::ranges::all_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
-    const bool took_wake_up = is_asleep() && replies[replies_before_sleep()].what() == reply_view::kind::array;
-    // A script with a final error may also have run in part. If BLPOP took a wake-up, the release passes it on.
-    if (has_run_in_part || took_wake_up || help == remedy::give_up) must_release_ = true;
-
+    // A script that fails with a final error may already have written.
+    if (has_run_in_part(replies) || help == remedy::give_up) must_release_ = true;
     if (help != remedy::send_script || needs_script_text_)
         return on_failure({reason_in(why), printable(why.text(), 500)}, now);
     needs_script_text_ = true;
@@ -220,30 +221,39 @@ action acquisition::grant_if_in_time(clock::time_point now) {
 }
 
 action acquisition::on_failure(const error& failure, clock::time_point now) {
-    was_refused_ = false;
-    const bool has_only_slept = is_asleep() && lock_.asks_when_awake();  // it keeps its queue entry
-    if (failure.in_doubt() && !has_only_slept) must_release_ = may_run_late_ = true;
-    const auto help = remedy_for(failure.reason());
-    if (help == remedy::reconnect || help == remedy::redirect) next_connection_ = connection_choice::other;
-    // During a migration use the script, which fails until all its keys have moved. Plain commands could duplicate a key.
-    if (is_migrating(failure.reason()) && lock_.has_plain_attempt())
-        next_attempt_ = std::max(next_attempt_, attempt::waiting);
-
+    record_failure(failure);
     const auto retry_at = retries_.on_failure(failure.reason(), now);
     // Queued callers do not get an error that is retried at once.
     last_failure_ = retry_at == now ? std::nullopt : std::optional{failure};
     if (state_ == state::cleaning_up) {  // retries only redirects; otherwise the driver releases in the background
-        if (help == remedy::redirect && retry_at == now) return clean_up(std::move(failure_), now);
+        if (is_redirect(failure.reason()) && retry_at == now) return clean_up(std::move(failure_), now);
         return ended{failure_.value_or(failure).in_doubt_if(true)};
     }
-    if (!retry_at)
-        return now < reply_deadline_ ? fail(failure, now) : ended{failure.in_doubt_if(must_release_ || has_queued_)};
-    const bool is_release_unconfirmed = failure.in_doubt() && state_ == state::asking && replies_before_attempt_ > 0;
-    if (is_release_unconfirmed && !rules_.may_change_token) return ended{failure};
-    if (is_release_unconfirmed) previous_owner_ = std::exchange(owner_, owner_.successor());
-    if (retry_at == now) return send_attempt(now);
+    if (retry_at) return retry(failure, *retry_at, now);
+    const bool has_time_to_clean_up = now < reply_deadline_;
+    return has_time_to_clean_up ? fail(failure, now) : ended{failure.in_doubt_if(must_release_ || has_queued_)};
+}
+
+// Records what the next request must do differently.
+void acquisition::record_failure(const error& failure) {
+    const auto reason = failure.reason();
+    was_refused_ = false;
+    const bool has_only_slept = is_asleep() && lock_.asks_when_awake();  // it keeps its queue entry
+    if (failure.in_doubt() && !has_only_slept) must_release_ = may_run_late_ = true;
+    if (remedy_for(reason) == remedy::reconnect || is_redirect(reason)) next_connection_ = connection_choice::other;
+    // During a migration use the script, which fails until all its keys have moved. Plain commands could duplicate a key.
+    if (is_migrating(reason) && lock_.has_plain_attempt()) next_attempt_ = std::max(next_attempt_, attempt::waiting);
+}
+
+action acquisition::retry(const error& failure, clock::time_point when, clock::time_point now) {
+    const bool has_sent_release = state_ == state::asking && replies_before_attempt_ > 0;
+    if (has_sent_release && failure.in_doubt()) {  // it may still arrive, and end a later grant to the same token
+        if (!rules_.may_change_token) return ended{failure};
+        previous_owner_ = std::exchange(owner_, owner_.successor());
+    }
+    if (when == now) return send_attempt(now);
     state_ = state::pausing;
-    return pause{*retry_at};
+    return pause{when};
 }
 
 action acquisition::on_timer(clock::time_point now) {

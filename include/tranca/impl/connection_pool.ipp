@@ -236,27 +236,31 @@ static error bad_redirect(std::string_view text) {
     return {errc::try_again, std::string{text} + "; this redirect is invalid, or one of too many"};
 }
 
-void connection_pool::prepare_retry(retries& all, std::optional<borrowed>& used, error failure) {
-    auto& deadline = all.policy.deadline;
-    const bool has_deadline = deadline != clock::time_point::min();
-    all.in_doubt = all.in_doubt || failure.in_doubt();
-    if (is_cluster() && used && remedy_for(failure.reason()) == remedy::redirect) {
-        if (apply_redirect(all.route, (*used)->redirected())) return;
+// In a Cluster: updates the route after a failure. True: it followed a redirect. A bad redirect replaces `failure`.
+bool connection_pool::reroute(retries& all, std::optional<borrowed>& used, error& failure) {
+    if (used && is_redirect(failure.reason())) {
+        if (apply_redirect(all.route, (*used)->redirected())) return true;
         failure = bad_redirect(failure.text());
-    } else if (is_cluster() && used && is_cluster_change(failure.reason()) && !has_deadline) {
-        deadline = deadline_after(where_.command_timeout, all.begun);
+    } else if (used && is_cluster_change(failure.reason()) && !all.has_deadline()) {
+        all.policy.deadline = deadline_after(where_.command_timeout, all.begun);
     }
+    if (needs_new_slot_map(failure.reason())) current_state().servers.suspect();
+    if (is_cluster_change(failure.reason())) all.route = {.until = all.policy.deadline};
+    return false;
+}
+
+void connection_pool::prepare_retry(retries& all, std::optional<borrowed>& used, error failure) {
+    all.in_doubt = all.in_doubt || failure.in_doubt();
+    if (is_cluster() && reroute(all, used, failure)) return;
     const auto reason = failure.reason();
-    if (is_cluster() && needs_new_slot_map(reason)) current_state().servers.suspect();
-    if (is_cluster_change(reason)) all.route = {.until = deadline};
     const bool was_stale = used && used->was_idle() && may_be_stale(reason);
     if (was_stale) suspect((*used)->where());
 
     const auto retry_at = all.policy.on_failure(reason, clock::now());
-    const bool has_time = retry_at && (*retry_at < deadline || (was_stale && !has_deadline));
+    const bool is_allowed = retry_at && (all.has_deadline() ? *retry_at < all.policy.deadline : was_stale);
     const bool may_have_run = all.in_doubt || (used && !precedes_execution(reason));
-    if (!has_time || is_full(reason) || (may_have_run && all.again == resend::unsafe))
-        throw failure.in_doubt_if(all.in_doubt);
+    const bool is_safe = !may_have_run || all.again == resend::safe;
+    if (!is_allowed || !is_safe || is_full(reason)) throw failure.in_doubt_if(all.in_doubt);
     used.reset();
     std::this_thread::sleep_until(*retry_at);
 }
@@ -272,7 +276,7 @@ bool connection_pool::apply_redirect(routing& route, const std::optional<redirec
 bool connection_pool::follow_redirect(routing& route, const endpoint& node, const reply_view& received) {
     if (!is_cluster() || !received.is_error()) return false;
     if (needs_new_slot_map(reason_in(received))) current_state().servers.suspect();
-    if (remedy_for(reason_in(received)) != remedy::redirect) return false;
+    if (!is_redirect(reason_in(received))) return false;
     if (apply_redirect(route, parse_redirect(received.text(), address_of(node)))) return true;
     route = {};
     throw bad_redirect(received.text());

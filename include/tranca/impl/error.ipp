@@ -124,13 +124,13 @@ bool is_temporary(errc code) noexcept { return meaning_of(code).is_temporary; }
 remedy detail::remedy_for(errc reason) noexcept { return meaning_of(reason).what; }
 
 milliseconds detail::retry_delay(errc reason, unsigned earlier_failures) noexcept {
-    const bool is_migration = reason == errc::try_again || remedy_for(reason) == remedy::redirect;
+    const bool is_migration = reason == errc::try_again || is_redirect(reason);
     return (is_migration ? 10ms : 20ms) * (1U << std::min(earlier_failures, 5U));
 }
 
 std::optional<clock::time_point> detail::retry_policy::on_failure(errc reason, clock::time_point now) noexcept {
     const bool is_first = failures++ == 0;
-    redirects = remedy_for(reason) == remedy::redirect ? redirects + 1 : 0;
+    redirects = is_redirect(reason) ? redirects + 1 : 0;
     silent_since = is_silence(reason) ? std::min(silent_since, now) : clock::time_point::max();
     was_reached = was_reached || is_temporary(reason);  // only a server reports these
     if (is_final(reason)) return std::nullopt;
