@@ -63,6 +63,18 @@ TYPED_TEST(Permit, ThatIsExtendedIsNeverGivenToAnother) {
     EXPECT_EQ(this->members(), 2);
 }
 
+// To the server, a request from an earlier time looks like one that was delayed.
+TYPED_TEST(Permit, IsNotShortenedByALateExtension) {
+    const auto start = this->wall;
+    auto held = this->of(1).acquire();
+    for (const auto sent : {8s, 1s}) {
+        this->wall = start + sent;
+        ASSERT_TRUE(held.extend());
+    }
+    this->wall = start + 7s + permit_ttl;
+    EXPECT_TRUE(this->of(1).try_acquire().busy());
+}
+
 // A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the ttls.
 TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     tcp_proxy counting{this->server.tcp()};

@@ -63,7 +63,8 @@ struct rung final : lease_commands {
     request extend(const token& owner, const grant&, milliseconds ttl) const override {
         // A permit's score is the start of its lease. Shift it, so that the lease ends `ttl` from now.
         if (limit > 0)
-            return scripts::refresh_permit.call({main_key()}, owner, book_seconds(now() + ttl - times.ttl()));
+            return scripts::refresh_permit.call({main_key()}, owner, book_seconds(now() + ttl - times.ttl()),
+                                                ttl < times.ttl() ? 1 : 0);
         if (times.is_endless()) return scripts::check_lock.call({main_key()}, owner);  // there is nothing to extend
         return scripts::extend_mutex.call({main_key()}, ttl, owner);
     }

@@ -1,8 +1,6 @@
 #pragma once
 
 // The last three rungs of the ladder: the semaphores of "Redis in Action", chapter 6. To learn from; for real work take tranca::semaphore.
-//
-// Leases count by the client's clock. So an extend() that arrives after a later one shortens the lease, unnoticed.
 
 #include <cstdint>
 #include <string_view>
