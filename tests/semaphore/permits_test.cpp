@@ -43,6 +43,18 @@ TEST_F(Permits, AreCountedWithoutTheExpired) {
     EXPECT_TRUE(calls.weighted(3).try_acquire());
 }
 
+TEST_F(Permits, CostOneAttemptBeforeASleepWhenContended) {
+    tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
+    const semaphore calls{through, "thing", 1};
+    auto held = limited_to(1, 60s).acquire();
+    ASSERT_TRUE(calls.try_acquire_for(1s).busy());
+    proxy.forget_commands();
+    std::jthread waiter{[&](std::stop_token stop) { static_cast<void>(calls.try_acquire_for(60s, stop)); }};
+    ASSERT_TRUE(eventually(patience, [&] { return proxy.commands("BLPOP") > 0 && proxy.commands("EVALSHA") > 1; }));
+    EXPECT_EQ(proxy.commands("EVALSHA"), 2u) << "one before BLPOP, and one behind it";
+}
+
 TEST_F(Permits, ShowTheirHolders) {
     const auto one = limited_to(5).acquire();
     const semaphore others{redis, "thing", 5, {.lease = {.ttl = 60s}, .label = "billing|2"}};

@@ -15,6 +15,7 @@
 
 #include <deque>
 #include <map>
+#include <mutex>
 
 #include <tranca/command.hpp>
 #include <tranca/detail/caller.hpp>
@@ -39,6 +40,9 @@ public:
 
     /// Did the server refuse any attempt during the previous turn?
     [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
+
+    /// Returns is_contended(), and makes it false.
+    [[nodiscard]] bool reset_contended() noexcept { return is_contended_.exchange(false); }
 
     [[nodiscard]] bool has_overdue_waiter();
 

@@ -61,10 +61,13 @@ static acquired_lease try_then_queue(caller& requester, const lock& primitive, c
 }
 
 static acquired_lease acquire_lease(caller& requester, const lock& primitive, clock::time_point deadline) {
-    if (primitive.context().threads == sharing::queue_and_pass_on)
-        return acquire_in_turn(requester, primitive, deadline);
-    if (primitive.context().threads == sharing::try_then_queue) return try_then_queue(requester, primitive, deadline);
-    return primitive.acquire(requester, deadline);
+    const auto& lock = primitive.context();
+    if (lock.threads == sharing::none) return primitive.acquire(requester, deadline);
+    // Under contention, an attempt before queueing is usually refused, or overtakes a waiter that was just woken.
+    // Only one caller skips it: if permits are free again, the others get them in parallel.
+    const bool queues_at_once = lock.can_pass_on() || (clock::now() < deadline && lock.queue().reset_contended());
+    if (queues_at_once) return acquire_in_turn(requester, primitive, deadline);
+    return try_then_queue(requester, primitive, deadline);
 }
 
 // Reports the events of one acquire. Without a sink it does not even read the clock.
