@@ -59,7 +59,8 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
         EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));
         EXPECT_TRUE(*each);
     }
-    EXPECT_TRUE(permits.try_acquire().busy());
+    // The sentinels may replace the master a second time. Meanwhile an attempt fails, but is never granted.
+    EXPECT_TRUE(eventually(30s, [&] { return !thrown_by([&] { EXPECT_TRUE(permits.try_acquire().busy()); }); }));
     EXPECT_FALSE(next);
     EXPECT_EQ(permit.release(), release_result::released);
     EXPECT_EQ(held.release(), release_result::released);
