@@ -2,10 +2,8 @@
 
 // Threads and coroutines run the same code. A function that may wait returns a task, and waits by caller::wait_until().
 
-#include <condition_variable>
 #include <coroutine>
 #include <exception>
-#include <mutex>
 #include <utility>
 
 #include <tranca/detail/process.hpp>
@@ -129,24 +127,11 @@ public:
 
 private:
     struct signal final : waker {
-        void wake() noexcept override {
-            std::unique_lock lock{mutex};
-            is_woken = true;
-            lock.unlock();
-            changed.notify_one();
-        }
-
-        std::mutex mutex;
-        std::condition_variable changed;
-        bool is_woken = false;
+        void wake() noexcept override { flag.set(); }
+        wake_flag flag;
     };
 
-    void block_until(clock::time_point when) override {
-        std::unique_lock lock{signal_->mutex};
-        const auto take_signal = [&] { return std::exchange(signal_->is_woken, false); };
-        if (when == clock::time_point::max()) signal_->changed.wait(lock, take_signal);
-        else signal_->changed.wait_until(lock, when, take_signal);
-    }
+    void block_until(clock::time_point when) override { signal_->flag.wait_until(when); }
 
     std::shared_ptr<signal> signal_;  // made when it first waits
 };

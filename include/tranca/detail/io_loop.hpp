@@ -8,6 +8,7 @@
 //
 // Up to four other threads notify the listeners of lost leases, since a listener may be slow.
 
+#include <condition_variable>
 #include <list>
 #include <set>
 

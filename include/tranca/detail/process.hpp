@@ -85,6 +85,18 @@ private:
     std::stop_callback<handler> first_, second_;
 };
 
+/// A flag that one thread waits for, and any thread may set. A futex: it needs one system call less than a condition variable.
+class wake_flag {
+public:
+    void set() noexcept;
+
+    /// Waits until it is set, and clears it. Returns at `when` at the latest.
+    void wait_until(clock::time_point when) noexcept;
+
+private:
+    std::atomic<int> is_set_{0};
+};
+
 /// A flag with a descriptor for poll(). Any thread may raise it; only the waiting thread may clear it. If no descriptor is left, a wait
 /// checks the flag every 20 ms.
 class interrupt {

@@ -1,9 +1,11 @@
 #include <tranca/detail/process.hpp>
 
 #include <fcntl.h>
+#include <linux/futex.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -92,16 +94,36 @@ void join_or_detach(std::thread& thread) {
     else if (thread.joinable()) thread.join();
 }
 
+// From zero to 24 hours.
+static timespec time_until(clock::time_point deadline, clock::time_point now) noexcept {
+    const std::chrono::nanoseconds left = std::clamp(deadline, now, now + std::chrono::hours{24}) - now;
+    return {static_cast<time_t>(left.count() / std::nano::den), static_cast<long>(left.count() % std::nano::den)};
+}
+
 bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcept {
     for (auto now = clock::now();;) {
-        const std::chrono::nanoseconds left = std::clamp(deadline, now, now + std::chrono::hours{24}) - now;
-        const timespec limit{static_cast<time_t>(left.count() / std::nano::den),
-                             static_cast<long>(left.count() % std::nano::den)};
+        const auto limit = time_until(deadline, now);
         const int ready = ::ppoll(entries.data(), entries.size(), &limit, nullptr);
         if (ready > 0 || (ready < 0 && errno != EINTR))
             return true;  // the next call on the descriptor reports a failure
         now = clock::now();
         if (now >= deadline) return false;
+    }
+}
+
+void wake_flag::set() noexcept {
+    if (is_set_.exchange(1) == 0) ::syscall(SYS_futex, &is_set_, FUTEX_WAKE_PRIVATE, 1);
+}
+
+void wake_flag::wait_until(clock::time_point when) noexcept {
+    while (is_set_.exchange(0) == 0) {
+        const auto now = clock::now();
+        if (now >= when) return;
+        const auto left = time_until(when, now);
+        const std::array<long, 2> limit{static_cast<long>(left.tv_sec),
+                                        left.tv_nsec};  // the kernel's timespec, also with 32 bits
+        ::syscall(SYS_futex, &is_set_, FUTEX_WAIT_PRIVATE, 0,
+                  when == clock::time_point::max() ? nullptr : limit.data());
     }
 }
 
