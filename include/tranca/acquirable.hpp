@@ -36,7 +36,7 @@ enum class release_result {
 ///
 /// Guarantees
 /// - lost() is requested before the key can expire, even if Redis hangs.
-/// - The destructor never throws, and takes at most as long as the command time limit.
+/// - The destructor never throws, and takes at most as long as command_timeout.
 ///
 /// Not guaranteed
 /// - Exclusion for a process that is paused between `if (held)` and the next line. Pass fence() to the resource, and let the
@@ -88,15 +88,15 @@ public:
     /// One round trip.
     bool extend();
 
-    /// Up to one round trip, and at most as long as the command time limit.
+    /// Up to one round trip, and at most as long as command_timeout.
     release_result release() noexcept;
 
     /// Stops renewing without a release: the lock expires after its ttl. No I/O.
     void abandon() noexcept;
 
     /// Stops renewing. The lock stays taken until `time` after it was acquired, so that other machines do not repeat a short job.
-    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. If `time` ends
-    /// within one ttl, the guard turns false at once, and a failure is a loss. After other failures, renewals resume.
+    /// Reports a loss if the lock is gone. Throws error if Redis is unavailable, or if the lock has no ttl. If the request
+    /// fails with less than one ttl of `time` left, the lease counts as lost. With more left, renewals resume.
     /// Up to two round trips. Waiters are not woken: they may notice an early expiry some seconds late.
     /// A renewal that got no reply and arrives afterwards resets the expiry to one ttl.
     void release_after(milliseconds time);
@@ -115,7 +115,7 @@ private:
 ///
 /// Guarantees
 /// - If the lock is taken, you get an empty guard. A failure throws an error that names the key.
-/// - A wait ends by its deadline, or one command time limit later if Redis does not reply. It goes on while Redis restarts, fails
+/// - A wait ends by its deadline, or command_timeout later if Redis does not reply. It goes on while Redis restarts, fails
 ///   over, or replies with temporary errors.
 /// - A wait that is stopped leaves nothing behind.
 /// - After main() has returned, a failed acquire on another thread waits a second before it throws. So the process can exit first.
@@ -130,8 +130,8 @@ public:
     ~acquirable();
 
     /// Waits for as long as it takes. Throws errc::stopped on a stop request (the other forms return an empty guard then). Throws error
-    /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply within a few command time
-    /// limits.
+    /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply within a few times
+    /// command_timeout.
     [[nodiscard]] guard acquire(std::stop_token stop = {}) const;
 
     /// One attempt. Throws error if Redis is unavailable.

@@ -46,7 +46,7 @@ public:
     [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return "wake"; }
     [[nodiscard]] bool has_plain_attempt() const noexcept override { return has_plain; }
     [[nodiscard]] bool queues_on_server() const noexcept override { return has_queue; }
-    [[nodiscard]] bool asks_when_awake() const noexcept override { return asks_awake; }
+    [[nodiscard]] bool waits_for_blpop_reply() const noexcept override { return asks_awake; }
 
 private:
     static constexpr script any_script{"return 1"};

@@ -135,7 +135,7 @@ TEST_F(Holder, KeepsTheLockIfReleaseAfterFails) {
 TEST_F(MutexLoss, LateReplyToAnExtensionDoesNotReviveTheGuard) {
     const auto held = lock_with({.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59s}}).acquire();
     ASSERT_TRUE(eventually(10s, [&] { return !held; }));
-    EXPECT_FALSE(held.lease()->on_extension(1, clock::now()));
+    EXPECT_TRUE(held.lease()->on_extension(1, clock::now())) << "it reports the loss";
     EXPECT_FALSE(held);
 }
 

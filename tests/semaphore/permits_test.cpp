@@ -43,7 +43,7 @@ TEST_F(Permits, AreCountedWithoutTheExpired) {
     EXPECT_TRUE(calls.weighted(3).try_acquire());
 }
 
-TEST_F(Permits, CostOneAttemptBeforeASleepWhenContended) {
+TEST_F(Permits, ContendedWaiterSendsOneAttemptBeforeBlpop) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const semaphore calls{through, "thing", 1};

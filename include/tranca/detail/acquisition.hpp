@@ -115,7 +115,7 @@ private:
     [[nodiscard]] action wait_for_replicas(clock::time_point now);
     [[nodiscard]] action on_acknowledged(const reply& copies, clock::time_point now);
     [[nodiscard]] action grant_if_in_time(clock::time_point now);
-    [[nodiscard]] action refused(const refusal& why, clock::time_point now);
+    [[nodiscard]] action on_refusal(const refusal& why, clock::time_point now);
     [[nodiscard]] action clean_up(std::optional<error> failure, clock::time_point now);
     [[nodiscard]] action fail(const error& failure, clock::time_point now);
     [[nodiscard]] action send(request commands, clock::time_point now, clock::time_point until);
@@ -151,7 +151,7 @@ private:
     unsigned late_grants_ = 0;    // grants that came too late to be used; a timely refusal resets it
     clock::time_point sent_{};
     granted granted_{};
-    std::optional<error> failure_{};  // the result, after the cleanup
+    std::optional<error> final_failure_{};  // the result, after the cleanup
 };
 
 /// A jitter from 0 to 1, derived from the token, so that waiters do not all ask in the same millisecond. Pure.

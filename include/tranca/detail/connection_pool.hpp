@@ -25,7 +25,7 @@ struct routing {
     std::optional<endpoint::address> ask{};              ///< The Cluster node that ASK named, if any.
     unsigned redirects = 0;                              ///< In a row.
     clock::time_point until = clock::time_point::max();  ///< Limits finding the server and connecting.
-    bool shares_failure = false;  ///< If another caller has just failed to connect, take its error.
+    bool may_use_cached_error = false;  ///< If another caller has just failed to connect, take its error.
 };
 
 /// May a command be sent again when its reply was lost?
@@ -96,15 +96,15 @@ public:
     template <class Use>
     auto with_connection(resend again, std::string_view slot_key, Use&& use,
                          clock::time_point until = clock::time_point::min()) {
-        retries all{again, {.deadline = until, .max_doublings = 0}};
-        if (clock::now() < until) all.route.until = until;
+        retry_state retry{again, {.deadline = until, .max_doublings = 0}};
+        if (clock::now() < until) retry.route.until = until;
         for (;;) {
             std::optional<borrowed> redis;
             try {
-                redis.emplace(borrow(slot_key, all.route));
+                redis.emplace(borrow(slot_key, retry.route));
                 return use(**redis);
             } catch (const error& failure) {
-                prepare_retry(all, redis, failure);
+                prepare_retry(retry, redis, failure);
             }
         }
     }
@@ -176,19 +176,19 @@ private:
     [[nodiscard]] unsigned slot_of(std::string_view slot_key) const noexcept;
 
     /// The retry state of one call of with_connection().
-    struct retries {
+    struct retry_state {
         resend again;
         retry_policy policy;
         routing route{};
         clock::time_point begun = clock::now();
         bool in_doubt = false;
 
-        [[nodiscard]] bool has_deadline() const noexcept { return policy.deadline != clock::time_point::min(); }
+        [[nodiscard]] bool has_retry_deadline() const noexcept { return policy.deadline != clock::time_point::min(); }
     };
 
     /// Returns when it is time for the next run. Throws `failure` if there is none.
-    void prepare_retry(retries& all, std::optional<borrowed>& used, error failure);
-    [[nodiscard]] bool reroute(retries& all, std::optional<borrowed>& used, error& failure);
+    void prepare_retry(retry_state& retry, std::optional<borrowed>& used, error failure);
+    void on_cluster_change(retry_state& retry, errc reason, bool is_from_node);
     [[nodiscard]] bool apply_redirect(routing& route, const std::optional<redirect>& elsewhere);
     [[nodiscard]] connection connect(const endpoint::address& server, const routing& route);
 

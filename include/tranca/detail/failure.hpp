@@ -53,7 +53,9 @@ constexpr bool ends_connection(errc reason) {
 constexpr bool may_be_stale(errc reason) { return reason == errc::connection_lost || reason == errc::read_only; }
 
 /// There is no room for another connection, here or at the server. An open one can still be used.
-constexpr bool is_full(errc reason) { return reason == errc::max_clients || reason == errc::no_resources; }
+constexpr bool is_out_of_connections(errc reason) {
+    return reason == errc::max_clients || reason == errc::no_resources;
+}
 
 /// The Cluster is changing, and has executed nothing of the request.
 constexpr bool is_cluster_change(errc reason) { return reason == errc::try_again || reason == errc::cluster_down; }

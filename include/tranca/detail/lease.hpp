@@ -104,7 +104,7 @@ public:
     };
     [[nodiscard]] due_work on_timer(clock::time_point now) noexcept;
 
-    /// Applies a renewal's result. False: this call marked the lease as lost; call notify_loss().
+    /// Applies a renewal's result. True: this call marked the lease as lost; call notify_loss().
     [[nodiscard]] bool on_extension(std::int64_t result, clock::time_point sent) noexcept;
     void on_extension_failed(const error& failure) noexcept;
 

@@ -42,7 +42,7 @@ public:
     [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
 
     /// Returns is_contended(), and makes it false.
-    [[nodiscard]] bool reset_contended() noexcept { return is_contended_.exchange(false); }
+    [[nodiscard]] bool test_and_clear_contended() noexcept { return is_contended_.exchange(false); }
 
     [[nodiscard]] bool has_overdue_waiter();
 

@@ -51,8 +51,9 @@ public:
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override;
 
     /// The same for a given owner, without starting a lease. `may_change_token`: see acquisition_rules.
-    [[nodiscard]] task<std::optional<granted>> acquire_for(caller& requester, token& owner, clock::time_point deadline,
-                                                           bool may_change_token = false) const;
+    [[nodiscard]] task<std::optional<granted>> acquire_with_token(caller& requester, token& owner,
+                                                                  clock::time_point deadline,
+                                                                  bool may_change_token = false) const;
 };
 
 /// Acquires it, and reports how that went to the event sink. An empty guard: taken, or stopped. Errors name the key.

@@ -73,19 +73,19 @@ struct tally {
 reply run_for_holder(const lock_context& lock, const request& command, clock::time_point until, lock_result& record);
 
 /// Releases or extends a lock on all its servers. A majority decides; for a multi_mutex in several hash slots, all of them.
-/// `repeat_until`: until when to repeat it in the background for a silent server.
+/// `retry_until`: until when to repeat it in the background for a silent server.
 [[nodiscard]] lock_result run_on_lock(const lock_context& lock, const lock_command& make, clock::time_point until,
-                                      clock::time_point repeat_until = clock::time_point::min()) noexcept;
+                                      clock::time_point retry_until = clock::time_point::min()) noexcept;
 
 /// The same over the connections of the I/O thread, behind the renewals that it has sent. It also ends if the caller is stopped.
 [[nodiscard]] task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, const lock_command& make,
                                                  clock::time_point until,
-                                                 clock::time_point repeat_until = clock::time_point::min(),
+                                                 clock::time_point retry_until = clock::time_point::min(),
                                                  reply_reader read = {});
 
 /// The same without waiting: `done` is called on the I/O thread, once it is decided or has failed for the first time. Throws as
 /// io_loop::submit().
-void run_in_background(const lock_context& lock, const lock_command& make, clock::time_point repeat_until,
+void run_in_background(const lock_context& lock, const lock_command& make, clock::time_point retry_until,
                        std::function<void(const lock_result&)> done);
 
 /// Releases what may have been granted without a reply. Does not wait: the I/O thread repeats it until each server has

@@ -27,7 +27,7 @@ enum class attempt {
 struct grant {
     std::uint64_t fence = 0;              ///< 0: none.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    bool is_lease_gone = false;  ///< Why an upgrade failed (fence 0). If false, another reader waits to upgrade.
+    bool is_lease_gone = false;  ///< For a failed upgrade, whose fence is 0. False: another reader waits to upgrade.
 };
 
 /// Another owner has the lock, or all permits are taken.
@@ -115,7 +115,7 @@ public:
 
     /// True: a waiter sends its next attempt once BLPOP has returned, so a frozen waiter is never granted the lock.
     /// False: it sends both in one write, which saves a round trip.
-    [[nodiscard]] virtual bool asks_when_awake() const noexcept { return false; }
+    [[nodiscard]] virtual bool waits_for_blpop_reply() const noexcept { return false; }
 };
 
 }  // namespace tranca::detail

@@ -281,7 +281,7 @@ public:
         return is_fair() ? *rules_.waiter_lease / 2 : protocol::longest_sleep(waited);
     }
     bool queues_on_server() const noexcept override { return is_fair(); }
-    bool asks_when_awake() const noexcept override { return is_fair(); }
+    bool waits_for_blpop_reply() const noexcept override { return is_fair(); }
     const permit_rules& rules() const noexcept { return rules_; }
 
 private:

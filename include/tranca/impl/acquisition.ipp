@@ -77,7 +77,7 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
     retries_.on_success();
     must_release_ = false;
     previous_owner_.reset();
-    if (state_ == state::cleaning_up) return ended{std::move(failure_)};
+    if (state_ == state::cleaning_up) return ended{std::move(final_failure_)};
     try {
         return on_results(replies, now);
     } catch (const error& failure) {
@@ -93,7 +93,7 @@ bool acquisition::was_blpop_redirected(const std::vector<reply>& replies) const 
            std::ranges::none_of(std::span{replies}.subspan(replies_before_attempt_), &reply::is_error);
 }
 
-// True if a command of the attempt succeeded, or if BLPOP took a wake-up. A release undoes the one, and passes on the other.
+// True if a command of the attempt succeeded, or if BLPOP took a wake-up. A release then undoes the attempt and wakes the next waiter.
 bool acquisition::has_run_in_part(std::span<const reply> replies) const {
     if (state_ != state::asking && state_ != state::asleep) return false;
     if (is_asleep() && replies[replies_before_sleep()].what() == reply_view::kind::array) return true;
@@ -103,13 +103,13 @@ bool acquisition::has_run_in_part(std::span<const reply> replies) const {
 action acquisition::on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now) {
     // After a redirect, prefer the last command's error: the driver follows only that command's redirect.
     const auto& why = is_redirect(reason_in(failed)) && replies.back().is_error() ? replies.back() : failed;
-    const auto help = remedy_for(reason_in(why));
+    const auto next_step = remedy_for(reason_in(why));
     // A script that fails with a final error may already have written.
-    if (has_run_in_part(replies) || help == remedy::give_up) must_release_ = true;
-    if (help != remedy::send_script || needs_script_text_)
+    if (has_run_in_part(replies) || next_step == remedy::give_up) must_release_ = true;
+    if (next_step != remedy::send_script || needs_script_text_)
         return on_failure({reason_in(why), printable(why.text(), 500)}, now);
     needs_script_text_ = true;
-    if (state_ == state::cleaning_up) return clean_up(std::move(failure_), now);
+    if (state_ == state::cleaning_up) return clean_up(std::move(final_failure_), now);
     return state_ == state::extending ? extend(now) : send_attempt(now);
 }
 
@@ -128,7 +128,7 @@ action acquisition::on_results(const std::vector<reply>& replies, clock::time_po
     }
     if (replies.size() == replies_before_attempt_) return send_attempt(now);  // only BLPOP was sent
     auto result = lock_.read(std::span{replies}.subspan(replies_before_attempt_));
-    if (const auto* const why = std::get_if<refusal>(&result)) return refused(*why, now);
+    if (const auto* const why = std::get_if<refusal>(&result)) return on_refusal(*why, now);
     if (std::holds_alternative<incomplete>(result)) {
         must_release_ = true;
         next_attempt_ = attempt::waiting;
@@ -149,7 +149,7 @@ action acquisition::extend(clock::time_point now) {
                 std::min(now + rules_.command_timeout, reply_deadline_));
 }
 
-action acquisition::refused(const refusal& why, clock::time_point now) {
+action acquisition::on_refusal(const refusal& why, clock::time_point now) {
     was_refused_ = true;
     if (now < rules_.lease.safe_until(sent_)) late_grants_ = 0;
     if (next_attempt_ != attempt::first) has_queued_ = lock_.queues_on_server();
@@ -175,8 +175,8 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
     const auto time = std::min({lease_left, longest_sleep, before_deadline});
     if (time < server_timer_precision || must_poll_) {
         state_ = state::pausing;
-        const clock::duration rest = std::min(lease_left, 5ms + jitter);
-        return pause{rest < left ? now + rest : deadline_};
+        const clock::duration poll_interval = std::min(lease_left, 5ms + jitter);
+        return pause{poll_interval < left ? now + poll_interval : deadline_};
     }
     state_ = state::asleep;
     request all;
@@ -187,7 +187,7 @@ action acquisition::wait_for_release(const refusal& why, clock::time_point now) 
     slept_on_ = list;
     replies_before_attempt_ = all.size();
     next_attempt_ = attempt::after_sleep;
-    if (!lock_.asks_when_awake()) all.add_request(with_text_if_needed(lock_.acquire(owner_, next_attempt_)));
+    if (!lock_.waits_for_blpop_reply()) all.add_request(with_text_if_needed(lock_.acquire(owner_, next_attempt_)));
     return send(std::move(all), now, now + time + server_timer_precision + rules_.command_timeout);
 }
 
@@ -223,11 +223,11 @@ action acquisition::grant_if_in_time(clock::time_point now) {
 action acquisition::on_failure(const error& failure, clock::time_point now) {
     record_failure(failure);
     const auto retry_at = retries_.on_failure(failure.reason(), now);
-    // Queued callers do not get an error that is retried at once.
+    // The driver reports last_failure_ to the local queue. Omit a failure that is retried at once.
     last_failure_ = retry_at == now ? std::nullopt : std::optional{failure};
     if (state_ == state::cleaning_up) {  // retries only redirects; otherwise the driver releases in the background
-        if (is_redirect(failure.reason()) && retry_at == now) return clean_up(std::move(failure_), now);
-        return ended{failure_.value_or(failure).in_doubt_if(true)};
+        if (is_redirect(failure.reason()) && retry_at == now) return clean_up(std::move(final_failure_), now);
+        return ended{final_failure_.value_or(failure).in_doubt_if(true)};
     }
     if (retry_at) return retry(failure, *retry_at, now);
     const bool has_time_to_clean_up = now < reply_deadline_;
@@ -238,7 +238,7 @@ action acquisition::on_failure(const error& failure, clock::time_point now) {
 void acquisition::record_failure(const error& failure) {
     const auto reason = failure.reason();
     was_refused_ = false;
-    const bool has_only_slept = is_asleep() && lock_.asks_when_awake();  // it keeps its queue entry
+    const bool has_only_slept = is_asleep() && lock_.waits_for_blpop_reply();  // a release would remove its queue entry
     if (failure.in_doubt() && !has_only_slept) must_release_ = may_run_late_ = true;
     if (remedy_for(reason) == remedy::reconnect || is_redirect(reason)) next_connection_ = connection_choice::other;
     // During a migration use the script, which fails until all its keys have moved. Plain commands could duplicate a key.
@@ -247,7 +247,7 @@ void acquisition::record_failure(const error& failure) {
 
 action acquisition::retry(const error& failure, clock::time_point when, clock::time_point now) {
     const bool has_sent_release = state_ == state::asking && replies_before_attempt_ > 0;
-    if (has_sent_release && failure.in_doubt()) {  // it may still arrive, and end a later grant to the same token
+    if (has_sent_release && failure.in_doubt()) {  // the release may arrive late and free our next grant
         if (!rules_.may_change_token) return ended{failure};
         previous_owner_ = std::exchange(owner_, owner_.successor());
     }
@@ -274,7 +274,7 @@ action acquisition::fail(const error& failure, clock::time_point now) {
 
 action acquisition::clean_up(std::optional<error> failure, clock::time_point now) {
     state_ = state::cleaning_up;
-    failure_ = std::move(failure);
+    final_failure_ = std::move(failure);
     const auto until = now + std::min(rules_.command_timeout / 4, 250ms);
     return send(releases(), now, now < reply_deadline_ ? std::min(until, reply_deadline_) : until);
 }

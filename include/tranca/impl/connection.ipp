@@ -167,7 +167,7 @@ std::optional<reply> connection::read_reply(clock::time_point deadline, const in
 void connection::on_error_reply(const reply& received, std::size_t index) {
     if (auto elsewhere = parse_redirect(received.text(), address_of(*where_))) redirected_ = std::move(*elsewhere);
     // After these two replies the server closes the connection without reading the request.
-    const bool is_refusal = received.text().starts_with("DENIED") || is_full(reason_in(received));
+    const bool is_refusal = received.text().starts_with("DENIED") || is_out_of_connections(reason_in(received));
     if (is_refusal || ends_connection(reason_in(received))) retired_ = refused_ = true;
     if (is_refusal) throw_if_error(received, last_sent_, *where_, index);
 }

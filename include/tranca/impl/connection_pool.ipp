@@ -132,7 +132,7 @@ connection_pool::borrowed connection_pool::borrow(std::string_view slot_key, con
         return borrow_from(found.server, route);
     } catch (const error& failure) {
         if (!may_differ_elsewhere(failure.reason())) throw;
-        auto next = servers.find(slot, route.until);
+        auto next = servers.find(slot, route.until);  // searches again: the server is now suspect
         if (next.redis) return {*this, std::move(*next.redis)};
         if (next.server == found.server) throw;
         return borrow_from(next.server, route);
@@ -150,7 +150,7 @@ connection connection_pool::connect(const endpoint::address& server, const routi
     const auto now = clock::now();
     std::unique_lock lock{mine.mutex};
     if (auto& down = mine.by_server[server].down) {
-        if (route.shares_failure && now < down->retry_at) throw down->failure;
+        if (route.may_use_cached_error && now < down->retry_at) throw down->failure;
         down->retry_at = now + std::min<clock::duration>((now - down->since) / 4, 250ms);
     }
     lock.unlock();
@@ -236,31 +236,33 @@ static error bad_redirect(std::string_view text) {
     return {errc::try_again, std::string{text} + "; this redirect is invalid, or one of too many"};
 }
 
-// In a Cluster: updates the route after a failure. True: it followed a redirect. A bad redirect replaces `failure`.
-bool connection_pool::reroute(retries& all, std::optional<borrowed>& used, error& failure) {
-    if (used && is_redirect(failure.reason())) {
-        if (apply_redirect(all.route, (*used)->redirected())) return true;
-        failure = bad_redirect(failure.text());
-    } else if (used && is_cluster_change(failure.reason()) && !all.has_deadline()) {
-        all.policy.deadline = deadline_after(where_.command_timeout, all.begun);
-    }
-    if (needs_new_slot_map(failure.reason())) current_state().servers.suspect();
-    if (is_cluster_change(failure.reason())) all.route = {.until = all.policy.deadline};
-    return false;
+// Prepares the next run after TRYAGAIN or CLUSTERDOWN.
+void connection_pool::on_cluster_change(retry_state& retry, errc reason, bool is_from_node) {
+    if (is_from_node && !retry.has_retry_deadline())
+        retry.policy.deadline = deadline_after(where_.command_timeout, retry.begun);
+    if (needs_new_slot_map(reason)) current_state().servers.suspect();
+    retry.route = {.until = retry.policy.deadline};
 }
 
-void connection_pool::prepare_retry(retries& all, std::optional<borrowed>& used, error failure) {
-    all.in_doubt = all.in_doubt || failure.in_doubt();
-    if (is_cluster() && reroute(all, used, failure)) return;
+void connection_pool::prepare_retry(retry_state& retry, std::optional<borrowed>& used, error failure) {
+    retry.in_doubt = retry.in_doubt || failure.in_doubt();
+    if (is_cluster() && used && is_redirect(failure.reason())) {
+        if (apply_redirect(retry.route, (*used)->redirected())) return;
+        failure = bad_redirect(failure.text());
+        retry.route = {.until = retry.policy.deadline};
+    } else if (is_cluster() && is_cluster_change(failure.reason())) {
+        on_cluster_change(retry, failure.reason(), used.has_value());
+    }
     const auto reason = failure.reason();
     const bool was_stale = used && used->was_idle() && may_be_stale(reason);
     if (was_stale) suspect((*used)->where());
 
-    const auto retry_at = all.policy.on_failure(reason, clock::now());
-    const bool is_allowed = retry_at && (all.has_deadline() ? *retry_at < all.policy.deadline : was_stale);
-    const bool may_have_run = all.in_doubt || (used && !precedes_execution(reason));
-    const bool is_safe = !may_have_run || all.again == resend::safe;
-    if (!is_allowed || !is_safe || is_full(reason)) throw failure.in_doubt_if(all.in_doubt);
+    const auto retry_at = retry.policy.on_failure(reason, clock::now());
+    // Without a deadline, retry only after a stale idle connection.
+    const bool may_retry = retry_at && (retry.has_retry_deadline() ? *retry_at < retry.policy.deadline : was_stale);
+    const bool may_have_run = retry.in_doubt || (used && !precedes_execution(reason));
+    const bool is_safe = !may_have_run || retry.again == resend::safe;
+    if (!may_retry || !is_safe || is_out_of_connections(reason)) throw failure.in_doubt_if(retry.in_doubt);
     used.reset();
     std::this_thread::sleep_until(*retry_at);
 }

@@ -211,7 +211,7 @@ private:
         if (what.over == connection_choice::other) leave_connection();
         route_.until = what.until;
         // Queued callers past their deadline get this attempt's result, so it must not be a cached connect error.
-        route_.shares_failure = what.keeps_failing && !(lock_.queues && lock_.queue().has_overdue_waiter());
+        route_.may_use_cached_error = what.keeps_failing && !(lock_.queues && lock_.queue().has_overdue_waiter());
         const auto& server = link_->connect(what.over, machine.is_asleep() || machine.waits_for_replicas(), route_);
         if (kills_.size() > 0) co_await link_->send(kills_, what.until, {});
         kills_ = {};
@@ -254,8 +254,8 @@ private:
     request kills_;  // for connections that may still carry a request
 };
 
-task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token& owner, clock::time_point deadline,
-                                                      bool may_change_token) const {
+task<std::optional<granted>> remote_lock::acquire_with_token(caller& requester, token& owner,
+                                                             clock::time_point deadline, bool may_change_token) const {
     const auto& shared = context();
     const acquisition_rules rules{.lease = shared.times,
                                   .command_timeout = shared.pool().where().command_timeout,
@@ -288,7 +288,7 @@ task<std::optional<granted>> remote_lock::acquire_for(caller& requester, token& 
 acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
     auto owner = token::generate();
     try {
-        auto acquired = co_await acquire_for(requester, owner, deadline, true);
+        auto acquired = co_await acquire_with_token(requester, owner, deadline, true);
         co_return acquired ? start_lease(owner, std::move(*acquired)) : nullptr;
     } catch (const error& failure) {
         if (!failure.in_doubt() || !requester.is_stopped()) throw;

@@ -17,8 +17,8 @@ std::stop_token stopped_token() {
 }
 
 // Why a lease was lost. The key of a semaphore or shared_mutex may still exist for other holders.
-const char* reason_of(std::int64_t refusal, const lock_context& lock) {
-    if (refusal != 0) return "another owner has the key";
+const char* loss_reason(std::int64_t result, const lock_context& lock) {
+    if (result != 0) return "another owner has the key";
     const auto kind = lock.commands->kind();
     using kinds = lease_commands::kinds;
     const bool is_sorted_set = kind == kinds::semaphore || kind == kinds::fair_semaphore || kind == kinds::shared;
@@ -41,7 +41,7 @@ lease::lease(std::shared_ptr<const lock_context> lock, const token& owner, grant
       generation_(fork_generation()),
       fence_(acquired_.fence),
       begun_(clock::now()) {
-    stopped_token();
+    stopped_token();  // allocates now: lost() needs it when no memory is left
     restart(acquired_.sent);
 }
 
@@ -90,8 +90,8 @@ lease::due_work lease::on_timer(clock::time_point now) noexcept {
 }
 
 bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
-    if (state_ != state::held) return true;
-    if (result != 1) return !lose(reason_of(result, *context_));
+    if (state_ != state::held) return false;
+    if (result != 1) return lose(loss_reason(result, *context_));
     std::unique_lock lock{loss_mutex_};
     const bool is_in_time = clock::now() < safe_until();  // a guard that was false stays false
     if (is_in_time) {
@@ -99,9 +99,9 @@ bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
         last_failure_.reset();
     }
     lock.unlock();
-    if (!is_in_time) return !lose("the lease ended");
+    if (!is_in_time) return lose("the lease ended");
     io_.reschedule(*this);
-    return true;
+    return false;
 }
 
 void lease::report_lost(const char* why) noexcept {
@@ -191,7 +191,7 @@ bool lease::extend() {
         const auto until = std::min(safe_until(), context_->command_deadline());
         const auto found = run_on_lock(*context_, extend_command(context_->times.ttl()), until);
         if (found.failure) throw context_->cannot("extend", *found.failure);
-        is_lost = !on_extension(found.value, found.sent);
+        is_lost = on_extension(found.value, found.sent);
     }
     lock.unlock();
     if (is_lost) notify_loss();
@@ -234,10 +234,10 @@ void lease::release_in_background(std::function<void(release_result)> done) noex
     }
 }
 
-// False: another thread of this process has got the lock, and there is nothing to send.
+// Ends the lease locally. True: send a release. False: the lock was passed to a local waiter.
 bool lease::begin_release() noexcept {
     if (state_ != state::ended) was_held_ = held();
-    is_releasing_ = true;
+    is_releasing_ = true;  // before state_ changes, so that the local queue still sees a holder
     state_ = state::ended;
     io_.forget(*this);
     const bool may_pass_on = !needs_release_ && was_held_ && context_->can_pass_on();
@@ -316,7 +316,7 @@ void lease::release_after(milliseconds time) {
     if (state_ != state::held) return;
     const bool has_ended = clock::now() >= safe_until();
     const auto result = has_ended ? 0 : set_last_ttl(left);
-    const bool is_lost = result != 1 && lose(has_ended ? "the lease ended" : reason_of(result, *context_));
+    const bool is_lost = result != 1 && lose(has_ended ? "the lease ended" : loss_reason(result, *context_));
     end_now();
     lock.unlock();
     if (is_lost) notify_loss();
@@ -331,7 +331,7 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
     const auto extend_to = [&](milliseconds ttl) {
         return run_by_io_thread(me, *context_, extend_command(ttl), until).get();
     };
-    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl. One round trip waits for that resend.
+    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl. So first send an ordinary extension, and wait for it.
     if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
         extend_to(context_->times.ttl());
     if (left < context_->times.ttl()) {  // the key may expire early, even without a reply

@@ -63,10 +63,11 @@ static acquired_lease try_then_queue(caller& requester, const lock& primitive, c
 static acquired_lease acquire_lease(caller& requester, const lock& primitive, clock::time_point deadline) {
     const auto& lock = primitive.context();
     if (lock.threads == sharing::none) return primitive.acquire(requester, deadline);
+    if (lock.threads == sharing::queue_and_pass_on) return acquire_in_turn(requester, primitive, deadline);
     // Under contention, an attempt before queueing is usually refused, or overtakes a waiter that was just woken.
-    // Only one caller skips it: if permits are free again, the others get them in parallel.
-    const bool queues_at_once = lock.can_pass_on() || (clock::now() < deadline && lock.queue().reset_contended());
-    if (queues_at_once) return acquire_in_turn(requester, primitive, deadline);
+    // So the first caller queues at once. Later callers still try first, so that they can take free permits in parallel.
+    if (clock::now() < deadline && lock.queue().test_and_clear_contended())
+        return acquire_in_turn(requester, primitive, deadline);
     return try_then_queue(requester, primitive, deadline);
 }
 
@@ -139,6 +140,7 @@ bool has_rights(const connection_pool& pool, const lease_commands& lock, const e
     return pool.rights_checked(static_cast<unsigned>(lock.kind()), server);
 }
 
+// Sends each script by text and by hash: EVAL and EVALSHA are separate rights.
 request rights_probe(const lease_commands& lock) {
     const auto nobody = token::generate();
     const auto release = lock.probe(nobody);

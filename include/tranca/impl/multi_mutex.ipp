@@ -38,7 +38,7 @@ private:
         try {
             for (std::size_t count = 0; count < slots_.size(); ++count, slot = (slot + 1) % slots_.size()) {
                 const auto until = count == 0 ? deadline : clock::time_point::min();
-                const auto one = co_await slots_[slot].acquire_for(requester, owner, until);
+                const auto one = co_await slots_[slot].acquire_with_token(requester, owner, until);
                 if (!one) {
                     if (count > 0) release_later(context(), owner);
                     co_return nullptr;

@@ -29,7 +29,7 @@ class broadcast : public std::enable_shared_from_this<broadcast> {
 public:
     struct settings {
         clock::time_point until = clock::now();
-        clock::time_point repeat_until;
+        clock::time_point retry_until;
         std::function<void(const lock_result&)> on_decision{};  // called once
         reply_reader read{};
         bool counts_first_failure = false;  // the decision does not wait for retries
@@ -64,7 +64,7 @@ private:
         std::shared_ptr<connection_pool> server;
         key name;
         request command;
-        bool must_repeat;
+        bool needs_second_send;
         bool has_voted = false;
         unsigned failures = 0;  // the retry delay doubles after every four
     };
@@ -76,7 +76,7 @@ private:
             .server = to.server,
             .slot_key = std::string{to.name.bytes()},
             .commands = to.command,
-            .until = std::min(std::max(how_.until, how_.repeat_until), limit),
+            .until = std::min(std::max(how_.until, how_.retry_until), limit),
             .on_result = [self = shared_from_this(), &to](const call_result& result) { self->on_reply(to, result); },
             .not_before = delay > 0ms ? deadline_after(delay) : clock::time_point::min()};
     }
@@ -84,18 +84,19 @@ private:
     // Without a ttl, a release would be repeated for ever. So it gets a time limit once the client is destroyed.
     bool has_time() const {
         const auto& pool = *nodes_.front().server;
-        const bool ends_with_client = how_.repeat_until == clock::time_point::max() && pool.closing().stop_requested();
+        const bool ends_with_client = how_.retry_until == clock::time_point::max() && pool.closing().stop_requested();
         return clock::now() <
-               (ends_with_client ? deadline_after(pool.where().command_timeout, how_.until) : how_.repeat_until);
+               (ends_with_client ? deadline_after(pool.where().command_timeout, how_.until) : how_.retry_until);
     }
 
     // True: the command is sent again.
     bool retry(node& to, const std::optional<error>& failure) noexcept try {
-        const bool is_due = failure ? !is_final(failure->reason()) && has_time() : std::exchange(to.must_repeat, false);
-        if (is_due)
+        const bool sends_again =
+            failure ? !is_final(failure->reason()) && has_time() : std::exchange(to.needs_second_send, false);
+        if (sends_again)
             nodes_.front().server->io().submit(
                 submission_for(to, failure ? retry_delay(failure->reason(), to.failures++ / 4) : 100ms));
-        return is_due;
+        return sends_again;
     } catch (const std::exception&) {
         return false;
     }
@@ -109,10 +110,10 @@ private:
         } catch (const error& why) {
             failure = why;
         }
-        const bool is_pending = retry(from, failure) && !how_.counts_first_failure;
+        const bool defers_vote = retry(from, failure) && !how_.counts_first_failure;
         std::unique_lock lock{mutex_};
         was_in_doubt_ = was_in_doubt_ || (failure && failure->in_doubt());
-        if (is_pending || std::exchange(from.has_voted, true)) return;
+        if (defers_vote || std::exchange(from.has_voted, true)) return;
         if (failure) votes_.add(*failure);
         else votes_.add(value);
         if (!how_.on_decision || !is_decided()) return;
@@ -148,30 +149,30 @@ void release_later(const lock_context& lock, const token& owner) noexcept try {
     const auto make = [&](const lease_commands& part) { return part.release(owner, {}); };
     // Twice: a server that was frozen may read the lost acquire after this release, from a connection that it had yet to accept.
     broadcast::start(lock, make,
-                     {.repeat_until = lock.times.expired_by(clock::now()), .read = any_reply, .sends_twice = true});
+                     {.retry_until = lock.times.expired_by(clock::now()), .read = any_reply, .sends_twice = true});
 } catch (const std::exception&) {
     // Without memory or a thread the ttl ends the lock.
 }
 
-void run_in_background(const lock_context& lock, const lock_command& make, clock::time_point repeat_until,
+void run_in_background(const lock_context& lock, const lock_command& make, clock::time_point retry_until,
                        std::function<void(const lock_result&)> done) {
     if (lock.fake_server) return done(lock.fake_server());
     broadcast::start(lock, make,
-                     {.repeat_until = repeat_until, .on_decision = std::move(done), .counts_first_failure = true});
+                     {.retry_until = retry_until, .on_decision = std::move(done), .counts_first_failure = true});
 }
 
 task<lock_result> run_by_io_thread(caller& requester, const lock_context& lock, const lock_command& make,
-                                   clock::time_point until, clock::time_point repeat_until, reply_reader read) {
+                                   clock::time_point until, clock::time_point retry_until, reply_reader read) {
     if (lock.fake_server) co_return lock.fake_server();
     const auto sent = clock::now();
     const auto all = broadcast::start(
         lock, make,
-        {until, repeat_until, [to = requester.get_waker()](const lock_result&) { to->wake(); }, std::move(read)});
+        {until, retry_until, [to = requester.get_waker()](const lock_result&) { to->wake(); }, std::move(read)});
     // At `until` the I/O thread reports each silent server as an error, unless it retries. Leave it some time for that.
-    const auto latest = until < repeat_until ? until : deadline_after(100ms, until);
+    const auto give_up_at = until < retry_until ? until : deadline_after(100ms, until);
     std::optional<lock_result> found;
-    while (!(found = all->try_result(clock::now() < latest && !requester.is_stopped())))
-        co_await requester.wait_until(latest);
+    while (!(found = all->try_result(clock::now() < give_up_at && !requester.is_stopped())))
+        co_await requester.wait_until(give_up_at);
     if (found->failure && is_silence(found->failure->reason()) && sent < until && until <= clock::now())
         for (const auto& each : lock.servers)
             each->remember_silence(sent);
@@ -205,20 +206,21 @@ static lock_result run_on_this_thread(const lock_context& lock, const request& c
 }
 
 lock_result run_on_lock(const lock_context& lock, const lock_command& make, clock::time_point until,
-                        clock::time_point repeat_until) noexcept try {
+                        clock::time_point retry_until) noexcept try {
     thread_caller me;
     const bool must_not_wait = lock.pool().is_silent() && clock::now() >= until;
     if (lock.servers.size() > 1 || must_not_wait || lock.fake_server)
-        return run_by_io_thread(me, lock, make, until, repeat_until).get();
+        return run_by_io_thread(me, lock, make, until, retry_until).get();
     auto found = run_on_this_thread(lock, make(*lock.commands), until);
     if (!found.failure || is_final(found.failure->reason())) return found;
-    if (is_full(found.failure->reason()) && clock::now() < until) {  // the I/O thread has a connection of its own
-        auto second = run_by_io_thread(me, lock, make, until, repeat_until).get();
+    if (is_out_of_connections(found.failure->reason()) &&
+        clock::now() < until) {  // the I/O thread has a connection of its own
+        auto second = run_by_io_thread(me, lock, make, until, retry_until).get();
         second.was_in_doubt = second.was_in_doubt || found.was_in_doubt;
         return second;
     }
-    if (clock::now() < repeat_until)
-        broadcast::start(lock, make, {.repeat_until = repeat_until, .delay = retry_delay(found.failure->reason())});
+    if (clock::now() < retry_until)
+        broadcast::start(lock, make, {.retry_until = retry_until, .delay = retry_delay(found.failure->reason())});
     return found;
 } catch (const error& failure) {
     return {.failure = failure, .was_in_doubt = true};

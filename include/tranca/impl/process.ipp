@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <mutex>
@@ -120,8 +121,8 @@ void wake_flag::wait_until(clock::time_point when) noexcept {
         const auto now = clock::now();
         if (now >= when) return;
         const auto left = time_until(when, now);
-        const std::array<long, 2> limit{static_cast<long>(left.tv_sec),
-                                        left.tv_nsec};  // the kernel's timespec, also with 32 bits
+        // SYS_futex takes two longs, even on a 32-bit system with a 64-bit time_t.
+        const std::array<long, 2> limit{static_cast<long>(left.tv_sec), left.tv_nsec};
         ::syscall(SYS_futex, &is_set_, FUTEX_WAIT_PRIVATE, 0,
                   when == clock::time_point::max() ? nullptr : limit.data());
     }

@@ -26,7 +26,7 @@ struct extension {
         is_decided = true;
         const auto& lock = held->context();
         if (!result) held->on_extension_failed(*votes.failure);
-        else if (!held->on_extension(*result, sent)) lock.pool().io().post_loss(held);
+        else if (held->on_extension(*result, sent)) lock.pool().io().post_loss(held);
         else if (*result == 1) lock.pool().report(event::kind::renewed, lock.name(), {}, {}, held->begun());
     }
 };

@@ -88,7 +88,7 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     thread_caller me{end.get_token(), sides.context().pool().closing()};
     const auto found = change_side(*mine, "upgrade", [&] {
         auto owner = mine->owner();
-        auto upgraded = sides.upgrades.acquire_for(me, owner, deadline).get();
+        auto upgraded = sides.upgrades.acquire_with_token(me, owner, deadline).get();
         if (!upgraded) require_open(sides.context());
         return upgraded;
     });

@@ -2,7 +2,7 @@
 
 // The first three rungs of the ladder: the locks of "Redis in Action", chapter 6. To learn from; for real work take tranca::mutex.
 //
-// If Redis does not reply, they take up to 0.25 s longer than the command time limit: they try to undo the failed attempt.
+// If Redis does not reply, they take up to 0.25 s longer than command_timeout: they try to undo the failed attempt.
 
 #include <chrono>
 #include <functional>
