@@ -41,8 +41,8 @@ public:
     /// Did the server refuse any attempt during the previous turn?
     [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
 
-    /// Returns is_contended(), and makes it false.
-    [[nodiscard]] bool test_and_clear_contended() noexcept { return is_contended_.exchange(false); }
+    /// Would enter() return a turn at once?
+    [[nodiscard]] bool is_idle();
 
     [[nodiscard]] bool has_overdue_waiter();
 

@@ -37,6 +37,11 @@ std::shared_ptr<lease> local_queue::holder() {
     return holder_.lock();
 }
 
+bool local_queue::is_idle() {
+    const std::lock_guard lock{mutex_};
+    return !is_turn_taken_ && waiters_.empty() && !is_held();
+}
+
 bool local_queue::has_overdue_waiter() {
     const std::lock_guard lock{mutex_};
     return std::ranges::any_of(waiters_, [now = clock::now()](const waiter* each) { return each->deadline <= now; });

@@ -65,8 +65,8 @@ static acquired_lease acquire_lease(caller& requester, const lock& primitive, cl
     if (lock.threads == sharing::none) return primitive.acquire(requester, deadline);
     if (lock.threads == sharing::queue_and_pass_on) return acquire_in_turn(requester, primitive, deadline);
     // Under contention, an attempt before queueing is usually refused, or overtakes a waiter that was just woken.
-    // So the first caller queues at once. Later callers still try first, so that they can take free permits in parallel.
-    if (clock::now() < deadline && lock.queue().test_and_clear_contended())
+    // So skip it, unless the caller would then wait behind another thread without having asked the server.
+    if (lock.queue().is_contended() && lock.queue().is_idle() && clock::now() < deadline)
         return acquire_in_turn(requester, primitive, deadline);
     return try_then_queue(requester, primitive, deadline);
 }
