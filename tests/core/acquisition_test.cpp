@@ -354,12 +354,12 @@ const std::vector<conversation> waits{
       {2, "lost", "pause until 42"},
       {42, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},  // the new token and the old one
       {43, "lost", "pause until 123"},
-      {123, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},
+      {123, "timer", "elsewhere: RELEASE, RELEASE, RELEASE, ACQUIRE waiting"},
       {124, "lost", "pause until 284"},
-      {284, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},
+      {284, "timer", "elsewhere: RELEASE, RELEASE, RELEASE, RELEASE, ACQUIRE waiting"},
       {285, "lost", "pause until 605"},
-      {605, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},
-      {606, ":0 :0 +OK", "granted 605"}}},
+      {605, "timer", "elsewhere: RELEASE, RELEASE, RELEASE, RELEASE, RELEASE, ACQUIRE waiting"},
+      {606, ":0 :0 :0 :0 :0 +OK", "granted 605"}}},
     {"OutlastsAServerThatLoads",
      60s,
      {{0, "start", "ACQUIRE waiting"},
@@ -516,6 +516,17 @@ TEST(UnconfirmedRelease, EndsAnAcquisitionThatMustKeepItsToken) {
     static_cast<void>(one.start(start));
     EXPECT_EQ(text_of(happens(one, {1, "lost", ""})), "elsewhere: RELEASE, ACQUIRE waiting");
     EXPECT_EQ(text_of(happens(one, {2, "lost", ""})), ended_by(errc::connection_lost, true));
+}
+
+TEST(UnconfirmedRelease, IsRepeatedForABoundedNumberOfTokens) {
+    const test_protocol lock;
+    acquisition one{lock, plain_token(), {lease_times{lease_options{}}, 1s}, start + 1min};
+    auto next = one.start(start);
+    for (int i = 0; i < 100; ++i) {
+        next = happens(one, {1, "lost", ""});
+        if (std::holds_alternative<pause>(next)) next = one.on_timer(start);
+    }
+    EXPECT_EQ(std::get<exchange>(next).commands.size(), 16u + 2) << "and the current token's release and attempt";
 }
 
 }  // namespace

@@ -32,6 +32,21 @@ TEST_F(Flaw, NaiveLockStaysHeldAfterACrash) {
     EXPECT_TRUE(is_free_after_a_crash(timeout_lock{redis, "second"}));
 }
 
+TEST_F(Flaw, WaiterReleasesTheFirstOfSeveralLateAttempts) {
+    const client impatient{proxy.url() + "?command_timeout=500ms"};
+    raw.set("lock:thing", "another owner");
+    const auto first = proxy.hold("SETNX");
+    auto waiter = std::async(std::launch::async, [&] { return naive_lock{impatient, "thing"}.try_acquire_for(10s); });
+    ASSERT_TRUE(proxy.wait_until_held(patience, first));
+    const auto sent = proxy.commands();
+    const auto late = std::ranges::find_if(sent, [](const auto& each) { return each.arguments[0] == "SETNX"; });
+    proxy.hold("SETNX");
+    ASSERT_TRUE(eventually(patience, [&] { return proxy.commands("SETNX") > 2; }));
+    raw.set("lock:thing", late->arguments[2]);  // the owner releases, and the first attempt arrives
+    const auto held = waiter.get();
+    EXPECT_TRUE(held);
+}
+
 // The release of a lock without a ttl could be repeated for ever, and would keep the client's thread and connections.
 TEST(NaiveLock, IsNotReleasedAfterItsClientWhileTheServerIsFrozen) {
     redis_server server;

@@ -126,7 +126,7 @@ private:
 
     const protocol& lock_;
     token owner_;
-    std::optional<token> previous_owner_;  // until a release of it is confirmed
+    std::vector<token> previous_owners_;  // until their releases are confirmed
     acquisition_rules rules_;
     clock::time_point deadline_;
     retry_policy retries_{deadline_, rules_.was_reached};

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include <tranca/error.hpp>
 
@@ -55,5 +56,12 @@ private:
 
     std::array<char, size> digits_{};
 };
+
+/// Adds a token that may hold the lock, so that later attempts release it. Keeps the first 15 and the latest one: those are
+/// the most likely to have reached the server, before and after an outage.
+inline void add_unconfirmed(std::vector<token>& unconfirmed, const token& owner) {
+    if (unconfirmed.size() == 16) unconfirmed.pop_back();
+    unconfirmed.push_back(owner);
+}
 
 }  // namespace tranca::detail

@@ -42,7 +42,8 @@ action acquisition::start(clock::time_point now) {
 // Releases all that the server may hold for this acquisition.
 request acquisition::releases() const {
     auto all = with_text_if_needed(lock_.release(owner_, {}));
-    if (previous_owner_) all.add_request(with_text_if_needed(lock_.release(*previous_owner_, {})));
+    for (const auto& each : previous_owners_)
+        all.add_request(with_text_if_needed(lock_.release(each, {})));
     return all;
 }
 
@@ -76,7 +77,7 @@ action acquisition::on_replies(const std::vector<reply>& replies, clock::time_po
     needs_script_text_ = false;
     retries_.on_success();
     must_release_ = false;
-    previous_owner_.reset();
+    previous_owners_.clear();
     if (state_ == state::cleaning_up) return ended{std::move(final_failure_)};
     try {
         return on_results(replies, now);
@@ -249,7 +250,8 @@ action acquisition::retry(const error& failure, clock::time_point when, clock::t
     const bool has_sent_release = state_ == state::asking && replies_before_attempt_ > 0;
     if (has_sent_release && failure.in_doubt()) {  // the release may arrive late and free our next grant
         if (!rules_.may_change_token) return ended{failure};
-        previous_owner_ = std::exchange(owner_, owner_.successor());
+        add_unconfirmed(previous_owners_, owner_);
+        owner_ = owner_.successor();
     }
     if (when == now) return send_attempt(now);
     state_ = state::pausing;

@@ -140,22 +140,23 @@ public:
     bool blocks() const noexcept override { return true; }
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        std::optional<token> unconfirmed;
+        std::vector<token> unconfirmed;
         const attempt_function one_attempt = [&]() -> acquired_lease { co_return try_once(unconfirmed); };
         co_return co_await acquire_by_polling(requester, deadline, one_attempt, rules_.poll);
     }
 
 private:
     // Each attempt has its own token, so that a late release cannot end a later grant.
-    // `unconfirmed`: the token of an earlier attempt that may still take effect.
-    std::shared_ptr<lease> try_once(std::optional<token>& unconfirmed) const {
+    // `unconfirmed`: the tokens of earlier attempts that may still take effect.
+    std::shared_ptr<lease> try_once(std::vector<token>& unconfirmed) const {
         auto& pool = context().pool();
         auto owner = token::generate();
         auto sent = clock::now();
         bool has_sent = false;
         const auto enter = [&](connection& redis) {
             require_rights(redis, pool, rules_, context().command_deadline());
-            if (unconfirmed) redis.command(rules_.release(*unconfirmed, {}));
+            for (const auto& each : unconfirmed)
+                redis.command(rules_.release(each, {}));
             if (std::exchange(has_sent, true)) {  // some steps may have run, or may still run
                 redis.command(rules_.release(owner, {}));
                 owner = token::generate();
@@ -166,8 +167,11 @@ private:
         try {
             if (!pool.with_connection(resend::safe, rules_.name().bytes(), enter)) return nullptr;
         } catch (const error& failure) {
-            if (has_sent && !undo(owner, failure)) release_later(context(), unconfirmed.emplace(owner));
-            throw not_in_doubt(failure).in_doubt_if(unconfirmed.has_value());
+            if (has_sent && !undo(owner, failure)) {
+                release_later(context(), owner);
+                add_unconfirmed(unconfirmed, owner);
+            }
+            throw not_in_doubt(failure).in_doubt_if(!unconfirmed.empty());
         } catch (const std::bad_alloc&) {
             release_later(context(), owner);
             throw;
