@@ -15,6 +15,10 @@ class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInt
 protected:
     void lose_the_master() {
         old = set.master_port();
+        // Only one replica may be promoted. Otherwise another sentinel may promote the second, and there are two masters.
+        const auto successor = set.port(set.port(0) == old ? 1 : 0);
+        for (std::size_t i = 0; i < sentinel_set::size; ++i)
+            if (set.port(i) != successor) set.server(i).must({"CONFIG", "SET", "replica-priority", "0"});
         GetParam().begin(set, set.server_at(old));
     }
     /// Returns once the next master is there, and alone.
@@ -59,8 +63,7 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
         EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));
         EXPECT_TRUE(*each);
     }
-    // The sentinels may replace the master a second time. Meanwhile an attempt fails, but is never granted.
-    EXPECT_TRUE(eventually(30s, [&] { return !thrown_by([&] { EXPECT_TRUE(permits.try_acquire().busy()); }); }));
+    EXPECT_TRUE(permits.try_acquire().busy());
     EXPECT_FALSE(next);
     EXPECT_EQ(permit.release(), release_result::released);
     EXPECT_EQ(held.release(), release_result::released);

@@ -36,6 +36,8 @@ protected:
             set.resume_sentinel(i);
         }
         set.wait_until_whole();
+        for (std::size_t i = 0; i < sentinel_set::size; ++i)
+            set.server(i).must({"CONFIG", "SET", "replica-priority", "100"});
         set.master().must({"FLUSHALL"});
         set.wait_in_sync();
     }
