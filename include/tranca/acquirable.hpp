@@ -130,8 +130,8 @@ public:
     ~acquirable();
 
     /// Waits for as long as it takes. Throws errc::stopped on a stop request (the other forms return an empty guard then). Throws error
-    /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply within a few times
-    /// command_timeout.
+    /// if Redis was never reached. Throws errc::timeout if Redis accepts connections, but does not reply to several requests
+    /// in a row.
     [[nodiscard]] guard acquire(std::stop_token stop = {}) const;
 
     /// One attempt. Throws error if Redis is unavailable.

@@ -44,7 +44,7 @@ private:
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
 /// - That readers are served while there is always another writer.
-/// - That a downgrade lets readers in, if an upgrade request was delayed past its retry. It keeps them out until the release.
+/// - That a downgrade lasts: a delayed upgrade request can undo it. Other readers then wait until the release.
 /// - Thread safety of concurrent upgrades or downgrades of one guard.
 ///
 /// On the server a name costs up to seven keys while it is in use, and one for 15 minutes after that.

@@ -22,7 +22,7 @@ public:
 
     bool has_plain = false;
     bool has_queue = false;
-    bool asks_awake = false;
+    bool waits_for_blpop = false;
 
     [[nodiscard]] request acquire(const token&, attempt how) const override {
         constexpr std::string_view names[]{"first", "waiting", "after-sleep"};
@@ -46,7 +46,7 @@ public:
     [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return "wake"; }
     [[nodiscard]] bool has_plain_attempt() const noexcept override { return has_plain; }
     [[nodiscard]] bool queues_on_server() const noexcept override { return has_queue; }
-    [[nodiscard]] bool waits_for_blpop_reply() const noexcept override { return asks_awake; }
+    [[nodiscard]] bool waits_for_blpop_reply() const noexcept override { return waits_for_blpop; }
 
 private:
     static constexpr script any_script{"return 1"};
@@ -112,7 +112,7 @@ struct conversation {
     bool has_queue = false;
     replicas copies{};
     bool was_reached = true;
-    bool asks_awake = false;
+    bool waits_for_blpop = false;
     bool is_contended = false;
 
     friend std::ostream& operator<<(std::ostream& out, const conversation& of) { return out << of.title; }
@@ -146,7 +146,7 @@ TEST_P(Acquisition, ChoosesTheNextAction) {
     test_protocol lock;
     lock.has_plain = script.has_plain;
     lock.has_queue = script.has_queue;
-    lock.asks_awake = script.asks_awake;
+    lock.waits_for_blpop = script.waits_for_blpop;
     const acquisition_rules rules{.lease = lease_times{{.ttl = 10s}},
                                   .command_timeout = 1s,
                                   .replicas = script.copies,
@@ -321,7 +321,7 @@ const std::vector<conversation> waits{
                {4'000, "lost", "elsewhere: ACQUIRE after-sleep"},  // no release: it would leave the queue
                {4'001, "+OK", "granted 4000"}},
      .has_queue = true,
-     .asks_awake = true},
+     .waits_for_blpop = true},
     // A wake-up that this waiter cannot use goes to the next one; where nobody else sleeps it comes back, once.
     {"PassesAWakeUpOn",
      60s,
@@ -526,7 +526,7 @@ TEST(UnconfirmedRelease, IsRepeatedForABoundedNumberOfTokens) {
         next = happens(one, {1, "lost", ""});
         if (std::holds_alternative<pause>(next)) next = one.on_timer(start);
     }
-    EXPECT_EQ(std::get<exchange>(next).commands.size(), 16u + 2) << "and the current token's release and attempt";
+    EXPECT_EQ(std::get<exchange>(next).commands.size(), 16u + 2) << "16 old tokens, one release, one attempt";
 }
 
 }  // namespace

@@ -70,13 +70,11 @@ private:
     [[nodiscard]] bool is_allowed(const operation& next, const state& now) const {
         const auto& one = all_[next.owner];
         const bool is_in = now.owners.contains(next.owner);
-        const bool is_out_of_connections =
-            !(now.held > 0 && one.shared && now.shared) && now.held + one.weight() > by_.limit;
+        const bool is_full = !(now.held > 0 && one.shared && now.shared) && now.held + one.weight() > by_.limit;
         switch (next.what) {
         case action::grant:
-            return !is_in && !is_out_of_connections &&
-                   (!next.has_known_fence || one.fence == 0 || one.fence >= now.fence);
-        case action::refuse: return is_out_of_connections && !is_in;
+            return !is_in && !is_full && (!next.has_known_fence || one.fence == 0 || one.fence >= now.fence);
+        case action::refuse: return is_full && !is_in;
         case action::release: return is_in;
         case action::find_gone: return !is_in || by_.resends;
         }

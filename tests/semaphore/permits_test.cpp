@@ -59,15 +59,14 @@ TEST_F(Permits, AreTakenAtOnceWhileAnotherThreadSleeps) {
     const auto calls = limited_to(2, 60s);
     const auto held = calls.weighted(2).acquire();
     const auto wait = [&](std::stop_token stop) { static_cast<void>(calls.try_acquire_for(60s, stop)); };
-    const auto is_one_asleep = [&] { return raw.info("blocked_clients") == "1"; };
     std::jthread first{wait};
-    ASSERT_TRUE(eventually(patience, is_one_asleep));
-    const auto attempts = raw.info("cmdstat_evalsha");
+    ASSERT_TRUE(asleep(1));
+    const auto attempts = raw.calls("evalsha");
     const std::jthread second{wait};
-    ASSERT_TRUE(eventually(patience, [&] { return raw.info("cmdstat_evalsha") != attempts; }));
+    ASSERT_TRUE(eventually(patience, [&] { return raw.calls("evalsha") != attempts; }));
     raw.del("{semaphore:thing}:waiting");  // so that `first` leaves no wake-up behind
     first = {};                            // its turn ends with a refusal, and `second` gets the turn
-    ASSERT_TRUE(eventually(patience, is_one_asleep));
+    ASSERT_TRUE(asleep(1));
     let_lapse();  // wakes nobody
     const stopwatch waited;
     EXPECT_FALSE(calls.try_acquire_for(60s).busy());

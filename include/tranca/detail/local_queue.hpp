@@ -74,6 +74,7 @@ private:
     };
 
     [[nodiscard]] bool is_held() const noexcept;
+    [[nodiscard]] bool is_turn_free() const noexcept { return !is_turn_taken_ && waiters_.empty() && !is_held(); }
     [[nodiscard]] bool leave_if_over(waiter& mine) noexcept;
     void end_waits(clock::time_point first, clock::time_point last, const std::optional<error>& failure) noexcept;
     void assign_turn(std::unique_lock<std::mutex> lock) noexcept;

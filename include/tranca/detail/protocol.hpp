@@ -27,7 +27,7 @@ enum class attempt {
 struct grant {
     std::uint64_t fence = 0;              ///< 0: none.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    bool is_lease_gone = false;  ///< For a failed upgrade, whose fence is 0. False: another reader waits to upgrade.
+    bool is_lease_gone = false;  ///< Why an upgrade failed. True: the read lease expired. False: another upgrade waits.
 };
 
 /// Another owner has the lock, or all permits are taken.

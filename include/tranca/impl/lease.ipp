@@ -331,7 +331,8 @@ std::int64_t lease::set_last_ttl(milliseconds left) {
     const auto extend_to = [&](milliseconds ttl) {
         return run_by_io_thread(me, *context_, extend_command(ttl), until).get();
     };
-    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl. So first send an ordinary extension, and wait for it.
+    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl.
+    // So first send an ordinary extension, and wait for it.
     if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
         extend_to(context_->times.ttl());
     if (left < context_->times.ttl()) {  // the key may expire early, even without a reply

@@ -39,7 +39,7 @@ std::shared_ptr<lease> local_queue::holder() {
 
 bool local_queue::is_idle() {
     const std::lock_guard lock{mutex_};
-    return !is_turn_taken_ && waiters_.empty() && !is_held();
+    return is_turn_free();
 }
 
 bool local_queue::has_overdue_waiter() {
@@ -66,7 +66,7 @@ task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point
     waiter mine{requester, nullptr, deadline};
     {
         const std::lock_guard lock{mutex_};
-        if (!is_turn_taken_ && waiters_.empty() && !is_held()) {
+        if (is_turn_free()) {
             is_turn_taken_ = true;
             co_return entry{.turn = true};
         }

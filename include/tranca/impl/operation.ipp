@@ -213,8 +213,8 @@ lock_result run_on_lock(const lock_context& lock, const lock_command& make, cloc
         return run_by_io_thread(me, lock, make, until, retry_until).get();
     auto found = run_on_this_thread(lock, make(*lock.commands), until);
     if (!found.failure || is_final(found.failure->reason())) return found;
-    if (is_out_of_connections(found.failure->reason()) &&
-        clock::now() < until) {  // the I/O thread has a connection of its own
+    if (is_out_of_connections(found.failure->reason()) && clock::now() < until) {
+        // The I/O thread has a connection of its own.
         auto second = run_by_io_thread(me, lock, make, until, retry_until).get();
         second.was_in_doubt = second.was_in_doubt || found.was_in_doubt;
         return second;

@@ -56,8 +56,8 @@ int connect_blocking(int descriptor, const sockaddr* address, socklen_t length, 
 }
 
 [[noreturn]] void refuse(const endpoint& where, int failure) {
-    const bool is_out_of_connections = failure == EMFILE || failure == ENFILE;
-    refuse(where, std::strerror(failure), is_out_of_connections ? errc::no_resources : errc::connect_failed);
+    const bool is_full = failure == EMFILE || failure == ENFILE;
+    refuse(where, std::strerror(failure), is_full ? errc::no_resources : errc::connect_failed);
 }
 
 int connect_unix(const endpoint& where, clock::time_point deadline) {

@@ -3,7 +3,7 @@
 // The last three rungs of the ladder: the semaphores of "Redis in Action", chapter 6. To learn from; for real work take tranca::semaphore.
 //
 // Their keys have no prefix. ACL rights: +eval +evalsha +multi +exec +zadd +zrank +zrem +zremrangebyscore +zscore.
-// A fair_semaphore also needs +incr +zinterstore, and a guarded_semaphore those of a mutex, too.
+// A fair_semaphore also needs +incr +zinterstore. A guarded_semaphore needs all these and the rights of a mutex.
 
 #include <cstdint>
 #include <string_view>
