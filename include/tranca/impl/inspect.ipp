@@ -74,14 +74,15 @@ request queries_for(std::string_view name, std::string_view type) {
     return all.add("EXISTS", key_for("waiting"), key_for("queue"), key_for("writers"), key_for("readers"));
 }
 
-// Leaves out keys of other types. A scan also skips keys that have migrated, or for which TYPE fails. Other error replies are thrown.
+// Leaves out keys of other types. A scan also skips keys that have migrated. Other error replies are thrown.
 std::vector<lock_state> read_states(connection& redis, std::span<const std::string> names, bool is_scan) {
     redis.mode.allows_long_replies = true;
     request type_queries, queries{"TIME"};
     for (const auto& name : names)
         type_queries.add("TYPE", name);
     const auto types = redis.pipeline(type_queries);
-    if (!is_scan) throw_if_error(types.front(), type_queries, redis.where());
+    for (std::size_t i = 0; i < names.size(); ++i)
+        if (!is_scan || !is_redirect(reason_in(types[i]))) throw_if_error(types[i], type_queries, redis.where(), i);
     std::vector<std::size_t> starts{queries.size()};  // of the replies for each name
     for (std::size_t i = 0; i < names.size(); ++i)
         starts.push_back(queries.add_request(queries_for(names[i], types[i].text())).size());
