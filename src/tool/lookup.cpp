@@ -1,0 +1,103 @@
+#include "lookup.hpp"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "text.hpp"
+
+namespace tranca::tool {
+
+namespace {
+
+std::vector<std::string> prefixes_of(const report_options& options) {
+    if (!options.prefix.empty()) return {options.prefix};
+    return {mutex_options{}.prefix, semaphore_options{}.prefix};
+}
+
+std::string quote_for_glob(std::string_view bytes, std::string_view special = "\\*?[") {
+    std::string pattern;
+    for (const char byte : bytes) {
+        if (special.find(byte) != special.npos) pattern += '\\';
+        pattern += byte;
+    }
+    return pattern;
+}
+
+// A backslash that `list` printed as \x5c is part of the name. Any other backslash quotes, as Redis defines it.
+std::string name_pattern(const std::string& argument) {
+    if (argument.empty()) return "*";
+    const auto bytes = unescape(argument);
+    return bytes == argument ? argument : quote_for_glob(bytes, "\\");
+}
+
+// A Cluster node refuses one command for keys of two hash slots. This test needs no rights beyond those of `list`.
+void require_all_nodes(client& redis, const std::string& prefix) {
+    if (redis.where().servers == endpoint::deployment::cluster) return;
+    try {
+        redis.command("EXISTS", prefix + "a", prefix + "b");
+    } catch (const error& failure) {
+        const std::string_view text = failure.what();
+        if (text.find("CROSSSLOT") == text.npos && text.find("MOVED") == text.npos) throw;
+        throw error(errc::invalid_argument,
+                    "this server is a node of a Cluster and has only a part of the keys; use a redis-cluster:// URL");
+    }
+}
+
+void add_matches(const client& redis, const std::string& pattern, std::map<std::string, lock_state>& locks) {
+    try {
+        for (const auto& lock : find_locks(redis, pattern))
+            locks.emplace(lock.name, lock);
+    } catch (const error& failure) {
+        if (failure.reason() == errc::no_permission)
+            print_message("this account sees only a part of the keys; --prefix selects its own");
+        throw;
+    }
+}
+
+// A key outside the prefixes may be application data, so it must hold a tranca token.
+lock_state lock_outside_prefixes(const client& redis, const std::string& key) {
+    try {
+        if (auto lock = inspect(redis, key); lock.held() && lock.holders.front().since) return lock;
+    } catch (const error& failure) {
+        if (failure.reason() != errc::wrong_type && failure.reason() != errc::no_permission) throw;
+    }
+    return {.name = key};
+}
+
+}  // namespace
+
+std::vector<lock_state> matching_locks(client& redis, const report_options& options) {
+    const auto prefixes = prefixes_of(options);
+    require_all_nodes(redis, prefixes.front());
+    const auto pattern = name_pattern(options.pattern);
+    std::map<std::string, lock_state> locks;
+    for (const auto& prefix : prefixes) {
+        add_matches(redis, quote_for_glob(prefix) + pattern, locks);
+        if (pattern.starts_with(prefix))
+            add_matches(redis, quote_for_glob(prefix) + pattern.substr(prefix.size()), locks);
+    }
+    std::vector<lock_state> sorted;
+    for (auto& [key, lock] : locks)
+        sorted.push_back(std::move(lock));
+    return sorted;
+}
+
+lock_state named_lock(const client& redis, const report_options& options) {
+    const auto name = unescape(options.pattern);
+    const auto prefixes = prefixes_of(options);
+    const bool is_key = std::ranges::any_of(prefixes, [&](const auto& prefix) { return name.starts_with(prefix); });
+    if (is_key)
+        if (auto lock = inspect(redis, name); lock.held()) return lock;
+    std::vector<lock_state> locks;
+    for (const auto& prefix : prefixes)
+        if (auto lock = inspect(redis, prefix + name); lock.held()) locks.push_back(std::move(lock));
+    if (locks.size() > 1)
+        throw error(errc::invalid_argument,
+                    "the name is ambiguous; use " + escape(locks[0].name) + " or " + escape(locks[1].name));
+    if (!locks.empty()) return locks.front();
+    return is_key || !options.prefix.empty() ? lock_state{.name = name} : lock_outside_prefixes(redis, name);
+}
+
+}  // namespace tranca::tool
