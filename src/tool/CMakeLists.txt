@@ -3,7 +3,19 @@
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-add_executable(tranca_tool main.cpp job.cpp reports.cpp)
+add_executable(
+  tranca_tool
+  audit.cpp
+  guardian.cpp
+  job.cpp
+  lookup.cpp
+  main.cpp
+  nesting.cpp
+  password.cpp
+  process_tree.cpp
+  reports.cpp
+  signals.cpp
+  text.cpp)
 set_target_properties(tranca_tool PROPERTIES OUTPUT_NAME tranca)
 target_link_libraries(tranca_tool PRIVATE tranca::tranca fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(tranca_tool PRIVATE TRANCA_VERSION="${PROJECT_VERSION}")

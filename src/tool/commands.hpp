@@ -3,6 +3,7 @@
 // The subcommands of `tranca` and their options.
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,20 +18,23 @@ enum exit_code {
     found_problems = 1,  ///< `tranca audit` found a problem, or `tranca break` released nothing.
     usage = 64,
     unavailable = 69,  ///< Redis is unreachable, or another operation failed.
+    cannot_write = 74,
     busy = 75,
     lost = 76,
+    timed_out = 124,  ///< --max ended the command. timeout(1) uses the same code.
     cannot_execute = 126,
-    not_found = 127,
-    signalled = 128  ///< Plus the signal number.
+    not_found = 127
 };
 
 /// The options of `tranca run`.
 struct job_options {
+    std::string prefix;  ///< The key is prefix + name. Empty: the library's default.
     std::string name;
     std::vector<std::string> command;
+    std::span<char> command_line;  ///< The memory of argv, which `ps` shows.
     milliseconds wait = milliseconds::max();
     milliseconds ttl{30'000};
-    milliseconds grace{5'000};  ///< From SIGTERM to SIGKILL.
+    milliseconds grace{5'000};  ///< From SIGTERM to SIGKILL, and the wait for what the command left.
     milliseconds at_least{0};   ///< Minimum time to keep the lock, counted from the grant.
     milliseconds at_most{0};    ///< Maximum run time of the command; 0: no limit.
     std::int64_t limit = 0;     ///< Of a semaphore; 0: a mutex.
@@ -42,23 +46,14 @@ struct job_options {
     bool is_verbose = false;
 };
 
-/// Runs a command while its lock is held, and returns the exit code.
-///
-/// Guarantees
-/// - The command and all processes of its group are dead before the key can expire: also if Redis is out of reach, if they ignore
-///   SIGTERM, and if this process is killed or stopped. A second process, the guardian, enforces this.
-/// - Signals end a wait, and are passed on to the command.
-/// - As process 1 of a container it reaps orphaned processes.
-///
-/// Not guaranteed
-/// - Killing processes that leave the session (daemons) or belong to another user (sudo).
-/// - Killing processes that create their own process group (timeout), if this process dies by kill -9.
-/// - Exclusion after an operator breaks the lock: the command runs on until the next renewal detects the loss.
-[[nodiscard]] int run_job(const client& redis, const job_options& options);
+/// Runs a command while its lock is held, and returns the exit code. If a signal ends the command, it ends this
+/// process, too. Call while the process has only one thread. tranca.1 states the guarantees and their limits.
+[[nodiscard]] int run_job(const endpoint& server, const job_options& options);
 
 /// The options of all other subcommands.
 struct report_options {
-    std::string pattern;  ///< A key pattern (empty: all keys with the default prefixes). For show and break: a name.
+    std::string prefix;   ///< Of the keys. Empty: the library's defaults.
+    std::string pattern;  ///< A glob pattern for names (empty: all). For show and break: a name.
     std::string label;    ///< Selects one holder if there are several.
     bool is_json = false;
     bool skips_question = false;  ///< Do not ask before a lock is taken from its holder.
@@ -74,7 +69,7 @@ struct report_options {
 /// Prints a line for each change, until interrupted. Polls once a second.
 [[nodiscard]] int watch_locks(client& redis, const report_options& options);
 
-/// Reports locks that never expire, an eviction policy that may remove locks, and missing rights. Returns 1 if it finds any.
+/// Reports locks that never expire, and masters that may evict locks or refuse the account. Returns 1 if it finds any.
 [[nodiscard]] int audit(client& redis, const report_options& options);
 
 /// Prints gauges in the Prometheus text format.

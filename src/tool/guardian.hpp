@@ -1,84 +1,93 @@
 #pragma once
 
+// The two helper processes of `tranca run`, and the command.
+//
+//     tranca                 holds the lock                              caller's process group
+//       lock-guardian        kills its descendants in time               own session
+//         lock-relay         passes tranca's signals to the command      caller's process group
+//         command                                                        caller's process group
+//
+// The guardian is a subreaper, so the command's descendants stay its descendants in any group or session. It kills
+// them when its deadline passes or tranca dies. Signals for the caller's group or for the name "tranca" miss it.
+//
+// A signal for the whole group, such as Ctrl-C, reaches the command directly. tranca cannot see how a signal was
+// addressed, but the relay can: it has then received the same signal, and does not pass it on.
+
 #include <poll.h>
-#include <sched.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/types.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include <algorithm>
-#include <array>
-#include <cerrno>
-#include <chrono>
-#include <csignal>
 #include <cstdint>
-#include <system_error>
+#include <optional>
+#include <span>
+#include <vector>
 
-#include <tranca/options.hpp>
+#include "commands.hpp"
+#include "process_tree.hpp"
+#include "signals.hpp"
+#include "socket_pair.hpp"
 
 namespace tranca::tool {
 
-/// A watchdog process. It kills the command's process group when the deadline passes or `tranca` dies.
+/// What the guardian needs to start the command.
+struct grant {
+    clock::time_point deadline{};
+    std::optional<std::uint64_t> fence{};
+    std::optional<std::int64_t> permit{};
+};
+
+/// Starts the guardian process and talks to it.
 class guardian {
 public:
-    explicit guardian(pid_t group) {
-        std::array<int, 2> ends{};
-        // A socket allows MSG_NOSIGNAL. A write to a pipe would raise SIGPIPE if the guardian has exited.
-        if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-            throw std::system_error(errno, std::generic_category(), "socketpair");
-        process_ = ::fork();
-        if (process_ == 0) watch(group, ends);
-        ::close(ends[0]);
-        socket_ = ends[1];
-        if (process_ < 0) throw std::system_error(errno, std::generic_category(), "fork");
-    }
+    /// Call while this process has only one thread. The command inherits the environment of this moment.
+    guardian(const job_options& options, const signal_source& signals);
     guardian(const guardian&) = delete;
     guardian& operator=(const guardian&) = delete;
-    ~guardian() {
-        if (process_ > 0) {
-            ::kill(process_, SIGKILL);
-            ::waitpid(process_, nullptr, 0);
-        }
-        ::close(socket_);
-    }
+    ~guardian() { kill_descendants(); }
 
-    // Call after reaping the guardian: another process may reuse its pid.
-    void forget() noexcept { process_ = 0; }
-    [[nodiscard]] pid_t process() const noexcept { return process_; }
+    /// Starts the command and returns its pid.
+    [[nodiscard]] pid_t start_command(const grant& lock);
 
-    void set_deadline(clock::time_point when) const noexcept {
-        const auto count = when.time_since_epoch().count();
-        static_cast<void>(::send(socket_, &count, sizeof count, MSG_NOSIGNAL));
-    }
+    /// The guardian kills all its descendants at this time, unless it gets another deadline before.
+    void set_deadline(clock::time_point deadline) const noexcept { control_.send(deadline); }
+
+    /// Passes a signal to the command, unless the command has received it directly.
+    void forward(const signalfd_siginfo& signal) const noexcept { relay_.send(signal); }
+
+    /// Call update() when this descriptor is readable, and after SIGCHLD.
+    [[nodiscard]] int descriptor() const noexcept { return control_.descriptor(); }
+
+    /// Reads the command's status, and reaps all children of this process. Does not block.
+    void update();
+
+    /// As from waitpid(). Empty while the command runs.
+    [[nodiscard]] std::optional<int> command_status() const noexcept { return command_status_; }
+
+    /// The guardian exits when it has no descendants left.
+    [[nodiscard]] bool has_exited() const noexcept { return pid_ == 0; }
+
+    /// True if somebody has killed the guardian. update() has then killed its descendants.
+    [[nodiscard]] bool was_killed() const noexcept { return was_killed_; }
+
+    [[nodiscard]] std::vector<process_info> descendants() const;
+
+    /// Ends the guardian and all its descendants, and waits for that.
+    void kill_descendants() noexcept;
+
+    /// Ends the guardian and lets its descendants run on.
+    void dismiss() noexcept;
 
 private:
-    // Runs after fork() in a process with threads, so it must not allocate or lock.
-    [[noreturn]] static void watch(pid_t group, const std::array<int, 2>& ends) noexcept {
-        ::close(ends[1]);
-        ::prctl(PR_SET_NAME, "lock-guardian");  // survives `killall tranca`
-        ::setpgid(0, 0);                        // gets no signals from the terminal
-        const sched_param lowest{.sched_priority = 1};
-        ::sched_setscheduler(0, SCHED_FIFO, &lowest);  // if permitted: a busy machine must not delay the kill
-        auto deadline = clock::time_point::max();
-        for (;;) {
-            const auto left = std::chrono::ceil<milliseconds>(deadline - clock::now()).count();
-            pollfd parent{.fd = ends[0], .events = POLLIN, .revents = 0};
-            const auto longest = static_cast<std::int64_t>(60'000);
-            const int ready = ::poll(&parent, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, longest)));
-            clock::rep count = 0;
-            const bool has_new_deadline = ready > 0 && ::read(ends[0], &count, sizeof count) == sizeof count;
-            if (has_new_deadline) deadline = clock::time_point{clock::duration{count}};
-            const bool is_orphan = ready > 0 && !has_new_deadline;
-            if (!is_orphan && clock::now() < deadline) continue;
-            ::kill(-group, SIGKILL);
-            ::_exit(0);
-        }
-    }
+    void read_status();
+    void kill_adopted_processes() const;
 
-    pid_t process_ = -1;
-    int socket_ = -1;
+    std::vector<pid_t> unrelated_;  // started by a script before it exec'd tranca
+    socket_pair control_;
+    socket_pair relay_;
+    pid_t pid_ = 0;
+    std::optional<int> command_status_;
+    bool was_killed_ = false;
 };
+
+/// poll() until a point in time, for at most a minute.
+void poll_until(std::span<pollfd> sources, clock::time_point deadline) noexcept;
 
 }  // namespace tranca::tool

@@ -1,26 +1,17 @@
 #include "commands.hpp"
 
-#include <fcntl.h>
-#include <poll.h>
-#include <sys/prctl.h>
-#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <exception>
-#include <fstream>
-#include <iostream>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <tranca/async.hpp>
 #include <tranca/mutex.hpp>
@@ -28,6 +19,8 @@
 #include <tranca/shared_mutex.hpp>
 
 #include "guardian.hpp"
+#include "nesting.hpp"
+#include "text.hpp"
 
 namespace tranca::tool {
 
@@ -48,279 +41,215 @@ lease_options lease_of(const job_options& options) {
     return lease;
 }
 
+std::string prefix_of(const job_options& options) {
+    if (!options.prefix.empty()) return options.prefix;
+    return options.limit > 0 ? semaphore_options{}.prefix : mutex_options{}.prefix;
+}
+
+std::string key_of(const job_options& options) { return prefix_of(options) + options.name; }
+
 acquirable lock_of(const client& redis, const job_options& options) {
+    const auto prefix = prefix_of(options);
     const auto lease = lease_of(options);
     if (options.limit > 0)
-        return semaphore{
-            redis, options.name, options.limit, {.lease = lease, .numbered = true, .label = options.label}};
+        return semaphore{redis,
+                         options.name,
+                         options.limit,
+                         {.prefix = prefix, .lease = lease, .numbered = true, .label = options.label}};
     if (!options.is_reader && !options.is_writer)
-        return mutex{redis, options.name, {.lease = lease, .label = options.label}};
-    const shared_mutex both{redis, options.name, {.lease = lease, .label = options.label}};
+        return mutex{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
+    const shared_mutex both{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
     return options.is_reader ? acquirable{both.shared()} : acquirable{both};
 }
 
-std::string text_of(std::span<const std::int64_t> numbers) {
-    std::string text;
-    for (const auto number : numbers)
-        text += fmt::format("{}{}", text.empty() ? "" : " ", number);
-    return text;
-}
+// How `tranca run` ends: by the signal if there is one, otherwise with the exit code.
+struct outcome {
+    int code = success;
+    int signal = 0;
+};
 
 class job {
 public:
-    job(const client& redis, const job_options& options) : options_(options), lock_(lock_of(redis, options)) {
-        ::signal(SIGCHLD, SIG_DFL);          // if SIGCHLD is ignored, the kernel drops the exit code
-        ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // adopt the command's orphans, to kill and reap them
-        sigemptyset(&signals_);
-        for (const int each :
-             {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGCHLD, SIGCONT, SIGTSTP}) {
-            struct sigaction now {};
-            ::sigaction(each, nullptr, &now);
-            if (now.sa_handler != SIG_IGN) sigaddset(&signals_, each);  // respects nohup
-        }
-        terminal_ = ::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
-        signal_source_ = ::signalfd(-1, &signals_, SFD_CLOEXEC | SFD_NONBLOCK);
-        sigaddset(&signals_, SIGPIPE);  // a write to a closed pipe must not end the job
-        pthread_sigmask(SIG_BLOCK, &signals_, &original_mask_);
-        for (const pid_t each : children())
-            inherited_children_.push_back(each);  // started by a script before it exec'd tranca
-    }
-    job(const job&) = delete;
-    job& operator=(const job&) = delete;
-    ~job() {
-        ::close(signal_source_);
-        if (terminal_ >= 0) ::close(terminal_);
-    }
+    job(const endpoint& server, const job_options& options)
+        : options_(options), guardian_(options, signals_), redis_(server), lock_(lock_of(redis_, options)) {}
 
-    int run() {
-        acquire();
-        if (failure_) std::rethrow_exception(failure_);
-        if (signal_ != 0) return signalled + signal_;
+    outcome run() {
+        // A wait for a lock that only our ancestors hold would never end.
+        const auto enclosing_holders = count_enclosing_holders(redis_.where(), key_of(options_));
+        const bool is_nested = enclosing_holders >= std::max<std::int64_t>(options_.limit, 1);
+        if (const int signal = acquire(is_nested ? 0ms : options_.wait)) return {.signal = signal};
+        if (held_.busy() && is_nested)
+            throw error(errc::invalid_argument,
+                        "cannot wait for " + escape(options_.name) + ": an enclosing `tranca run` holds it");
         if (held_.busy()) {
-            if (!options_.is_quiet) std::cerr << "tranca: " << options_.name << " is taken\n";
-            return options_.busy_exit;
+            report("is taken");
+            return {.code = options_.busy_exit};
         }
-        start_command();
-        watch_command();
-        end_group();
-        if (is_lost_) return lost;
-        if (!release_lock()) {
-            if (!options_.is_quiet) std::cerr << "tranca: " << options_.name << " was lost while the command ran\n";
-            return lost;
+        try {
+            supervise_command();
+        } catch (...) {
+            guardian_.kill_descendants();  // before the destructor of held_ releases the lock
+            throw;
         }
-        return WIFSIGNALED(status_) ? signalled + WTERMSIG(status_) : WEXITSTATUS(status_);
+        return finish();
     }
 
 private:
-    void acquire() {
-        bool is_done = false;
-        std::stop_source stop;
-        async::acquire(
-            lock_, options_.wait, events_.executor(),
-            [&](std::exception_ptr failure, async::guard held) {
-                failure_ = std::move(failure);
-                held_ = std::move(held);
-                is_done = true;
-            },
-            stop.get_token());
-        while (!is_done)
-            for (const int signal : wait(clock::time_point::max()))
-                if (signal == SIGTSTP) stop_self();
-                else if (signal != SIGCHLD && signal != SIGWINCH && signal != SIGCONT) {
-                    signal_ = signal;
-                    stop.request_stop();
-                }
+    void report(std::string_view event) const {
+        if (!options_.is_quiet) print_message(fmt::format("{} {}", escape(options_.name), event));
     }
 
-    // Sleeps until an event, a signal or `until`. Runs the ready completions and returns the received signals.
-    std::vector<int> wait(clock::time_point until) {
-        std::array<pollfd, 2> sources{pollfd{.fd = signal_source_, .events = POLLIN, .revents = 0},
-                                      pollfd{.fd = events_.descriptor(), .events = POLLIN, .revents = 0}};
-        const auto left =
-            std::clamp<std::int64_t>(std::chrono::ceil<milliseconds>(until - clock::now()).count(), 0, 60'000);
-        ::poll(sources.data(), sources.size(), static_cast<int>(left));
+    // Sleeps until an event, a signal or `deadline`. Then handles all that has happened.
+    void wait(clock::time_point deadline) {
+        const auto readable = [](int descriptor) { return pollfd{.fd = descriptor, .events = POLLIN, .revents = 0}; };
+        std::array sources{readable(signals_.descriptor()), readable(events_.descriptor()),
+                           readable(guardian_.descriptor())};
+        poll_until(sources, deadline);
         events_.run();
-        std::vector<int> received;
-        signalfd_siginfo one{};
-        while (::read(signal_source_, &one, sizeof one) == sizeof one)
-            received.push_back(static_cast<int>(one.ssi_signo));
-        return received;
+        for (const auto& signal : signals_.receive())  // first: a signal for the group may have ended the command
+            handle_signal(signal);
+        guardian_.update();
     }
 
-    void start_command() {
-        ::unsetenv("TRANCA_FENCE");
-        ::unsetenv("TRANCA_PERMIT");
-        ::setenv("TRANCA_LOCK", options_.name.c_str(), 1);
-        if (held_.fence()) ::setenv("TRANCA_FENCE", std::to_string(*held_.fence()).c_str(), 1);
-        if (!held_.permits().empty()) ::setenv("TRANCA_PERMIT", text_of(held_.permits()).c_str(), 1);
-        std::vector<char*> arguments;
-        for (const auto& each : options_.command)
-            arguments.push_back(const_cast<char*>(each.c_str()));
-        arguments.push_back(nullptr);
-        // In a pipeline, other processes may need the terminal. There the command gets it only on SIGTTIN or SIGTTOU.
-        const bool has_terminal =
-            ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1 && is_foreground(::getpgrp());
-        command_ = ::fork();
-        if (command_ < 0) throw std::system_error(errno, std::generic_category(), "fork");
-        if (command_ == 0) {
-            ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::setpgid(0, 0);
-            if (has_terminal) give_terminal_to(::getpid());
-            pthread_sigmask(SIG_SETMASK, &original_mask_, nullptr);
-            ::execvp(arguments[0], arguments.data());
-            const int why = errno;
-            std::cerr << "tranca: " << arguments[0] << ": " << std::strerror(why) << std::endl;
-            ::_exit(why == ENOENT ? not_found : cannot_execute);
+    // Returns the signal that ended the wait, or 0.
+    int acquire(milliseconds time_limit) {
+        std::optional<std::exception_ptr> failure;  // set by the completion
+        std::stop_source stop;
+        const auto complete = [&](std::exception_ptr result, async::guard held) {
+            failure = std::move(result);
+            held_ = std::move(held);
+        };
+        async::acquire(lock_, time_limit, events_.executor(), complete, stop.get_token());
+        while (!failure) {
+            wait(clock::time_point::max());
+            if (fatal_signal_ != 0) stop.request_stop();
         }
-        ::setpgid(command_, command_);
-        start_guardian();
-        if (options_.is_verbose) std::cerr << "tranca: " << options_.name << " is held; process " << command_ << '\n';
+        if (*failure && fatal_signal_ == 0) std::rethrow_exception(*failure);
+        return fatal_signal_;
     }
 
-    // Without a guardian the command must not run.
-    void start_guardian() {
-        try {
-            guardian_.emplace(command_);
-        } catch (...) {
-            signal_group(SIGKILL);
-            throw;
-        }
-        guardian_->set_deadline(kill_deadline());
+    void handle_signal(const signalfd_siginfo& signal) {
+        const auto number = static_cast<int>(signal.ssi_signo);
+        if (is_command_running()) guardian_.forward(signal);
+        else if (is_fatal_signal(number)) fatal_signal_ = number;
+        if (is_stop_signal(number)) deliver_to_self(number);  // a shell waits until its own child stops
     }
 
-    [[nodiscard]] bool is_foreground(pid_t group) const noexcept {
-        return terminal_ >= 0 && ::tcgetpgrp(terminal_) == group;
+    [[nodiscard]] bool is_command_running() const {
+        return command_ != 0 && !guardian_.command_status() && !guardian_.has_exited();
     }
 
-    void give_terminal_to(pid_t group) const noexcept {
-        sigset_t output;
-        sigset_t before;
-        sigemptyset(&output);
-        sigaddset(&output, SIGTTOU);
-        pthread_sigmask(SIG_BLOCK, &output, &before);
-        ::tcsetpgrp(terminal_, group);
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    }
+    [[nodiscard]] bool is_terminating() const { return kill_at_ != clock::time_point::max(); }
 
     // The key can expire `margin` after safe_until().
-    [[nodiscard]] clock::time_point kill_deadline() const {
+    [[nodiscard]] clock::time_point lease_deadline() const {
         return held_.safe_until() + options_.grace + kill_margin(options_);
     }
 
-    void watch_command() {
+    void supervise_command() {
         const std::stop_callback on_loss{held_.lost(),
-                                         [this, wake = events_.executor()] { wake([this] { on_loss_of_lock(); }); }};
-        auto ends_at = options_.at_most > 0ms ? deadline_after(options_.at_most) : clock::time_point::max();
-        // The guardian kills the command unless it gets a later deadline in time. Send often: the machine may be busy.
-        const auto update_interval = std::min<clock::duration>(1s, options_.ttl / 10);
-        auto dead_by = clock::time_point::max();
-        while (!has_exited_) {
-            dead_by = is_lost_ ? std::min(kill_at_, kill_deadline()) : kill_deadline();
-            guardian_->set_deadline(dead_by);
-            const auto signals = wait(std::min({clock::now() + update_interval, ends_at, kill_at_}));
-            if (clock::now() >= kill_at_) {
-                signal_group(SIGKILL);
-                kill_at_ = clock::time_point::max();
-            } else if (clock::now() >= ends_at) {
-                ends_at = clock::time_point::max();
-                if (!options_.is_quiet)
-                    std::cerr << "tranca: " << options_.name << " was held longer than --max: ending the command\n";
-                end_command();
-            }
-            for (const int signal : signals)
-                if (signal != SIGCHLD) {
-                    signal_group(signal);
-                    if (signal == SIGTERM || signal == SIGHUP) signal_group(SIGCONT);
-                }
-            reap_children();
+                                         [this, post = events_.executor()] { post([this] { handle_loss(); }); }};
+        start_command();
+        wait_for_command();
+        wait_for_leftovers();
+        while (is_terminating() && !guardian_.has_exited())
+            supervise_until(clock::time_point::max());
+        guardian_.dismiss();
+    }
+
+    void start_command() {
+        if (!can_list_processes()) report("protects only the command, not its children: /proc is not usable");
+        grant lock{.deadline = lease_deadline(), .fence = held_.fence()};
+        if (!held_.permits().empty()) lock.permit = held_.permits().front();
+        lease_deadline_ = lock.deadline;
+        command_ = guardian_.start_command(lock);
+        if (options_.is_verbose) report(fmt::format("is held; process {}", command_));
+    }
+
+    // Handles the next events, and keeps the guardian's deadline current. Sends it often: the machine may be busy.
+    void supervise_until(clock::time_point deadline) {
+        wait(std::min(deadline, clock::now() + std::min<clock::duration>(1s, options_.ttl / 10)));
+        if (clock::now() >= lease_deadline_) handle_loss();  // the guardian may have killed the command
+        if (!is_lost_) lease_deadline_ = lease_deadline();
+        guardian_.set_deadline(std::min(lease_deadline_, kill_at_));
+    }
+
+    void wait_for_command() {
+        const auto deadline = options_.at_most > 0ms ? deadline_after(options_.at_most) : clock::time_point::max();
+        while (is_command_running() && !is_terminating()) {
+            supervise_until(deadline);
+            if (!is_command_running() || clock::now() < deadline) continue;
+            is_timed_out_ = true;
+            terminate_descendants();
+            report("was held longer than --max: ending the command");
         }
-        is_lost_ = is_lost_ || clock::now() >= dead_by;  // the guardian may have killed the command
     }
 
-    void on_loss_of_lock() {
-        is_lost_ = true;
-        if (!options_.is_quiet) std::cerr << "tranca: " << options_.name << " was lost: ending the command\n";
-        end_command();
+    // What the command left in our session, or in the session that it created. Daemons have their own.
+    [[nodiscard]] std::vector<pid_t> leftovers() const {
+        std::vector<pid_t> pids;
+        for (const auto& process : guardian_.descendants())
+            if (process.session == ::getsid(0) || process.session == command_) pids.push_back(process.pid);
+        return pids;
     }
 
-    void end_command() {
-        signal_group(SIGTERM);
-        signal_group(SIGCONT);
+    // Output filters such as `tee >(gzip)` finish shortly after the command.
+    void wait_for_leftovers() {
+        const auto deadline = deadline_after(options_.grace);
+        // A scan misses a process that forks and exits meanwhile, so only two empty scans count.
+        while (!is_terminating() && !(leftovers().empty() && leftovers().empty())) {
+            if (clock::now() >= deadline || fatal_signal_ != 0) return handle_late_leftovers();
+            supervise_until(clock::now() + 20ms);
+        }
+    }
+
+    // After a signal, the leftovers are the interrupted work itself. It must not run beside the next holder.
+    void handle_late_leftovers() {
+        const auto pids = leftovers();
+        if (pids.empty()) return;
+        if (!WIFSIGNALED(guardian_.command_status().value_or(0)))
+            return report(fmt::format("is released, but processes of the command still run: {}", fmt::join(pids, " ")));
+        for (bool has_killed = true; has_killed; supervise_until(clock::now() + 1ms)) {
+            has_killed = false;
+            for (const pid_t pid : leftovers())
+                has_killed |= ::kill(pid, SIGKILL) == 0;
+        }
+        report(fmt::format("is released after killing what the interrupted command left: {}", fmt::join(pids, " ")));
+    }
+
+    void handle_loss() {
+        if (std::exchange(is_lost_, true)) return;
+        terminate_descendants();
+        report("was lost: ending the command");
+    }
+
+    // Sends SIGTERM now. The guardian sends SIGKILL after the grace period.
+    void terminate_descendants() {
+        if (is_terminating()) return;
         kill_at_ = deadline_after(options_.grace);
-    }
-
-    void signal_group(int signal) const noexcept { ::kill(-command_, signal); }
-
-    // Also reaps adopted orphans, and replaces a guardian that has died.
-    void reap_children() {
-        int status = 0;
-        for (pid_t ended = 0; (ended = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
-            if (ended == guardian_->process() && !WIFSTOPPED(status)) {
-                guardian_->forget();
-                start_guardian();
-            }
-            if (ended != command_) continue;
-            if (WIFSTOPPED(status)) {
-                stop_with_command(WSTOPSIG(status));
-                continue;
-            }
-            status_ = status;
-            has_exited_ = true;
+        guardian_.set_deadline(std::min(lease_deadline_, kill_at_));
+        auto processes = guardian_.descendants();
+        if (processes.empty() && is_command_running()) processes.push_back({.pid = command_});  // without /proc
+        for (const auto& process : processes) {
+            ::kill(process.pid, SIGTERM);
+            ::kill(process.pid, SIGCONT);
         }
     }
 
-    // Returns at once in an orphaned process group: the kernel discards SIGTSTP there.
-    static void stop_self() noexcept {
-        sigset_t stop;
-        sigemptyset(&stop);
-        sigaddset(&stop, SIGTSTP);
-        ::raise(SIGTSTP);
-        pthread_sigmask(SIG_UNBLOCK, &stop, nullptr);
-        pthread_sigmask(SIG_BLOCK, &stop, nullptr);
-    }
-
-    void stop_with_command(int signal) const {
-        if (terminal_ < 0 || signal == SIGSTOP) return;
-        const bool wants_terminal = signal == SIGTTIN || signal == SIGTTOU;
-        if (!wants_terminal || !is_foreground(::getpgrp())) {
-            if (is_foreground(command_)) give_terminal_to(::getpgrp());
-            stop_self();
+    outcome finish() {
+        if (is_lost_) return {.code = lost};
+        if (!release_lock()) {
+            report("was lost while the command ran");
+            return {.code = lost};
         }
-        if (is_foreground(::getpgrp())) give_terminal_to(command_);
-        else if (wants_terminal) return;
-        signal_group(SIGCONT);
-    }
-
-    // Processes that the command left behind must not run without the lock.
-    void end_group() {
-        if (is_foreground(command_)) give_terminal_to(::getpgrp());
-        if (!signal_remaining(0)) return;
-        signal_remaining(SIGTERM);
-        const auto end = std::min(deadline_after(options_.grace), kill_deadline());
-        while (signal_remaining(0)) {
-            if (clock::now() >= end) signal_remaining(SIGKILL);
-            static_cast<void>(wait(clock::now() + 10ms));
-            for (pid_t ended = 0; (ended = ::waitpid(-1, nullptr, WNOHANG)) > 0;)
-                if (ended == guardian_->process()) guardian_->forget();
+        if (guardian_.was_killed()) {
+            report("is released: its guardian process has died, so the command was killed");
+            return {.code = unavailable};
         }
-    }
-
-    static std::vector<pid_t> children() {
-        std::vector<pid_t> all;
-        std::ifstream file{fmt::format("/proc/self/task/{}/children", ::getpid())};
-        for (pid_t each = 0; file >> each;)
-            all.push_back(each);
-        return all;
-    }
-
-    // Signals the command's group and adopted children in our session, such as timeout(1). False if it reached none.
-    bool signal_remaining(int signal) const {
-        bool reached_any = ::kill(-command_, signal) == 0;
-        for (const pid_t each : children())
-            if (each != guardian_->process() && ::getsid(each) == ::getsid(0) &&
-                std::ranges::find(inherited_children_, each) == inherited_children_.end())
-                reached_any |= ::kill(::getpgid(each) == each ? -each : each, signal) == 0;
-        return reached_any;
+        if (is_timed_out_) return {.code = timed_out};
+        const int status = guardian_.command_status().value();
+        if (WIFSIGNALED(status)) return {.signal = WTERMSIG(status)};
+        return {.code = WEXITSTATUS(status), .signal = fatal_signal_};
     }
 
     [[nodiscard]] bool release_lock() {
@@ -334,34 +263,35 @@ private:
             held.release_after(options_.at_least);
             return !held.lost().stop_requested();
         } catch (const error& failure) {
-            if (!options_.is_quiet)
-                std::cerr << "tranca: " << options_.name << " may be free too early: " << failure.what() << '\n';
+            report(fmt::format("may be free too early: {}", failure.what()));
             return true;
         }
     }
 
     const job_options& options_;
+    signal_source signals_;
+    guardian guardian_;  // before the client, whose threads would make fork() unsafe
+    client redis_;
     acquirable lock_;
-    std::vector<pid_t> inherited_children_;
-    sigset_t signals_{};
-    sigset_t original_mask_{};
-    int signal_source_ = -1;
     async::event_queue events_;
     async::guard held_;
-    std::exception_ptr failure_;
-    int signal_ = 0;  // the signal that ended the wait for the lock
 
     pid_t command_ = 0;
-    int terminal_ = -1;
-    std::optional<guardian> guardian_;
-    int status_ = 0;
-    bool has_exited_ = false;
+    int fatal_signal_ = 0;  // received while there was no command to pass it to
     bool is_lost_ = false;
+    bool is_timed_out_ = false;
+    clock::time_point lease_deadline_ = clock::time_point::max();  // the last one that the guardian got
     clock::time_point kill_at_ = clock::time_point::max();
 };
 
 }  // namespace
 
-int run_job(const client& redis, const job_options& options) { return job{redis, options}.run(); }
+int run_job(const endpoint& server, const job_options& options) {
+    ::setenv("TRANCA_LOCK", options.name.c_str(), 1);
+    export_held_lock(server, key_of(options));
+    const auto result = job{server, options}.run();
+    if (result.signal != 0) end_by_signal(result.signal);
+    return result.code;
+}
 
 }  // namespace tranca::tool

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <exception>
-#include <fstream>
 #include <functional>
 #include <iostream>
 #include <map>
@@ -19,6 +19,8 @@
 #include <tranca/client.hpp>
 
 #include "commands.hpp"
+#include "password.hpp"
+#include "text.hpp"
 
 namespace tranca::tool {
 
@@ -37,17 +39,6 @@ std::string default_url() {
     return "redis://localhost:6379";
 }
 
-// The password comes from a file, so that `ps` does not show it.
-client connect(const std::string& url, const std::string& password_file) {
-    if (password_file.empty()) return client{url};
-    std::ifstream file{password_file};
-    std::string password;
-    if (!std::getline(file, password)) throw error(errc::invalid_argument, "cannot read " + password_file);
-    auto where = endpoint::parse(url);
-    where.password = password;
-    return client{std::move(where)};
-}
-
 struct program {
     program() {
         app.require_subcommand(1);
@@ -55,6 +46,9 @@ struct program {
         app.add_option("--url", url, "where Redis is ($TRANCA_URL, $REDIS_URL, redis://localhost:6379)")
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
         app.add_option("--password-file", password_file, "the first line is the password");
+        app.add_option("--prefix", prefix, "of the keys ($TRANCA_PREFIX; lock: and semaphore:)")
+            ->envname("TRANCA_PREFIX")
+            ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
         app.fallthrough();
         add_run();
         add_reports();
@@ -80,9 +74,10 @@ struct program {
                 ->check(CLI::NonNegativeNumber);
         };
         add_time("--ttl", job.ttl, "how long a crashed machine blocks the others (30s)");
-        add_time("--grace", job.grace, "from SIGTERM to SIGKILL when the lock is lost (5s, at most half the ttl)");
+        add_time("--grace", job.grace,
+                 "from SIGTERM to SIGKILL, and the wait for what the command left (5s, at most half the ttl)");
         add_time("--at-least", job.at_least, "keeps the lock for at least this long; without --wait it implies --try");
-        add_time("--max", job.at_most, "ends the command after so long");
+        add_time("--max", job.at_most, "ends the command after so long, with exit code 124");
         run->add_option("--busy-exit", job.busy_exit, "exit code if the lock is taken (75)")->check(CLI::Range(0, 255));
         run->add_option("--label", job.label, "shown to operators (host:process id)");
         run->add_flag("-q,--quiet", job.is_quiet, "no messages");
@@ -98,7 +93,8 @@ struct program {
             // A short job that many machines start must run once, so a late machine must not wait for the lock.
             const bool is_once = job.at_least > milliseconds{0};
             job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || is_once ? milliseconds{0} : milliseconds::max();
-            action = [this](client& redis) { return run_job(redis, job); };
+            job.prefix = prefix;
+            action = [this](const endpoint& server) { return run_job(server, job); };
         });
     }
 
@@ -109,9 +105,15 @@ struct program {
         if (has_json) added->add_flag("--json", report.is_json, "for programs");
         auto* const pattern =
             added->add_option(needs_name ? "name" : "pattern", report.pattern,
-                              needs_name ? "of the lock" : "of keys, such as 'lock:shop:*' (default: all)");
+                              needs_name ? "of the lock" : "of names, such as 'shop:*' (default: all)");
         if (needs_name) pattern->required();
-        added->callback([this, make] { action = [this, make](client& redis) { return make(redis, report); }; });
+        added->callback([this, make] {
+            report.prefix = prefix;
+            action = [this, make](const endpoint& server) {
+                client redis{server};
+                return make(redis, report);
+            };
+        });
         return added;
     }
 
@@ -130,12 +132,57 @@ struct program {
     CLI::App app{"Locks and semaphores on Redis, from a shell."};
     std::string url = default_url();
     std::string password_file;
+    std::string prefix;
     job_options job;
     report_options report;
     std::optional<std::int64_t> wait_ms;
     bool is_try = false;
-    std::function<int(client&)> action;
+    std::function<int(const endpoint&)> action;
 };
+
+// Otherwise a Redis socket could become standard error. Writes still fail, and the command finds them closed again.
+void fill_closed_standard_descriptors() {
+    int descriptor = 0;
+    do {
+        descriptor = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+    } while (descriptor >= 0 && descriptor <= STDERR_FILENO);
+    if (descriptor >= 0) ::close(descriptor);
+}
+
+int report_failure(const error& failure) {
+    print_message(failure.what());
+    switch (failure.reason()) {
+    case errc::wrong_type:
+        std::cerr << "The name belongs to another kind of lock: use -n, --shared or --writer as its other users do.\n";
+        return usage;
+    case errc::limit_differs:
+    case errc::invalid_argument:
+    case errc::invalid_url: return usage;
+    default: return unavailable;
+    }
+}
+
+int run_program(int argc, char** argv) {
+    program tool;
+    // What follows -- belongs to the command that is run.
+    const auto end = std::find(argv, argv + argc, std::string_view{"--"});
+    if (end != argv + argc) tool.job.command.assign(end + 1, argv + argc);
+    try {
+        tool.app.parse(static_cast<int>(end - argv), argv);
+    } catch (const CLI::ParseError& failure) {
+        return tool.app.exit(failure) == 0 ? success : usage;
+    }
+    tool.job.command_line = {argv[0], argv[argc - 1] + std::strlen(argv[argc - 1]) + 1};
+    std::for_each(argv, argv + argc, hide_password);
+    try {
+        return tool.action(endpoint_with_password(tool.url, tool.password_file));
+    } catch (const error& failure) {
+        return report_failure(failure);
+    } catch (const std::exception& failure) {
+        print_message(failure.what());
+        return unavailable;
+    }
+}
 
 }  // namespace
 
@@ -143,38 +190,9 @@ struct program {
 
 int main(int argc, char** argv) {
     using namespace tranca::tool;
-    // Fill closed descriptors 0 to 2, or a Redis socket could become stderr. O_CLOEXEC closes them again for the command.
-    for (int unused = 0; unused <= STDERR_FILENO;) {
-        unused = ::open("/dev/null", O_RDWR | O_CLOEXEC);
-        if (unused < 0) break;
-        if (unused > STDERR_FILENO) ::close(unused);
-    }
-    program all;
-    // What follows -- belongs to the command that is run.
-    const auto end = std::find(argv, argv + argc, std::string_view{"--"});
-    if (end != argv + argc) all.job.command.assign(end + 1, argv + argc);
-    try {
-        all.app.parse(static_cast<int>(end - argv), argv);
-    } catch (const CLI::ParseError& wrong) {
-        return all.app.exit(wrong) == 0 ? success : usage;
-    }
-    try {
-        auto redis = connect(all.url, all.password_file);
-        return all.action(redis);
-    } catch (const tranca::error& failure) {
-        std::cerr << "tranca: " << failure.what() << '\n';
-        switch (failure.reason()) {
-        case tranca::errc::wrong_type:
-            std::cerr
-                << "The name belongs to another kind of lock: use -n, --shared or --writer as its other users do.\n";
-            return usage;
-        case tranca::errc::limit_differs:
-        case tranca::errc::invalid_argument:
-        case tranca::errc::invalid_url: return usage;
-        default: return unavailable;
-        }
-    } catch (const std::exception& failure) {
-        std::cerr << "tranca: " << failure.what() << '\n';
-        return unavailable;
-    }
+    fill_closed_standard_descriptors();
+    const int code = run_program(argc, argv);
+    if (std::cout.flush()) return code;
+    print_message("cannot write to standard output");
+    return cannot_write;
 }

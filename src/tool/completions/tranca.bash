@@ -7,7 +7,7 @@ _tranca() {
         run | list | show | break | watch | audit | metrics) [[ -n $command ]] || command=${COMP_WORDS[i]} ;;
         esac
     done
-    local options='--url --password-file --help'
+    local options='--url --password-file --prefix --help'
     case $command in
     run)
         options+=' --wait --try --limit --shared --writer --ttl --grace --at-least --max --busy-exit --label --quiet --verbose --'

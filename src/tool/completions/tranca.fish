@@ -3,6 +3,7 @@ set -l commands run list show break watch audit metrics
 complete -c tranca -f
 complete -c tranca -l url -x -d 'Where Redis is'
 complete -c tranca -l password-file -r -F -d 'Its first line is the password'
+complete -c tranca -l prefix -x -d 'Of the keys'
 complete -c tranca -s h -l help -d 'Help'
 complete -c tranca -n "not __fish_seen_subcommand_from $commands" -a run -d 'Runs a command while its lock is held'
 complete -c tranca -n "not __fish_seen_subcommand_from $commands" -a list -d 'Every lock that is held'
