@@ -29,5 +29,8 @@ function(tranca_asio_sources)
     if(TRANCA_SANITIZE STREQUAL "address")
       set_source_files_properties(${ARGN} PROPERTIES COMPILE_OPTIONS -fno-sanitize=function)
     endif()
+  elseif(TRANCA_SANITIZE STREQUAL "thread")
+    # GCC warns that the sanitizer ignores the fences in Asio's headers.
+    set_source_files_properties(${ARGN} PROPERTIES COMPILE_OPTIONS -Wno-tsan)
   endif()
 endfunction()

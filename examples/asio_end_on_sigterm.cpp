@@ -27,6 +27,7 @@ int finished = 0;
 bool is_stopping = false;
 
 // Works in turns with everybody else who wants the lock, until the program stops. Only the wait has the slot: work goes on.
+// A cancelled wait throws operation_aborted, which ends the coroutine.
 awaitable<void> work_in_turns(tranca::mutex lock, asio::cancellation_slot stop) {
     while (!is_stopping) {
         const tranca::async::guard held =

@@ -1,11 +1,25 @@
 #pragma once
 
+// Locks for Asio: async_acquire() takes any completion token, and with() runs a coroutine under a lock.
+//
+// Guarantees
+// - A handler runs on its own executor. A handler without one does not compile.
+// - A cancelled operation fails with asio::error::operation_aborted, and holds nothing.
+// - with() starts its body only while the lease lasts, also on an io_context with several threads.
+// - The loop may be destroyed during an operation. That ends the wait, destroys the handler and releases the lock.
+// - The client may be destroyed during an operation. A wait then fails with errc::stopped.
+//
+// Asio's own rules apply
+// - On a loop with several threads, emit a cancellation on the strand of the coroutine that it cancels.
+// - A cancellation_signal must exist for as long as its coroutine can run.
+
 #include <concepts>
 #include <exception>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <stop_token>
+#include <type_traits>
 #include <unordered_map>
 #include <utility>
 
@@ -23,7 +37,8 @@ using namespace ::asio;
 #include <boost/asio.hpp>
 namespace tranca::detail::net {
 using namespace ::boost::asio;
-}
+using ::boost::system::system_error;
+}  // namespace tranca::detail::net
 #endif
 
 namespace tranca {
@@ -37,80 +52,99 @@ public:
     using key_type = asio_operations;
     static inline net::execution_context::id id{};
 
+    // A thread of the library posts to the loop only under `mutex`, and only while the loop is open.
     struct state {
         std::mutex mutex;
+        bool is_open = true;
         std::unordered_map<const void*, std::shared_ptr<void>> waiting;
     };
 
     explicit asio_operations(net::execution_context& loop) : service(loop) {}
-    [[nodiscard]] const std::shared_ptr<state>& shared_state() const noexcept { return state_; }
+
+    template <class Executor>
+    [[nodiscard]] static std::shared_ptr<state> of(const Executor& executor) {
+        auto& loop = loop_of(executor);
+        // Asio shuts the newest service down first. Our threads must stop posting before the strands shut down.
+        if (!net::has_service<asio_operations>(loop)) static_cast<void>(net::make_strand(executor));
+        return net::use_service<asio_operations>(loop).state_;
+    }
 
 private:
+    template <class Executor>
+    static net::execution_context& loop_of(const Executor& executor) {
+        if constexpr (net::can_query<const Executor&, net::execution::context_t>::value)
+            return net::query(executor, net::execution::context);
+        else return executor.context();
+    }
+
     void shutdown() noexcept override {
-        std::unordered_map<const void*, std::shared_ptr<void>> ended;
+        std::unordered_map<const void*, std::shared_ptr<void>> abandoned;  // destroyed after the unlock
         const std::lock_guard lock{state_->mutex};
-        ended.swap(state_->waiting);
+        state_->is_open = false;
+        abandoned.swap(state_->waiting);
     }
 
     std::shared_ptr<state> state_{std::make_shared<state>()};
 };
 
-template <class Executor>
-net::execution_context& loop_of(const Executor& executor) {
-    if constexpr (net::can_query<const Executor&, net::execution::context_t>::value)
-        return net::query(executor, net::execution::context);
-    else return executor.context();
-}
+// A handler without an executor gets whichever default the caller offers.
+template <class Handler>
+inline constexpr bool has_executor =
+    std::is_same_v<net::associated_executor_t<Handler>,
+                   net::associated_executor_t<Handler, net::io_context::executor_type>>;
 
 template <class Handler>
 struct asio_operation {
     using executor_type = net::associated_executor_t<Handler>;
 
-    explicit asio_operation(Handler given)
-        : work(net::get_associated_executor(given)),
-          slot(net::get_associated_cancellation_slot(given)),
-          handler(std::move(given)) {}
+    explicit asio_operation(Handler on_completion)
+        : work(net::get_associated_executor(on_completion)), handler(std::move(on_completion)) {}
     asio_operation(const asio_operation&) = delete;
     asio_operation& operator=(const asio_operation&) = delete;
     ~asio_operation() { stop.request_stop(); }  // the loop was destroyed: nobody waits any more
 
+    void complete(std::exception_ptr failure, async::guard held) {
+        if (stop.stop_requested()) {  // perhaps only after the grant was posted
+            held = {};
+            failure = std::make_exception_ptr(net::system_error{net::error::operation_aborted});
+        }
+        auto on_completion = std::move(handler);
+        std::move(on_completion)(std::move(failure), std::move(held));
+    }
+
     net::executor_work_guard<executor_type> work;  // the loop runs until it completes
-    net::associated_cancellation_slot_t<Handler> slot;
     Handler handler;
     std::stop_source stop;
 };
 
 template <class Handler>
 void begin_asio_operation(Handler handler, const acquirable& primitive, milliseconds wait) {
-    const auto mine = std::make_shared<asio_operation<Handler>>(std::move(handler));
-    const auto all = net::use_service<asio_operations>(loop_of(mine->work.get_executor())).shared_state();
-    if (mine->slot.is_connected())
-        mine->slot.assign([stop = mine->stop](net::cancellation_type) mutable { stop.request_stop(); });
+    static_assert(has_executor<Handler>, "this handler has no executor: write asio::bind_executor(loop, handler)");
+    auto slot = net::get_associated_cancellation_slot(handler);
+    const auto operation = std::make_shared<asio_operation<Handler>>(std::move(handler));
+    const auto loop = asio_operations::of(operation->work.get_executor());
+    // The slot is never cleared: its signal may be gone by then. What stays in it does not refer to the loop.
+    if (slot.is_connected())
+        slot.assign([stop = operation->stop](net::cancellation_type) mutable { stop.request_stop(); });
+    // The loop owns the operation. Its address is valid only while `waiting` has it.
+    auto* const address = operation.get();
     {
-        const std::lock_guard lock{all->mutex};
-        all->waiting.emplace(mine.get(), mine);
+        const std::lock_guard lock{loop->mutex};
+        if (!loop->is_open) return;
+        loop->waiting.emplace(address, operation);
     }
-    // Both lambdas look the operation up under the mutex, because the loop's shutdown may have removed it.
-    const auto* const key = mine.get();
-    const auto post = [all, key](std::function<void()> completion) {
-        const std::lock_guard lock{all->mutex};
-        const auto found = all->waiting.find(key);
-        if (found == all->waiting.end()) return;
-        const auto& waiting = *static_cast<const asio_operation<Handler>*>(found->second.get());
-        net::post(waiting.work.get_executor(), std::move(completion));
+    const auto post = [loop, address](std::function<void()> completion) {
+        const std::lock_guard lock{loop->mutex};
+        if (loop->waiting.contains(address)) net::post(address->work.get_executor(), std::move(completion));
     };
-    const auto complete = [all, key](std::exception_ptr failure, async::guard held) {
-        std::unique_lock lock{all->mutex};
-        const auto found = all->waiting.extract(key);
+    const auto complete = [loop, address](std::exception_ptr failure, async::guard held) {
+        std::unique_lock lock{loop->mutex};
+        const auto entry = loop->waiting.extract(address);
         lock.unlock();
-        if (found.empty()) return;
-        auto& ended = *static_cast<asio_operation<Handler>*>(found.mapped().get());
-        if (ended.slot.is_connected()) ended.slot.clear();
-        auto finish = std::move(ended.handler);
-        std::move(finish)(std::move(failure), std::move(held));
+        if (entry) address->complete(std::move(failure), std::move(held));
     };
     try {
-        async::acquire(primitive, wait, post, complete, mine->stop.get_token());
+        async::acquire(primitive, wait, post, complete, operation->stop.get_token());
     } catch (const std::exception&) {
         post([complete, failure = std::current_exception()] { complete(failure, {}); });
     }
@@ -118,13 +152,14 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
 
 }  // namespace detail
 
-/// Acquires any lock or semaphore, with any completion token of Asio: use_awaitable, deferred, use_future, a callback.
+/// Acquires any lock or semaphore. Takes any completion token of Asio: use_awaitable, deferred, use_future, a callback.
 ///
 ///     tranca::async::guard held = co_await tranca::async_acquire(invoices, 5s, asio::use_awaitable);
+///     tranca::async_acquire(invoices, 5s, asio::bind_executor(loop, callback));
 ///
-/// Completes with `void(std::exception_ptr, tranca::async::guard)` on the executor of the handler; an empty guard: taken until the
-/// deadline, or cancelled. Supports cancellation of every type: what was granted in that moment is released first.
-/// See tranca::async::acquire().
+/// Completes with `void(std::exception_ptr, tranca::async::guard)`. An empty guard without an exception means that the
+/// lock was taken until the deadline. A cancellation of any type releases what was granted meanwhile, and completes
+/// with a system_error of operation_aborted. See tranca::async::acquire().
 template <class Token>
 auto async_acquire(const acquirable& primitive, milliseconds wait, Token&& token) {
     return detail::net::async_initiate<Token, void(std::exception_ptr, async::guard)>(
@@ -142,38 +177,64 @@ auto async_acquire(const acquirable& primitive, milliseconds wait, Token&& token
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 
-/// Acquires, runs `body(tranca::async::guard&)`, a coroutine, and releases without waiting. False: taken until the deadline.
+namespace detail {
+
+// The body of with() and its cancellation share a strand, so they never run at the same time.
+struct body_context {
+    explicit body_context(const net::any_io_executor& executor) : strand(executor) {}
+
+    net::strand<net::any_io_executor> strand;  // must not outlive the loop
+    net::cancellation_signal signal;
+};
+
+// Runs on the strand, after co_spawn() has connected the signal. So it cannot miss a loss.
+template <class Body>
+net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_ptr<body_context> context) {
+    // The caller's coroutine has already filtered the types of cancellation.
+    co_await net::this_coro::reset_cancellation_state(net::enable_total_cancellation{});
+    const auto loop = asio_operations::of(context->strand);
+    const auto cancel_body = [&] {
+        const std::lock_guard lock{loop->mutex};
+        if (!loop->is_open) return;
+        net::post(context->strand, [context] { context->signal.emit(net::cancellation_type::terminal); });
+    };
+    const std::stop_callback on_loss{held.lost(), cancel_body};
+    if (!held) throw lease_lost("the lease ended before the work could start");
+    co_await body(held);
+}
+
+}  // namespace detail
+
+/// Acquires, runs the coroutine `body(tranca::async::guard&)` on a strand, and releases without waiting. Returns false
+/// if the lock was taken until the deadline. Throws what the body throws.
 ///
-///     bool done = co_await tranca::with(invoices, 5s, [&](auto& held) -> asio::awaitable<void> { co_await write(held.fence()); });
+///     bool done = co_await tranca::with(invoices, 5s, [&](auto& held) -> asio::awaitable<void> {
+///         co_await write(held.fence());
+///     });
 ///
-/// When the lease is lost, whatever the body waits for is cancelled, before the key can expire; then throws lease_lost. An outer
-/// cancellation reaches the body. Throws what the body throws.
+/// When the lease is lost, with() cancels what the body waits for, and throws lease_lost. The cancellation is posted
+/// before the key can expire, but an overloaded loop runs it late: check `held`, or pass its fence, before a write.
+/// Cancelling with() ends the wait with operation_aborted, or cancels the body.
 template <std::invocable<async::guard&> Body>
 detail::net::awaitable<bool> with(acquirable primitive, milliseconds wait, Body body) {
     namespace net = detail::net;
     async::guard held = co_await async_acquire(primitive, wait, net::use_awaitable);
     if (held.busy()) co_return false;
-    // The body and its cancellation never run at the same time, whatever threads the loop has.
-    const auto executor = net::make_strand(co_await net::this_coro::executor);
-    const auto outer = co_await net::this_coro::cancellation_state;
-    const auto cancel = std::make_shared<net::cancellation_signal>();
-    const auto end_body = [executor, cancel] {
-        net::post(executor, [cancel] { cancel->emit(net::cancellation_type::terminal); });
-    };
+    const auto context = std::make_shared<detail::body_context>(co_await net::this_coro::executor);
+    const net::cancellation_state caller_state = co_await net::this_coro::cancellation_state;
+    auto caller_slot = caller_state.slot();
+    // A weak pointer, since the caller's signal owns this handler and may outlive the loop.
+    if (caller_slot.is_connected())
+        caller_slot.assign([weak_context = std::weak_ptr{context}](net::cancellation_type type) {
+            if (const auto target = weak_context.lock())
+                net::dispatch(target->strand, [target, type] { target->signal.emit(type); });
+        });
     std::exception_ptr failure;
-    {
-        const std::stop_callback on_loss{held.lost(), end_body};
-        if (outer.slot().is_connected())
-            outer.slot().assign([executor, cancel](net::cancellation_type type) {
-                net::dispatch(executor, [cancel, type] { cancel->emit(type); });
-            });
-        try {
-            co_await net::co_spawn(executor, body(held),
-                                   net::bind_cancellation_slot(cancel->slot(), net::use_awaitable));
-        } catch (...) {
-            failure = std::current_exception();
-        }
-        if (outer.slot().is_connected()) outer.slot().clear();
+    try {
+        co_await net::co_spawn(context->strand, detail::run_while_held(body, held, context),
+                               net::bind_cancellation_slot(context->signal.slot(), net::use_awaitable));
+    } catch (...) {
+        failure = std::current_exception();
     }
     if (!held && held.lost().stop_requested()) throw lease_lost("the lease ended before the work it protected");
     if (failure) std::rethrow_exception(failure);

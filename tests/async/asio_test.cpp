@@ -1,5 +1,6 @@
 // Locks with Asio: completion tokens, and what cancellation reaches.
 #include <tranca/asio.hpp>
+#include <tranca/testing.hpp>
 
 #include <asio/experimental/awaitable_operators.hpp>
 
@@ -9,6 +10,20 @@ namespace {
 using namespace asio::experimental::awaitable_operators;
 using asio::awaitable;
 using asio::use_awaitable;
+
+[[maybe_unused]] const auto plain_callback = [](const std::exception_ptr&, const async::guard&) {};
+static_assert(!has_executor<decltype(plain_callback)>);
+static_assert(!has_executor<decltype(asio::bind_cancellation_slot(asio::cancellation_slot{}, plain_callback))>);
+static_assert(has_executor<decltype(asio::bind_executor(asio::system_executor{}, plain_callback))>);
+
+bool is_aborted(const std::exception_ptr& failure) {
+    try {
+        if (failure) std::rethrow_exception(failure);
+    } catch (const std::system_error& thrown) {
+        return thrown.code() == asio::error::operation_aborted;
+    }
+    return false;
+}
 
 class Asio : public redis_fixture {
 protected:
@@ -26,8 +41,23 @@ protected:
         co_await timer.async_wait(use_awaitable);
     }
 
+    /// Waits for a minute under the lock.
+    static awaitable<void> hold(acquirable primitive, std::atomic<int>& bodies_started) {
+        const auto body = [&](async::guard&) {
+            ++bodies_started;
+            return pause(60s);
+        };
+        co_await with(primitive, 60s, body);
+    }
+
+    void run_on_threads() {
+        std::vector<std::jthread> threads(4);
+        for (auto& thread : threads)
+            thread = std::jthread{[&] { loop.run_for(30s); }};
+    }
+
     const client redis{server.url()};
-    asio::io_context loop{1};
+    asio::io_context loop;
     const mutex lock{redis, "thing"};
 };
 
@@ -37,11 +67,14 @@ TEST_F(Asio, TakesAnyCompletionToken) {
         EXPECT_TRUE(held);
     }());
     std::optional<std::uint64_t> fence;
-    async_acquire(lock, 5s, [&](const std::exception_ptr& failure, const async::guard& held) {
+    const auto on_completion = [&](const std::exception_ptr& failure, const async::guard& held) {
+        EXPECT_TRUE(loop.get_executor().running_in_this_thread());
         EXPECT_FALSE(failure);
         fence = held.fence();
-    });
-    EXPECT_TRUE(eventually(5s, [&] { return fence.has_value(); }));  // without an executor: the system's
+    };
+    async_acquire(lock, 5s, asio::bind_executor(loop, on_completion));
+    loop.run();
+    EXPECT_TRUE(fence);
     EXPECT_TRUE(async_acquire(lock, 5s, asio::use_future).get());
 }
 
@@ -151,11 +184,7 @@ TEST_F(Asio, ALossEndsEveryBodyOnSeveralThreads) {
     };
     for (int i = 0; i < count; ++i)
         asio::co_spawn(asio::make_strand(loop), work(i), asio::detached);
-    {
-        std::vector<std::jthread> threads(3);
-        for (auto& each : threads)
-            each = std::jthread{[&] { loop.run_for(30s); }};
-    }
+    run_on_threads();
     EXPECT_EQ(lost, count * 20);
 }
 
@@ -171,6 +200,140 @@ TEST_F(Asio, ALoopMayBeDestroyedWhileACompletionArrives) {
         std::this_thread::sleep_for(std::chrono::microseconds{random() % 150});
     }
     EXPECT_TRUE(lock.try_acquire_for(10s));
+}
+
+TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
+    constexpr int count = 100;
+    const auto events = std::make_shared<counters>();
+    const client counted{server.url(), {.sink = events}};
+    std::atomic<int> started = 0, failed = 0;
+    for (int i = 0; i < count; ++i) {
+        const mutex brief{counted, std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
+        // On a busy machine the acquire itself may time out.
+        asio::co_spawn(loop, hold(brief, started),
+                       [&](const std::exception_ptr& failure) { failed += failure ? 1 : 0; });
+    }
+    for (int i = 0; i < count; ++i)
+        loop.run_one();  // starts each acquire; the completions queue behind them
+    ASSERT_TRUE(eventually(patience, [&] {
+        using kind = event::kind;
+        const auto ended = events->count(kind::acquired) + events->count(kind::failed) + events->count(kind::in_doubt);
+        return ended == count && raw.keys("lock:[0-9]*").empty();
+    }));
+    run_on_threads();
+    EXPECT_EQ(started, 0);
+    EXPECT_EQ(failed, count);
+}
+
+TEST_F(Asio, CancelledWaitFailsWithOperationAborted) {
+    raw.must({"SET", "lock:thing", "theirs"});
+    asio::cancellation_signal signal;
+    std::atomic<int> started = 0;
+    std::exception_ptr failure;
+    const auto on_completion = [&](std::exception_ptr thrown) { failure = std::move(thrown); };
+    asio::co_spawn(loop, hold(lock, started), asio::bind_cancellation_slot(signal.slot(), on_completion));
+    loop.poll();
+    signal.emit(asio::cancellation_type::terminal);
+    loop.run();
+    EXPECT_TRUE(is_aborted(failure));
+}
+
+TEST_F(Asio, CancellationAfterTheGrantReleasesTheLock) {
+    asio::cancellation_signal signal;
+    std::exception_ptr failure;
+    const auto on_completion = [&](std::exception_ptr thrown, const async::guard& held) {
+        failure = std::move(thrown);
+        EXPECT_TRUE(held.busy());
+    };
+    async_acquire(lock, 5s, asio::bind_cancellation_slot(signal.slot(), asio::bind_executor(loop, on_completion)));
+    ASSERT_TRUE(eventually(patience, [&] { return raw.exists("lock:thing") == 1; }));
+    signal.emit(asio::cancellation_type::total);
+    loop.run();
+    EXPECT_TRUE(is_aborted(failure));
+    EXPECT_FALSE(lock.try_acquire().busy());
+}
+
+TEST_F(Asio, BodyGetsEveryTypeOfCancellationThatTheCallerAllows) {
+    asio::cancellation_signal signal;
+    std::atomic<int> started = 0;
+    std::exception_ptr failure;
+    const auto allow_total = [&]() -> awaitable<void> {
+        co_await asio::this_coro::reset_cancellation_state(asio::enable_total_cancellation{});
+        co_await hold(lock, started);
+    };
+    const auto on_completion = [&](std::exception_ptr thrown) { failure = std::move(thrown); };
+    asio::co_spawn(loop, allow_total(), asio::bind_cancellation_slot(signal.slot(), on_completion));
+    ASSERT_TRUE(eventually(patience, [&] { return loop.poll(), started == 1; }));
+    signal.emit(asio::cancellation_type::total);
+    loop.run_for(patience);
+    EXPECT_TRUE(is_aborted(failure));
+}
+
+TEST_F(Asio, NoCancellationIsLostOnSeveralThreads) {
+    constexpr int count = 200;
+    std::vector<asio::cancellation_signal> signals(count);
+    std::atomic<int> started = 0, aborted = 0;
+    const auto cancel_soon = [](asio::cancellation_signal& signal, int delay) -> awaitable<void> {
+        co_await pause(std::chrono::milliseconds{delay});
+        signal.emit(asio::cancellation_type::terminal);
+    };
+    const auto on_completion = [&](const std::exception_ptr& failure) { aborted += is_aborted(failure) ? 1 : 0; };
+    for (int i = 0; auto& signal : signals) {
+        const auto strand = asio::make_strand(loop);
+        asio::co_spawn(strand, hold(mutex{redis, std::to_string(++i)}, started),
+                       asio::bind_cancellation_slot(signal.slot(), on_completion));
+        asio::co_spawn(strand, cancel_soon(signal, i / 2), asio::detached);
+    }
+    run_on_threads();
+    EXPECT_EQ(aborted, count);
+    EXPECT_TRUE(eventually(patience, [&] { return raw.keys("lock:[0-9]*").empty(); }));
+}
+
+// The sanitizers find what goes wrong here.
+TEST_F(Asio, LoopClientAndSignalMayEndInAnyOrder) {
+    enum class phase { waiting, granted, in_body };
+    enum step { cancel, run_loop, destroy_client, destroy_loop, destroy_signal };
+    int round = 0;
+    for (const auto reached : {phase::waiting, phase::granted, phase::in_body}) {
+        std::array steps{cancel, run_loop, destroy_client, destroy_loop, destroy_signal};
+        do {
+            const auto name = std::to_string(++round);
+            if (reached == phase::waiting) raw.must({"SET", "lock:" + name, "theirs"});
+            std::atomic<int> started = 0;
+            auto own_client = std::make_unique<client>(server.url());
+            auto own_loop = std::make_unique<asio::io_context>();
+            auto signal = std::make_unique<asio::cancellation_signal>();
+            asio::co_spawn(*own_loop, hold(mutex{*own_client, name}, started),
+                           asio::bind_cancellation_slot(signal->slot(), asio::detached));
+            own_loop->run_one();
+            ASSERT_TRUE(eventually(patience, [&] {
+                if (reached == phase::in_body) own_loop->poll();
+                return reached == phase::in_body ? started == 1 : raw.exists("lock:" + name) == 1;
+            }));
+            for (const auto next : steps) {
+                if (next == cancel && signal) signal->emit(asio::cancellation_type::terminal);
+                if (next == run_loop && signal && own_loop) own_loop->poll();
+                if (next == destroy_client) own_client.reset();
+                if (next == destroy_loop) own_loop.reset();
+                if (next == destroy_signal) signal.reset();
+            }
+            if (reached == phase::waiting) continue;
+            ASSERT_TRUE(eventually(patience, [&] { return raw.exists("lock:" + name) == 0; })) << "round " << round;
+        } while (std::ranges::next_permutation(steps).found);
+    }
+}
+
+TEST_F(Asio, LoopMayBeDestroyedWhileALossIsReported) {
+    for (int i = 0; i < 200; ++i) {
+        const fake_lock fake;
+        std::atomic<int> started = 0;
+        auto own_loop = std::make_unique<asio::io_context>();
+        asio::co_spawn(*own_loop, hold(fake, started), asio::detached);
+        ASSERT_TRUE(eventually(patience, [&] { return own_loop->poll(), started == 1; }));
+        const std::jthread reporter{[&] { fake.expire(); }};
+        std::this_thread::sleep_for(std::chrono::microseconds{i % 50});
+        own_loop.reset();
+    }
 }
 
 }  // namespace
