@@ -336,5 +336,27 @@ TEST_F(Asio, LoopMayBeDestroyedWhileALossIsReported) {
     }
 }
 
+TEST_F(Asio, TryAfterOwnReleaseSucceeds) {
+    const std::vector<acquirable> primitives{lock,
+                                             mutex{redis, "fair", {.fairness = fairness::on}},
+                                             semaphore{redis, "permit", 1},
+                                             shared_mutex{redis, "shared"},
+                                             multi_mutex{redis, {"first", "second"}},
+                                             ladder::px_lock{redis, "ladder"}};
+    for (const auto& primitive : primitives) {
+        int refused = 0;
+        const auto body = [](async::guard&) -> awaitable<void> { co_return; };
+        const auto try_repeatedly = [&]() -> awaitable<void> {
+            for (int i = 0; i < 100; ++i) {
+                const bool is_done = co_await with(primitive, 0ms, body);
+                refused += is_done ? 0 : 1;
+                if (i % 2 == 0) refused += primitive.try_acquire().busy() ? 1 : 0;  // over another connection
+            }
+        };
+        run(try_repeatedly());
+        EXPECT_EQ(refused, 0) << primitive.main_key().printable();
+    }
+}
+
 }  // namespace
 }  // namespace tranca::testing

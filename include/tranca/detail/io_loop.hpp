@@ -119,6 +119,9 @@ public:
     /// Notifies the listeners of its loss on another thread.
     void post_loss(std::shared_ptr<lease> lost) noexcept;
 
+    /// Count the releases in the background, so that a refused acquire can wait for the earlier ones.
+    std::atomic<std::uint64_t> releases_begun{0}, releases_ended{0};
+
 private:
     friend class io_caller;
     using time_point = clock::time_point;

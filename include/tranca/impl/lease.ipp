@@ -226,7 +226,11 @@ void lease::release_in_background(std::function<void(release_result)> done) noex
     };
     if (!must_send) return finish({.value = 1});
     try {
-        run_in_background(*context_, release_command(), expired_by_, finish);
+        ++io_.releases_begun;
+        const std::shared_ptr<void> pending{nullptr,
+                                            [self = shared_from_this()](void*) { ++self->io_.releases_ended; }};
+        run_in_background(*context_, release_command(), expired_by_,
+                          [finish, pending](const lock_result& result) { finish(result); });
     } catch (const error& failure) {
         finish({.failure = failure});
     } catch (const std::exception&) {

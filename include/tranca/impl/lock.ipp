@@ -1,5 +1,7 @@
 #include <tranca/detail/lock.hpp>
 
+#include <tranca/detail/io_loop.hpp>
+
 namespace tranca::detail {
 
 lock::lock(lock_context context, std::string options_key) {
@@ -71,6 +73,20 @@ static acquired_lease acquire_lease(caller& requester, const lock& primitive, cl
     return try_then_queue(requester, primitive, deadline);
 }
 
+// An attempt can overtake a release that this client sends in the background. So after a refusal, wait for the
+// releases that were pending at the start, and try once more.
+static acquired_lease acquire_behind_releases(caller& requester, const lock& primitive, clock::time_point deadline) {
+    const auto& io = primitive.context().pool().io();
+    const std::uint64_t earlier_releases = io.releases_begun;
+    const auto limit = primitive.context().command_deadline();
+    auto held = co_await acquire_lease(requester, primitive, deadline);
+    if (held || clock::now() >= limit) co_return held;
+    while (io.releases_ended < earlier_releases && clock::now() < limit && !requester.is_stopped())
+        co_await requester.wait_until(deadline_after(milliseconds{1}));
+    if (requester.is_stopped()) co_return nullptr;
+    co_return co_await acquire_lease(requester, primitive, clock::time_point::min());
+}
+
 // Reports the events of one acquire. Without a sink it does not even read the clock.
 struct acquire_reporter {
     void operator()(event::kind what, std::string_view why = {}, clock::time_point since = {}) const noexcept {
@@ -87,7 +103,10 @@ task<guard> acquire(caller& requester, std::shared_ptr<const lock> primitive, cl
     report(event::kind::asked);
     try {
         std::shared_ptr<lease> held;
-        if (!requester.is_stopped()) held = co_await acquire_lease(requester, *primitive, deadline);
+        const auto& io = lock.pool().io();
+        const std::uint64_t releases_ended = io.releases_ended;
+        const auto attempt = releases_ended < io.releases_begun ? acquire_behind_releases : acquire_lease;
+        if (!requester.is_stopped()) held = co_await attempt(requester, *primitive, deadline);
         if (!held && !requester.is_cancelled()) require_open(lock);
         if (held && requester.is_thread()) held->set_thread();
         if (held) report(event::kind::acquired, {}, held->begun());
