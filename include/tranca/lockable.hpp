@@ -2,11 +2,11 @@
 
 #include <chrono>
 #include <concepts>
+#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <stop_token>
-#include <thread>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -26,9 +26,12 @@ class shared_mutex;
 ///
 /// Guarantees
 /// - After lock() the calling thread holds it. unlock() never throws; last_release() returns its result.
+/// - Any thread may unlock, as a resumed coroutine does. lost() and require() know only the thread that locked.
 ///
 /// Not guaranteed
 /// - That std::unique_lock::owns_lock() notices a loss: it stays true. Ask lost() or require().
+/// - Which of several holders an unlock() ends, once holders move between threads. It prefers a lease of the calling
+///   thread, then one that has ended, then the latest. A coroutine should keep a tranca::guard instead.
 /// - Recursion: a second lock() by the same thread waits for itself. So does std::scoped_lock over two lockables of one name. A mutex
 ///   without fairness reports that as event::kind::waits_for_itself.
 /// - Speed with std::scoped_lock over several of them, which tries and backs off: a multi_mutex takes them in one step. With
@@ -62,7 +65,7 @@ public:
         return try_until(exclusive_, deadline, mode::exclusive);
     }
 
-    /// Releases what this thread has locked. Up to one round trip.
+    /// Releases what this thread has locked, or else what another thread has locked. Up to one round trip.
     void unlock() noexcept { release(mode::exclusive); }
 
     /// The same for readers. Only for a shared_mutex.
@@ -98,7 +101,7 @@ public:
 private:
     enum class mode { exclusive, shared };
     struct holder {
-        std::thread::id thread;
+        std::uint64_t thread;  // never reused, unlike a std::thread::id
         mode how;
         guard held;
     };

@@ -1,4 +1,6 @@
 // tranca::lockable with std::scoped_lock and std::unique_lock.
+#include <tranca/testing.hpp>
+
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -118,6 +120,19 @@ TEST_P(Lockable, RequireThrowsUnlessLocked) {
     EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
+TEST_P(Lockable, IsReleasedByAnUnlockOnAnotherThread) {
+    lock.lock();
+    std::thread{[&] { lock.unlock(); }}.join();
+    EXPECT_EQ(holders(), 0);
+    EXPECT_EQ(lock.last_release(), release_result::released);
+}
+
+// A new thread usually gets the std::thread::id of the one that has just ended.
+TEST_P(Lockable, DoesNotMistakeANewThreadForTheHolder) {
+    std::thread{[&] { lock.lock(); }}.join();
+    std::thread{[&] { EXPECT_THROW(lock.require(), lease_lost); }}.join();
+}
+
 TEST_P(Lockable, DestructorReleasesIfStillLocked) {
     {
         lockable left{make({.name = "other"})};
@@ -173,6 +188,16 @@ TEST_P(LockableInTime, RequireThrowsAfterTheLeaseExpires) {
     EXPECT_TRUE(eventually(2s, [&] { return lost.stop_requested(); }));
     EXPECT_THROW(lock.require(), lease_lost);
     EXPECT_TRUE(held.owns_lock());  // the standard's guard cannot know
+}
+
+TEST(LockableWithTwoHolders, UnlockOfAnExpiredHolderLeavesTheNextHolderAlone) {
+    const fake_lock fake;
+    lockable lock{fake};
+    lock.lock();
+    fake.expire();
+    lock.lock();  // another coroutine on this thread
+    lock.unlock();
+    EXPECT_NO_THROW(lock.require());
 }
 
 using LockablesOfOneName = redis_fixture;

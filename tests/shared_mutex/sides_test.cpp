@@ -200,8 +200,7 @@ TEST_F(SharedLockable, IsKeptOutByAWriter) {
         EXPECT_FALSE(both.try_lock_shared());
         EXPECT_FALSE(both.try_lock_shared_for(20ms));
         EXPECT_FALSE(both.try_lock_shared_until(std::chrono::system_clock::now() + 20ms));
-        both.unlock();  // of a thread that has not locked: nothing
-        both.unlock_shared();
+        both.unlock_shared();  // no reader has locked: nothing
     });
     EXPECT_EQ(holders().size(), 1u);
 }

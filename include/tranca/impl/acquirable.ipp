@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 #include <new>
+#include <tuple>
 
 #include <tranca/detail/lock.hpp>
 #include <tranca/lockable.hpp>
@@ -119,6 +120,12 @@ lockable::lockable(const shared_mutex& primitive) : exclusive_(primitive), share
 
 namespace {
 
+std::uint64_t this_thread_number() noexcept {
+    static std::atomic<std::uint64_t> last_number{0};
+    thread_local const std::uint64_t number = ++last_number;
+    return number;
+}
+
 // std::lock() takes one lock, tries the others, and releases the first if one is taken. Threads that do so in several orders can refuse
 // one another for ever. So a thread that was refused several times pauses after such a release, when it holds nothing.
 struct refusals {
@@ -146,17 +153,20 @@ bool lockable::try_lock() {
 bool lockable::keep(guard held, mode how) {
     if (held.busy()) return false;
     const std::lock_guard lock{mutex_};
-    holders_.insert(holders_.begin(), {std::this_thread::get_id(), how, std::move(held)});
+    holders_.insert(holders_.begin(), {this_thread_number(), how, std::move(held)});
     return true;
 }
 
 void lockable::release(mode how) noexcept {
     std::unique_lock lock{mutex_};
-    const auto is_mine = [&](const holder& one) { return one.thread == std::this_thread::get_id() && one.how == how; };
-    const auto found = std::ranges::find_if(holders_, is_mine);
-    if (found == holders_.end()) return;
-    const guard held = std::move(found->held);
-    holders_.erase(found);
+    // An ended lease goes before a live one: the holder of the live one may still rely on it.
+    const auto rank = [&](const holder& entry) {
+        return std::tuple{entry.how != how, entry.thread != this_thread_number(), static_cast<bool>(entry.held)};
+    };
+    const auto chosen = std::ranges::min_element(holders_, {}, rank);
+    if (chosen == holders_.end() || chosen->how != how) return;
+    const guard held = std::move(chosen->held);
+    holders_.erase(chosen);
     lock.unlock();
     const auto result = held.lease()->release_if_held();
     lock.lock();
@@ -167,7 +177,7 @@ void lockable::release(mode how) noexcept {
 
 std::stop_token lockable::lost() const noexcept {
     std::unique_lock lock{mutex_};
-    const auto found = std::ranges::find(holders_, std::this_thread::get_id(), &holder::thread);
+    const auto found = std::ranges::find(holders_, this_thread_number(), &holder::thread);
     const auto held = found == holders_.end() ? nullptr : found->held.lease();
     lock.unlock();  // lost() may run listeners that use this object
     return held ? held->lost() : std::stop_token{};
@@ -175,7 +185,7 @@ std::stop_token lockable::lost() const noexcept {
 
 void lockable::require() const {
     const std::lock_guard lock{mutex_};
-    const auto found = std::ranges::find(holders_, std::this_thread::get_id(), &holder::thread);
+    const auto found = std::ranges::find(holders_, this_thread_number(), &holder::thread);
     if (found == holders_.end() || !found->held) throw lease_lost("a lock that was required is not held");
 }
 
