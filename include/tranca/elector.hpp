@@ -35,8 +35,11 @@ struct term {
 /// - Two leaders never have the same term number. Pass it along with every request, and let the receiver refuse smaller ones.
 ///
 /// Not guaranteed
-/// - That there is only one leader while a process is paused for longer than its lease, or across a failover.
-/// - After a failover, or if the server's clock was set back: that terms grow, and that leader() knows the leader before its next term.
+/// - That there is only one leader while a process is paused for longer than its lease.
+/// - The same across a failover, or a restart of Redis without persistence. The old leader finds out at its next
+///   renewal, and the next one may have begun by then.
+/// - After either of those, or if the server's clock was set back: that terms grow, and that leader() knows the leader
+///   before its next term.
 ///
 /// Thread-safe. The leader holds the tranca::mutex of the same name. A second key has its address: it expires 15 minutes after a
 /// resignation, and stays if the last leader crashed.
@@ -55,8 +58,9 @@ public:
     /// Who leads now; empty: nobody. Right after a re-election of the same address this may still be the old term. One round trip.
     [[nodiscard]] std::optional<term> leader() const;
 
-    /// Calls `changed` with the leader, now and after each change, until a stop request. Does not poll. A crash is
-    /// reported when the next leader begins. Goes on while Redis is away. Throws as run().
+    /// Calls `changed` with the leader, now and whenever leader() returns something else. Asks twice a second, so it
+    /// can miss a shorter term. Reports a crash once the ttl is over. While Redis is away, it reports nothing and goes
+    /// on. Returns after a stop request, within command_timeout, or when the client is destroyed. Throws as run().
     void watch(const std::stop_token& stop, const std::function<void(const std::optional<term>& now)>& changed) const;
 
 private:

@@ -91,33 +91,53 @@ TEST_F(Elector, CampaignsAgainAfterALoss) {
     EXPECT_TRUE(eventually(10s, [&] { return second.leader().has_value(); }));
 }
 
-TEST_F(Elector, IsWatchedWithoutPolling) {
-    std::mutex guarding;
-    std::vector<std::string> seen;
-    const auto count = [&] {
-        const std::lock_guard lock{guarding};
-        return seen.size();
-    };
-    std::jthread watcher{[&](const std::stop_token& stop) {
-        second.watch(stop, [&](const std::optional<term>& now) {
-            const std::lock_guard lock{guarding};
-            seen.push_back(now ? now->address : "nobody");
+/// Records what watch() reports.
+class leader_watcher {
+public:
+    explicit leader_watcher(const elector& watched)
+        : thread_([this, watched](const std::stop_token& stop) {
+              watched.watch(stop, [this](const std::optional<term>& leader) {
+                  const std::lock_guard lock{mutex_};
+                  reports_.push_back(leader ? leader->address : "nobody");
+              });
+          }) {}
+
+    [[nodiscard]] bool reports(const std::vector<std::string>& expected) {
+        return eventually(patience, [&] {
+            const std::lock_guard lock{mutex_};
+            return reports_ == expected;
         });
-    }};
-    ASSERT_TRUE(eventually(5s, [&] { return count() == 1 && raw.info("blocked_clients") == "1"; }));
-    const auto before = raw.info("total_commands_processed");
-    for (std::size_t i = 0; i < 3; ++i) {
-        first.run({}, [&](const term&, const std::stop_token&) {
-            EXPECT_TRUE(eventually(5s, [&] { return count() == 2 * i + 2; }));
-        });
-        EXPECT_TRUE(eventually(5s, [&] { return count() == 2 * i + 3; }));
     }
-    EXPECT_LT(std::stoi(raw.info("total_commands_processed")) - std::stoi(before), 150);
-    const stopwatch since_stop;
-    watcher = {};
-    EXPECT_LT(since_stop.elapsed(), 1s);
-    const std::vector<std::string> expected{"nobody", "one:1", "nobody", "one:1", "nobody", "one:1", "nobody"};
-    EXPECT_EQ(seen, expected);
+
+private:
+    std::mutex mutex_;
+    std::vector<std::string> reports_;
+    std::jthread thread_;
+};
+
+TEST_F(Elector, WatchReportsEachChangeOnce) {
+    leader_watcher watcher{second};
+    ASSERT_TRUE(watcher.reports({"nobody"}));
+    first.run({}, [&](const term&, const std::stop_token&) { EXPECT_TRUE(watcher.reports({"nobody", "one:1"})); });
+    EXPECT_TRUE(watcher.reports({"nobody", "one:1", "nobody"}));
+    EXPECT_EQ(raw.info("blocked_clients"), "0");
+}
+
+TEST_F(Elector, WatchReportsALeaderThatEndedWithoutResigning) {
+    std::stop_source stop;
+    first.run(stop.get_token(), [&](const term&, const std::stop_token&) {
+        leader_watcher watcher{second};
+        EXPECT_TRUE(watcher.reports({"one:1"}));
+        raw.del("lock:cleanup");  // as if it had expired
+        EXPECT_TRUE(watcher.reports({"one:1", "nobody"}));
+        stop.request_stop();
+    });
+}
+
+TEST_F(Elector, WatchReturnsWhenTheClientIsDestroyed) {
+    auto own = std::make_unique<client>(server.url());
+    const elector watched{*own, "cleanup", "watcher"};
+    watched.watch({}, [&](const std::optional<term>&) { own.reset(); });
 }
 
 }  // namespace

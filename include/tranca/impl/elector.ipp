@@ -9,7 +9,7 @@ namespace {
 using namespace detail;
 
 constexpr milliseconds election_retry_delay{500};
-constexpr milliseconds longest_block{10'000};  // of a watcher's XREAD
+constexpr milliseconds watch_interval{500};
 constexpr milliseconds life_after_resignation{900'000};
 
 // Where the leader of an elector is. A mutex decides who leads; see mutex_protocol.hpp.
@@ -39,7 +39,7 @@ public:
         try {
             if (held_) send("-1", life_after_resignation, clock::time_point::max());
         } catch (const std::exception&) {
-            // leader() finds out that the lock is free; watchers see only the next leader.
+            // leader() finds out that the lock is free.
         }
     }
 
@@ -59,21 +59,6 @@ private:
 void pause_or_rethrow(const error& failure, connection_pool& pool, const std::stop_token& stop) {
     if (is_final(failure.reason()) || !pool.was_reached()) throw failure;
     interrupt{stop, pool.closing()}.wait_until(deadline_after(election_retry_delay));
-}
-
-// The id of the first announcement after `last`. Empty: none came in time, or stopped. One command that blocks on the server.
-std::string next_announcement(connection_pool& pool, std::string_view key, const std::string& last,
-                              const interrupt& stopped) {
-    return pool.with_connection(resend::safe, key, [&](connection& redis) {
-        const request read{"XREAD", "BLOCK", longest_block, "STREAMS", key, last};
-        redis.send(read);
-        const auto until = deadline_after(longest_block + pool.where().command_timeout);
-        auto received = redis.try_receive(until, &stopped);
-        if (stopped.raised()) return std::string{};
-        const auto found = received ? std::move(*received) : redis.receive(until);  // throws the time-out
-        throw_if_error(found, read, redis.where());
-        return found.is_nil() ? std::string{} : std::string{found[0][1][0][0].text()};
-    });
 }
 
 }  // namespace
@@ -134,20 +119,19 @@ void elector::watch(const std::stop_token& stop,
     const interrupt stopped{stop, pool.closing()};
     std::optional<term> reported;
     bool is_first = true;
-    for (std::string last; !stopped.raised();) {
+    // Polls, since a crash, an expiry or a lost key changes the leader without an announcement.
+    while (!stopped.raised()) {
         std::optional<term> now;
         try {
-            const auto next = last.empty() ? "0" : next_announcement(pool, announcements_, last, stopped);
-            if (next.empty()) continue;
             now = leader();
-            last = next;
         } catch (const error& failure) {
-            pause_or_rethrow(failure, pool, stop);
+            if (!stopped.raised()) pause_or_rethrow(failure, pool, stop);
             continue;
         }
         if (is_first || now != reported) changed(now);
         is_first = false;
         reported = std::move(now);
+        stopped.wait_until(deadline_after(watch_interval));
     }
 }
 
