@@ -130,6 +130,7 @@ struct client_options {
 /// - Any number of threads may use it, but not while it is moved. Each thread gets a connection of its own, opened when
 ///   needed.
 /// - Destroying it ends all waits with errc::stopped. Guards that are still held can be released afterwards.
+///   For that reason, a lock that is made from a temporary client does not compile.
 /// - A child made by fork() uses new connections, and leaves those of its parent alone.
 /// - With Sentinel and in a Cluster, waits, renewals and releases follow a failover.
 ///

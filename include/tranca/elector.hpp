@@ -47,6 +47,8 @@ class elector {
 public:
     /// `address`: at most 200 bytes; empty: "host:process id". Throws errc::invalid_argument for a bad name or option. No I/O.
     elector(const client& redis, std::string_view name, const std::string& address, const lease_options& lease = {});
+    // Give the client a name.
+    elector(const client&&, std::string_view, const std::string&, const lease_options& = {}) = delete;
 
     /// Waits until it is the leader, and calls `lead`, which must return soon after `over` is requested: on a stop request, and when the
     /// lease is lost. If the lease was lost, run() waits and calls `lead` again. Otherwise it resigns and returns. It also returns when

@@ -31,9 +31,13 @@ class multi_mutex : public acquirable {
 public:
     /// From 1 to 100 names; one given twice counts once. Throws errc::invalid_argument for a bad name or option. No I/O.
     multi_mutex(const client& redis, std::initializer_list<std::string_view> names, const multi_options& options = {});
+    // Give the client a name.
+    multi_mutex(const client&&, std::initializer_list<std::string_view>, const multi_options& = {}) = delete;
 
     /// The same for names that are known only at run time.
     multi_mutex(const client& redis, std::span<const std::string> names, const multi_options& options = {});
+    // Give the client a name.
+    multi_mutex(const client&&, std::span<const std::string>, const multi_options& = {}) = delete;
 };
 
 }  // namespace tranca

@@ -34,6 +34,7 @@ class mutex : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
     mutex(const client& redis, std::string_view name, const mutex_options& options = {});
+    mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;  // give the client a name
 
     /// Several names need a tranca::multi_mutex.
     mutex(const client& redis, std::initializer_list<std::string_view> names,

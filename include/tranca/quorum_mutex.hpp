@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <span>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include <tranca/acquirable.hpp>
@@ -11,6 +12,12 @@
 #include <tranca/options.hpp>
 
 namespace tranca {
+
+namespace detail {
+template <class Container>
+concept owns_clients =
+    std::is_convertible_v<const Container&, std::span<const client>> && !std::is_trivially_destructible_v<Container>;
+}  // namespace detail
 
 /// A lock over several independent Redis masters, of which a minority may be down: Redlock, with a fencing number.
 ///
@@ -52,6 +59,10 @@ public:
     /// The same for a container of clients.
     quorum_mutex(std::span<const client> masters, std::string_view name, const quorum_options& options = {})
         : quorum_mutex(clients{masters.begin(), masters.end()}, name, options) {}
+
+    /// Give the container a name: a temporary one destroys its clients.
+    template <detail::owns_clients Container>
+    quorum_mutex(const Container&&, std::string_view, const quorum_options& = {}) = delete;
 };
 
 }  // namespace tranca

@@ -34,6 +34,8 @@ class semaphore : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option, or unless 0 < limit <= 2^31. No I/O.
     semaphore(const client& redis, std::string_view name, std::int64_t limit, const semaphore_options& options = {});
+    // Give the client a name.
+    semaphore(const client&&, std::string_view, std::int64_t, const semaphore_options& = {}) = delete;
 
     /// The same semaphore, of which each acquisition takes `count` permits, at most 1,000. Throws errc::invalid_argument. No I/O.
     [[nodiscard]] semaphore weighted(std::int64_t count) const;

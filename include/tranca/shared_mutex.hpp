@@ -52,6 +52,7 @@ class shared_mutex : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
     shared_mutex(const client& redis, std::string_view name, const shared_options& options = {});
+    shared_mutex(const client&&, std::string_view, const shared_options& = {}) = delete;  // give the client a name
 
     /// The same lock for readers. No I/O.
     [[nodiscard]] shared_side shared() const;

@@ -7,4 +7,13 @@ void work(const tranca::client& redis, const tranca::mutex& lock) {
     if (lock.try_acquire()) return;
     const std::lock_guard held{lock};
     const tranca::mutex other{redis, "other", {.lease = {.ttl = 10}}};
+    const tranca::mutex orphan{tranca::client{"redis://localhost"}, "orphan"};
 }
+
+#if __has_include(<asio.hpp>)
+#include <tranca/asio.hpp>
+
+void wait(const tranca::mutex& lock) {
+    tranca::async_acquire(lock, std::chrono::seconds{5}, [](std::exception_ptr, tranca::async::guard) {});
+}
+#endif

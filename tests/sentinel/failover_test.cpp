@@ -49,7 +49,8 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     EXPECT_TRUE(eventually(10s, [&] { return set.master().raw().info("blocked_clients") == "1"; }));
     set.wait_in_sync();
     lose_the_master();
-    EXPECT_TRUE(mutex(client{url}, "late").try_acquire_for(120s));  // a client that starts during the failover
+    const client late{url};  // starts during the failover
+    EXPECT_TRUE(mutex(late, "late").try_acquire_for(120s));
     wait_for_the_next();
     const auto end = forgotten.safe_until();
     EXPECT_TRUE(eventually(30s, [&] {

@@ -25,7 +25,8 @@ protected:
 TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
     redis_server another;
     client redis = checking_every(50ms);
-    const auto foreign = mutex{client{pair.master().url()}, "thing", {.lease = {.ttl = 60s}}}.acquire();
+    const client of_master{pair.master().url()};
+    const auto foreign = mutex{of_master, "thing", {.lease = {.ttl = 60s}}}.acquire();
     guard got;
     std::jthread waiter{[&] { got = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
     EXPECT_TRUE(eventually(10s, [&] { return pair.master().raw().info("blocked_clients") == "1"; }));
@@ -121,7 +122,8 @@ TEST_F(SentinelSwitch, RightsAreCheckedAgainAtTheNewMaster) {
     name_master(pair.master());
     EXPECT_TRUE(eventually(10s, [&] { return !thrown_by([&] { return lock.try_acquire(); }); }));
     // In the middle of a wait.
-    const auto foreign = mutex{client{pair.master().url()}, "thing", {.lease = {.ttl = 60s}}}.acquire();
+    const client of_master{pair.master().url()};
+    const auto foreign = mutex{of_master, "thing", {.lease = {.ttl = 60s}}}.acquire();
     const std::jthread switching{[&] {
         EXPECT_TRUE(eventually(10s, [&] { return pair.master().raw().info("blocked_clients") == "1"; }));
         name_master(next);

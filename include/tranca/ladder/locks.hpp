@@ -54,6 +54,7 @@ class naive_lock : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
     naive_lock(const client& redis, std::string_view name, const naive_lock_options& options = {});
+    naive_lock(const client&&, std::string_view, const naive_lock_options& = {}) = delete;  // give the client a name
 };
 
 /// Second rung: SETNX, then a ttl by a second command.
@@ -69,6 +70,7 @@ class timeout_lock : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
     timeout_lock(const client& redis, std::string_view name, const lock_options& options = {});
+    timeout_lock(const client&&, std::string_view, const lock_options& = {}) = delete;  // give the client a name
 };
 
 /// Third rung: SET NX PX, one command for the lock and its ttl.
@@ -83,6 +85,7 @@ class px_lock : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
     px_lock(const client& redis, std::string_view name, const lock_options& options = {});
+    px_lock(const client&&, std::string_view, const lock_options& = {}) = delete;  // give the client a name
 };
 
 }  // namespace tranca::ladder

@@ -29,6 +29,8 @@ class clock_semaphore : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name, limit or option. No I/O.
     clock_semaphore(const client& redis, std::string_view name, std::int64_t limit, semaphore_options options = {});
+    // Give the client a name.
+    clock_semaphore(const client&&, std::string_view, std::int64_t, semaphore_options = {}) = delete;
 };
 
 /// Fifth rung: a counter on the server orders the holders; clocks only expire them.
@@ -44,6 +46,8 @@ class fair_semaphore : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name, limit or option. No I/O.
     fair_semaphore(const client& redis, std::string_view name, std::int64_t limit, semaphore_options options = {});
+    // Give the client a name.
+    fair_semaphore(const client&&, std::string_view, std::int64_t, semaphore_options = {}) = delete;
 };
 
 /// How a guarded semaphore behaves.
@@ -69,6 +73,8 @@ public:
     /// Throws errc::invalid_argument for a bad name, limit or option. No I/O.
     guarded_semaphore(const client& redis, std::string_view name, std::int64_t limit,
                       const guarded_semaphore_options& options = {});
+    // Give the client a name.
+    guarded_semaphore(const client&&, std::string_view, std::int64_t, const guarded_semaphore_options& = {}) = delete;
 };
 
 }  // namespace tranca::ladder
