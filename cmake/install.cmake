@@ -14,7 +14,7 @@ install(
   FILE_SET HEADERS DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}"
   FILE_SET internals DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 # For programs that compile the library by tranca/src.hpp.
-install(DIRECTORY include/tranca/impl DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/tranca")
+install(DIRECTORY include/tranca/detail DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/tranca" FILES_MATCHING PATTERN "*.ipp")
 install(
   EXPORT tranca_targets
   NAMESPACE tranca::

@@ -1,8 +1,8 @@
-# The library: include/tranca/impl, compiled. The list of its files is that of include/tranca/src.hpp.
+# The library: the .ipp files of include/tranca/detail, compiled. The list of its files is that of include/tranca/src.hpp.
 
 set(include "${PROJECT_SOURCE_DIR}/include/tranca")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${include}/src.hpp")
-file(STRINGS "${include}/src.hpp" sources REGEX "^#include <tranca/impl/")
+file(STRINGS "${include}/src.hpp" sources REGEX "^#include <tranca/detail/")
 list(TRANSFORM sources REPLACE "^#include <tranca/(.*)>$" "${include}/\\1")
 set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 
@@ -10,7 +10,7 @@ set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 file(GLOB public CONFIGURE_DEPENDS "${include}/*.hpp" "${include}/ladder/*.hpp")
 set(others "${include}/src.hpp" "${include}/asio.hpp" "${include}/opentelemetry.hpp")  # the definitions; what needs another library
 list(REMOVE_ITEM public ${others})
-file(GLOB internals CONFIGURE_DEPENDS "${include}/detail/*.hpp")
+file(GLOB internals CONFIGURE_DEPENDS "${include}/detail/*/*.hpp")
 
 add_library(tranca)
 add_library(tranca::tranca ALIAS tranca)
@@ -40,12 +40,12 @@ endif()
 # Most of the time goes into the headers: compiled in two batches, the library takes a third of it. The macros of OpenSSL stay
 # in their own source.
 set_target_properties(tranca PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 24)
-set_source_files_properties("${include}/impl/tls.ipp" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties("${include}/detail/net/tls.ipp" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 tranca_warnings(tranca)
 if(PROJECT_IS_TOP_LEVEL)
   # OpenSSL's macros are full of C casts.
-  set_source_files_properties("${include}/impl/tls.ipp" PROPERTIES COMPILE_OPTIONS -Wno-old-style-cast)
+  set_source_files_properties("${include}/detail/net/tls.ipp" PROPERTIES COMPILE_OPTIONS -Wno-old-style-cast)
 endif()
 tranca_sanitize(tranca)
 

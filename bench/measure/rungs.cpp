@@ -4,7 +4,7 @@
 #include <utility>
 
 #include <tranca/command.hpp>
-#include <tranca/detail/text.hpp>
+#include <tranca/detail/protocol/text.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>
 #include <tranca/multi_mutex.hpp>

@@ -3,7 +3,7 @@
 #include <benchmark/benchmark.h>
 
 #include <tranca/command.hpp>
-#include <tranca/detail/token.hpp>
+#include <tranca/detail/protocol/token.hpp>
 #include <tranca/options.hpp>
 
 namespace {

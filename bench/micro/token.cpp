@@ -2,7 +2,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include <tranca/detail/token.hpp>
+#include <tranca/detail/protocol/token.hpp>
 
 namespace {
 

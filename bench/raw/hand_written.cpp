@@ -8,7 +8,7 @@
 #include <stdexcept>
 #include <thread>
 
-#include <tranca/detail/ladder_scripts.hpp>
+#include <tranca/detail/protocol/ladder_scripts.hpp>
 
 namespace tranca::bench {
 namespace {

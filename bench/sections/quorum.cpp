@@ -14,7 +14,7 @@
 #include <fmt/format.h>
 
 #include <tranca/client.hpp>
-#include <tranca/detail/token.hpp>
+#include <tranca/detail/protocol/token.hpp>
 #include <tranca/quorum_mutex.hpp>
 
 #include "measure/comparison.hpp"

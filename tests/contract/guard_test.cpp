@@ -1,11 +1,11 @@
 // A guard owns its lock: moves, assignment, abandon(), destruction and exceptions.
 #include <deque>
 
-#include <tranca/detail/ladder_scripts.hpp>
-#include <tranca/detail/mutex_protocol.hpp>
-#include <tranca/detail/script.hpp>
-#include <tranca/detail/semaphore_protocol.hpp>
-#include <tranca/detail/shared_protocol.hpp>
+#include <tranca/detail/protocol/ladder_scripts.hpp>
+#include <tranca/detail/protocol/mutex_protocol.hpp>
+#include <tranca/detail/protocol/script.hpp>
+#include <tranca/detail/protocol/semaphore_protocol.hpp>
+#include <tranca/detail/protocol/shared_protocol.hpp>
 
 #include "contract/contract.hpp"
 

@@ -1,7 +1,7 @@
 #include "contract/models.hpp"
 
-#include <tranca/detail/caller.hpp>
-#include <tranca/detail/lock.hpp>
+#include <tranca/detail/runtime/caller.hpp>
+#include <tranca/detail/runtime/lock.hpp>
 
 namespace tranca::testing {
 namespace {

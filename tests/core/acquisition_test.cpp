@@ -1,5 +1,5 @@
 // What an acquisition does after each reply and each failure, without a server, a thread or a clock.
-#include <tranca/detail/acquisition.hpp>
+#include <tranca/detail/protocol/acquisition.hpp>
 
 #include "support/resp.hpp"
 

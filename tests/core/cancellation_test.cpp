@@ -1,5 +1,5 @@
 // A wait is cancelled at each of its steps, in every order of lost and received replies: nothing is left without an owner.
-#include <tranca/detail/acquisition.hpp>
+#include <tranca/detail/protocol/acquisition.hpp>
 
 #include "support/resp.hpp"
 

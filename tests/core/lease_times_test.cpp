@@ -1,5 +1,5 @@
 // The arithmetic of a lease, over a grid of options.
-#include <tranca/detail/acquisition.hpp>
+#include <tranca/detail/protocol/acquisition.hpp>
 
 namespace tranca::testing {
 namespace {

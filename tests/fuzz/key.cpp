@@ -4,8 +4,8 @@
 #include <vector>
 
 #include <tranca/command.hpp>
-#include <tranca/detail/slot_map.hpp>
-#include <tranca/detail/text.hpp>
+#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/protocol/text.hpp>
 
 #include "fuzz.hpp"
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include <tranca/detail/acquisition.hpp>
-#include <tranca/detail/lock.hpp>
+#include <tranca/detail/protocol/acquisition.hpp>
+#include <tranca/detail/runtime/lock.hpp>
 #include <tranca/tranca.hpp>
 
 #include "fuzz.hpp"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <tranca/detail/connection.hpp>
+#include <tranca/detail/net/connection.hpp>
 
 #include "fuzz.hpp"
 

@@ -1,9 +1,9 @@
 #include "interleave/diagram.hpp"
 
-#include <tranca/detail/ladder_scripts.hpp>
-#include <tranca/detail/mutex_protocol.hpp>
-#include <tranca/detail/semaphore_protocol.hpp>
-#include <tranca/detail/shared_protocol.hpp>
+#include <tranca/detail/protocol/ladder_scripts.hpp>
+#include <tranca/detail/protocol/mutex_protocol.hpp>
+#include <tranca/detail/protocol/semaphore_protocol.hpp>
+#include <tranca/detail/protocol/shared_protocol.hpp>
 
 #include "support/resp.hpp"
 

@@ -18,7 +18,7 @@
 // - What is left at the end has no ttl, or is still held although nobody has crashed.
 #pragma once
 
-#include <tranca/detail/connection.hpp>
+#include <tranca/detail/net/connection.hpp>
 
 #include "interleave/scenario.hpp"
 #include "interleave/worker.hpp"

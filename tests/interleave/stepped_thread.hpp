@@ -6,7 +6,7 @@
 // Either the caller runs or the client, never both. Throws std::runtime_error if a client does not stop within 20 seconds.
 #pragma once
 
-#include <tranca/detail/connection.hpp>
+#include <tranca/detail/net/connection.hpp>
 
 namespace tranca::interleave {
 

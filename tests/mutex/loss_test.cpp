@@ -2,8 +2,8 @@
 #include "contract/contract.hpp"
 #include "mutex/mutex_fixture.hpp"
 
-#include <tranca/detail/io_loop.hpp>
-#include <tranca/detail/lease.hpp>
+#include <tranca/detail/runtime/io_loop.hpp>
+#include <tranca/detail/runtime/lease.hpp>
 
 namespace tranca::testing {
 namespace {

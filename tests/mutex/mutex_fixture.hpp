@@ -8,7 +8,7 @@
 //     EXPECT_TRUE(next.granted_within(1s));
 #pragma once
 
-#include <tranca/detail/mutex_protocol.hpp>
+#include <tranca/detail/protocol/mutex_protocol.hpp>
 
 #include "mutex/sleeping_thread.hpp"
 

@@ -1,5 +1,5 @@
 // The I/O thread of a client: each reply goes to the request that it belongs to.
-#include <tranca/detail/io_loop.hpp>
+#include <tranca/detail/runtime/io_loop.hpp>
 
 #include "quorum/quorum_fixture.hpp"
 

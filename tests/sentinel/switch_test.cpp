@@ -1,5 +1,5 @@
 // The client must notice a new master even if no connection fails. Each test has one sentinel and two servers.
-#include <tranca/detail/lock.hpp>
+#include <tranca/detail/runtime/lock.hpp>
 
 #include "sentinel/sentinel_fixture.hpp"
 

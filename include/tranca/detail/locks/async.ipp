@@ -1,0 +1,168 @@
+#include <tranca/async.hpp>
+
+#include <tranca/detail/runtime/io_loop.hpp>
+#include <tranca/detail/runtime/lock.hpp>
+
+namespace tranca::async {
+
+namespace {
+
+// Reports the result to the user. Made when the operation begins: there may be no memory left when it ends.
+class receiver {
+public:
+    receiver(executor where, completion done)
+        : where_(std::move(where)),
+          result_(std::make_shared<result>(result{std::move(done)})),
+          report_([to = result_] { to->done(to->failure, std::move(to->held)); }) {}
+
+    void complete(std::exception_ptr failure, tranca::guard held) noexcept {
+        result_->failure = std::move(failure);
+        result_->held = guard{std::move(held)};
+        try {
+            where_(std::move(report_));
+        } catch (const std::exception&) {
+            // The event loop is gone: the guard releases.
+        }
+    }
+
+private:
+    struct result {
+        completion done;
+        std::exception_ptr failure{};
+        guard held{};
+    };
+
+    executor where_;
+    std::shared_ptr<result> result_;
+    std::function<void()> report_;
+};
+
+// A coroutine that nobody awaits.
+struct detached {
+    struct promise_type {
+        [[nodiscard]] detached get_return_object() noexcept {
+            return {std::coroutine_handle<promise_type>::from_promise(*this)};
+        }
+        [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
+        [[nodiscard]] std::suspend_never final_suspend() const noexcept { return {}; }
+        void return_void() const noexcept {}
+        [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
+    };
+    std::coroutine_handle<> frame;
+};
+
+detached acquire_and_report(std::shared_ptr<detail::caller> requester, std::shared_ptr<const detail::lock> primitive,
+                            clock::time_point deadline, receiver user) {
+    std::exception_ptr failure;
+    tranca::guard held;
+    std::function<void(release_result)> after_release;
+    try {
+        held = co_await detail::acquire(*requester, primitive, deadline);
+        if (!held.busy() && requester->is_cancelled())
+            after_release = [user](release_result) mutable { user.complete(nullptr, {}); };
+    } catch (const std::exception&) {
+        failure = std::current_exception();
+    }
+    requester->ignore_stop();
+    if (after_release) held.lease()->release_in_background(std::move(after_release));
+    else user.complete(failure, std::move(held));
+}
+
+}  // namespace
+
+guard& guard::operator=(guard&& other) noexcept {
+    if (this == &other) return *this;
+    release();
+    tranca::guard::operator=(std::move(other));
+    return *this;
+}
+
+void guard::release() noexcept {
+    if (is_released()) return;
+    auto& pool = lease()->context().pool();
+    lease()->release_in_background();
+    const bool process_may_end = pool.closing().stop_requested();  // the client is gone
+    if (process_may_end && !pool.is_silent()) pool.io().drain(deadline_after(pool.where().command_timeout));
+}
+
+void guard::release(executor where, std::function<void(release_result)> done) {
+    const auto report = [where = std::move(where), done = std::move(done)](release_result result) noexcept {
+        try {
+            where([done, result] { done(result); });
+        } catch (const std::exception&) {
+            // The event loop is gone.
+        }
+    };
+    if (busy()) report(release_result::expired);
+    else lease()->release_in_background(report);
+}
+
+void acquire(const acquirable& primitive, milliseconds wait, executor where, completion done, std::stop_token stop) {
+    detail::require_not_negative(wait, "the wait");
+    const auto deadline = wait == milliseconds::zero() ? clock::time_point::min() : deadline_after(wait);
+    const auto& impl = primitive.impl();
+    receiver user{std::move(where), std::move(done)};
+    if (!impl->blocks()) {
+        const auto requester = std::make_shared<detail::io_caller>(impl->context().pool(), std::move(stop));
+        return requester->start(acquire_and_report(requester, impl, deadline, std::move(user)).frame);
+    }
+    const auto requester = std::make_shared<detail::thread_caller>(std::move(stop), impl->context().pool().closing());
+    const auto work = acquire_and_report(requester, impl, deadline, std::move(user)).frame;
+    try {
+        detail::start_thread(work).detach();
+    } catch (const std::exception&) {
+        work.destroy();
+        throw;
+    }
+}
+
+struct event_queue::state {
+    std::mutex mutex;
+    std::vector<std::function<void()>> waiting;
+    bool is_open = true;
+    detail::interrupt ready;
+};
+
+event_queue::event_queue() : state_(std::make_shared<state>()) {
+    if (state_->ready.descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for an event_queue");
+}
+
+event_queue::~event_queue() {
+    std::vector<std::function<void()>> dropped;  // destroyed after the unlock, since their guards release
+    const std::lock_guard lock{state_->mutex};
+    state_->is_open = false;
+    dropped.swap(state_->waiting);
+}
+
+int event_queue::descriptor() const noexcept { return state_->ready.descriptor(); }
+
+std::size_t event_queue::run() {
+    std::vector<std::function<void()>> all;
+    {
+        const std::lock_guard lock{state_->mutex};
+        state_->ready.clear();
+        all.swap(state_->waiting);
+    }
+    for (auto each = all.begin(); each != all.end();) {
+        try {
+            (*each++)();
+        } catch (...) {  // the others wait for the next call
+            const std::lock_guard lock{state_->mutex};
+            state_->waiting.insert(state_->waiting.begin(), std::move_iterator{each}, std::move_iterator{all.end()});
+            state_->ready.raise();
+            throw;
+        }
+    }
+    return all.size();
+}
+
+executor event_queue::executor() const {
+    return [to = state_](std::function<void()> what) {
+        const std::lock_guard lock{to->mutex};
+        if (!to->is_open) return;
+        to->waiting.push_back(std::move(what));
+        to->ready.raise();
+    };
+}
+
+}  // namespace tranca::async

@@ -1,0 +1,266 @@
+#include <tranca/events.hpp>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <functional>
+#include <iterator>
+#include <numeric>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca {
+
+std::string_view to_string(event::kind what) noexcept {
+    switch (what) {
+    case event::kind::release_expired: return "release_expired";
+    case event::kind::release_taken: return "release_taken";
+    case event::kind::release_unknown: return "release_unknown";
+    case event::kind::lease_lost: return "lease_lost";
+    case event::kind::renewal_refused: return "renewal_refused";
+    case event::kind::waits_for_itself: return "waits_for_itself";
+    case event::kind::asked: return "asked";
+    case event::kind::acquired: return "acquired";
+    case event::kind::busy: return "busy";
+    case event::kind::failed: return "failed";
+    case event::kind::in_doubt: return "in_doubt";
+    case event::kind::released: return "released";
+    case event::kind::renewed: return "renewed";
+    case event::kind::spurious_wakeup: return "spurious_wakeup";
+    }
+    return "unknown";
+}
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::nanoseconds;
+using float_seconds = std::chrono::duration<double>;
+
+// spurious_wakeup must be the last kind: a later one would not be counted.
+constexpr auto kind_count = static_cast<std::size_t>(event::kind::spurious_wakeup) + 1;
+
+// The upper bounds of the histogram buckets. Dashboards depend on them: add bounds, but change none.
+constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5ms, 10ms, 25ms, 50ms,
+                                             100ms, 250ms, 500ms, 1s,  2500ms, 5s,  10s,  30s,  60s};
+
+}  // namespace
+
+namespace detail {
+
+// How many durations lie within each bound, and beyond the last one.
+class histogram {
+public:
+    using counts = std::array<std::uint64_t, bounds.size() + 1>;
+
+    void add(nanoseconds time) noexcept {
+        time = std::max(time, 0ns);
+        const auto bucket = std::ranges::lower_bound(bounds, time) - bounds.begin();
+        counts_[static_cast<std::size_t>(bucket)].fetch_add(1, std::memory_order_relaxed);
+        sum_.fetch_add(float_seconds{time}.count(), std::memory_order_relaxed);
+    }
+
+    [[nodiscard]] double seconds() const noexcept { return sum_; }
+
+    // For each bound, how many do not exceed it; then how many there are.
+    [[nodiscard]] counts cumulative() const noexcept {
+        counts all{};
+        std::ranges::copy(counts_, all.begin());
+        std::partial_sum(all.begin(), all.end(), all.begin());
+        return all;
+    }
+
+private:
+    std::array<std::atomic<std::uint64_t>, bounds.size() + 1> counts_{};
+    std::atomic<double> sum_{0};
+};
+
+// The start times of the current holds. No mutex: fork() could leave it locked.
+class hold_table {
+public:
+    void add(clock::time_point since) noexcept {
+        for (std::size_t i = 0; i < slots_.size(); ++i)
+            if (slot_of(since, i).load() == since || replace(slot_of(since, i), {}, since)) return;
+    }
+
+    // Does nothing if it was removed before: a hold may be lost first and released later.
+    void remove(clock::time_point since) noexcept {
+        for (std::size_t i = 0; i < slots_.size(); ++i)
+            if (replace(slot_of(since, i), since, {})) return;
+    }
+
+    [[nodiscard]] std::uint64_t size() const noexcept {
+        const auto is_used = [](const slot& each) { return each.load() != clock::time_point{}; };
+        return static_cast<std::uint64_t>(std::ranges::count_if(slots_, is_used));
+    }
+
+    [[nodiscard]] clock::time_point oldest() const noexcept {
+        auto oldest = clock::time_point::max();
+        for (const auto& each : slots_)
+            if (const auto since = each.load(); since != clock::time_point{}) oldest = std::min(oldest, since);
+        return oldest;
+    }
+
+private:
+    using slot = std::atomic<clock::time_point>;
+
+    [[nodiscard]] slot& slot_of(clock::time_point since, std::size_t offset) noexcept {
+        return slots_[(static_cast<std::size_t>(since.time_since_epoch().count()) + offset) % slots_.size()];
+    }
+
+    [[nodiscard]] static bool replace(slot& where, clock::time_point old, clock::time_point value) noexcept {
+        return where.load() == old && where.compare_exchange_strong(old, value);
+    }
+
+    std::array<slot, 4'096> slots_{};
+};
+
+}  // namespace detail
+
+namespace {
+
+using detail::histogram;
+
+// Avoids isalnum(), which depends on the locale. Refuses colons: Prometheus reserves them for recording rules.
+void require_metric_name(std::string_view prefix) {
+    constexpr std::string_view allowed = "0123456789_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    if (prefix.empty() || prefix.find_first_of("0123456789") == 0 || prefix.find_first_not_of(allowed) != prefix.npos)
+        detail::refuse_argument("the prefix of metrics must be letters, digits and _, with no digit first: \"{}\"",
+                                prefix);
+}
+
+void append_sample(std::string& page, std::string_view name, std::string_view group, const std::string& label,
+                   auto value) {
+    const auto labels = fmt::format("{}{}{}", group, group.empty() || label.empty() ? "" : ",", label);
+    fmt::format_to(std::back_inserter(page), "{}{} {}\n", name, labels.empty() ? "" : "{" + labels + "}", value);
+}
+
+void append_histogram(std::string& page, const std::string& name, std::string_view group, const histogram& times) {
+    const auto counts = times.cumulative();
+    for (std::size_t i = 0; i < bounds.size(); ++i)
+        append_sample(page, name + "_bucket", group, fmt::format("le=\"{}\"", float_seconds{bounds[i]}.count()),
+                      counts[i]);
+    append_sample(page, name + "_bucket", group, "le=\"+Inf\"", counts.back());
+    append_sample(page, name + "_sum", group, "", times.seconds());
+    append_sample(page, name + "_count", group, "", counts.back());  // of the same reading as the buckets
+}
+
+}  // namespace
+
+struct counters::group {
+    explicit group(std::string label) : labels(std::move(label)) {}
+
+    void on(const event& happening) noexcept {
+        using enum event::kind;
+        ++counts[static_cast<std::size_t>(happening.what)];
+        if (happening.what == acquired) {
+            wait.add(happening.elapsed);
+            holds.add(happening.since);
+        }
+        if (happening.what == released) hold.add(happening.elapsed);
+        if (happening.what == released || happening.what <= lease_lost)  // all these kinds end a hold
+            holds.remove(happening.since);
+    }
+
+    [[nodiscard]] std::uint64_t count(event::kind what) const noexcept {
+        return counts[static_cast<std::size_t>(what)];
+    }
+
+    [[nodiscard]] std::uint64_t waiting() const noexcept {
+        using enum event::kind;
+        const auto ended = count(acquired) + count(busy) + count(failed) + count(in_doubt);
+        return std::max(count(asked), ended) - ended;
+    }
+
+    [[nodiscard]] nanoseconds longest_hold() const noexcept {
+        const auto oldest = holds.oldest();
+        return oldest == clock::time_point::max() ? 0ns : clock::now() - oldest;
+    }
+
+    const std::string labels;  // as Prometheus wants them
+    std::array<std::atomic<std::uint64_t>, kind_count> counts{};
+    histogram wait;
+    histogram hold;
+    detail::hold_table holds;
+};
+
+counters::counters(std::vector<std::string> groups) : names_(std::move(groups)) {
+    for (const auto& name : names_) {
+        if (name.find_first_of("\"\\\n") != std::string::npos || name == "other" ||
+            std::ranges::count(names_, name) > 1)
+            throw error(errc::invalid_argument,
+                        "each group of metrics needs a name of its own, not \"other\", without quotes, backslashes and "
+                        "new lines");
+        groups_.push_back(std::make_unique<group>(fmt::format("group=\"{}\"", name)));
+    }
+    groups_.push_back(std::make_unique<group>(names_.empty() ? "" : "group=\"other\""));
+}
+
+counters::~counters() = default;
+
+void counters::on(const event& happening) noexcept {
+    if (static_cast<std::size_t>(happening.what) >= kind_count) return;
+    const auto is_prefix = [&](const std::string& name) { return happening.key.starts_with(name); };
+    const auto index = std::ranges::find_if(names_, is_prefix) - names_.begin();
+    groups_[static_cast<std::size_t>(index)]->on(happening);
+}
+
+std::uint64_t counters::sum(const auto& number) const noexcept {
+    std::uint64_t all = 0;
+    for (const auto& each : groups_)
+        all += std::invoke(number, *each);
+    return all;
+}
+
+std::uint64_t counters::count(event::kind what) const noexcept {
+    if (static_cast<std::size_t>(what) >= kind_count) return 0;
+    return sum([&](const group& each) { return each.count(what); });
+}
+
+std::uint64_t counters::waiting() const noexcept { return sum(&group::waiting); }
+
+std::uint64_t counters::held() const noexcept {
+    return sum([](const group& each) { return each.holds.size(); });
+}
+
+nanoseconds counters::longest_hold() const noexcept {
+    nanoseconds longest{0};
+    for (const auto& each : groups_)
+        longest = std::max(longest, each->longest_hold());
+    return longest;
+}
+
+std::string counters::prometheus(std::string_view prefix) const {
+    require_metric_name(prefix);
+    std::string page;
+    const auto family = [&](std::string_view name, std::string_view type, std::string_view help, const auto& append) {
+        const auto whole = fmt::format("{}_{}", prefix, name);
+        fmt::format_to(std::back_inserter(page), "# HELP {0} {2}\n# TYPE {0} {1}\n", whole, type, help);
+        for (const auto& each : groups_)
+            append(whole, *each);
+    };
+    family("events_total", "counter", "What happened to locks, by kind.", [&](const auto& name, const group& each) {
+        for (std::size_t i = 0; i < kind_count; ++i) {
+            const auto what = static_cast<event::kind>(i);
+            append_sample(page, name, each.labels, fmt::format("kind=\"{}\"", to_string(what)), each.count(what));
+        }
+    });
+    family("waiting", "gauge", "How many callers wait for a lock.",
+           [&](const auto& name, const group& each) { append_sample(page, name, each.labels, "", each.waiting()); });
+    family("held", "gauge", "How many locks are held.",
+           [&](const auto& name, const group& each) { append_sample(page, name, each.labels, "", each.holds.size()); });
+    family("longest_hold_seconds", "gauge", "For how long the oldest of them has been held.",
+           [&](const auto& name, const group& each) {
+               append_sample(page, name, each.labels, "", float_seconds{each.longest_hold()}.count());
+           });
+    family("wait_seconds", "histogram", "How long callers waited until they got the lock.",
+           [&](const auto& name, const group& each) { append_histogram(page, name, each.labels, each.wait); });
+    family("hold_seconds", "histogram", "How long released locks had been held.",
+           [&](const auto& name, const group& each) { append_histogram(page, name, each.labels, each.hold); });
+    return page;
+}
+
+}  // namespace tranca

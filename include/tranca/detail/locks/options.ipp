@@ -1,0 +1,89 @@
+#include <tranca/options.hpp>
+
+#include <unistd.h>
+
+#include <array>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/net/process.hpp>
+#include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca::detail {
+
+void require_positive(milliseconds value, std::string_view option) {
+    if (value <= milliseconds::zero()) refuse_argument("{} ({} ms) must be longer than 0 ms", option, value.count());
+    if (value > longest_duration)
+        refuse_argument("{} ({} ms) must not be longer than {} ms (100 years)", option, value.count(),
+                        longest_duration.count());
+}
+
+void require_not_negative(milliseconds value, std::string_view option) {
+    if (value < milliseconds::zero()) refuse_argument("{} ({} ms) must not be negative", option, value.count());
+}
+
+void refuse_not_a_number(std::string_view option) { refuse_argument("{} is not a number", option); }
+
+const std::string& checked_label(const std::string& label) {
+    if (label.size() <= 200) return label;
+    throw error(errc::invalid_argument, "label: at most 200 bytes, not " + std::to_string(label.size()));
+}
+
+struct default_label {
+    default_label() {
+        std::array<char, 256> host{};
+        if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown"};
+        text = fmt::format("{}:{}", host.data(), ::getpid());
+    }
+    std::string text;
+};
+
+const std::string& label_or_default(const std::string& label) {
+    static const auto* const own = new per_process<default_label>;  // never destroyed: static guards use it
+    return label.empty() ? own->get().text : label;
+}
+
+void require_replicas(const replicas& wanted, milliseconds ttl) {
+    constexpr std::int64_t max_replicas = 1'000;
+    if (wanted.count < 0 || wanted.count > max_replicas)
+        refuse_argument("replicas: count must be from 0 to {}, not {}", max_replicas, wanted.count);
+    require_positive(wanted.within, "replicas: within");
+    if (wanted.wanted() && wanted.within >= ttl)
+        refuse_argument("replicas: within ({} ms) must be less than the ttl ({} ms)", wanted.within.count(),
+                        ttl.count());
+}
+
+lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
+    require_positive(options.ttl, "ttl");
+    if (options.margin) {
+        require_not_negative(*options.margin, "margin");
+        const auto certain = ttl_ > precision ? ttl_ - precision : ttl_;
+        // In milliseconds first: a huge margin overflows in the finer unit of drift.
+        if (*options.margin >= options.ttl || *options.margin >= certain - drift())
+            refuse_argument("margin ({} ms) must be less than ttl ({} ms) less 1 ms and a thousandth of it",
+                            options.margin->count(), options.ttl.count());
+    }
+    margin_ = options.margin ? clock::duration{*options.margin} : clock::duration{options.ttl} / 10;
+    require_not_negative(options.max_hold, "max_hold");
+    max_hold_ = options.max_hold;
+    renew_every_ = options.renew_every.value_or(options.ttl / 3);
+    require_not_negative(renew_every_, "renew_every");
+    const auto usable = options.ttl - std::chrono::ceil<milliseconds>(margin_);
+    if (renew_every_ == milliseconds::zero() || renew_every_ < usable) return;
+    if (options.renew_every)
+        refuse_argument("renew_every ({} ms) must be less than ttl - margin ({} ms)", renew_every_.count(),
+                        usable.count());
+    renew_every_ = usable / 2;  // the default would come too late
+}
+
+std::string lease_times::as_text() const {
+    return fmt::format("{}|{}|{}|{}", ttl_.count(), renew_every_.count(), margin_.count(), max_hold_.count());
+}
+
+error lease_times::late_grant(clock::duration took) const {
+    return {errc::timeout, fmt::format("too little of the ttl of {} ms was left when the reply came, after {} ms",
+                                       ttl_.count(), ceil_milliseconds(took).count())};
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,304 @@
+#include <tranca/client.hpp>
+
+#include <arpa/inet.h>
+#include <sys/un.h>
+
+#include <array>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca {
+
+namespace {
+
+using detail::take_item;
+using detail::take_until;
+using detail::whole_number;
+using transport = endpoint::transport;
+using deployment = endpoint::deployment;
+
+struct url_scheme {
+    std::string_view name;
+    transport kind;
+    deployment servers;
+};
+
+constexpr std::array<url_scheme, 7> schemes{{
+    {"redis", transport::tcp, deployment::single},
+    {"rediss", transport::tls, deployment::single},
+    {"unix", transport::unix_socket, deployment::single},
+    {"redis-sentinel", transport::tcp, deployment::sentinel},
+    {"rediss-sentinel", transport::tls, deployment::sentinel},
+    {"redis-cluster", transport::tcp, deployment::cluster},
+    {"rediss-cluster", transport::tls, deployment::cluster},
+}};
+
+// Never quotes the URL: any part of it may belong to a password that was not encoded.
+[[noreturn]] void refuse_url(std::string_view reason) {
+    throw error(errc::invalid_url, fmt::format("the Redis URL cannot be read: {}", reason));
+}
+
+[[noreturn]] void refuse_member(std::string_view text) { detail::refuse_argument("endpoint: {}", text); }
+
+std::string decoded(std::string_view text, std::string_view part) {
+    std::string result;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        unsigned value = static_cast<unsigned char>(text[i]);
+        if (text[i] == '%') {
+            const auto digits = text.substr(i + 1, 2);
+            const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
+            if (failure != std::errc{} || end != digits.data() + 2)
+                refuse_url(fmt::format("a % in the {} is not followed by two hexadecimal digits", part));
+            i += 2;
+        }
+        result += static_cast<char>(value);
+    }
+    return result;
+}
+
+milliseconds duration_with_unit(std::string_view text, std::string_view option) {
+    const auto digits = text.substr(0, text.find_first_not_of("0123456789"));
+    const auto unit = text.substr(digits.size());
+    const auto number = whole_number<std::int64_t>(digits);
+    if (!number || (unit != "ms" && unit != "s"))
+        refuse_url(fmt::format("{} must be a number with its unit, as in 500ms or 2s", option));
+    if (*number > longest_duration.count()) refuse_url(fmt::format("{} is too long", option));
+    return unit == "s" ? milliseconds{std::chrono::seconds{*number}} : milliseconds{*number};
+}
+
+int database_number(std::string_view text) {
+    const auto number = whole_number<int>(text);
+    if (!number || *number < 0) refuse_url("the database is not a number from 0 on");
+    return *number;
+}
+
+bool yes_or_no(std::string_view text, std::string_view option) {
+    if (text != "yes" && text != "no") refuse_url(fmt::format("{} must be yes or no", option));
+    return text == "yes";
+}
+
+void apply_option(endpoint& target, std::string_view name, const std::string& value) {
+    const auto tls = [&]() -> tls_options& {
+        if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
+        return target.tls;
+    };
+    if (name == "db") target.database = database_number(value);
+    else if (name == "connect_timeout") target.connect_timeout = duration_with_unit(value, name);
+    else if (name == "command_timeout") target.command_timeout = duration_with_unit(value, name);
+    else if (name == "client_name") target.client_name = value;
+    else if (name == "ca_file") tls().ca_file = value;
+    else if (name == "ca_directory") tls().ca_directory = value;
+    else if (name == "certificate") tls().certificate = value;
+    else if (name == "private_key") tls().private_key = value;
+    else if (name == "server_name") tls().server_name = value;
+    else if (name == "verify") tls().verify = yes_or_no(value, name);
+    else if (name == "sentinel_user") target.sentinel_user = value;
+    else if (name == "sentinel_password") target.sentinel_password = value;
+    else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
+    else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
+    else refuse_url(fmt::format("there is no option \"{}\"; client.hpp lists them", detail::printable(name, 30)));
+    if ((name.starts_with("sentinel_") || name == "check_every") && target.servers != deployment::sentinel)
+        refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
+}
+
+void apply_query(endpoint& target, std::string_view query) {
+    while (!query.empty()) {
+        auto item = take_item(query, "&");
+        if (item.empty()) continue;
+        if (item.find('=') == std::string_view::npos) refuse_url("an option has no value (name=value)");
+        const auto name = take_item(item, "=");
+        apply_option(target, name, decoded(item, "options"));
+    }
+}
+
+void apply_account(endpoint& target, std::string_view account) {
+    target.user = decoded(take_item(account, ":"), "user");
+    target.password = decoded(account, "password");
+    if (!target.user.empty() && target.password.empty()) refuse_url("there is a user but no password");
+}
+
+// With or without a zone, as in fe80::1%eth0.
+bool is_ipv6(const std::string& text) {
+    in6_addr ignored{};
+    return ::inet_pton(AF_INET6, text.substr(0, text.find('%')).c_str(), &ignored) == 1;
+}
+
+endpoint::address address_in(std::string_view text, std::uint16_t usual_port) {
+    endpoint::address found{.port = usual_port};
+    if (text.starts_with('[')) {
+        text.remove_prefix(1);
+        found.host = decoded(take_until(text, "]"), "host");
+        if (text.empty()) refuse_url("the [ of an IPv6 address is not closed");
+        if (!found.host.empty() && !is_ipv6(found.host)) refuse_url("what stands in [ ] is not an IPv6 address");
+        text.remove_prefix(1);
+        if (!text.empty() && !text.starts_with(':')) refuse_url("something other than a port follows the ]");
+    } else {
+        found.host = decoded(take_until(text, ":"), "host");
+        if (text.find(':', 1) != std::string_view::npos) refuse_url("an IPv6 address must stand in [ ]");
+    }
+    if (found.host.empty()) refuse_url("there is no host");
+    if (text.empty()) return found;
+    const auto port = whole_number<std::uint16_t>(text.substr(1));
+    if (!port || *port == 0) refuse_url("the port is not a number from 1 to 65535");
+    found.port = *port;
+    return found;
+}
+
+void apply_hosts(endpoint& target, std::string_view hosts) {
+    const std::uint16_t usual_port = target.servers == deployment::sentinel ? 26379 : 6379;
+    for (auto commas = std::ranges::count(hosts, ','); commas >= 0; --commas)
+        target.seeds.push_back(address_in(take_item(hosts, ","), usual_port));
+    if (target.servers != deployment::single) target.host.clear();
+    else if (target.seeds.size() == 1) target = target.at(target.seeds.front());
+    else refuse_url("several hosts need redis-sentinel:// or redis-cluster://");
+}
+
+void apply_path(endpoint& target, std::string_view path) {
+    if (target.kind == transport::unix_socket) {
+        target.path = decoded(path, "path");
+        return;
+    }
+    if (target.servers == deployment::sentinel && !path.empty()) {
+        path.remove_prefix(1);
+        target.master_name = decoded(take_until(path, "/"), "name of the master");
+    }
+    if (path.size() > 1) target.database = database_number(path.substr(1));
+}
+
+bool has_control_or_blank(std::string_view text) {
+    return std::any_of(text.begin(), text.end(), [](char c) { return c <= ' ' || c > '~'; });
+}
+
+// C functions stop at a NUL byte: they would check another name, or read another file.
+void require_no_nul(std::string_view text, std::string_view what) {
+    if (text.find('\0') != std::string_view::npos) refuse_member(fmt::format("{} holds a NUL byte", what));
+}
+
+void require_account(const std::string& user, const std::string& password) {
+    require_no_nul(user, "the user");
+    if (!user.empty() && password.empty()) refuse_member("there is a user but no password");
+}
+
+void require_address(const std::string& host, std::uint16_t port) {
+    const bool is_name = host.find_first_of("/@[]:?#") == std::string::npos;
+    if (host.empty() || has_control_or_blank(host) || !(is_name || is_ipv6(host)))
+        refuse_member("the host must be a name or an address");
+    if (port == 0) refuse_member("the port must not be 0");
+}
+
+void require_socket(const std::string& path) {
+    if (path.empty()) refuse_member("a Unix socket needs a path");
+    require_no_nul(path, "the path of the socket");
+    if (path.size() >= sizeof(sockaddr_un::sun_path)) refuse_member("the path of the socket is too long");
+}
+
+void require_tls(const tls_options& tls) {
+    for (const auto* const each :
+         {&tls.ca_file, &tls.ca_directory, &tls.certificate, &tls.private_key, &tls.server_name})
+        require_no_nul(*each, "a TLS option");
+    if (tls.certificate.empty() != tls.private_key.empty())
+        refuse_member("certificate and private_key go together: one of them is missing");
+}
+
+void require_seeds(const endpoint& where) {
+    if (where.kind == transport::unix_socket) refuse_member("sentinels and Clusters have no Unix sockets");
+    if (where.seeds.empty()) refuse_member("there is no host to ask");
+    for (const auto& each : where.seeds)
+        require_address(each.host, each.port);
+    if (where.servers == deployment::cluster) {
+        if (where.database != 0) refuse_member("a Cluster has no database but 0");
+        return;
+    }
+    if (where.master_name.empty()) refuse_member("there is no name of a master, as in redis-sentinel://host/mymaster");
+    require_no_nul(where.master_name, "the name of the master");
+    require_account(where.sentinel_user, where.sentinel_password);
+    detail::require_positive(where.sentinel_timeout, "sentinel_timeout");
+    detail::require_not_negative(where.check_every, "check_every");
+}
+
+}  // namespace
+
+endpoint endpoint::parse(std::string_view url) {
+    const auto colon = std::min(url.find("://"), url.size());
+    const auto* const scheme = std::ranges::find(schemes, url.substr(0, colon), &url_scheme::name);
+    if (colon == url.size() || scheme == schemes.end())
+        refuse_url("it must begin with redis://, rediss://, unix://, redis-sentinel:// or redis-cluster://");
+    endpoint target{.kind = scheme->kind, .servers = scheme->servers};
+    auto rest = url.substr(colon + 3);
+    auto authority = take_until(rest, "/?#");
+    if (rest.find('@') != std::string_view::npos)
+        refuse_url(
+            "an @ follows a /, ? or #: those must be written %2F, %3F and %23 in a user or password, and @ as %40");
+    if (const auto at = authority.rfind('@'); at != std::string_view::npos) {
+        if (target.servers != deployment::single && authority.find('@') != at)
+            refuse_url(
+                "there are two @: the account stands once, before the first host, and an @ in it is written %40");
+        apply_account(target, authority.substr(0, at));
+        authority.remove_prefix(at + 1);
+    }
+    if (rest.find('#') != std::string_view::npos) refuse_url("it has a #, which must be written %23");
+    if (target.kind != transport::unix_socket) apply_hosts(target, authority);
+    else if (!authority.empty())
+        refuse_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
+    apply_path(target, take_item(rest, "?"));
+    apply_query(target, rest);
+    target.validate();
+    return target;
+}
+
+void endpoint::validate() const {
+    detail::require_positive(connect_timeout, "connect_timeout");
+    detail::require_positive(command_timeout, "command_timeout");
+    if (database < 0) refuse_member(fmt::format("the database ({}) must not be negative", database));
+    require_account(user, password);
+    if (has_control_or_blank(client_name)) refuse_member("client_name must be printable ASCII without blanks");
+    require_tls(tls);
+    if (servers != deployment::single) require_seeds(*this);
+    else if (kind == transport::unix_socket) require_socket(path);
+    else require_address(host, port);
+}
+
+endpoint endpoint::at(const address& server) const {
+    auto one = *this;
+    one.servers = deployment::single;
+    one.seeds.clear();
+    one.host = server.host;
+    one.port = server.port;
+    return one;
+}
+
+endpoint endpoint::sentinel_at(const address& sentinel) const {
+    return {.kind = kind,
+            .host = sentinel.host,
+            .port = sentinel.port,
+            .user = sentinel_user,
+            .password = sentinel_password,
+            .connect_timeout = sentinel_timeout,
+            .command_timeout = sentinel_timeout,
+            .tls = tls};
+}
+
+std::string endpoint::printable() const {
+    const auto is_this = [&](const url_scheme& each) { return each.kind == kind && each.servers == servers; };
+    const auto* const scheme = std::ranges::find_if(schemes, is_this);
+    auto text = fmt::format("{}://", scheme == schemes.end() ? "invalid" : scheme->name);
+    if (!user.empty()) text += detail::printable(user) + "@";
+    if (kind == transport::unix_socket)
+        return text + detail::printable(path, 4 * sizeof(sockaddr_un::sun_path)) +
+               (database == 0 ? "" : fmt::format("?db={}", database));
+    const auto hosts = servers == deployment::single ? std::vector{address{host, port}} : seeds;
+    for (const auto& each : hosts)
+        text.append(&each == &hosts.front() ? "" : ",").append(detail::printable(each));
+    if (servers == deployment::sentinel) text += "/" + detail::printable(master_name, 100);
+    return database == 0 ? text : text + fmt::format("/{}", database);
+}
+
+std::string detail::printable(const endpoint::address& server) {
+    const bool is_ipv6 = server.host.find(':') != std::string::npos;
+    return fmt::format("{}:{}", is_ipv6 ? "[" + server.host + "]" : detail::printable(server.host), server.port);
+}
+
+}  // namespace tranca

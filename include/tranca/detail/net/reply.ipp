@@ -1,0 +1,131 @@
+// Replies and their parser: the only file that uses hiredis.
+
+#include <tranca/detail/net/connection.hpp>
+
+#include <hiredis/hiredis.h>
+
+#if HIREDIS_MAJOR == 0 && (HIREDIS_MINOR < 14 || (HIREDIS_MINOR == 14 && HIREDIS_PATCH < 1))
+#error "tranca needs hiredis 0.14.1 or newer (Debian: libhiredis-dev)"
+#endif
+
+namespace tranca {
+
+namespace {
+
+[[noreturn]] void refuse_kind(const char* wanted) {
+    throw error(errc::protocol, std::string{"a reply is not what was asked for: expected "} + wanted);
+}
+
+}  // namespace
+
+reply_view::kind reply_view::what() const noexcept {
+    switch (raw_->type) {
+    case REDIS_REPLY_NIL: return kind::nil;
+    case REDIS_REPLY_INTEGER: return kind::integer;
+    case REDIS_REPLY_STATUS: return kind::status;
+    case REDIS_REPLY_ERROR: return kind::error;
+    case REDIS_REPLY_ARRAY: return kind::array;
+#ifdef REDIS_REPLY_MAP  // RESP3, from hiredis 1.0 on
+    case REDIS_REPLY_MAP:
+    case REDIS_REPLY_SET:
+    case REDIS_REPLY_ATTR:
+    case REDIS_REPLY_PUSH: return kind::array;
+    case REDIS_REPLY_BOOL: return kind::integer;
+#endif
+    default: return kind::text;  // strings, and RESP3's doubles, big numbers and verbatim strings
+    }
+}
+
+bool reply_view::is_ok() const noexcept {
+    return what() == kind::status && std::string_view{raw_->str, static_cast<std::size_t>(raw_->len)} == "OK";
+}
+
+std::int64_t reply_view::integer() const {
+    if (what() != kind::integer) refuse_kind("a number");
+    return raw_->integer;
+}
+
+std::string_view reply_view::text() const {
+    const auto found = what();
+    if (found != kind::text && found != kind::status && found != kind::error) refuse_kind("text");
+    return {raw_->str, static_cast<std::size_t>(raw_->len)};
+}
+
+std::size_t reply_view::size() const {
+    if (what() != kind::array) refuse_kind("an array");
+    return static_cast<std::size_t>(raw_->elements);
+}
+
+reply_view reply_view::operator[](std::size_t index) const {
+    if (index >= size()) refuse_kind("a longer array");
+    return reply_view{raw_->element[index]};
+}
+
+void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
+
+reply reply::parse(std::string_view bytes) {
+    detail::reply_parser parser;
+    parser.feed(bytes);
+    auto found = parser.next();
+    if (!found) throw error(errc::protocol, "decoding a reply: it is not complete");
+    if (parser.has_bytes()) throw error(errc::protocol, "decoding a reply: bytes follow it");
+    return std::move(*found);
+}
+
+}  // namespace tranca
+
+namespace tranca::detail {
+
+namespace {
+
+constexpr std::size_t max_elements = std::size_t{1} << 24U;
+constexpr int deepest_array = 32;
+
+// The array constructor of hiredis.
+decltype(redisReplyObjectFunctions::createArray) make_array = nullptr;
+
+// hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these limits a faulty
+// server could exhaust the memory or the stack. The type of the count depends on the version of hiredis.
+template <class Count>
+void* make_bounded_array(const redisReadTask* task, Count elements) {
+    int depth = 0;
+    for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
+        ++depth;
+    // Only the outer two levels of a reply are long. Freeing an array takes time for each announced element, even if none arrived.
+    const auto most = depth < 2 ? max_elements : max_elements / 16;
+    const bool within = depth < deepest_array && static_cast<std::size_t>(elements) <= most;
+    return within ? make_array(task, elements) : nullptr;
+}
+
+}  // namespace
+
+reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree) {
+    if (!reader_) throw std::bad_alloc{};
+    static auto bounded = [usual = *reader_->fn]() mutable {
+        make_array = usual.createArray;
+        usual.createArray = &make_bounded_array;
+        return usual;
+    }();
+    reader_->fn = &bounded;
+}
+
+void reply_parser::feed(std::string_view bytes) {
+    if (::redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK) throw std::bad_alloc{};
+    unfinished_ += bytes.size();
+}
+
+bool reply_parser::has_bytes() const noexcept { return reader_->pos < reader_->len; }
+
+std::optional<reply> reply_parser::next() {
+    void* found = nullptr;
+    if (::redisReaderGetReply(reader_.get(), &found) != REDIS_OK)
+        throw error(errc::protocol, std::string{"not a Redis reply: "} + reader_->errstr);
+    if (found == nullptr) return std::nullopt;
+    unfinished_ = 0;
+#ifdef REDIS_REPLY_PUSH
+    was_push_ = static_cast<redisReply*>(found)->type == REDIS_REPLY_PUSH;
+#endif
+    return reply{static_cast<redisReply*>(found)};
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,80 @@
+#pragma once
+
+// Redis Cluster: hash slots, which node serves them, and redirects. No I/O.
+//
+// In replies, an empty or unknown host stands for the host of the node that replied.
+// Source: Redis Cluster specification, "MOVED Redirection" and "ASK redirection"; Redis documentation, CLUSTER SLOTS.
+
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca::detail {
+
+/// A node names another one instead of running a command: MOVED for all later commands, ASK for this one only.
+struct redirect {
+    enum class kinds { moved, ask };
+
+    kinds kind = kinds::moved;
+    unsigned slot = 0;
+    endpoint::address to{};
+};
+
+inline constexpr unsigned cluster_slots = 16'384;
+
+/// Parses an error reply. Empty: it is no redirect, or one that cannot be followed. No I/O.
+[[nodiscard]] std::optional<redirect> parse_redirect(std::string_view error_text, const endpoint::address& sender);
+
+/// CRC-16/XMODEM, a byte at a time: the shifts are the terms of its polynomial x^16 + x^12 + x^5 + 1.
+[[nodiscard]] constexpr std::uint16_t crc16(std::string_view bytes) noexcept {
+    unsigned sum = 0;
+    for (const char byte : bytes) {
+        unsigned quotient = (sum >> 8 ^ static_cast<unsigned char>(byte)) & 0xff;
+        quotient ^= quotient >> 4;
+        sum = sum << 8 ^ quotient << 12 ^ quotient << 5 ^ quotient;
+    }
+    return static_cast<std::uint16_t>(sum);
+}
+
+/// The hash slot of a key, as CLUSTER KEYSLOT returns it. Pure.
+///
+///     hash_slot("account:7") == hash_slot("{account:7}:wake")
+[[nodiscard]] inline unsigned hash_slot(std::string_view key_bytes) noexcept {
+    return crc16(hash_tag(key_bytes)) % cluster_slots;
+}
+
+/// Which node serves which hash slot, as one node reported it. It may be out of date.
+class slot_map {
+public:
+    using address = endpoint::address;
+
+    slot_map() = default;
+
+    /// One server for all slots.
+    explicit slot_map(address server) : masters_{std::move(server)}, owners_(cluster_slots, 1) {}
+
+    /// Reads the reply of the node `asked` to CLUSTER SLOTS. Throws errc::protocol.
+    [[nodiscard]] static slot_map read(const reply_view& received, const address& asked);
+
+    [[nodiscard]] bool empty() const noexcept { return masters_.empty(); }
+
+    /// nullptr: nobody serves this slot.
+    [[nodiscard]] const address* master_of(unsigned slot) const noexcept;
+
+    [[nodiscard]] const std::vector<address>& masters() const noexcept { return masters_; }
+    [[nodiscard]] const std::vector<address>& replicas() const noexcept { return replicas_; }
+    [[nodiscard]] bool has_master(const address& node) const noexcept;
+
+    /// Applies a MOVED. A slot that does not exist is ignored.
+    void learn_moved(unsigned slot, const address& to);
+
+private:
+    using number = std::uint16_t;  // of a node in masters_, from 1 up; 0: none
+
+    [[nodiscard]] number number_of(const address& master);
+    void read_range(const reply_view& range, const address& asked);
+
+    std::vector<address> masters_;
+    std::vector<address> replicas_;
+    std::vector<number> owners_ = std::vector<number>(cluster_slots);
+};
+
+}  // namespace tranca::detail

@@ -1,0 +1,92 @@
+#include <tranca/detail/net/slot_map.hpp>
+
+#include <limits>
+
+#include <fmt/format.h>
+
+namespace tranca::detail {
+
+namespace {
+
+[[noreturn]] void refuse_map(std::string_view reason) {
+    throw error(errc::protocol, fmt::format("CLUSTER SLOTS: {}", reason));
+}
+
+// [host, port, id, ...]
+endpoint::address node_in(const reply_view& received, const endpoint::address& asked) {
+    const auto host = received[0].is_nil() ? std::string_view{} : received[0].text();
+    const auto port = received[1].integer();
+    if (port < 1 || port > std::numeric_limits<std::uint16_t>::max()) refuse_map("a node has no port");
+    const bool unknown = host.empty() || host == "?";
+    return {unknown ? asked.host : std::string{host}, static_cast<std::uint16_t>(port)};
+}
+
+// "10.0.0.7:6381", ":6381", "::1:6381", "[::1]:6381": the port follows the last colon.
+std::optional<endpoint::address> address_in(std::string_view text, const endpoint::address& sender) {
+    const auto colon = text.rfind(':');
+    if (colon == std::string_view::npos) return std::nullopt;
+    const auto port = whole_number<std::uint16_t>(text.substr(colon + 1));
+    if (!port || *port == 0) return std::nullopt;
+    auto host = text.substr(0, colon);
+    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+    const bool unknown = host.empty() || host == "?";
+    return endpoint::address{unknown ? sender.host : std::string{host}, *port};
+}
+
+void add_once(std::vector<endpoint::address>& all, endpoint::address one) {
+    if (std::ranges::find(all, one) == all.end()) all.push_back(std::move(one));
+}
+
+}  // namespace
+
+slot_map slot_map::read(const reply_view& received, const address& asked) {
+    slot_map made;
+    for (std::size_t i = 0; i < received.size(); ++i)
+        made.read_range(received[i], asked);
+    return made;
+}
+
+// [first slot, last slot, master, replica ...]
+void slot_map::read_range(const reply_view& range, const address& asked) {
+    if (range.size() < 3) refuse_map("a range without a node");
+    const auto first = range[0].integer();
+    const auto last = range[1].integer();
+    if (first < 0 || last < first || last >= cluster_slots)
+        refuse_map(fmt::format("no such slots: {}-{}", first, last));
+    const auto owner = number_of(node_in(range[2], asked));
+    std::fill(owners_.begin() + first, owners_.begin() + last + 1, owner);
+    for (std::size_t i = 3; i < range.size(); ++i)
+        add_once(replicas_, node_in(range[i], asked));
+}
+
+slot_map::number slot_map::number_of(const address& master) {
+    const auto found = std::ranges::find(masters_, master);
+    const auto index = static_cast<std::size_t>(found - masters_.begin());
+    if (index >= cluster_slots) refuse_map("more nodes than slots");
+    if (found == masters_.end()) masters_.push_back(master);
+    return static_cast<number>(index + 1);
+}
+
+const endpoint::address* slot_map::master_of(unsigned slot) const noexcept {
+    if (slot >= cluster_slots || owners_[slot] == 0) return nullptr;
+    return &masters_[owners_[slot] - 1U];
+}
+
+bool slot_map::has_master(const address& node) const noexcept {
+    return std::ranges::find(masters_, node) != masters_.end();
+}
+
+void slot_map::learn_moved(unsigned slot, const address& to) {
+    if (slot < cluster_slots) owners_[slot] = number_of(to);
+}
+
+std::optional<redirect> parse_redirect(std::string_view error_text, const endpoint::address& sender) {
+    const auto word = take_item(error_text, " ");
+    if (word != "MOVED" && word != "ASK") return std::nullopt;
+    const auto slot = whole_number<unsigned>(take_item(error_text, " "));
+    auto to = address_in(take_item(error_text, " "), sender);
+    if (!slot || *slot >= cluster_slots || !to) return std::nullopt;
+    return redirect{word == "ASK" ? redirect::kinds::ask : redirect::kinds::moved, *slot, std::move(*to)};
+}
+
+}  // namespace tranca::detail

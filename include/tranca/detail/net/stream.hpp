@@ -1,0 +1,43 @@
+#pragma once
+
+// A connected socket with deadlines, with or without TLS.
+//
+// Interrupted system calls continue with the remaining time. Writing to a closed peer is an error, not a SIGPIPE.
+
+#include <tranca/client.hpp>
+#include <tranca/detail/net/process.hpp>
+
+namespace tranca::detail {
+
+class stream {
+public:
+    /// Tries every address of the host until the deadline. Throws errc::connect_failed, errc::no_resources.
+    stream(const endpoint& where, clock::time_point deadline);
+    stream(const stream&) = delete;
+    virtual ~stream();
+
+    /// Sends all bytes. Throws errc::timeout or errc::connection_lost, in doubt if some bytes were sent.
+    virtual void send(std::string_view bytes, clock::time_point deadline);
+
+    /// Returns at least one byte, valid until the next call, or none if the time is over. Throws errc::connection_lost.
+    [[nodiscard]] virtual std::string_view receive(std::span<char> buffer, clock::time_point deadline);
+
+    /// True if the peer has closed, the socket has failed, or bytes have arrived. Does not wait.
+    [[nodiscard]] bool readable_or_closed() const noexcept;
+
+    [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
+
+    /// True in a child of the process that made the socket.
+    [[nodiscard]] bool inherited() const noexcept { return generation_ != fork_generation(); }
+
+private:
+    int descriptor_;
+    milliseconds kernel_timeout_;  // SO_RCVTIMEO
+    std::uint64_t generation_ = fork_generation();
+};
+
+/// TLS 1.2 or newer. Checks the certificate and the name of the server unless tls_options::verify is off. Throws as stream(), and
+/// errc::tls_failed, also if the library was built without OpenSSL.
+[[nodiscard]] std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline);
+
+}  // namespace tranca::detail

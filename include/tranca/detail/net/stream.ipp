@@ -1,0 +1,200 @@
+#include <tranca/detail/net/stream.hpp>
+
+#include <fcntl.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace tranca::detail {
+
+namespace {
+
+bool would_block(int error_number) noexcept {
+    return error_number == EAGAIN || error_number == EWOULDBLOCK || error_number == EINTR;
+}
+
+// `which`: SO_RCVTIMEO or SO_SNDTIMEO. Zero: the kernel lets a blocking call wait for ever.
+void set_socket_limit(int descriptor, int which, std::chrono::microseconds limit) noexcept {
+    const auto seconds = std::chrono::floor<std::chrono::seconds>(limit);
+    timeval value{};
+    value.tv_sec = static_cast<time_t>(seconds.count());
+    value.tv_usec = static_cast<suseconds_t>(std::chrono::microseconds{limit - seconds}.count());
+    ::setsockopt(descriptor, SOL_SOCKET, which, &value, sizeof value);
+}
+
+void make_blocking(int descriptor) noexcept {
+    ::fcntl(descriptor, F_SETFL, ::fcntl(descriptor, F_GETFL) & ~O_NONBLOCK);
+}
+
+// For a Unix socket whose listen backlog is full. poll() cannot wait for room there, but a blocking connect() can,
+// up to SO_SNDTIMEO. Returns 0 or errno.
+int connect_blocking(int descriptor, const sockaddr* address, socklen_t length, clock::time_point deadline) noexcept {
+    make_blocking(descriptor);
+    int failure = ETIMEDOUT;
+    for (auto now = clock::now(); now < deadline; now = clock::now()) {
+        set_socket_limit(descriptor, SO_SNDTIMEO, std::chrono::ceil<std::chrono::microseconds>(deadline - now));
+        failure = ::connect(descriptor, address, length) == 0 ? 0 : errno;
+        if (failure != EAGAIN && failure != EINTR) break;
+        failure = ETIMEDOUT;
+    }
+    set_socket_limit(descriptor, SO_SNDTIMEO, std::chrono::microseconds::zero());
+    return failure;
+}
+
+[[noreturn]] void refuse(const endpoint& where, std::string_view reason, errc code = errc::connect_failed) {
+    throw error(code, fmt::format("connecting to {}: {}", where.printable(), reason));
+}
+
+[[noreturn]] void refuse(const endpoint& where, int failure) {
+    const bool is_full = failure == EMFILE || failure == ENFILE;
+    refuse(where, std::strerror(failure), is_full ? errc::no_resources : errc::connect_failed);
+}
+
+int connect_unix(const endpoint& where, clock::time_point deadline) {
+    sockaddr_un address{};
+    address.sun_family = AF_UNIX;
+    where.path.copy(address.sun_path, sizeof address.sun_path - 1);
+    const auto* const generic = reinterpret_cast<const sockaddr*>(&address);
+    const int descriptor = open_socket(AF_UNIX);
+    int failure = descriptor >= 0 && ::connect(descriptor, generic, sizeof address) == 0 ? 0 : errno;
+    if (failure == EAGAIN && descriptor >= 0) failure = connect_blocking(descriptor, generic, sizeof address, deadline);
+    if (failure == 0) return descriptor;
+    if (descriptor >= 0) close_socket(descriptor);
+    refuse(where, failure);
+}
+
+std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> look_up(const endpoint& where) {
+    addrinfo hints{};
+    hints.ai_family = AF_UNSPEC;
+    hints.ai_socktype = SOCK_STREAM;
+    addrinfo* found = nullptr;
+    const int failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found);
+    if (failure != 0) refuse(where, ::gai_strerror(failure));
+    return {found, &::freeaddrinfo};
+}
+
+void set_tcp_option(int descriptor, int level, int option, int value) noexcept {
+    ::setsockopt(descriptor, level, option, &value, sizeof value);
+}
+
+// Firewalls and load balancers drop connections silently. So idle connections are probed, and a request without a TCP acknowledgement
+// fails early enough for a retry. A frozen Redis does not trigger this, since its kernel still acknowledges.
+void set_keepalive(int descriptor, const endpoint& where) noexcept {
+    constexpr int idle_seconds = 10;
+    constexpr int seconds_between_probes = 5;
+    constexpr milliseconds shortest{300};
+    constexpr milliseconds longest{60'000};
+    const auto unacknowledged = std::clamp(where.command_timeout * 2 / 5, shortest, longest);
+    set_tcp_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_tcp_option(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_tcp_option(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, idle_seconds);
+    set_tcp_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, seconds_between_probes);
+    set_tcp_option(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(unacknowledged.count()));
+}
+
+// Sockets that connect to several addresses at the same time.
+struct connecting_sockets {
+    ~connecting_sockets() {
+        for (const auto& each : pending)
+            close_socket(each.fd);
+    }
+
+    void begin(const addrinfo& address) {
+        pending.reserve(pending.size() + 1);  // so that no socket leaks
+        const int descriptor = open_socket(address.ai_family);
+        const bool has_begun = descriptor >= 0 && (::connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 ||
+                                                   errno == EINPROGRESS || errno == EINTR);
+        if (has_begun) return pending.push_back({descriptor, POLLOUT, 0});
+        failure = errno;
+        if (descriptor >= 0) close_socket(descriptor);
+    }
+
+    // Waits until one is connected, and returns it. -1: one has failed, or the time is over.
+    int wait(clock::time_point until) {
+        if (pending.empty() || !wait_for_any(pending, until)) return -1;
+        const auto ready = std::ranges::find_if(pending, &pollfd::revents);
+        if (ready == pending.end()) return -1;
+        const int descriptor = ready->fd;
+        pending.erase(ready);
+        socklen_t size = sizeof failure;
+        if (::getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0) return descriptor;
+        close_socket(descriptor);
+        return -1;
+    }
+
+    std::vector<pollfd> pending;
+    int failure = EADDRNOTAVAIL;  // the last errno
+};
+
+int connect_tcp(const endpoint& where, clock::time_point deadline) {
+    const auto addresses = look_up(where);
+    int count = 0;
+    for (const auto* each = addresses.get(); each != nullptr; each = each->ai_next)
+        ++count;
+    // An address that does not respond must not use up the time of the next one (RFC 8305).
+    const auto interval = std::min<clock::duration>(milliseconds{250}, (deadline - clock::now()) / count);
+    connecting_sockets sockets;
+    for (const auto* next = addresses.get(); next != nullptr || !sockets.pending.empty();) {
+        if (next != nullptr) sockets.begin(*std::exchange(next, next->ai_next));
+        const int connected = sockets.wait(next == nullptr ? deadline : std::min(deadline, clock::now() + interval));
+        if (connected >= 0) return connected;
+        if (!sockets.pending.empty() && clock::now() >= deadline) refuse(where, ETIMEDOUT);
+    }
+    refuse(where, sockets.failure);
+}
+
+}  // namespace
+
+stream::stream(const endpoint& where, clock::time_point deadline) : kernel_timeout_(where.command_timeout) {
+    const bool is_tcp = where.kind != endpoint::transport::unix_socket;
+    descriptor_ = is_tcp ? connect_tcp(where, deadline) : connect_unix(where, deadline);
+    if (is_tcp) set_keepalive(descriptor_, where);
+    make_blocking(descriptor_);
+    set_socket_limit(descriptor_, SO_RCVTIMEO, kernel_timeout_);
+}
+
+stream::~stream() {
+    if (!inherited()) close_socket(descriptor_);
+}
+
+void stream::send(std::string_view bytes, clock::time_point deadline) {
+    for (std::size_t sent = 0; sent < bytes.size();) {
+        const auto outcome = sent > 0 ? effect::in_doubt : effect::none;
+        const auto count = ::send(descriptor_, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL | MSG_DONTWAIT);
+        if (count >= 0) sent += static_cast<std::size_t>(count);
+        else if (!would_block(errno)) throw error(errc::connection_lost, std::strerror(errno), outcome);
+        else if (!wait_for_event(descriptor_, POLLOUT, deadline))
+            throw error(errc::timeout, "the server takes no more bytes", outcome);
+    }
+}
+
+std::string_view stream::receive(std::span<char> buffer, clock::time_point deadline) {
+    // Most waits are as long as the kernel's own time limit. Then a blocking recv() saves a poll().
+    constexpr milliseconds tolerance{1};
+    const auto left = deadline - clock::now();
+    const bool kernel_waits = left > tolerance && std::chrono::abs(left - kernel_timeout_) < tolerance;
+    for (int flags = kernel_waits ? 0 : MSG_DONTWAIT;; flags = MSG_DONTWAIT) {
+        const auto count = ::recv(descriptor_, buffer.data(), buffer.size(), flags);
+        if (count > 0) return {buffer.data(), static_cast<std::size_t>(count)};
+        if (count == 0) throw error(errc::connection_lost, "the server closed the connection");
+        if (!would_block(errno)) throw error(errc::connection_lost, std::strerror(errno));
+        if (left <= clock::duration::zero() || !wait_for_event(descriptor_, POLLIN, deadline)) return {};
+    }
+}
+
+bool stream::readable_or_closed() const noexcept {
+    char byte = 0;
+    return ::recv(descriptor_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) >= 0 || !would_block(errno);
+}
+
+}  // namespace tranca::detail

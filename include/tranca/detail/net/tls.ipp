@@ -1,0 +1,168 @@
+#include <tranca/detail/net/stream.hpp>
+
+#if defined(TRANCA_WITH_TLS) && TRANCA_WITH_TLS
+
+#include <arpa/inet.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace tranca::detail {
+
+namespace {
+
+using ssl_context = std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)>;
+using ssl_session = std::unique_ptr<SSL, decltype(&::SSL_free)>;
+
+[[noreturn]] void refuse_tls(const endpoint& where, std::string_view reason, errc code = errc::tls_failed) {
+    throw error(code, fmt::format("starting TLS with {}: {}", where.printable(), reason));
+}
+
+std::string openssl_reason() {
+    const auto code = ::ERR_get_error();
+    ::ERR_clear_error();
+    const char* const reason = code == 0 ? nullptr : ::ERR_reason_error_string(code);
+    return reason == nullptr ? "unknown reason" : reason;
+}
+
+const char* or_null(const std::string& text) { return text.empty() ? nullptr : text.c_str(); }
+
+void trust(SSL_CTX* context, const endpoint& where) {
+    const auto& tls = where.tls;
+    ::SSL_CTX_set_verify(context, tls.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+    if (!tls.verify) return;
+    const bool of_system = tls.ca_file.empty() && tls.ca_directory.empty();
+    const int loaded = of_system
+                           ? ::SSL_CTX_set_default_verify_paths(context)
+                           : ::SSL_CTX_load_verify_locations(context, or_null(tls.ca_file), or_null(tls.ca_directory));
+    if (loaded != 1)
+        refuse_tls(where, "the trusted authorities (ca_file, ca_directory) cannot be read: " + openssl_reason());
+}
+
+void identify(SSL_CTX* context, const endpoint& where) {
+    const auto& tls = where.tls;
+    if (tls.certificate.empty()) return;
+    if (::SSL_CTX_use_certificate_chain_file(context, tls.certificate.c_str()) != 1)
+        refuse_tls(where, "the certificate cannot be read: " + openssl_reason());
+    if (::SSL_CTX_use_PrivateKey_file(context, tls.private_key.c_str(), SSL_FILETYPE_PEM) != 1)
+        refuse_tls(where, "the private_key cannot be read or does not fit the certificate: " + openssl_reason());
+}
+
+bool is_address(const std::string& host) {
+    in6_addr buffer{};
+    return ::inet_pton(AF_INET, host.c_str(), &buffer) == 1 || ::inet_pton(AF_INET6, host.c_str(), &buffer) == 1;
+}
+
+// Sends the name by SNI, and requires it in the certificate. If OpenSSL refused the name, it would check none.
+void expect_name(SSL* session, const endpoint& where) {
+    const auto& name = where.tls.server_name.empty() ? where.host : where.tls.server_name;
+    auto* const rules = ::SSL_get0_param(session);
+    const bool is_expected = is_address(name) ? ::X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1
+                                              : ::SSL_set_tlsext_host_name(session, name.c_str()) == 1 &&
+                                                    ::X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;
+    if (!is_expected) refuse_tls(where, "the name of the server cannot be checked: " + openssl_reason());
+}
+
+ssl_session session_for(const endpoint& where) {
+    const ssl_context context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
+    if (!context) refuse_tls(where, openssl_reason());
+    if (::SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION) != 1) refuse_tls(where, openssl_reason());
+    trust(context.get(), where);
+    identify(context.get(), where);
+    ssl_session session{::SSL_new(context.get()), &::SSL_free};
+    if (!session) refuse_tls(where, openssl_reason());
+    expect_name(session.get(), where);
+    return session;
+}
+
+// OpenSSL works in memory; the base class sends and receives.
+class tls_stream final : public stream {
+public:
+    tls_stream(const endpoint& where, clock::time_point deadline)
+        : stream(where, deadline), session_(session_for(where)) {
+        ::SSL_set_bio(session_.get(), ::BIO_new(::BIO_s_mem()), ::BIO_new(::BIO_s_mem()));
+        std::array<char, 4096> buffer;
+        for (bool is_done = false; !is_done;) {
+            ::ERR_clear_error();
+            const int outcome = ::SSL_connect(session_.get());
+            is_done = outcome == 1;
+            const bool is_refused = !is_done && ::SSL_get_error(session_.get(), outcome) != SSL_ERROR_WANT_READ;
+            const auto reason = is_refused ? openssl_reason() : std::string{};
+            bool is_in_time = true;
+            try {
+                send_pending(deadline);  // also the alert that says why we refuse
+                if (!is_done && !is_refused) is_in_time = clock::now() < deadline && receive_more(buffer, deadline);
+            } catch (const error& failure) {
+                if (!is_refused) refuse_tls(where, failure.text(), errc::connect_failed);
+            }
+            if (!is_in_time) refuse_tls(where, "no reply in time", errc::connect_failed);
+            if (!is_refused) continue;
+            const auto result = ::SSL_get_verify_result(session_.get());
+            if (result == X509_V_OK) refuse_tls(where, reason);
+            refuse_tls(where, fmt::format("the server's certificate: {}", ::X509_verify_cert_error_string(result)));
+        }
+    }
+
+    void send(std::string_view bytes, clock::time_point deadline) override {
+        ::ERR_clear_error();
+        if (::SSL_write(session_.get(), bytes.data(), static_cast<int>(bytes.size())) <= 0)
+            throw error(errc::connection_lost, openssl_reason());
+        send_pending(deadline);
+    }
+
+    // Returns all that has arrived: poll() would not report bytes that stay inside OpenSSL.
+    std::string_view receive(std::span<char> buffer, clock::time_point deadline) override {
+        decrypted_.clear();
+        for (bool is_over = false;;) {  // a server may send records without data for ever
+            ::ERR_clear_error();
+            int count = 0;
+            while ((count = ::SSL_read(session_.get(), buffer.data(), static_cast<int>(buffer.size()))) > 0)
+                decrypted_.append(buffer.data(), static_cast<std::size_t>(count));
+            if (!decrypted_.empty()) return decrypted_;
+            const int wanted = ::SSL_get_error(session_.get(), count);
+            if (wanted == SSL_ERROR_ZERO_RETURN) throw error(errc::connection_lost, "the server closed the connection");
+            if (wanted != SSL_ERROR_WANT_READ) throw error(errc::connection_lost, openssl_reason());
+            send_pending(deadline);  // TLS may have to write in order to read
+            if (std::exchange(is_over, clock::now() >= deadline) || !receive_more(buffer, deadline)) return {};
+        }
+    }
+
+private:
+    void send_pending(clock::time_point deadline) {
+        auto* const pending = ::SSL_get_wbio(session_.get());
+        char* start = nullptr;
+        const auto size = ::BIO_get_mem_data(pending, &start);
+        stream::send({start, static_cast<std::size_t>(size)}, deadline);
+        static_cast<void>(BIO_reset(pending));
+    }
+
+    bool receive_more(std::span<char> buffer, clock::time_point deadline) {
+        const auto bytes = stream::receive(buffer, deadline);
+        return !bytes.empty() &&
+               ::BIO_write(::SSL_get_rbio(session_.get()), bytes.data(), static_cast<int>(bytes.size())) > 0;
+    }
+
+    ssl_session session_;
+    std::string decrypted_;
+};
+
+}  // namespace
+
+std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline) {
+    return std::make_unique<tls_stream>(where, deadline);
+}
+
+}  // namespace tranca::detail
+
+#else
+
+auto tranca::detail::open_tls_stream(const endpoint& where, clock::time_point) -> std::unique_ptr<stream> {
+    throw error(errc::tls_failed, "starting TLS with " + where.printable() + ": this build of tranca has no TLS");
+}
+
+#endif

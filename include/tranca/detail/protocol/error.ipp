@@ -1,0 +1,166 @@
+#include <tranca/error.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <new>
+#include <optional>
+#include <utility>
+
+#include <tranca/detail/protocol/failure.hpp>
+
+namespace tranca {
+
+namespace {
+
+using detail::remedy;
+
+// What the library knows of a kind of error: one row each.
+struct meaning {
+    errc code;
+    std::string_view first_word;  // of the server's reply, if it has one of its own
+    const char* text;
+    remedy what = remedy::give_up;
+    bool is_temporary = false;
+};
+
+using namespace std::string_view_literals;
+using namespace std::chrono_literals;
+constexpr bool temporary = true;
+
+constexpr std::array meanings{
+    meaning{errc::invalid_argument, "", "invalid argument"},
+    meaning{errc::invalid_url, "", "invalid URL"},
+    meaning{errc::connect_failed, "", "cannot connect", remedy::reconnect},
+    meaning{errc::tls_failed, "", "no TLS session"},
+    meaning{errc::timeout, "", "no reply in time", remedy::reconnect},
+    meaning{errc::connection_lost, "", "connection lost", remedy::reconnect},
+    meaning{errc::protocol, "", "unexpected reply"},
+    meaning{errc::authentication, "NOAUTH", "authentication failed"},
+    meaning{errc::no_permission, "NOPERM", "permission denied by the server"},
+    meaning{errc::wrong_type, "WRONGTYPE", "the key holds another type of value"},
+    meaning{errc::out_of_memory, "OOM", "the server is out of memory", remedy::ask_again, temporary},
+    meaning{errc::read_only, "READONLY", "the server is a read-only replica", remedy::reconnect, temporary},
+    meaning{errc::loading, "LOADING", "the server is loading its data", remedy::ask_again, temporary},
+    meaning{errc::busy_script, "BUSY", "the server is busy with a script", remedy::ask_again, temporary},
+    meaning{errc::try_again, "TRYAGAIN", "the server asks to try again", remedy::ask_again, temporary},
+    meaning{errc::cluster_down, "CLUSTERDOWN", "the cluster is down", remedy::reconnect, temporary},
+    meaning{errc::master_down, "MASTERDOWN", "the replica has lost its master", remedy::reconnect, temporary},
+    meaning{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::ask_again, temporary},
+    meaning{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::ask_again, temporary},
+    meaning{errc::moved, "MOVED", "the key lives on another cluster node", remedy::redirect},
+    meaning{errc::ask, "ASK", "the key is moving to another cluster node", remedy::redirect},
+    meaning{errc::no_script, "NOSCRIPT", "the server does not keep the script", remedy::send_script},
+    meaning{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect, temporary},
+    meaning{errc::max_clients, "", "the server has too many clients", remedy::reconnect, temporary},
+    meaning{errc::server, "", "the server replied with an error"},
+    meaning{errc::stopped, "", "stopped"},
+    meaning{errc::lease_lost, "", "the lease was lost"},
+    meaning{errc::limit_differs, "", "another limit is recorded"},
+    meaning{errc::forked, "", "belongs to the parent process"},
+    meaning{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again},
+    meaning{errc::too_few_replicas, "", "too few replicas acknowledged it"},
+    meaning{errc::unknown_master, "", "no sentinel knows the master"},
+};
+
+const meaning& meaning_of(errc code) noexcept {
+    static constexpr meaning unknown{errc{}, "", "unknown error"};
+    const auto* const found = std::ranges::find(meanings, code, &meaning::code);
+    return found == meanings.end() ? unknown : *found;
+}
+
+// std::system_error appends the code's message. Remove it from the text, so that what() does not have it twice.
+std::string without_code_message(errc code, std::string text) {
+    const auto ending = std::string{": "} + meaning_of(code).text;
+    if (text.ends_with(ending)) text.resize(text.size() - ending.size());
+    return text;
+}
+
+class category final : public std::error_category {
+public:
+    const char* name() const noexcept override { return "tranca"; }
+    std::string message(int value) const override { return meaning_of(static_cast<errc>(value)).text; }
+};
+
+// These errors all begin with "ERR", so only their text identifies them.
+constexpr std::array phrases{
+    std::pair{"max number of clients"sv, errc::max_clients},
+    std::pair{"invalid password"sv, errc::authentication},
+    std::pair{"without any password configured"sv, errc::authentication},
+    std::pair{"no password is set"sv, errc::authentication},
+    // A command refused inside a script: "The user executing the script can't run this command or subcommand" up to
+    // Redis 7.0, "ACL failure in script: No permissions to access a key" from 7.2 on and of Valkey.
+    std::pair{"user executing the script can't"sv, errc::no_permission},
+    std::pair{"ERR ACL failure in script: "sv, errc::no_permission},
+};
+
+std::optional<errc> code_of_first_word(std::string_view text) noexcept {
+    const auto first_word = text.substr(0, text.find(' '));
+    if (first_word == "WRONGPASS" || first_word == "DENIED") return errc::authentication;
+    const auto* const found = std::ranges::find(meanings, first_word, &meaning::first_word);
+    return found == meanings.end() || first_word.empty() ? std::nullopt : std::optional{found->code};
+}
+
+// Error replies that wrap another error: "ERR Error running script (...): @user_script:1: -OOM ...",
+// "EXECABORT Transaction discarded because of: OOM ...".
+bool wraps_another_reply(std::string_view text) noexcept {
+    return text.starts_with("ERR Error running script") || text.starts_with("@user_script") ||
+           text.starts_with("EXECABORT");
+}
+
+}  // namespace
+
+// Never destroyed: errors outlive static objects, and a static client may still make some.
+const std::error_category& error_category() noexcept {
+    alignas(category) static std::array<std::byte, sizeof(category)> storage;
+    static const auto* const instance = new (storage.data()) category;
+    return *instance;
+}
+
+std::error_code make_error_code(errc code) noexcept { return {static_cast<int>(code), error_category()}; }
+
+bool is_temporary(errc code) noexcept { return meaning_of(code).is_temporary; }
+
+remedy detail::remedy_for(errc reason) noexcept { return meaning_of(reason).what; }
+
+milliseconds detail::retry_delay(errc reason, unsigned earlier_failures) noexcept {
+    const bool is_migration = reason == errc::try_again || is_redirect(reason);
+    return (is_migration ? 10ms : 20ms) * (1U << std::min(earlier_failures, 5U));
+}
+
+std::optional<clock::time_point> detail::retry_policy::on_failure(errc reason, clock::time_point now) noexcept {
+    const bool is_first = failures++ == 0;
+    redirects = is_redirect(reason) ? redirects + 1 : 0;
+    silent_since = is_silence(reason) ? std::min(silent_since, now) : clock::time_point::max();
+    was_reached = was_reached || is_temporary(reason);  // only a server reports these
+    if (is_final(reason)) return std::nullopt;
+    if ((is_first && may_be_stale(reason)) || (redirects > 0 && redirects <= max_redirects)) return now;
+
+    const bool may_be_dead_connection = is_first && was_reached;
+    const bool may_recover =
+        is_silence(reason) ? may_be_dead_connection || now < silent_since + silence_allowed : was_reached;
+    if (deadline == clock::time_point::max() ? !may_recover : now >= deadline) return std::nullopt;
+    return std::min(deadline, now + retry_delay(reason, std::min(failures - 1, max_doublings)));
+}
+
+error::error(errc code, const std::string& text, effect outcome)
+    : std::system_error(make_error_code(code), without_code_message(code, text)),
+      text_(std::make_shared<const std::string>(without_code_message(code, text))),
+      outcome_(outcome) {}
+
+errc detail::classify_error_reply(std::string_view reply_text) noexcept {
+    if (const auto code = code_of_first_word(reply_text)) return *code;
+    if (reply_text.starts_with("ERR unknown")) return errc::server;  // the rest quotes the caller's command
+    for (const auto& [phrase, code] : phrases)
+        if (reply_text.find(phrase) != std::string_view::npos) return code;
+    if (!wraps_another_reply(reply_text)) return errc::server;
+    constexpr auto separator = ": "sv;
+    for (auto at = reply_text.find(separator); at != std::string_view::npos; at = reply_text.find(separator, at + 1)) {
+        auto inner = reply_text.substr(at + separator.size());
+        if (inner.starts_with('-')) inner.remove_prefix(1);
+        if (const auto code = code_of_first_word(inner)) return *code;
+    }
+    return errc::server;
+}
+
+}  // namespace tranca

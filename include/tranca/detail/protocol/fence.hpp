@@ -1,0 +1,63 @@
+#pragma once
+
+// Fencing numbers, and the scripts of a resource that checks them.
+//
+// A fence is made of the id of a Redis stream entry, "<milliseconds>-<sequence>". Ids always grow, by the server's clock or by one.
+
+#include <tranca/detail/protocol/script.hpp>
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca::detail {
+
+/// Each grant reserves this many fences, so that threads can pass the lock on without a round trip.
+inline constexpr std::uint64_t fences_per_grant = 64;
+
+/// A fence has room for this many grants in one millisecond.
+inline constexpr std::uint64_t grants_per_millisecond = 64;
+
+inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // in milliseconds since 1970
+
+/// How long the server keeps the last id. Fences still grow if its clock is set back by less than this.
+inline constexpr milliseconds fence_life{900'000};
+
+/// The fence of a grant; 0: the server has given out too many ids in this millisecond. Below 2^53 until the year 2081, so that
+/// Lua and JavaScript can compare it. Throws errc::protocol for anything that is no id.
+[[nodiscard]] inline std::uint64_t fence_of(std::string_view id) {
+    const auto time = whole_number<std::uint64_t>(take_item(id, "-")).value_or(0);
+    const auto sequence = whole_number<std::uint64_t>(id);
+    if (time <= start_of_2012 || !sequence) throw error(errc::protocol, "not the id of a stream");
+    if (*sequence >= grants_per_millisecond) return 0;
+    return ((time - start_of_2012) * grants_per_millisecond + *sequence) * fences_per_grant;
+}
+
+/// The inverse of fence_of().
+[[nodiscard]] inline std::string id_of(std::uint64_t fence) {
+    const auto grants = fence / fences_per_grant;
+    return std::to_string(start_of_2012 + grants / grants_per_millisecond) + '-' +
+           std::to_string(grants % grants_per_millisecond);
+}
+
+namespace scripts {
+
+// A resource that refuses late holders: a hash of the largest fence that has touched it, and its value.
+
+// A read stores its fence, too, so that no older holder can change the value afterwards.
+// KEYS resource   ARGV fence   Reply: {value}, {} if there is none, or 0: refused
+inline constexpr script fenced_read{R"lua(
+local seen = tonumber(redis.call('HGET', KEYS[1], 'fence') or 0)
+if tonumber(ARGV[1]) < seen then return 0 end
+redis.call('HSET', KEYS[1], 'fence', ARGV[1])
+return {redis.call('HGET', KEYS[1], 'value') or nil}
+)lua"};
+
+// KEYS resource   ARGV fence, value   Reply: 1 written, 0 refused
+inline constexpr script fenced_write{R"lua(
+local seen = tonumber(redis.call('HGET', KEYS[1], 'fence') or 0)
+if tonumber(ARGV[1]) < seen then return 0 end
+redis.call('HSET', KEYS[1], 'fence', ARGV[1], 'value', ARGV[2])
+return 1
+)lua"};
+
+}  // namespace scripts
+
+}  // namespace tranca::detail

@@ -1,0 +1,89 @@
+#include <tranca/detail/protocol/text.hpp>
+
+#include <sys/random.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/protocol/token.hpp>
+
+namespace tranca {
+
+key::key(std::string bytes) : bytes_(std::move(bytes)) {
+    if (bytes_.empty()) throw error(errc::invalid_argument, "a key must not be empty");
+    if (bytes_.size() > max_size)
+        detail::refuse_argument("key {} has {} bytes, more than the {} allowed", printable(), bytes_.size(), max_size);
+}
+
+std::string key::printable() const { return detail::printable(bytes_); }
+
+namespace detail {
+
+key prefixed_key(std::string_view prefix, std::string_view name) {
+    if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");
+    return key{std::string{prefix}.append(name)};
+}
+
+std::string_view hash_tag(std::string_view key_bytes) noexcept {
+    const auto open = key_bytes.find('{');
+    if (open == std::string_view::npos) return key_bytes;
+    const auto close = key_bytes.find('}', open + 1);
+    if (close == std::string_view::npos || close == open + 1) return key_bytes;
+    return key_bytes.substr(open + 1, close - open - 1);
+}
+
+void require_proper_hash_tag(std::string_view name) {
+    const bool has_braces = name.find_first_of("{}") != std::string_view::npos;
+    if (has_braces && hash_tag(name).size() == name.size())
+        detail::refuse_argument(
+            "the braces in the name {} form no hash tag: use them as in \"{{tag}}rest\" or not at all",
+            printable(name));
+}
+
+key main_key_for(std::string_view prefix, std::string_view name) {
+    auto whole = prefixed_key(prefix, name);
+    require_proper_hash_tag(whole.bytes());
+    return whole;
+}
+
+std::string helper_key(std::string_view main_key, std::string_view role) {
+    const auto tag = hash_tag(main_key);
+    std::string made;
+    made.reserve(main_key.size() + tag.size() + role.size() + 4);
+    made.append("{").append(tag).append("}:").append(role);
+    if (tag.size() != main_key.size()) made.append(":").append(main_key);
+    return made;
+}
+
+std::string printable(std::string_view bytes, std::size_t limit) {
+    constexpr std::string_view more = "...";
+    std::string text;
+    std::size_t cut = 0;  // where the text ends if something has to be left out
+    for (const char byte : bytes) {
+        if (text.size() + more.size() <= limit) cut = text.size();
+        if (byte >= ' ' && byte <= '~' && byte != '\\') text += byte;
+        else text += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
+        if (text.size() > limit) return text.substr(0, cut).append(more.substr(0, limit));
+    }
+    return text;
+}
+
+token token::generate() {
+    const auto seconds = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+    std::array<std::uint32_t, 4> words{static_cast<std::uint32_t>(seconds)};
+    // Up to 256 bytes are returned whole. A signal can interrupt the call only during boot.
+    while (::getrandom(&words[1], 3 * sizeof words[1], 0) < 0)
+        if (errno != EINTR)
+            throw error(errc::no_resources, std::string{"getrandom for a token: "} + std::strerror(errno));
+    token fresh;
+    for (std::size_t i = 0; i < size; ++i)
+        fresh.digits_[i] = "0123456789abcdef"[words[i / 8] >> (28 - 4 * (i % 8)) & 15];
+    return fresh;
+}
+
+}  // namespace detail
+
+}  // namespace tranca

@@ -1,0 +1,129 @@
+#include <tranca/detail/protocol/script.hpp>
+
+#include <vector>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca {
+
+namespace {
+
+void append_header(std::string& bytes, char kind, std::size_t count) {
+    std::array<char, 24> header{kind};
+    auto* const end = std::to_chars(&header[1], &header[22], count).ptr;
+    bytes.append(header.data(), static_cast<std::size_t>(std::copy_n("\r\n", 2, end) - header.data()));
+}
+
+std::size_t take_number(std::string_view& bytes) {
+    std::size_t number = 0;
+    std::from_chars(bytes.data() + 1, bytes.data() + bytes.size(), number);
+    bytes.remove_prefix(bytes.find('\n') + 1);
+    return number;
+}
+
+// The arguments of the first command in `bytes`, which is removed from it.
+std::vector<std::string_view> take_command(std::string_view& bytes) {
+    std::vector<std::string_view> arguments(take_number(bytes));
+    for (auto& argument : arguments) {
+        const auto size = take_number(bytes);
+        argument = bytes.substr(0, size);
+        bytes.remove_prefix(size + 2);
+    }
+    return arguments;
+}
+
+// Redis takes a command's name in any case.
+bool is_one_of(std::string_view name, std::initializer_list<std::string_view> upper_case_names) {
+    const auto same = [](char a, char b) { return a == b || (a >= 'a' && a <= 'z' && a - 'a' + 'A' == b); };
+    return std::ranges::any_of(upper_case_names,
+                               [&](std::string_view other) { return std::ranges::equal(name, other, same); });
+}
+
+// Empty: it has none.
+std::string_view key_of(const std::vector<std::string_view>& arguments) {
+    const auto name = arguments.front();
+    if (is_one_of(name, {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO"})) {
+        const auto count = arguments.size() > 3 ? arguments[2] : "0";
+        return count == "0" || count.find_first_not_of("0123456789") != count.npos ? "" : arguments[3];
+    }
+    const bool has_none = is_one_of(name, {"AUTH", "HELLO", "SCRIPT", "CLIENT", "SELECT", "PING", "ECHO", "CONFIG",
+                                           "ACL", "FUNCTION", "INFO", "CLUSTER", "TIME", "COMMAND"});
+    return has_none || arguments.size() < 2 ? "" : arguments[1];
+}
+
+bool changes_state(const std::vector<std::string_view>& arguments) {
+    if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
+        return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
+    return is_one_of(arguments.front(),
+                     {"SELECT", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE",
+                      "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"});
+}
+
+}  // namespace
+
+void request::begin_command(std::size_t arguments) {
+    if (size_++ == 0) bytes_.reserve(400);  // enough for the usual requests of all locks
+    append_header(bytes_, '*', arguments);
+}
+
+void request::append(std::string_view text) {
+    append_header(bytes_, '$', text.size());
+    bytes_.append(text).append("\r\n", 2);
+}
+
+request& request::add_all(std::span<const std::string_view> arguments) {
+    if (arguments.empty()) throw error(errc::invalid_argument, "a command needs at least its name");
+    begin_command(arguments.size());
+    for (const auto argument : arguments)
+        append(argument);
+    return *this;
+}
+
+request& request::add_request(const request& other) {
+    bytes_ += other.bytes_;
+    size_ += other.size_;
+    return *this;
+}
+
+std::string request::describe(std::size_t index) const {
+    std::string_view rest = bytes_;
+    if (index >= size_) return "nothing";
+    auto arguments = take_command(rest);
+    for (; index > 0; --index)
+        arguments = take_command(rest);
+    if (is_one_of(arguments.front(), {"MULTI"}) && !rest.empty()) arguments = take_command(rest);
+    const auto name = detail::printable(arguments.front(), 30);
+    const auto key = key_of(arguments);
+    return key.empty() ? name : fmt::format("{} \"{}\"", name, detail::printable(key));
+}
+
+request detail::script::with_text(const request& call) {
+    if (!is_evalsha(call)) return call;
+    auto rest = call.bytes();
+    auto arguments = take_command(rest);
+    arguments[0] = "EVAL";
+    arguments[1] = call.script_->text;
+    return request{}.add_all(arguments);
+}
+
+request detail::with_asking(const request& commands) {
+    request all;
+    for (auto rest = commands.bytes(); !rest.empty();)
+        all.add("ASKING").add_all(take_command(rest));
+    return all;
+}
+
+std::string_view detail::first_key(const request& commands) {
+    auto rest = commands.bytes();
+    return rest.empty() ? std::string_view{} : key_of(take_command(rest));
+}
+
+bool detail::changes_connection(const request& commands) {
+    for (auto rest = commands.bytes(); !rest.empty();)
+        if (changes_state(take_command(rest))) return true;
+    return false;
+}
+
+}  // namespace tranca

@@ -1,0 +1,369 @@
+#include <tranca/detail/runtime/lease.hpp>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/runtime/io_loop.hpp>
+
+namespace tranca::detail {
+
+namespace {
+
+// For a lease that cannot be watched: no memory is left, or it belongs to the parent process. To be safe, it counts as
+// lost. Created with the first lease, and never destroyed.
+std::stop_token stopped_token() {
+    static auto* const source = new std::stop_source;
+    if (!source->stop_requested()) source->request_stop();
+    return source->get_token();
+}
+
+// Why a lease was lost. The key of a semaphore or shared_mutex may still exist for other holders.
+const char* loss_reason(std::int64_t result, const lock_context& lock) {
+    if (result != 0) return "another owner has the key";
+    const auto kind = lock.commands->kind();
+    using kinds = lease_commands::kinds;
+    const bool is_sorted_set = kind == kinds::semaphore || kind == kinds::fair_semaphore || kind == kinds::shared;
+    return is_sorted_set ? "it is no longer held" : "the key was gone";
+}
+
+}  // namespace
+
+error lock_context::cannot(std::string_view operation, const error& why) const {
+    const auto start = fmt::format("cannot {} \"", operation);
+    if (why.text().starts_with(start)) return why;  // from a lock inside this one
+    return error{why.reason(), start + name().printable() + "\": " + why.text()}.in_doubt_if(why.in_doubt());
+}
+
+lease::lease(std::shared_ptr<const lock_context> lock, const token& owner, granted acquired)
+    : context_(std::move(lock)),
+      io_(context_->pool().io()),
+      owner_(owner),
+      acquired_(std::move(acquired)),
+      generation_(fork_generation()),
+      fence_(acquired_.fence),
+      begun_(clock::now()) {
+    stopped_token();  // allocates now: lost() needs it when no memory is left
+    restart(acquired_.sent);
+}
+
+lease::~lease() {
+    if (!inherited()) io_.forget(*this);
+}
+
+void lease::start_renewals() {
+    if (context_->times.renew_every() == milliseconds::zero()) return;
+    io_.start();  // first: if that fails, the release needs the connection
+    const bool lacks_connection = io_.adopt_connections(*context_);
+    io_.watch(shared_from_this());
+    if (!lacks_connection) return;
+    try {
+        static_cast<void>(context_->pool().borrow(context_->name().bytes()));  // connects now, for the release
+    } catch (const error&) {
+        // The release will connect again, or use the I/O thread's connection.
+    }
+}
+
+// Restarts the lease: the server has executed a request sent at `sent`.
+void lease::restart(clock::time_point sent) noexcept {
+    const auto& rules = context_->times;
+    valid_until_ = std::max(safe_until(), rules.safe_until(sent));
+    expired_by_ = rules.expired_by(clock::now());
+    const clock::duration interval = rules.renew_every();
+    if (interval == clock::duration::zero()) return;
+    // Round the time down, so that many leases fall due together and one command renews them.
+    const auto next = sent + interval;
+    schedule_renewal(next - next.time_since_epoch() % (interval / 16));
+}
+
+void lease::schedule_renewal(clock::time_point when) noexcept {
+    renew_at_ = when <= context_->times.renewed_until(begun_) ? when : clock::time_point::max();
+}
+
+bool lease::held() const noexcept { return state_ == state::held && clock::now() < safe_until() && !inherited(); }
+
+lease::due_work lease::on_timer(clock::time_point now) noexcept {
+    if (state_ != state::held) return {};
+    if (now >= safe_until()) return {.lost = lose("the lease ended")};
+    if (now < renew_at_.load()) return {.next = next_event()};
+    renew_at_ = now + (safe_until() - now) / 4 * 3;  // in case there is no reply
+    renewal_sent_at_ = now;
+    return {.next = next_event(), .renew = true};
+}
+
+bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
+    if (state_ != state::held) return false;
+    if (result != 1) return lose(loss_reason(result, *context_));
+    std::unique_lock lock{loss_mutex_};
+    const bool is_in_time = clock::now() < safe_until();  // a guard that was false stays false
+    if (is_in_time) {
+        restart(sent);
+        last_failure_.reset();
+    }
+    lock.unlock();
+    if (!is_in_time) return lose("the lease ended");
+    io_.reschedule(*this);
+    return false;
+}
+
+void lease::report_lost(const char* why) noexcept {
+    if (lose(why)) notify_loss();
+}
+
+void lease::on_extension_failed(const error& failure) noexcept {
+    bool is_new = false;
+    {
+        const std::lock_guard lock{loss_mutex_};
+        is_new = !last_failure_ || last_failure_->reason() != failure.reason();
+        // A time-out does not replace an earlier error, which explains more: the last retries have hardly any time.
+        if (!last_failure_ || !is_silence(failure.reason())) last_failure_ = failure;
+    }
+    if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
+    schedule_renewal(clock::now() + std::max(context_->times.renew_every() / 8, milliseconds{5}));
+    io_.reschedule(*this);
+}
+
+bool lease::lose(const char* why) noexcept {
+    auto expected = state::held;
+    if (!state_.compare_exchange_strong(expected, state::lost)) return false;
+    const std::lock_guard lock{loss_mutex_};
+    why_lost_ = why;
+    return true;
+}
+
+void lease::notify_loss() noexcept {
+    // First, since a listener may wait for a thread that queues for this lock.
+    if (context_->can_pass_on()) context_->queue().on_lease_ended(*this);
+    std::optional<std::stop_source> listeners;
+    std::string why;
+    try {
+        const std::lock_guard lock{loss_mutex_};
+        listeners = loss_;
+        why = why_lost_;
+        if (last_failure_) why.append("; renewing it had failed: ").append(last_failure_->what());
+    } catch (const std::exception&) {
+        // No memory for the reason.
+    }
+    report(event::kind::lease_lost, why);
+    if (listeners) listeners->request_stop();
+}
+
+std::stop_token lease::lost() noexcept {
+    if (inherited()) return stopped_token();
+    try {
+        std::unique_lock lock{loss_mutex_};
+        if (!loss_) loss_.emplace();
+        auto source = *loss_;
+        lock.unlock();  // a listener may ask again
+        const bool is_over = state_ == state::held && clock::now() >= safe_until();
+        if (state_ == state::lost || is_over) source.request_stop();
+        else if (state_ == state::held && !context_->times.is_endless()) io_.watch(shared_from_this());
+        return source.get_token();
+    } catch (const std::exception&) {
+        return stopped_token();
+    }
+}
+
+void lease::ensure_watched() noexcept {
+    const bool is_watched = context_->times.renew_every() > milliseconds::zero();
+    if (is_watched || context_->times.is_endless() || state_ != state::held) return;
+    try {
+        io_.watch(shared_from_this());
+    } catch (const std::exception&) {
+        // No thread: waiters check the lease at their deadlines.
+    }
+}
+
+lock_command lease::extend_command(milliseconds ttl) const {
+    return [this, ttl](const lease_commands& part) { return part.extend(owner_, acquired_, ttl); };
+}
+
+lock_command lease::release_command() const {
+    return [this](const lease_commands& part) { return part.release(owner_, acquired_); };
+}
+
+// Listeners and event sinks may use or destroy the guard. So the functions below keep `self`, and unlock before they report.
+
+bool lease::extend() {
+    if (inherited()) return false;
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    bool is_lost = clock::now() >= safe_until() && lose("the lease ended");
+    if (state_ == state::held) {
+        const auto until = std::min(safe_until(), context_->command_deadline());
+        const auto found = run_on_lock(*context_, extend_command(context_->times.ttl()), until);
+        if (found.failure) throw context_->cannot("extend", *found.failure);
+        is_lost = on_extension(found.value, found.sent);
+    }
+    lock.unlock();
+    if (is_lost) notify_loss();
+    return state_ == state::held;
+}
+
+release_result lease::release_until(clock::time_point until) noexcept {
+    if (inherited()) return release_result::expired;
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    if (state_ == state::ended && !needs_release_) return release_result::expired;
+    const auto found =
+        begin_release() ? run_on_lock(*context_, release_command(), until, expired_by_) : lock_result{.value = 1};
+    const auto result = end_release(found);
+    lock.unlock();
+    report(result, found);
+    return result;
+}
+
+void lease::release_in_background(std::function<void(release_result)> done) noexcept {
+    if (!done) done = [](release_result) {};
+    if (inherited()) return done(release_result::expired);
+    std::unique_lock lock{request_mutex_};
+    const bool was_ended = state_ == state::ended;
+    const bool must_send = !was_ended && begin_release() && clock::now() < expired_by_.load();
+    lock.unlock();
+    if (was_ended) return done(release_result::expired);
+    const auto finish = [self = shared_from_this(), done = std::move(done)](const lock_result& found) {
+        const auto result = self->end_release(found);
+        self->report(result, found);
+        done(result);
+    };
+    if (!must_send) return finish({.value = 1});
+    try {
+        ++io_.releases_begun;
+        const std::shared_ptr<void> pending{nullptr,
+                                            [self = shared_from_this()](void*) { ++self->io_.releases_ended; }};
+        run_in_background(*context_, release_command(), expired_by_,
+                          [finish, pending](const lock_result& result) { finish(result); });
+    } catch (const error& failure) {
+        finish({.failure = failure});
+    } catch (const std::exception&) {
+        finish({.failure = no_memory()});
+    }
+}
+
+// Ends the lease locally. True: send a release. False: the lock was passed to a local waiter.
+bool lease::begin_release() noexcept {
+    if (state_ != state::ended) was_held_ = held();
+    is_releasing_ = true;  // before state_ changes, so that the local queue still sees a holder
+    state_ = state::ended;
+    io_.forget(*this);
+    const bool may_pass_on = !needs_release_ && was_held_ && context_->can_pass_on();
+    needs_release_ = !may_pass_on || !context_->queue().pass_on(*this);
+    is_releasing_ = needs_release_;
+    return needs_release_;
+}
+
+release_result lease::end_release(const lock_result& found) noexcept {
+    if (is_releasing_ && context_->can_pass_on()) context_->queue().on_lease_ended(*this);
+    is_releasing_ = false;
+    // After a temporary failure the release is repeated in the background.
+    const bool may_still_run = found.failure && (found.failure->in_doubt() || !is_final(found.failure->reason()));
+    release_unconfirmed_ = release_unconfirmed_ || found.was_in_doubt || may_still_run;
+    if (found.failure) return release_result::unknown;
+    needs_release_ = false;
+    // If an earlier release got no reply, it may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
+    if (found.value < 0) return release_unconfirmed_ ? release_result::unknown : release_result::taken;
+    const bool is_ours = was_held_ && (found.value == 1 || release_unconfirmed_);
+    return is_ours ? release_result::released : release_result::expired;
+}
+
+void lease::report(release_result result, const lock_result& found) const noexcept {
+    switch (result) {
+    case release_result::released: return report(event::kind::released);
+    case release_result::expired:
+        return report(event::kind::release_expired, was_held_ ? "" : "the lease had ended before its release");
+    case release_result::taken: return report(event::kind::release_taken);
+    case release_result::unknown:
+        return report(event::kind::release_unknown, found.failure ? found.failure->what() : "");
+    }
+}
+
+void lease::report(event::kind what, std::string_view detail) const noexcept {
+    context_->pool().report(what, context_->name(), detail, clock::now() - begun_, begun_);
+}
+
+release_result lease::release_if_held() noexcept {
+    if (state_ == state::ended || inherited()) return release_result::expired;
+    if (clock::now() >= expired_by_.load()) {  // there is nothing to send
+        release_in_background();
+        return release_result::expired;
+    }
+    // If the server is silent, release in the background: many guards must not wait one by one.
+    const auto limit = context_->is_silent() ? clock::now() : context_->command_deadline();
+    return release_until(std::min(limit, expired_by_.load()));
+}
+
+void lease::abandon() noexcept {
+    if (inherited()) return;
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    if (state_ == state::ended) return;
+    const auto what = held() ? event::kind::released : event::kind::release_expired;
+    end_now();
+    lock.unlock();
+    report(what);
+}
+
+void lease::end_now() noexcept {
+    state_ = state::ended;
+    io_.forget(*this);
+    if (context_->can_pass_on()) context_->queue().on_lease_ended(*this);
+}
+
+void lease::release_after(milliseconds time) {
+    if (context_->times.is_endless() && !context_->fake_server)
+        refuse_argument("\"{}\" has no ttl that could end it", context_->name().printable());
+    const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
+    if (left <= milliseconds::zero() || inherited()) {
+        release();
+        return;
+    }
+    const auto self = shared_from_this();
+    std::unique_lock lock{request_mutex_};
+    if (state_ != state::held) return;
+    const bool has_ended = clock::now() >= safe_until();
+    const auto result = has_ended ? 0 : set_last_ttl(left);
+    const bool is_lost = result != 1 && lose(has_ended ? "the lease ended" : loss_reason(result, *context_));
+    end_now();
+    lock.unlock();
+    if (is_lost) notify_loss();
+    if (result == 1) report(event::kind::released);
+}
+
+// Stops the renewals, and lets the lock expire after `left`. Returns as result_of().
+std::int64_t lease::set_last_ttl(milliseconds left) {
+    io_.forget(*this);  // no renewal may follow
+    thread_caller me;
+    const auto until = std::min(safe_until(), context_->command_deadline());
+    const auto extend_to = [&](milliseconds ttl) {
+        return run_by_io_thread(me, *context_, extend_command(ttl), until).get();
+    };
+    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl.
+    // So first send an ordinary extension, and wait for it.
+    if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
+        extend_to(context_->times.ttl());
+    if (left < context_->times.ttl()) {  // the key may expire early, even without a reply
+        const std::lock_guard lock{loss_mutex_};
+        valid_until_ = clock::now();
+    }
+    const auto found = extend_to(left);
+    if (!found.failure) return found.value;
+    if (!context_->times.is_endless()) io_.watch(shared_from_this());
+    throw context_->cannot("extend", *found.failure);
+}
+
+std::shared_ptr<lease> lease::create_successor() {
+    if (context_->times.renew_every() == milliseconds::zero())
+        return nullptr;  // the next holder would get only the rest of the ttl
+    // The key may have been deleted meanwhile. Pass on only a lease that the server has just confirmed.
+    if (context_->times.safe_until(clock::now()) - safe_until() > milliseconds{100}) return nullptr;
+    const auto fence = fence_.load();
+    if (times_passed_on_ + 1 == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0)) return nullptr;
+    auto next = std::make_shared<lease>(context_, owner_, acquired_);
+    next->times_passed_on_ = times_passed_on_ + 1;
+    next->fence_ = fence == 0 ? 0 : fence + 1;
+    next->valid_until_ = safe_until();
+    next->expired_by_ = expired_by_.load();
+    next->renew_at_ = std::min(next->renew_at_.load(), renew_at_.load());
+    io_.watch(next);  // not start_renewals(): it may connect, and the local queue is locked
+    return next;
+}
+
+}  // namespace tranca::detail
