@@ -6,7 +6,7 @@ cmake_minimum_required(VERSION 3.25)
 
 project(
   tranca
-  VERSION 0.2.0
+  VERSION 0.3.0
   DESCRIPTION "Locks and semaphores on Redis for C++20"
   LANGUAGES CXX)
 

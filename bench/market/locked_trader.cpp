@@ -36,8 +36,8 @@ outcome locked_trader::buy(const offer& wanted, int buyer) {
     if (!held) return outcome::retry;
     redis_.send("ZSCORE", keys_.market(), member);
     redis_.send("HGET", keys_.account(buyer), "funds");
-    const auto price = whole_number(redis_.next());
-    const auto funds = whole_number(redis_.next());
+    const auto price = parse_integer(redis_.next());
+    const auto funds = parse_integer(redis_.next());
     const bool possible = price >= 0 && price <= funds;
     if (possible) hand_over(redis_, keys_, wanted, buyer, price);
     let_go(held);

@@ -35,7 +35,7 @@ inline bool hand_over(wire& redis, const market_keys& keys, const offer& wanted,
 }
 
 /// A score or a field as a whole number; -1 for nil.
-inline long long whole_number(const raw_reply& reply) {
+inline long long parse_integer(const raw_reply& reply) {
     return reply.is_nil() ? -1 : std::stoll(std::string(reply.text()));
 }
 

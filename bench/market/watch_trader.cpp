@@ -13,8 +13,8 @@ outcome watch_trader::list(const std::string& item, int seller, int price) {
 outcome watch_trader::buy(const offer& wanted, int buyer) {
     redis_.ask("WATCH", keys_.market(), keys_.account(buyer));
     const auto member = fmt::format("{}.{}", wanted.item, wanted.seller);
-    const auto price = whole_number(redis_.ask("ZSCORE", keys_.market(), member));
-    const auto funds = whole_number(redis_.ask("HGET", keys_.account(buyer), "funds"));
+    const auto price = parse_integer(redis_.ask("ZSCORE", keys_.market(), member));
+    const auto funds = parse_integer(redis_.ask("HGET", keys_.account(buyer), "funds"));
     if (price < 0 || price > funds) return give_up();
     return hand_over(redis_, keys_, wanted, buyer, price) ? outcome::done : outcome::retry;
 }

@@ -12,20 +12,17 @@
 /// Locks for programs that must not block: for any event loop, and for any coroutine. With Asio see tranca/asio.hpp.
 ///
 ///     tranca::async::event_queue events;                       // poll its descriptor() with the program's others
-///     tranca::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, tranca::async::guard held) {
+///     tranca::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, auto held) {
 ///         if (held) work(std::move(held));
 ///     });
 ///
 /// Guarantees
 /// - Completions run on the caller's executor, never on a thread of the library. Each operation completes once.
 /// - A stop request ends a wait. A lock that was granted at the same time is released before the completion runs.
-/// - One thread serves all waits of a client. Coroutines and threads that want one mutex or semaphore share one connection.
+/// - One thread serves all waits of a client. A try after a release of the same client goes behind that release.
 /// - An acquire that follows a release by the same client is not refused because that release is still on its way.
-/// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for one command
-///   time limit. A guard that outlives its client waits, too: destroy the guards first.
-///
-/// Not guaranteed
-/// - One thread for tranca::ladder: each wait for one of its locks takes a thread of its own.
+/// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for
+///   one command time limit. A guard that outlives its client waits, too: destroy the guards first.
 namespace tranca::async {
 
 /// Runs a function on the event loop of the program. Called on a thread of the library: it must not block.
@@ -65,8 +62,9 @@ public:
 /// `failure` is null unless the acquire failed with an error. An empty guard: taken until the deadline, or stopped.
 using completion = std::function<void(std::exception_ptr failure, guard held)>;
 
-/// Acquires any lock or semaphore. Waits for as long as `wait`: zero is one attempt, milliseconds::max() no limit. Returns at once.
-/// Throws errc::invalid_argument if `wait` is negative, errc::no_resources if no thread or descriptor is left.
+/// Acquires any lock or semaphore. Waits for as long as `wait`: zero is one attempt, milliseconds::max() no limit.
+/// Returns at once. Throws errc::invalid_argument if `wait` is negative, errc::no_resources if no thread or descriptor
+/// is left.
 void acquire(const acquirable& primitive, milliseconds wait, executor where, completion done,
              std::stop_token stop = {});
 
@@ -104,8 +102,8 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     return awaitable{primitive, wait, std::move(where), std::move(stop)};
 }
 
-/// Queues completions for any event loop that can watch a descriptor: poll(), epoll, libuv, libevent, GLib, Qt. A child after
-/// fork() needs its own.
+/// Queues completions for any event loop that can watch a descriptor: poll(), epoll, libuv, libevent, GLib, Qt. A child
+/// after fork() needs its own.
 class event_queue {
 public:
     /// Throws errc::no_resources if no descriptor is left.
@@ -117,7 +115,8 @@ public:
     /// Readable while completions are waiting.
     [[nodiscard]] int descriptor() const noexcept;
 
-    /// Runs them, and returns how many there were. Throws what one of them throws; the others then wait for the next call.
+    /// Runs them, and returns how many there were. Throws what one of them throws; the others then wait for the next
+    /// call.
     std::size_t run();
 
     /// For acquire(). May outlive the queue: completions are dropped then, and their guards release.

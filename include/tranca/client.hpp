@@ -1,16 +1,12 @@
 #pragma once
 
-// Where Redis is (endpoint), and the connections to it (client).
-
-#include <compare>
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include <tranca/command.hpp>
+#include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 #include <tranca/events.hpp>
 #include <tranca/options.hpp>
@@ -18,89 +14,8 @@
 namespace tranca {
 
 namespace detail {
-class connection_pool;
+class client_state;
 }
-
-/// How a TLS session is made. Certificate files are PEM.
-struct tls_options {
-    std::string ca_file{};       ///< Trusted authorities; empty (with ca_directory empty): those of the system.
-    std::string ca_directory{};  ///< The same as a directory of hashed names.
-    std::string certificate{};   ///< Our own certificate, where the server asks for one.
-    std::string private_key{};   ///< The key of `certificate`.
-    std::string server_name{};   ///< For SNI and the name check; empty: the host.
-    bool verify = true;          ///< Off only for tests: anybody can then pretend to be the server.
-};
-
-/// Where Redis is, an account on it, and the time limits for talking to it.
-///
-///     redis://worker:p%40ss@cache.example.com:6380/5?command_timeout=200ms     one server
-///     rediss://cache.example.com?ca_file=/etc/ssl/redis-ca.pem                 with TLS
-///     unix:///run/redis/redis.sock?db=2                                        a socket
-///     redis-sentinel://worker:p%40ss@s1.example.com,s2.example.com:26380/mymaster/5
-///     redis-cluster://worker:p%40ss@n1.example.com,n2.example.com:7000
-///
-/// Options in the URL: db, client_name, connect_timeout and command_timeout with their unit (`500ms`, `2s`); with TLS (rediss://,
-/// rediss-sentinel://, rediss-cluster://) ca_file, ca_directory, certificate, private_key, server_name and verify (yes or no); with
-/// sentinels sentinel_user, sentinel_password, sentinel_timeout and check_every.
-///
-/// User and password are percent-encoded, and so is an @ anywhere else; a plus stays a plus. No password appears in any text. Nothing is
-/// looked up here: the first command finds out whether the host exists.
-struct endpoint {
-    /// How a server is reached.
-    enum class transport { tcp, tls, unix_socket };
-
-    /// How the servers are found.
-    enum class deployment {
-        single,    ///< One server, at `host` and `port` or `path`.
-        sentinel,  ///< `seeds` are sentinels, who know the master.
-        cluster,   ///< `seeds` are some nodes of a Redis Cluster, who know the others.
-    };
-
-    /// One server or sentinel.
-    struct address {
-        std::string host{};      ///< Name or address; IPv6 without brackets.
-        std::uint16_t port = 0;  ///< Required. Usually 6379, of a sentinel 26379.
-
-        friend auto operator<=>(const address&, const address&) = default;
-    };
-
-    transport kind = transport::tcp;  ///< Decides which of the other members count.
-    std::string host = "127.0.0.1";   ///< Name or address; IPv6 without brackets. Only of a single server.
-    std::uint16_t port = 6379;        ///< Only of a single server.
-    std::string path{};               ///< Of the socket; only for unix_socket.
-    std::string user{};               ///< ACL user; empty: the default user.
-    std::string password{};           ///< Verbatim; empty: no AUTH is sent.
-    int database = 0;                 ///< SELECTed on every connection, also on reconnects. A Cluster has only 0.
-    std::string client_name{};        ///< CLIENT SETNAME; empty: not sent. Must be printable ASCII without spaces.
-    timespan connect_timeout{milliseconds{1'000}};  ///< For the socket, TLS and the handshake commands together.
-    timespan command_timeout{milliseconds{1'000}};  ///< From sending a command to its reply.
-    tls_options tls{};                              ///< Only for transport::tls.
-
-    deployment servers = deployment::single;  ///< One server, Sentinel or Cluster.
-    std::vector<address> seeds{};     ///< Asked in this order at first; later the one that replied last comes first.
-    std::string master_name{};        ///< As in the sentinels' `sentinel monitor NAME ...`.
-    std::string sentinel_user{};      ///< ACL user on the sentinels; empty: the default user.
-    std::string sentinel_password{};  ///< Of the sentinels; empty: no AUTH is sent to them.
-    timespan sentinel_timeout{milliseconds{500}};  ///< For each sentinel: connecting and its reply together.
-    /// After this time, the next caller that needs a connection asks a sentinel for the master again. After a
-    /// manual failover the old master still accepts commands for some seconds. 0: ask only after a failure.
-    timespan check_every{milliseconds{1'000}};
-
-    /// Reads a URL. Throws errc::invalid_url or errc::invalid_argument; the text never holds the password. No I/O.
-    [[nodiscard]] static endpoint parse(std::string_view url);
-
-    /// Throws errc::invalid_argument if a member is out of range. No I/O.
-    void validate() const;
-
-    /// The same account on this one server. No I/O.
-    [[nodiscard]] endpoint at(const address& server) const;
-
-    /// How one of the sentinels is reached. No I/O.
-    [[nodiscard]] endpoint sentinel_at(const address& sentinel) const;
-
-    /// For people: "redis://worker@host:6380/5", without any password. No I/O.
-    [[nodiscard]] std::string printable() const;
-};
 
 /// How a client behaves. Time limits are in the URL; see endpoint.
 ///
@@ -112,10 +27,15 @@ struct client_options {
     std::function<void(const event&)> on_event{};
     /// Called for every event, failures included; tranca::counters is one. May be empty.
     std::shared_ptr<event_sink> sink{};
-    /// How many idle connections stay open to each server. Others are closed a second after their last use.
+    /// How many connections for command() and for `replicas` stay open. Others are closed a second after their last
+    /// use.
     std::size_t max_idle_connections = 16;
-    /// A connection that was idle for longer is not used again: firewalls and load balancers forget such connections silently.
+    /// A connection that was idle for longer is not used again: firewalls and load balancers forget such connections
+    /// silently.
     timespan max_idle_time{milliseconds{60'000}};
+    /// Fences still grow if the server's clock is set back by less than this. The server keeps the last fence of a name
+    /// for that long, in about 250 bytes. A quorum_mutex always keeps it for 15 minutes.
+    timespan max_clock_setback{milliseconds{30'000}};
 };
 
 /// The connections to Redis that locks share. Most processes need one client.
@@ -127,8 +47,9 @@ struct client_options {
 ///     tranca::client all{"redis-cluster://n1,n2,n3"};                  // finds the node of each key
 ///
 /// Guarantees
-/// - Any number of threads may use it, but not while it is moved. Each thread gets a connection of its own, opened when
-///   needed.
+/// - Any number of threads may use it, but not while it is moved.
+/// - All locks, threads and waiters share two connections for each server: one for requests, one for notices.
+///   Only command(), transaction() and the `replicas` option open more.
 /// - Destroying it ends all waits with errc::stopped. Guards that are still held can be released afterwards.
 ///   For that reason, a lock that is made from a temporary client does not compile.
 /// - A child made by fork() uses new connections, and leaves those of its parent alone.
@@ -152,9 +73,9 @@ public:
 
     /// Runs one command of yours. Throws error replies. One round trip; not sent again if its
     /// reply is lost (`in_doubt()` then says so). SELECT, MULTI and WATCH end with the call:
-    /// the next command has the endpoint's database, account and name. In a Cluster the first argument selects the node;
-    /// for EVAL, EVALSHA and FCALL the first key does. Commands without a key, such as PING, go to the node of hash slot 0.
-    /// Follows at most five redirects (MOVED, ASK), at one more round trip each.
+    /// the next command has the endpoint's database, account and name. In a Cluster the first argument selects the
+    /// node; for EVAL, EVALSHA and FCALL the first key does. Commands without a key, such as PING, go to the node of
+    /// hash slot 0. Follows at most five redirects (MOVED, ASK), at one more round trip each.
     template <request_argument... Arguments>
     reply command(const Arguments&... arguments) {
         return run(request{arguments...});
@@ -175,10 +96,10 @@ public:
     [[nodiscard]] endpoint server(std::string_view slot_key = {}) const;
 
     /// For the library.
-    [[nodiscard]] const std::shared_ptr<detail::connection_pool>& pool() const noexcept { return pool_; }
+    [[nodiscard]] const std::shared_ptr<detail::client_state>& state() const noexcept { return state_; }
 
 private:
-    std::shared_ptr<detail::connection_pool> pool_;
+    std::shared_ptr<detail::client_state> state_;
 };
 
 }  // namespace tranca

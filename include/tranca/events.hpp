@@ -27,12 +27,13 @@ struct event {
     /// What happened.
     enum class kind {
         // Failures that cannot be thrown. Also reported to client_options::on_event.
-        release_expired,  ///< A release found nothing: the lease had ended before.
-        release_taken,    ///< A release found another owner's key, and left it alone.
-        release_unknown,  ///< A release was not confirmed; at the latest the key expires after its ttl.
-        lease_lost,       ///< A lease ended, or was found ended, while its guard still held it; `detail` says why.
-        renewal_refused,  ///< The server refuses to renew a lease. Consecutive refusals for one reason are reported once.
-        waits_for_itself,  ///< A thread waits for a lock that it holds itself. Another thread may release it.
+        release_expired,     ///< A release found nothing: the lease had ended before.
+        release_taken,       ///< A release found another owner's key, and left it alone.
+        release_unknown,     ///< A release was not confirmed; at the latest the key expires after its ttl.
+        lease_lost,          ///< A lease ended, or was found ended, while its guard still held it; `detail` says why.
+        renewal_refused,     ///< The server refuses to renew a lease. Reported once for each reason in a row.
+        waits_for_itself,    ///< A thread waits for a lock that it holds itself. Another thread may release it.
+        server_unavailable,  ///< A wait without a deadline goes on although Redis is down or hangs. Once an outage.
         // Everything else. Reported to client_options::sink only.
         asked,     ///< A caller asks for a lock. One of the next four follows, with the time it took in `elapsed`.
         acquired,  ///< It was granted.
@@ -41,7 +42,6 @@ struct event {
         in_doubt,  ///< The acquire failed, and it is not known whether it took effect.
         released,  ///< The holder released or abandoned it within its lease; `elapsed` is how long it was held.
         renewed,   ///< A lease was renewed in the background.
-        spurious_wakeup,  ///< An attempt after a wake-up found the lock taken by somebody else.
     };
 
     kind what;                            ///< Says which of the other members count.
@@ -53,7 +53,7 @@ struct event {
 };
 
 /// True for the failures that are reported to client_options::on_event. Pure.
-[[nodiscard]] constexpr bool is_failure(event::kind what) noexcept { return what <= event::kind::waits_for_itself; }
+[[nodiscard]] constexpr bool is_failure(event::kind what) noexcept { return what <= event::kind::server_unavailable; }
 
 /// The name of a kind, for logs: "release_expired". Pure.
 [[nodiscard]] std::string_view to_string(event::kind what) noexcept;
@@ -82,9 +82,9 @@ public:
 /// - Correct gauges after fork(): a child also counts its parent's waiters and holds.
 class counters final : public event_sink {
 public:
-    /// A key belongs to the first group whose name it begins with, such as "lock:invoices"; otherwise to "other". Without groups no
-    /// number has a group. Throws errc::invalid_argument for a name that is repeated, that is "other", or has a quote, a backslash or a
-    /// new line.
+    /// A key belongs to the first group whose name it begins with, such as "lock:invoices"; otherwise to "other".
+    /// Without groups no number has a group. Throws errc::invalid_argument for a name that is repeated, that is
+    /// "other", or has a quote, a backslash or a new line.
     explicit counters(std::vector<std::string> groups = {});
     ~counters() override;
 
@@ -104,9 +104,10 @@ public:
     [[nodiscard]] std::chrono::nanoseconds longest_hold() const noexcept;
 
     /// The text format of Prometheus, version 0.0.4: the counter `<prefix>_events_total{kind="acquired"}`, the gauges
-    /// `<prefix>_waiting`, `<prefix>_held` and `<prefix>_longest_hold_seconds`, the histograms `<prefix>_wait_seconds` (of callers that
-    /// got the lock) and `<prefix>_hold_seconds` (of locks that were released), each with the label `group` if there are groups.
-    /// Throws errc::invalid_argument for a prefix that is not made of letters, digits and _, or begins with a digit.
+    /// `<prefix>_waiting`, `<prefix>_held` and `<prefix>_longest_hold_seconds`, the histograms `<prefix>_wait_seconds`
+    /// (of callers that got the lock) and `<prefix>_hold_seconds` (of locks that were released), each with the label
+    /// `group` if there are groups. Throws errc::invalid_argument for a prefix that is not made of letters, digits and
+    /// _, or begins with a digit.
     [[nodiscard]] std::string prometheus(std::string_view prefix = "tranca") const;
 
 private:

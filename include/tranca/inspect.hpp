@@ -38,9 +38,9 @@ struct lock_state {
     enum class kinds { mutex, semaphore, shared_mutex };
 
     std::string name;                     ///< The key.
-    kinds kind = kinds::mutex;            ///< A mutex with fairness is a semaphore of one permit.
+    kinds kind = kinds::mutex;            ///< Another program's lock counts as a mutex.
     std::vector<lock_holder> holders{};   ///< The first to expire first.
-    bool waiters = false;                 ///< Somebody waits, or has waited: the server's flag can outlast a waiter.
+    bool waiters = false;                 ///< Somebody waits. A waiter that crashed counts for up to 10 s.
     std::optional<std::int64_t> limit{};  ///< Of a semaphore.
 
     /// Does anybody hold it?
@@ -58,15 +58,16 @@ struct lock_state {
     }
 };
 
-/// Every lock and semaphore that is held and whose key matches a glob pattern, sorted by name; in a Cluster those of all nodes. Does not
-/// block the server. Other string keys that match are listed as other programs' locks. Three round trips for each thousand keys.
+/// Every lock and semaphore that is held and whose key matches a glob pattern, sorted by name; in a Cluster those of
+/// all nodes. Does not block the server. Other string keys that match are listed as other programs' locks. Two round
+/// trips for each thousand keys.
 [[nodiscard]] std::vector<lock_state> find_locks(const client& redis, std::string_view pattern = "lock:*");
 
-/// The lock with this key. Throws errc::wrong_type if the key holds something else. Two round trips.
+/// The lock with this key. Throws errc::wrong_type if the key holds something else. One round trip.
 [[nodiscard]] lock_state inspect(const client& redis, std::string_view key);
 
 /// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
-/// Other holders are not affected. False: `holder` no longer held it. Up to three round trips.
+/// Other holders are not affected. False: `holder` no longer held it. One round trip.
 bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder);
 
 }  // namespace tranca

@@ -1,13 +1,10 @@
 #pragma once
 
 #include <chrono>
-#include <concepts>
 #include <cstdint>
-#include <functional>
 #include <mutex>
 #include <optional>
 #include <stop_token>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -32,10 +29,10 @@ class shared_mutex;
 /// - That std::unique_lock::owns_lock() notices a loss: it stays true. Ask lost() or require().
 /// - Which of several holders an unlock() ends, once holders move between threads. It prefers a lease of the calling
 ///   thread, then one that has ended, then the latest. A coroutine should keep a tranca::guard instead.
-/// - Recursion: a second lock() by the same thread waits for itself. So does std::scoped_lock over two lockables of one name. A mutex
-///   without fairness reports that as event::kind::waits_for_itself.
-/// - Speed with std::scoped_lock over several of them, which tries and backs off: a multi_mutex takes them in one step. With
-///   fairness::on it may take minutes, since an attempt fails while anybody waits.
+/// - Recursion: a second lock() by the same thread waits for itself. So does std::scoped_lock over two lockables of one
+///   name. A mutex without fairness reports that as event::kind::waits_for_itself.
+/// - Speed with std::scoped_lock over several of them: it tries and backs off, and a try fails while anybody waits.
+///   A multi_mutex queues for them.
 /// - A use with std::condition_variable_any: a wait would release and acquire over the network.
 class lockable {
 public:
@@ -127,32 +124,5 @@ private:
     std::vector<holder> holders_;  // the latest first
     std::optional<release_result> last_release_;
 };
-
-/// Acquires, runs `body(guard&)` or `body()`, releases, and returns what it returned. Throws what the body throws, lease_lost if the
-/// lease ended before the body did, and as acquirable::acquire().
-///
-///     auto total = tranca::with(lock, [&](tranca::guard& held) { return sum(); });
-///
-/// The body is not stopped when the lease is lost: give it the guard, and let it look at lost().
-template <class Body>
-    requires std::invocable<Body, guard&> || std::invocable<Body>
-decltype(auto) with(const acquirable& primitive, Body&& body) {
-    guard held = primitive.acquire();
-    const auto run = [&]() -> decltype(auto) {
-        if constexpr (std::invocable<Body, guard&>) return std::invoke(std::forward<Body>(body), held);
-        else return std::invoke(std::forward<Body>(body));
-    };
-    const auto require_held = [&] {
-        if (!held && !held.is_released()) throw lease_lost("the lease ended before the work it protected");
-    };
-    if constexpr (std::is_void_v<decltype(run())>) {
-        run();
-        require_held();
-    } else {
-        decltype(auto) result = run();
-        require_held();
-        return result;
-    }
-}
 
 }  // namespace tranca

@@ -18,18 +18,18 @@ class client;
 ///     tranca::guard held = both.acquire();      // no deadlock, in any order of the names
 ///
 /// Guarantees
-/// - Each name uses the keys of the mutex of that name: they exclude and wake each other.
-/// - One round trip takes all names or none. One lease and one fence() hold for all of them; it is lost as soon as one name is.
-/// - Waiters sleep on the server until the name that was taken is released.
+/// - Each name is the mutex of that name, and has its own fence: held.fence("account:7"). Their maximum is no fence.
+/// - If all names are free, it takes one round trip, also in a Cluster. The lock is lost as soon as one name is.
+/// - A waiter queues for one name after another, in their sorted order, so it does not starve.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That it is served while others keep taking single names.
-/// - One round trip on a Redis Cluster, unless all names have one hash tag, as "{bank}:7" and "{bank}:9". Otherwise it takes one per hash
-///   slot plus one, and a refused attempt may briefly hold some of the names.
+/// - That a caller who does not get all names has taken none. A try gives them back at once. A waiter keeps the names
+///   before the one that it waits for: for up to half a second at first, and twice as long after each new start.
 class multi_mutex : public acquirable {
 public:
-    /// From 1 to 100 names; one given twice counts once. Throws errc::invalid_argument for a bad name or option. No I/O.
+    /// From 1 to 100 names; one given twice counts once. Throws errc::invalid_argument for a bad name or option. No
+    /// I/O.
     multi_mutex(const client& redis, std::initializer_list<std::string_view> names, const multi_options& options = {});
     // Give the client a name.
     multi_mutex(const client&&, std::initializer_list<std::string_view>, const multi_options& = {}) = delete;

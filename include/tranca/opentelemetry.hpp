@@ -15,13 +15,15 @@
 
 namespace tranca {
 
-/// Reports the events of a client to OpenTelemetry. Needs opentelemetry-cpp 1.9 or newer; no other header of tranca does.
+/// Reports the events of a client to OpenTelemetry. Needs opentelemetry-cpp 1.9 or newer; no other header of tranca
+/// does.
 ///
 ///     tranca::client redis{url, {.sink = std::make_shared<tranca::opentelemetry_sink>()}};
 ///
-/// Metrics: the counter tranca.events (attribute `kind`), the histograms tranca.wait and tranca.hold in seconds, the gauges
-/// tranca.waiting, tranca.held and tranca.longest_hold. Spans, with the attribute `tranca.key`: tranca.acquire, a child of the caller's
-/// span, and tranca.hold, from the acquisition to the release. What failed has the status "error".
+/// Metrics: the counter tranca.events (attribute `kind`), the histograms tranca.wait and tranca.hold in seconds, the
+/// gauges tranca.waiting, tranca.held and tranca.longest_hold. Spans, with the attribute `tranca.key`: tranca.acquire,
+/// a child of the caller's span, and tranca.hold, from the acquisition to the release. What failed has the status
+/// "error".
 ///
 /// Guarantees
 /// - on() does no I/O of its own. The SDK's processors run inside it: use batching ones.

@@ -95,8 +95,8 @@ struct lease_options {
 ///     auto held = invoices.acquire();      // held.replicas() of them have acknowledged it
 ///
 /// Guarantees
-/// - After each grant WAIT is sent on the same connection, or WAITAOF for `on_disk`. If too few replicas acknowledge in
-///   time, the grant is undone and errc::too_few_replicas thrown.
+/// - After each grant a renewal and WAIT (WAITAOF for `on_disk`) are sent on a connection of their own. If too few
+///   replicas acknowledge in time, the grant is undone and errc::too_few_replicas thrown.
 /// - The lease counts from before the acquire was sent.
 ///
 /// Not guaranteed
@@ -117,25 +117,19 @@ struct replicas {
 /// Does each acquisition get a fencing number?
 enum class fencing { on, off };
 
-/// In which order are waiters served?
+/// May the threads of one client pass a mutex on among themselves?
 ///
 ///     tranca::mutex press{redis, "press", {.fairness = tranca::fairness::on}};
 ///
-/// Guarantees of fairness::on
-/// - Waiters of all processes are served in the order in which Redis first received their requests. An attempt that does not wait is
-///   refused while anybody waits.
-/// - A waiter that has crashed or is frozen delays the next one by its waiter_lease at most. It is granted nothing.
+/// Every lock serves its waiters in the order in which Redis received their requests, whatever this option says.
+/// A mutex makes two exceptions by default, which fairness::on removes:
+/// - A holder passes it to a waiting thread of the same client without a round trip: up to 64 times, within 100 ms.
+/// - A new caller may overtake the waiters in the moment after a lease has expired without a release.
 ///
-/// Not guaranteed
-/// - The order, if some contenders of a semaphore do not ask for it: they overtake the others. A mutex of the same name without fairness
-///   gets errc::wrong_type when it waits.
-/// - A queue entry for a waiter that wants more permits than set_limit() allows: it would block all others.
-/// - Progress of std::lock() and std::scoped_lock over several locks: see lockable.
-///
-/// It costs the server twice as much, and a waiter one more round trip. Threads of one process queue on the server, not inside the process.
+/// With fairness::on an uncontended acquire costs the server a script instead of three plain commands.
 enum class fairness {
-    off,  ///< The first request after a release wins.
-    on,   ///< First come, first served.
+    off,  ///< With those two exceptions.
+    on,   ///< Strictly first come, first served.
 };
 
 /// How a mutex behaves. Bad values are refused when the mutex is made.
@@ -143,23 +137,21 @@ struct mutex_options {
     std::string prefix = "lock:";                       ///< The key is prefix + name.
     lease_options lease{};                              ///< Renewed every ttl / 3 by default.
     tranca::fencing fencing = tranca::fencing::on;      ///< Off: an uncontended acquire is one plain SET.
-    tranca::fairness fairness = tranca::fairness::off;  ///< The order of the waiters. On implies fencing.
-    timespan waiter_lease{milliseconds{1'000}};  ///< With fairness: a waiter that crashed blocks the next for so long.
-    tranca::replicas replicas{};                 ///< How many must have a grant before acquire returns.
-    std::string label{};                         ///< Shown to operators. Empty: "host:process id". At most 200 bytes.
+    tranca::fairness fairness = tranca::fairness::off;  ///< On: threads do not pass it on.
+    tranca::replicas replicas{};                        ///< How many must have a grant before acquire returns.
+    std::string label{};  ///< Shown to operators. Empty: "host:process id". At most 200 bytes.
 };
 
 /// How a semaphore behaves.
 struct semaphore_options {
     std::string prefix = "semaphore:";  ///< The key is prefix + name.
     lease_options lease{};              ///< Renewed every ttl / 3 by default.
-    /// Gives each permit a number below the limit that no other holder has, and each grant a fencing number. Costs the server twice
-    /// as much.
+    /// Gives each permit a number below the limit that no other holder has, and each grant a fencing number. It costs
+    /// the server more, and a waiter one more round trip.
     bool numbered = false;
-    tranca::fairness fairness = tranca::fairness::off;  ///< fairness::on implies `numbered`.
-    timespan waiter_lease{milliseconds{1'000}};  ///< With fairness: a waiter that crashed blocks the next for so long.
-    tranca::replicas replicas{};                 ///< How many must have a grant before acquire returns.
-    std::string label{};                         ///< Shown to operators. Empty: "host:process id". At most 200 bytes.
+    tranca::fairness fairness = tranca::fairness::off;  ///< Has no effect: a semaphore is always fair.
+    tranca::replicas replicas{};                        ///< How many must have a grant before acquire returns.
+    std::string label{};  ///< Shown to operators. Empty: "host:process id". At most 200 bytes.
 };
 
 /// How a shared_mutex behaves.

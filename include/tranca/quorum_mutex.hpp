@@ -21,25 +21,25 @@ concept owns_clients =
 
 /// A lock over several independent Redis masters, of which a minority may be down: Redlock, with a fencing number.
 ///
-///     tranca::quorum_mutex invoices{{a, b, c}, "invoices"};     // three clients, three masters that are no replicas of one another
+///     tranca::quorum_mutex invoices{{a, b, c}, "invoices"};     // one client for each master
 ///     tranca::guard held = invoices.acquire();
 ///
 /// Guarantees
 /// - All masters are asked at once, and the first majority decides. A dead or slow master does not delay that majority.
-/// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last one. They do for
-///   15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
+/// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last
+///   one. They do for 15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
 /// - A renewal puts the lock back on a master that has lost its data.
-/// - A waiter sleeps on one master until a release wakes it. It polls for 0.3 s at first, at the end, and if that master fails.
+/// - Waiters queue on one master, on which all clients agree, and are served in the order of their arrival.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex. Clocks must run at equal rates.
 /// - A majority for an account that lacks rights on some of the masters: give it the same rights on all.
-/// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let them sync
-///   every write.
-/// - A prompt wake-up if the waiter's master freezes or misses the release. The wait may double, but grows by 15 s at most.
+/// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let
+///   them sync every write.
+/// - A strict order: a new caller may overtake the first waiter during a hand-over, once for each master at most.
+/// - A prompt hand-over if the master with the queue freezes or has a stale key. Waiters try all masters every 3 s.
 ///
-/// After its last use each name takes about 230 bytes on each master for 15 minutes, unless fencing is off. Each name
-/// that a client waits for takes one connection, as for a mutex.
+/// After its last use each name takes about 250 bytes on each master for 15 minutes, unless fencing is off.
 ///
 /// Source: Redis documentation, "Distributed locks"; tests/models/m9_quorum_fence.pml shows how the fences grow.
 class quorum_mutex : public acquirable {
@@ -47,8 +47,8 @@ public:
     /// One for each master. Once the first client in this list is destroyed, acquiring throws errc::stopped.
     using clients = std::vector<std::reference_wrapper<const client>>;
 
-    /// Throws errc::invalid_argument for no client, for the same server twice, for Sentinel or a Cluster, or for a bad name or option.
-    /// No I/O.
+    /// Throws errc::invalid_argument for no client, for the same server twice, for Sentinel or a Cluster, or for a bad
+    /// name or option. No I/O.
     quorum_mutex(const clients& masters, std::string_view name, const quorum_options& options = {});
 
     /// The same for `{one, two, three}`.

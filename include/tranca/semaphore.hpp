@@ -21,15 +21,16 @@ class client;
 /// Guarantees
 /// - Never more than the limit, whatever the clients' clocks say: the server counts.
 /// - Each holder has a lease of its own, which is renewed. One that crashes blocks its permits for its ttl.
-/// - Waiters sleep on the server until a release wakes one of them for each freed permit.
+/// - Waiters are served in the order of their arrival, whatever their weights. A try fails while anybody waits.
 /// - The limit is recorded on the server. A client that declares another one is refused with errc::limit_differs.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That a recorded limit lasts: unless a lease is renewed, it expires after 15 minutes. The next client then records its own.
-/// - That a waiter for several permits is served while others take single ones. See semaphore_options::fairness.
+/// - That a recorded limit lasts: it expires one ttl and client_options::max_clock_setback after its last use.
+/// - That a killed waiter delays nobody. If it wanted several permits, smaller requests may wait up to 3 s longer.
+/// - That numbers are unique after Redis has lost the key that records them. The limit holds all the same.
 ///
-/// On the server a name costs two keys while it is in use, and one for 15 minutes after that; more if it is numbered or has waiters.
+/// On the server a name costs two keys while it is in use; more if it is numbered or has waiters.
 class semaphore : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option, or unless 0 < limit <= 2^31. No I/O.
@@ -37,20 +38,21 @@ public:
     // Give the client a name.
     semaphore(const client&&, std::string_view, std::int64_t, const semaphore_options& = {}) = delete;
 
-    /// The same semaphore, of which each acquisition takes `count` permits, at most 1,000. Throws errc::invalid_argument. No I/O.
+    /// The same semaphore, of which each acquisition takes `count` permits, at most 1,000. Throws
+    /// errc::invalid_argument. No I/O.
     [[nodiscard]] semaphore weighted(std::int64_t count) const;
 
     /// As declared by this object. No I/O.
     [[nodiscard]] std::int64_t limit() const noexcept;
 
-    /// How many permits are free now. Two round trips; the server lists all holders.
+    /// How many permits are free now. One round trip; the server lists all holders.
     [[nodiscard]] std::int64_t available() const;
 
-    /// Who holds permits now, the first to expire first. Two round trips.
+    /// Who holds permits now, the first to expire first. One round trip.
     [[nodiscard]] std::vector<lock_holder> holders() const;
 
-    /// Changes the limit for everybody, until the semaphore has not been used for a day. Meanwhile the limits that clients declare are not
-    /// compared. Nobody loses a permit by it. One round trip.
+    /// Changes the limit for everybody, until the semaphore has not been used for a day. Meanwhile the limits that
+    /// clients declare are not compared. Nobody loses a permit by it. One round trip.
     void set_limit(std::int64_t limit) const;
 
 private:

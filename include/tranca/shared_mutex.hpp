@@ -36,18 +36,18 @@ private:
 ///
 /// Guarantees
 /// - Each holder has a lease of its own, which is renewed.
-/// - A waiting writer keeps new readers out. If it crashes, it blocks them for at most 5 seconds.
+/// - Readers and writers are served in the order of their arrival, so neither starves. An upgrade goes first.
 /// - Upgrade and downgrade are atomic.
-/// - A writer's fence() is larger than all before. The readers after it share the next number: a resource that checks reads, too,
-///   refuses a late writer.
+/// - A writer's fence() is larger than all before. The readers after it share the next number: a resource that checks
+///   reads, too, refuses a late writer.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That readers are served while there is always another writer.
+/// - That a killed writer delays nobody. The readers behind it may wait up to 3 s longer.
 /// - That a downgrade lasts: a delayed upgrade request can undo it. Other readers then wait until the release.
 /// - Thread safety of concurrent upgrades or downgrades of one guard.
 ///
-/// On the server a name costs up to seven keys while it is in use, and one for 15 minutes after that.
+/// On the server a name costs two keys while it is in use, and two more while somebody waits.
 class shared_mutex : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
@@ -57,11 +57,13 @@ public:
     /// The same lock for readers. No I/O.
     [[nodiscard]] shared_side shared() const;
 
-    /// Makes a writer's guard a reader's; a reader's stays as it is. False: it is lost. Throws errc::invalid_argument for a guard of
-    /// another lock or ttl, and error if Redis is unavailable: it then holds at least as a reader. One round trip.
+    /// Makes a writer's guard a reader's; a reader's stays as it is. False: it is lost. Throws errc::invalid_argument
+    /// for a guard of another lock or ttl, and error if Redis is unavailable: it then holds at least as a reader. One
+    /// round trip.
     [[nodiscard]] bool downgrade(guard& held) const;
 
-    /// Makes a reader's guard the writer's if no other reader is in. Throws as downgrade(). Does not wait for replicas. One round trip.
+    /// Makes a reader's guard the writer's if no other reader is in. Throws as downgrade(). Does not wait for replicas.
+    /// One round trip.
     [[nodiscard]] upgrade_result try_upgrade(guard& held) const {
         return try_upgrade_until(held, clock::time_point::min());
     }
@@ -79,7 +81,7 @@ public:
     [[nodiscard]] upgrade_result try_upgrade_until(guard& held, clock::time_point deadline,
                                                    const std::stop_token& stop = {}) const;
 
-    /// Who holds it now, the first to expire first. Two round trips.
+    /// Who holds it now, the first to expire first. One round trip.
     [[nodiscard]] std::vector<lock_holder> holders() const;
 };
 

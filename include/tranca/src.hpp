@@ -1,6 +1,7 @@
 #pragma once
 
-// The compiled half of the library, for programs that do not link it: include this in one source file, link hiredis and fmt.
+// The compiled half of the library, for programs that do not link it: include this in one source file, link hiredis and
+// fmt.
 //
 //     #include <tranca/src.hpp>                                      // once
 //     c++ -std=c++20 program.cpp -lhiredis -lfmt -pthread
@@ -13,8 +14,11 @@
 #include <tranca/detail/locks/client.ipp>
 #include <tranca/detail/locks/elector.ipp>
 #include <tranca/detail/locks/events.ipp>
+#include <tranca/detail/locks/fenced.ipp>
+#include <tranca/detail/locks/guard.ipp>
 #include <tranca/detail/locks/inspect.ipp>
 #include <tranca/detail/locks/ladder.ipp>
+#include <tranca/detail/locks/lockable.ipp>
 #include <tranca/detail/locks/multi_mutex.ipp>
 #include <tranca/detail/locks/mutex.ipp>
 #include <tranca/detail/locks/options.ipp>
@@ -22,24 +26,32 @@
 #include <tranca/detail/locks/semaphore.ipp>
 #include <tranca/detail/locks/shared_mutex.ipp>
 #include <tranca/detail/locks/testing.ipp>
+#include <tranca/detail/net/call.ipp>
 #include <tranca/detail/net/connection.ipp>
 #include <tranca/detail/net/endpoint.ipp>
+#include <tranca/detail/net/notices.ipp>
+#include <tranca/detail/net/pipeline.ipp>
 #include <tranca/detail/net/process.ipp>
 #include <tranca/detail/net/reply.ipp>
 #include <tranca/detail/net/router.ipp>
 #include <tranca/detail/net/slot_map.ipp>
 #include <tranca/detail/net/stream.ipp>
 #include <tranca/detail/net/tls.ipp>
+#include <tranca/detail/net/transport.ipp>
 #include <tranca/detail/protocol/acquisition.ipp>
 #include <tranca/detail/protocol/error.ipp>
 #include <tranca/detail/protocol/key.ipp>
+#include <tranca/detail/protocol/mutex_protocol.ipp>
+#include <tranca/detail/protocol/permit_protocol.ipp>
+#include <tranca/detail/protocol/protocol.ipp>
 #include <tranca/detail/protocol/request.ipp>
-#include <tranca/detail/runtime/channel.ipp>
-#include <tranca/detail/runtime/connection_pool.ipp>
+#include <tranca/detail/runtime/caller.ipp>
+#include <tranca/detail/runtime/client_state.ipp>
 #include <tranca/detail/runtime/driver.ipp>
+#include <tranca/detail/runtime/exchange.ipp>
 #include <tranca/detail/runtime/io_loop.ipp>
 #include <tranca/detail/runtime/lease.ipp>
 #include <tranca/detail/runtime/local_queue.ipp>
 #include <tranca/detail/runtime/lock.ipp>
-#include <tranca/detail/runtime/operation.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
+#include <tranca/detail/runtime/rights.ipp>

@@ -15,20 +15,21 @@ namespace tranca::testing {
 ///     invoices.set(tranca::testing::fake_lock::state::silent);
 ///     EXPECT_FALSE(write_invoices(invoices));                        // it must survive that Redis does not reply
 ///
-/// One holder at a time, with a fence. Never expires by itself. Unlike a real lock, it is free at once after release_after()
-/// and abandon(): call set(state::taken) to keep it taken. Thread-safe.
+/// One holder at a time, with a fence. Never expires by itself. Unlike a real lock, it is free at once after
+/// release_after() and abandon(): call set(state::taken) to keep it taken. Thread-safe.
 class fake_lock : public acquirable {
 public:
     /// What a test wants it to be.
     enum class state {
         working,  ///< As a lock that nobody else wants.
         taken,    ///< By another process: try_acquire() returns an empty guard, a wait goes on.
-        silent,  ///< Redis does not reply: acquiring throws errc::timeout, in doubt, and a release is release_result::unknown.
+        silent,   ///< Redis does not reply: acquiring throws errc::timeout, in doubt, and a release is unknown.
     };
 
     fake_lock();
 
-    /// Sets the state. With `taken` or `silent` the holder loses the lock: held.lost() is requested before this returns.
+    /// Sets the state. With `taken` or `silent` the holder loses the lock: held.lost() is requested before this
+    /// returns.
     void set(state now) const;
 
     /// Its holder loses it, as if its key had expired. It is free then.
@@ -42,7 +43,8 @@ private:
     std::shared_ptr<memory> memory_;
 };
 
-/// A redis-server without persistence, on a socket in a temporary directory. Ends with this object, and with the thread that made it.
+/// A redis-server without persistence, on a socket in a temporary directory. Ends with this object, and with the thread
+/// that made it.
 ///
 ///     tranca::testing::temporary_redis server;
 ///     tranca::client redis{server.url()};

@@ -6,8 +6,11 @@
 #include <tranca/async.hpp>
 #include <tranca/client.hpp>
 #include <tranca/elector.hpp>
+#include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 #include <tranca/events.hpp>
+#include <tranca/fenced.hpp>
+#include <tranca/guard.hpp>
 #include <tranca/inspect.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>
@@ -17,3 +20,4 @@
 #include <tranca/quorum_mutex.hpp>
 #include <tranca/semaphore.hpp>
 #include <tranca/shared_mutex.hpp>
+#include <tranca/with.hpp>

@@ -40,8 +40,8 @@
 #include <variant>
 #include <vector>
 
-#include <tranca/detail/protocol/acquisition.hpp>
-#include <tranca/detail/runtime/connection_pool.hpp>
+#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/token.hpp>
 
 #include "support/deadline.hpp"
 #include "support/errors.hpp"

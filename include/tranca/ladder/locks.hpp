@@ -1,8 +1,7 @@
 #pragma once
 
-// The first three rungs of the ladder: the locks of "Redis in Action", chapter 6. To learn from; for real work take tranca::mutex.
-//
-// If Redis does not reply, they take up to 0.25 s longer than command_timeout: they try to undo the failed attempt.
+// The first three rungs of the ladder: the locks of "Redis in Action", chapter 6. To learn from; for real work take
+// tranca::mutex.
 
 #include <chrono>
 #include <functional>
@@ -25,10 +24,12 @@ struct lock_options {
     timespan poll{milliseconds{1}};  ///< The pause between the attempts of a waiter; the book's.
 };
 
-/// The client's wall clock, which the semaphores of the ladder trust: that is their flaw. Injected, so that it can be shown.
+/// The client's wall clock, which the semaphores of the ladder trust: that is their flaw. Injected, so that it can be
+/// shown.
 using wall_clock = std::function<std::chrono::system_clock::time_point()>;
 
-/// How a semaphore of the ladder behaves. All contenders for a name must use the same ttl: each one expires the others by its own.
+/// How a semaphore of the ladder behaves. All contenders for a name must use the same ttl: each one expires the others
+/// by its own.
 struct semaphore_options {
     lease_options lease{};           ///< Only ttl and margin.
     timespan poll{milliseconds{1}};  ///< The pause between the attempts of a waiter.
@@ -45,11 +46,12 @@ struct naive_lock_options {
 ///
 /// Guarantees at most one holder, as long as nobody crashes. A release deletes only its own key, in one step.
 ///
-/// **Flaw: a holder that crashes keeps the lock for ever**, since the key has no ttl. Cure: timeout_lock, the next rung.
-/// A SETNX that arrives after its sender has given up also keeps it for ever.
+/// **Flaw: a holder that crashes keeps the lock for ever**, since the key has no ttl. Cure: timeout_lock, the next
+/// rung. A SETNX that arrives after its sender has given up also keeps it for ever.
 ///
-/// Its lease never expires: no timer requests lost(), and extend() only asks whether the lock is still held.
-/// Works together with the book's acquire_lock and release_lock. Source: Redis in Action, section 6.2.3, listings 6.8 to 6.10.
+/// Its lease never expires: no timer requests lost(), and extend() only asks whether the lock is still held. Works
+/// together with the book's acquire_lock and release_lock. Source: Redis in Action, section 6.2.3, listings 6.8 to
+/// 6.10.
 class naive_lock : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.
@@ -61,11 +63,12 @@ public:
 ///
 /// Guarantees that a holder that crashes blocks the others only for its ttl, if it lived long enough to set it.
 ///
-/// **Flaw: two steps.** A crash between them leaves a lock without ttl, to which a waiter then gives its own. And a late PEXPIRE, of
-/// the owner or of such a waiter, can hit the key of the next owner and shorten its lease: then two hold the lock.
-/// Cure: px_lock, the next rung, which needs one command.
+/// **Flaw: two steps.** A crash between them leaves a lock without ttl, to which a waiter then gives its own. And a
+/// late PEXPIRE, of the owner or of such a waiter, can hit the key of the next owner and shorten its lease: then two
+/// hold the lock. Cure: px_lock, the next rung, which needs one command.
 ///
-/// Works together with the book's acquire_lock_with_timeout. Source: Redis in Action, section 6.2.5, listing 6.11, and its errata.
+/// Works together with the book's acquire_lock_with_timeout. Source: Redis in Action, section 6.2.5, listing 6.11, and
+/// its errata.
 class timeout_lock : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option. No I/O.

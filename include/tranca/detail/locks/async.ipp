@@ -37,27 +37,14 @@ private:
     std::function<void()> report_;
 };
 
-// A coroutine that nobody awaits.
-struct detached {
-    struct promise_type {
-        [[nodiscard]] detached get_return_object() noexcept {
-            return {std::coroutine_handle<promise_type>::from_promise(*this)};
-        }
-        [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
-        [[nodiscard]] std::suspend_never final_suspend() const noexcept { return {}; }
-        void return_void() const noexcept {}
-        [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
-    };
-    std::coroutine_handle<> frame;
-};
-
-detached acquire_and_report(std::shared_ptr<detail::caller> requester, std::shared_ptr<const detail::lock> primitive,
-                            clock::time_point deadline, receiver user) {
+detail::detached acquire_and_report(std::shared_ptr<detail::caller> requester,
+                                    std::shared_ptr<const detail::lock> primitive, clock::time_point deadline,
+                                    receiver user) {
     std::exception_ptr failure;
     tranca::guard held;
     std::function<void(release_result)> after_release;
     try {
-        held = co_await detail::acquire(*requester, primitive, deadline);
+        held = co_await detail::acquire(*requester, *primitive, deadline);
         if (!held.busy() && requester->is_cancelled())
             after_release = [user](release_result) mutable { user.complete(nullptr, {}); };
     } catch (const std::exception&) {
@@ -79,10 +66,10 @@ guard& guard::operator=(guard&& other) noexcept {
 
 void guard::release() noexcept {
     if (is_released()) return;
-    auto& pool = lease()->context().pool();
+    auto& client = lease()->context().client();
     lease()->release_in_background();
-    const bool process_may_end = pool.closing().stop_requested();  // the client is gone
-    if (process_may_end && !pool.is_silent()) pool.io().drain(deadline_after(pool.where().command_timeout));
+    const bool process_may_end = client.closing().stop_requested();  // the client is gone
+    if (process_may_end && !client.is_silent()) client.drain();
 }
 
 void guard::release(executor where, std::function<void(release_result)> done) {
@@ -102,18 +89,9 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     const auto deadline = wait == milliseconds::zero() ? clock::time_point::min() : deadline_after(wait);
     const auto& impl = primitive.impl();
     receiver user{std::move(where), std::move(done)};
-    if (!impl->blocks()) {
-        const auto requester = std::make_shared<detail::io_caller>(impl->context().pool(), std::move(stop));
-        return requester->start(acquire_and_report(requester, impl, deadline, std::move(user)).frame);
-    }
-    const auto requester = std::make_shared<detail::thread_caller>(std::move(stop), impl->context().pool().closing());
-    const auto work = acquire_and_report(requester, impl, deadline, std::move(user)).frame;
-    try {
-        detail::start_thread(work).detach();
-    } catch (const std::exception&) {
-        work.destroy();
-        throw;
-    }
+    const auto& client = impl->context().client();
+    const auto requester = std::make_shared<detail::io_caller>(client, std::move(stop), client.closing());
+    requester->start(acquire_and_report(requester, impl, deadline, std::move(user)));
 }
 
 struct event_queue::state {
@@ -137,30 +115,31 @@ event_queue::~event_queue() {
 int event_queue::descriptor() const noexcept { return state_->ready.descriptor(); }
 
 std::size_t event_queue::run() {
-    std::vector<std::function<void()>> all;
+    std::vector<std::function<void()>> completions;
     {
         const std::lock_guard lock{state_->mutex};
         state_->ready.clear();
-        all.swap(state_->waiting);
+        completions.swap(state_->waiting);
     }
-    for (auto each = all.begin(); each != all.end();) {
+    for (auto next = completions.begin(); next != completions.end();) {
         try {
-            (*each++)();
+            (*next++)();
         } catch (...) {  // the others wait for the next call
             const std::lock_guard lock{state_->mutex};
-            state_->waiting.insert(state_->waiting.begin(), std::move_iterator{each}, std::move_iterator{all.end()});
+            state_->waiting.insert(state_->waiting.begin(), std::move_iterator{next},
+                                   std::move_iterator{completions.end()});
             state_->ready.raise();
             throw;
         }
     }
-    return all.size();
+    return completions.size();
 }
 
 executor event_queue::executor() const {
-    return [to = state_](std::function<void()> what) {
+    return [to = state_](std::function<void()> work) {
         const std::lock_guard lock{to->mutex};
         if (!to->is_open) return;
-        to->waiting.push_back(std::move(what));
+        to->waiting.push_back(std::move(work));
         to->ready.raise();
     };
 }

@@ -1,43 +1,47 @@
 #include <tranca/client.hpp>
 
-#include <tranca/detail/protocol/script.hpp>
-#include <tranca/detail/runtime/connection_pool.hpp>
+#include <tranca/detail/runtime/exchange.hpp>
 
 namespace tranca {
 
 client::client(std::string_view url, client_options options) : client(endpoint::parse(url), std::move(options)) {}
 
 client::client(endpoint where, client_options options)
-    : pool_(std::make_shared<detail::connection_pool>(std::move(where), std::move(options))) {}
+    : state_(std::make_shared<detail::client_state>(std::move(where), std::move(options))) {}
 
 client& client::operator=(client&& other) noexcept {
     if (this == &other) return *this;
-    if (pool_) pool_->close();
-    pool_ = std::move(other.pool_);
+    if (state_) state_->close();
+    state_ = std::move(other.state_);
     return *this;
 }
 
 client::~client() {
-    if (pool_) pool_->close();
+    if (state_) state_->close();
 }
 
-// `send`: connection::command or connection::transaction.
-static reply run_for_user(detail::connection_pool& pool, const request& commands, auto send) {
-    return pool.with_connection(detail::resend::unsafe, detail::first_key(commands), [&](detail::connection& redis) {
-        redis.mode.allows_long_replies = true;
-        redis.mode.is_last_use = detail::changes_connection(commands);
-        return std::invoke(send, redis, commands, std::nullopt);
-    });
+// A user's command may block, or change the state of its connection. So it never shares one with the locks.
+static reply run_for_user(const std::shared_ptr<detail::client_state>& state, const request& commands) {
+    const auto& where = state->where();
+    const detail::call_options options{.slot = state->slot_of(detail::first_key(commands)),
+                                       .repeat_until = deadline_after(where.command_timeout),
+                                       .needs_own_connection = true};
+    const auto until = deadline_after(where.connect_timeout + where.command_timeout);
+    const auto answered = detail::run_call(state, commands, options, until);
+    if (const auto failure = answered->failure()) throw *failure;
+    return std::move(answered->replies().back());
 }
 
-reply client::run(const request& command) { return run_for_user(*pool_, command, &detail::connection::command); }
-
-reply client::transaction(const request& commands) {
-    return run_for_user(*pool_, commands, &detail::connection::transaction);
+reply client::run(const request& command) {
+    if (command.size() != 1)
+        detail::refuse_argument("{}: one command is expected here, not {}", command.describe(), command.size());
+    return run_for_user(state_, command);
 }
 
-const endpoint& client::where() const noexcept { return pool_->where(); }
+reply client::transaction(const request& commands) { return run_for_user(state_, detail::as_transaction(commands)); }
 
-endpoint client::server(std::string_view slot_key) const { return pool_->server(slot_key); }
+const endpoint& client::where() const noexcept { return state_->where(); }
+
+endpoint client::server(std::string_view slot_key) const { return where().at(state_->address_for(slot_key)); }
 
 }  // namespace tranca

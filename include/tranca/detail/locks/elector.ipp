@@ -7,37 +7,43 @@ namespace tranca {
 namespace {
 
 using namespace detail;
+using shared_client = std::shared_ptr<client_state>;
 
 constexpr milliseconds election_retry_delay{500};
 constexpr milliseconds watch_interval{500};
-constexpr milliseconds life_after_resignation{900'000};
 
 // Where the leader of an elector is. A mutex decides who leads; see mutex_protocol.hpp.
 //
-//   announcements  a stream of one entry {address}: its id is "<term>-0" while it leads, "<term>-1" once it has resigned.
+//   announcements  a stream of one entry {address}. Its id is "<term>-0", and "<term>-1" after a resignation.
 //                  Ids only grow, so a leader that was replaced cannot overwrite the next one's entry.
 
-// KEYS announcements   ARGV id, address, for how long to keep it in ms (0: for good)   Reply: 1, or 0 if there is a newer entry
+// KEYS lock (only so that a proxy picks its server), announcements
+// ARGV id, address, for how long to keep it in ms (0: for good)   Reply: 1, or 0 if there is a newer entry
 constexpr script announce_leader{R"lua(
-local result = redis.pcall('XADD', KEYS[1], 'MAXLEN', '1', ARGV[1], 'address', ARGV[2])
+local result = redis.pcall('XADD', KEYS[2], 'MAXLEN', '1', ARGV[1], 'address', ARGV[2])
 if type(result) == 'table' then return string.find(result.err, 'smaller') and 0 or result end
-if ARGV[3] == '0' then redis.call('PERSIST', KEYS[1]) else redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
+if ARGV[3] == '0' then redis.call('PERSIST', KEYS[2]) else redis.call('PEXPIRE', KEYS[2], ARGV[3]) end
 return 1
+)lua"};
+
+// KEYS lock, announcements   Reply: {the last announcement as XREVRANGE returns it, the value of the lock}
+constexpr script read_leader{R"lua(
+return {redis.call('XREVRANGE', KEYS[2], '+', '-', 'COUNT', '1'), redis.call('GET', KEYS[1])}
 )lua"};
 
 /// Makes the leader known until the end of its term.
 class announcement {
 public:
     /// Throws error.
-    announcement(connection_pool& pool, std::string_view key, const term& mine, const guard& held)
-        : pool_(pool), key_(key), term_(mine), held_(held) {
+    announcement(const shared_client& client, std::string_view key, const term& current, const guard& held)
+        : client_(client), key_(key), term_(current), held_(held) {
         send("-0", milliseconds{0}, held.safe_until());
     }
     announcement(const announcement&) = delete;
     announcement& operator=(const announcement&) = delete;
     ~announcement() {
         try {
-            if (held_) send("-1", life_after_resignation, clock::time_point::max());
+            if (held_) send("-1", client_->options().max_clock_setback, clock::time_point::max());
         } catch (const std::exception&) {
             // leader() finds out that the lock is free.
         }
@@ -46,19 +52,21 @@ public:
 private:
     void send(std::string_view suffix, milliseconds life, clock::time_point until) const {
         const auto id = std::to_string(term_.number).append(suffix);
-        run_command(pool_, announce_leader.call({key_}, id, term_.address, life), until);
+        run_idempotent(client_,
+                       announce_leader.call({held_.lease()->context().name().bytes(), key_}, id, term_.address, life),
+                       until);
     }
 
-    connection_pool& pool_;
+    const shared_client& client_;
     std::string_view key_;
     const term& term_;
     const guard& held_;
 };
 
 // Throws the failure if a retry cannot help.
-void pause_or_rethrow(const error& failure, connection_pool& pool, const std::stop_token& stop) {
-    if (is_final(failure.reason()) || !pool.was_reached()) throw failure;
-    interrupt{stop, pool.closing()}.wait_until(deadline_after(election_retry_delay));
+void pause_or_rethrow(const error& failure, const client_state& client, const std::stop_token& stop) {
+    if (is_final(failure.reason()) || !client.was_reached()) throw failure;
+    interrupt{stop, client.closing()}.wait_until(deadline_after(election_retry_delay));
 }
 
 }  // namespace
@@ -69,54 +77,51 @@ elector::elector(const client& redis, std::string_view name, const std::string& 
       announcements_(helper_key(lock_.main_key().bytes(), "leader")) {}
 
 void elector::run(const std::stop_token& stop,
-                  const std::function<void(const term& mine, const std::stop_token& over)>& lead) const {
-    auto& pool = lock_.impl()->context().pool();
+                  const std::function<void(const term& current, const std::stop_token& over)>& lead) const {
+    const auto& client = lock_.impl()->context().clients.front();
     while (!stop.stop_requested()) {
-        term mine{.address = address_};
+        term current{.address = address_};
         guard held;
         std::optional<announcement> announced;
         try {
             held = lock_.try_acquire_until(clock::time_point::max(), stop);
             if (held.busy()) return;
-            mine.number = held.fence().value_or(0);
-            announced.emplace(pool, announcements_, mine, held);
+            current.number = held.fence().value_or(0);
+            announced.emplace(client, announcements_, current, held);
         } catch (const error& failure) {
             held.release();
-            if (pool.closing().stop_requested()) return;
-            pause_or_rethrow(failure, pool, stop);
+            if (client->closing().stop_requested()) return;
+            pause_or_rethrow(failure, *client, stop);
             continue;
         }
         std::stop_source over;
         const auto end = [&over] { over.request_stop(); };
-        const stop_listener on_stop{stop, pool.closing(), end};
+        const stop_listener<> on_stop{stop, client->closing(), end};
         const std::stop_callback on_loss{held.lost(), end};
-        lead(mine, over.get_token());
+        lead(current, over.get_token());
         if (held) return;
     }
 }
 
 std::optional<term> elector::leader() const {
-    auto& pool = lock_.impl()->context().pool();
-    const auto replies = pool.with_connection(resend::safe, announcements_, [&](connection& redis) {
-        return redis.transaction(
-            request{"XREVRANGE", announcements_, "+", "-", "COUNT", 1}.add("GET", lock_.main_key()));
-    });
+    const auto& client = lock_.impl()->context().clients.front();
+    const auto replies = run_idempotent(client, read_leader.call({lock_.main_key().bytes(), announcements_}));
     if (replies[0].size() == 0 || replies[1].is_nil()) return std::nullopt;
     const auto entry = replies[0][0];
     const auto id = entry[0].text();
-    term found{.address = std::string{entry[1][1].text()}};
-    const auto* const end = std::from_chars(id.data(), id.data() + id.size(), found.number).ptr;
+    term result{.address = std::string{entry[1][1].text()}};
+    const auto* const end = std::from_chars(id.data(), id.data() + id.size(), result.number).ptr;
     // A new leader may hold the lock before it has announced itself.
     const auto holder = replies[1].text();  // "<token>-<address>"
-    const bool has_lock = holder.size() == token::size + 1 + found.address.size() && holder.ends_with(found.address);
+    const bool has_lock = holder.size() == token::size + 1 + result.address.size() && holder.ends_with(result.address);
     const bool is_leading = has_lock && std::string_view{end, 2} == "-0";
-    return is_leading ? std::optional{std::move(found)} : std::nullopt;
+    return is_leading ? std::optional{std::move(result)} : std::nullopt;
 }
 
 void elector::watch(const std::stop_token& stop,
                     const std::function<void(const std::optional<term>& now)>& changed) const {
-    auto& pool = lock_.impl()->context().pool();
-    const interrupt stopped{stop, pool.closing()};
+    const auto& client = lock_.impl()->context().clients.front();
+    const interrupt stopped{stop, client->closing()};
     std::optional<term> reported;
     bool is_first = true;
     // Polls, since a crash, an expiry or a lost key changes the leader without an announcement.
@@ -125,7 +130,7 @@ void elector::watch(const std::stop_token& stop,
         try {
             now = leader();
         } catch (const error& failure) {
-            if (!stopped.raised()) pause_or_rethrow(failure, pool, stop);
+            if (!stopped.raised()) pause_or_rethrow(failure, *client, stop);
             continue;
         }
         if (is_first || now != reported) changed(now);

@@ -22,6 +22,7 @@ std::string_view to_string(event::kind what) noexcept {
     case event::kind::lease_lost: return "lease_lost";
     case event::kind::renewal_refused: return "renewal_refused";
     case event::kind::waits_for_itself: return "waits_for_itself";
+    case event::kind::server_unavailable: return "server_unavailable";
     case event::kind::asked: return "asked";
     case event::kind::acquired: return "acquired";
     case event::kind::busy: return "busy";
@@ -29,7 +30,6 @@ std::string_view to_string(event::kind what) noexcept {
     case event::kind::in_doubt: return "in_doubt";
     case event::kind::released: return "released";
     case event::kind::renewed: return "renewed";
-    case event::kind::spurious_wakeup: return "spurious_wakeup";
     }
     return "unknown";
 }
@@ -40,8 +40,8 @@ using namespace std::chrono_literals;
 using std::chrono::nanoseconds;
 using float_seconds = std::chrono::duration<double>;
 
-// spurious_wakeup must be the last kind: a later one would not be counted.
-constexpr auto kind_count = static_cast<std::size_t>(event::kind::spurious_wakeup) + 1;
+// renewed must be the last kind: a later one would not be counted.
+constexpr auto kind_count = static_cast<std::size_t>(event::kind::renewed) + 1;
 
 // The upper bounds of the histogram buckets. Dashboards depend on them: add bounds, but change none.
 constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5ms, 10ms, 25ms, 50ms,

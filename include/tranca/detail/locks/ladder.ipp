@@ -1,10 +1,12 @@
-// The six rungs of the ladder: what each of them does over a connection.
+// The six rungs of the ladder: the commands that each of them sends.
 
 #include <fmt/format.h>
 
 #include <tranca/detail/protocol/ladder_scripts.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>
+#include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/rights.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>
 
@@ -41,13 +43,14 @@ key semaphore_key(std::string_view name) {
     return prefixed_key("", name);
 }
 
-// The settings of a rung, and how its holder releases and extends. A lock stores its owner's token in a key, a semaphore in a sorted set.
+// The settings of a rung, and how its holder releases and extends. A lock stores its owner's token in a key, a
+// semaphore in a sorted set.
 struct rung final : lease_commands {
     rung(key lock_key, const lease_times& lease, milliseconds interval)
-        : lease_commands(kinds::ladder_lock, std::move(lock_key)), times(lease), poll(interval) {}
+        : lease_commands(kind::ladder_lock, std::move(lock_key)), times(lease), poll(interval) {}
 
     rung(std::string_view semaphore, std::int64_t permits, const semaphore_options& options, std::string order_key = {})
-        : lease_commands(kinds::ladder_semaphore, semaphore_key(semaphore)),
+        : lease_commands(kind::ladder_semaphore, semaphore_key(semaphore)),
           times(times_of(options.lease)),
           poll(options.poll),
           limit(permits),
@@ -56,11 +59,11 @@ struct rung final : lease_commands {
         if (limit <= 0) refuse_argument("limit ({}) must be greater than 0", limit);
     }
 
-    request release(const token& owner, const grant&) const override {
+    request release(const token& owner) const override {
         return (limit > 0 ? scripts::release_permit : scripts::release_lock).call({main_key(), order}, owner);
     }
 
-    request extend(const token& owner, const grant&, milliseconds ttl) const override {
+    request extend(const token& owner, milliseconds ttl) const override {
         // A permit's score is the start of its lease. Shift it, so that the lease ends `ttl` from now.
         if (limit > 0)
             return scripts::refresh_permit.call({main_key()}, owner, book_seconds(now() + ttl - times.ttl()),
@@ -76,122 +79,184 @@ struct rung final : lease_commands {
     wall_clock now;
 };
 
-// One attempt of a rung. True: `mine` holds it now.
-using steps = bool (*)(connection& server, const key& name, const token& mine, const rung& rules);
+// How an attempt of a rung talks to its server.
+class session {
+public:
+    session(caller& requester, const lock_context& lock, time_limits limits)
+        : requester_(requester), lock_(lock), limits_(limits) {}
+
+    // One round trip. Throws error, also for an error reply.
+    task<reply> command(request commands) {
+        const auto begun = clock::now();
+        const auto sent = start_call(requester_, lock_, 0, std::move(commands));
+        const scope_exit cancel{[&] { sent->cancel(); }};
+        const bool had_written = std::exchange(has_written_, true);
+        const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limits_);
+        if (const auto failure = is_done ? sent->failure() : give_up(lock_.client(), *sent, begun)) {
+            has_written_ = had_written || may_have_run(*sent);
+            throw *failure;
+        }
+        if (!had_written) lease_start_ = sent->sent_at();
+        has_overtaken_ = has_overtaken_ || sent->has_overtaken();
+        co_return std::move(sent->replies().back());
+    }
+
+    // The same between MULTI and EXEC. Returns the replies as an array.
+    task<reply> transaction(const request& commands) { return command(as_transaction(commands)); }
+
+    [[nodiscard]] bool has_written() const noexcept { return has_written_; }
+    [[nodiscard]] bool has_overtaken() const noexcept { return has_overtaken_; }
+    [[nodiscard]] clock::time_point lease_start() const noexcept { return lease_start_; }
+
+private:
+    caller& requester_;
+    const lock_context& lock_;
+    time_limits limits_;
+    clock::time_point lease_start_{};
+    bool has_written_ = false;  // the server may have executed a command
+    bool has_overtaken_ = false;
+};
+
+// One attempt of a rung. True: `owner` holds it now.
+using steps = task<bool> (*)(session& server, const key& name, const token& owner, const rung& rules);
+
+// Reads the reply to SETNX.
+bool is_one(const reply& received) {
+    if (received.integer() != 0 && received.integer() != 1)
+        throw error(errc::protocol, "SETNX replied neither 0 nor 1");
+    return received.integer() == 1;
+}
 
 // First rung.
-bool enter_naive(connection& server, const key& name, const token& mine, const rung&) {
-    return server.command(request{"SETNX", name, mine}).integer() == 1;
+task<bool> enter_naive(session& server, const key& name, const token& owner, const rung&) {
+    const request set{"SETNX", name, owner};
+    co_return is_one(co_await server.command(set));
 }
 
 // Second rung.
-bool enter_timeout(connection& server, const key& name, const token& mine, const rung& rules) {
-    const bool is_mine = server.command(request{"SETNX", name, mine}).integer() == 1;
+task<bool> enter_timeout(session& server, const key& name, const token& owner, const rung& rules) {
+    const request set{"SETNX", name, owner}, read_ttl{"TTL", name}, expire{"PEXPIRE", name, rules.times.ttl()};
+    const bool is_acquired = is_one(co_await server.command(set));
     // A crash here is the flaw. So a waiter also sets the ttl if the key has none.
-    constexpr int no_ttl = -1;
-    if (is_mine || server.command(request{"TTL", name}).integer() == no_ttl)
-        server.command(request{"PEXPIRE", name, rules.times.ttl()});
-    return is_mine;
+    if (!is_acquired) {
+        constexpr int no_ttl = -1;
+        const auto ttl = co_await server.command(read_ttl);
+        if (ttl.integer() != no_ttl) co_return false;
+    }
+    co_await server.command(expire);
+    co_return is_acquired;
 }
 
 // Third rung.
-bool enter_px(connection& server, const key& name, const token& mine, const rung& rules) {
-    return server.command(request{"SET", name, mine, "NX", "PX", rules.times.ttl()}).is_ok();
+task<bool> enter_px(session& server, const key& name, const token& owner, const rung& rules) {
+    const request set{"SET", name, owner, "NX", "PX", rules.times.ttl()};
+    co_return was_set(co_await server.command(set));
 }
 
 // Fourth rung.
-bool enter_clock(connection& server, const key& name, const token& mine, const rung& rules) {
+task<bool> enter_clock(session& server, const key& name, const token& owner, const rung& rules) {
     const auto time = rules.now();
-    request all{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(time - rules.times.ttl())};
-    all.add("ZADD", name, book_seconds(time), mine).add("ZRANK", name, mine);
-    if (server.transaction(all)[2].integer() < rules.limit) return true;
-    server.command(request{"ZREM", name, mine});
-    return false;
+    request enter{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(time - rules.times.ttl())};
+    enter.add("ZADD", name, book_seconds(time), owner).add("ZRANK", name, owner);
+    const auto ranked = co_await server.transaction(enter);
+    if (ranked[2].integer() < rules.limit) co_return true;
+    const request leave{"ZREM", name, owner};
+    co_await server.command(leave);
+    co_return false;
 }
 
 // Fifth rung.
-bool enter_fair(connection& server, const key& name, const token& mine, const rung& rules) {
+task<bool> enter_fair(session& server, const key& name, const token& owner, const rung& rules) {
     const auto& order = rules.order;
     const auto counter = std::string{name.bytes()} + ":counter";
     // Expires holders by this client's clock, carries that over to the order, and takes the next number.
-    request first{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(rules.now() - rules.times.ttl())};
-    first.add("ZINTERSTORE", order, 2, order, name, "WEIGHTS", 1, 0).add("INCR", counter);
-    const auto number = server.transaction(first)[2].integer();
+    request count{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(rules.now() - rules.times.ttl())};
+    count.add("ZINTERSTORE", order, 2, order, name, "WEIGHTS", 1, 0).add("INCR", counter);
+    const auto counted = co_await server.transaction(count);
+    const auto number = counted[2].integer();
     // Scores are doubles: from 2^53 on two numbers may share one.
     if (number >= std::int64_t{1} << 53)
         throw error(errc::server,
                     "the counter \"" + printable(counter) + "\" has reached 2^53: ranks are no longer exact");
     // Between the two transactions is the flaw.
-    request second{"ZADD", name, book_seconds(rules.now()), mine};
-    second.add("ZADD", order, number, mine).add("ZRANK", order, mine);
-    if (server.transaction(second)[2].integer() < rules.limit) return true;
-    static_cast<void>(server.transaction(request{"ZREM", name, mine}.add("ZREM", order, mine)));
-    return false;
+    request enter{"ZADD", name, book_seconds(rules.now()), owner};
+    enter.add("ZADD", order, number, owner).add("ZRANK", order, owner);
+    const auto ranked = co_await server.transaction(enter);
+    if (ranked[2].integer() < rules.limit) co_return true;
+    request leave{"ZREM", name, owner};
+    leave.add("ZREM", order, owner);
+    co_await server.transaction(leave);
+    co_return false;
 }
 
-// Runs the steps of a rung, and waits by polling.
-class stepwise_lock final : public lock {
+// A lock whose waiters poll.
+class polling_lock : public lock {
 public:
-    stepwise_lock(const client& redis, const rung& rules, steps enter)
-        : lock({{redis.pool()}, std::make_shared<rung>(rules), rules.times}), enter_(enter) {
-        require_positive(rules.poll, "poll");
+    polling_lock(lock_context context, milliseconds interval) : lock(std::move(context)), interval_(interval) {
+        require_positive(interval, "poll");
     }
 
-    bool blocks() const noexcept override { return true; }
+    acquired_lease acquire(caller& requester, clock::time_point deadline) const final {
+        const auto begun = clock::now();
+        for (wait_retries retries{context(), deadline}; !requester.is_stopped();) {
+            std::optional<error> failure;
+            try {
+                auto held = co_await try_once(requester, deadline, begun);
+                if (held || clock::now() >= deadline) co_return held;
+                retries.on_success();
+            } catch (const error& thrown) {
+                failure = thrown;
+            }
+            if (failure) co_await retries.pause_after(requester, *failure);
+            else co_await sleep_until(requester, std::min(deadline, deadline_after(interval_)));
+        }
+        co_return nullptr;
+    }
 
-    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        std::vector<token> unconfirmed;
-        const attempt_function one_attempt = [&]() -> acquired_lease { co_return try_once(unconfirmed); };
-        co_return co_await acquire_by_polling(requester, deadline, one_attempt, rules_.poll);
+    // One attempt of a wait that has begun at `begun`.
+    [[nodiscard]] virtual acquired_lease try_once(caller& requester, clock::time_point deadline,
+                                                  clock::time_point begun) const = 0;
+
+private:
+    milliseconds interval_;
+};
+
+// Runs the steps of a rung.
+class stepwise_lock final : public polling_lock {
+public:
+    stepwise_lock(const client& redis, const rung& rules, steps enter)
+        : polling_lock({{redis.state()}, {std::make_shared<rung>(rules)}, rules.times}, rules.poll), enter_(enter) {}
+
+    // Each attempt has its own token, so that a late release cannot end a later grant.
+    acquired_lease try_once(caller& requester, clock::time_point deadline, clock::time_point begun) const override {
+        const auto limits = limits_for(context(), deadline, begun);
+        if (!has_rights(context(), 0)) co_await require_rights(requester, context(), 0, limits);
+        holding acquired{.keys{{token::generate()}}};
+        const auto owner = acquired.keys.front().owner;
+        session server{requester, context(), limits};
+        std::optional<error> failure;
+        try {
+            const bool is_acquired = co_await enter_(server, rules_.name(), owner, rules_);
+            // A release of this client may have freed the lock only afterwards.
+            if (!is_acquired && server.has_overtaken()) co_return co_await try_once(requester, deadline, begun);
+            if (!is_acquired) co_return nullptr;
+            acquired.lease_start = server.lease_start();
+            const auto now = clock::now();
+            if (now < context().times.safe_until(acquired.lease_start)) co_return start_lease(std::move(acquired));
+            failure = context().times.late_grant(now - acquired.lease_start);
+        } catch (const error& thrown) {
+            failure = thrown;
+        } catch (const std::exception&) {
+            failure = no_memory();
+        }
+        if (!server.has_written()) throw *failure;
+        const std::array release{release_in_background(context(), 0, owner)};
+        const bool is_undone = co_await await_releases(requester, context().clients, release, limits.reply);
+        throw failure->in_doubt_if(!is_undone);
     }
 
 private:
-    // Each attempt has its own token, so that a late release cannot end a later grant.
-    // `unconfirmed`: the tokens of earlier attempts that may still take effect.
-    std::shared_ptr<lease> try_once(std::vector<token>& unconfirmed) const {
-        auto& pool = context().pool();
-        auto owner = token::generate();
-        auto sent = clock::now();
-        bool has_sent = false;
-        const auto enter = [&](connection& redis) {
-            require_rights(redis, pool, rules_, context().command_deadline());
-            for (const auto& each : unconfirmed)
-                redis.command(rules_.release(each, {}));
-            if (std::exchange(has_sent, true)) {  // some steps may have run, or may still run
-                redis.command(rules_.release(owner, {}));
-                owner = token::generate();
-            }
-            sent = clock::now();
-            return enter_(redis, rules_.name(), owner, rules_);
-        };
-        try {
-            if (!pool.with_connection(resend::safe, rules_.name().bytes(), enter)) return nullptr;
-        } catch (const error& failure) {
-            if (has_sent && !undo(owner, failure)) {
-                release_later(context(), owner);
-                add_unconfirmed(unconfirmed, owner);
-            }
-            throw not_in_doubt(failure).in_doubt_if(!unconfirmed.empty());
-        } catch (const std::bad_alloc&) {
-            release_later(context(), owner);
-            throw;
-        }
-        auto held = start_lease(owner, {{}, sent});
-        if (held->held()) return held;
-        held->release();
-        throw context().times.late_grant(clock::now() - sent);
-    }
-
-    // Releases after a failed attempt. False: the attempt may still take effect.
-    bool undo(const token& owner, const error& failure) const try {
-        const auto received =
-            run_command(context().pool(), rules_.release(owner, {}), deadline_after(milliseconds{250}));
-        return result_of(received) == 1 || !is_silence(failure.reason());
-    } catch (const error&) {
-        return !failure.in_doubt();
-    }
-
-    const rung& rules_ = static_cast<const rung&>(*context().commands);
+    const rung& rules_ = static_cast<const rung&>(context().commands_of());
     steps enter_;
 };
 
@@ -199,43 +264,36 @@ auto make_rung(const client& redis, steps enter, const rung& rules) {
     return std::make_shared<stepwise_lock>(redis, rules, enter);
 }
 
+const polling_lock& polling_lock_of(const acquirable& primitive) {
+    return static_cast<const polling_lock&>(*primitive.impl());
+}
+
 // Sixth rung.
-class guarded final : public lock {
+class guarded final : public polling_lock {
 public:
     guarded(const client& redis, std::string_view name, const fair_semaphore& permits,
             const guarded_semaphore_options& options)
-        : lock(permits.impl()->context()),
+        : polling_lock(permits.impl()->context(), options.poll),
           helper_(redis, name, {.lease = {.ttl = options.helper_ttl}}),
           helper_wait_(options.helper_wait),
-          permits_(permits),
-          poll_(options.poll) {
+          permits_(permits) {
         require_not_negative(options.helper_wait, "helper_wait");
     }
 
-    [[nodiscard]] acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
+    acquired_lease try_once(caller& requester, clock::time_point deadline, clock::time_point begun) const override {
         // try_acquire() waits `helper_wait` for the helper lock. A timed acquire also stops at its deadline.
         const auto latest = deadline == clock::time_point::min() ? clock::time_point::max() : deadline;
-        const attempt_function try_once = [&]() -> acquired_lease {
-            guard entrance =
-                helper_.try_acquire_until(std::min(latest, deadline_after(helper_wait_)), requester.stop());
-            if (entrance.busy()) co_return nullptr;
-            auto permit = co_await permits_.impl()->acquire(requester, clock::time_point::min());
-            entrance.release();
-            if (!permit || permit->held()) co_return permit;
-            const bool is_gone =
-                permit->release() != release_result::unknown;  // it expired during the helper's release
-            throw error(errc::timeout, "the ttl was over before the permit was used",
-                        is_gone ? effect::none : effect::in_doubt);
-        };
-        co_return co_await acquire_by_polling(requester, deadline, try_once, poll_);
+        const auto entrance =
+            co_await helper_.impl()->acquire(requester, std::min(latest, deadline_after(helper_wait_)));
+        if (!entrance) co_return nullptr;
+        const scope_exit leave{[&] { entrance->release_in_background(); }};
+        co_return co_await polling_lock_of(permits_).try_once(requester, deadline, begun);
     }
-    [[nodiscard]] bool blocks() const noexcept override { return true; }
 
 private:
     px_lock helper_;
     milliseconds helper_wait_;
     fair_semaphore permits_;
-    milliseconds poll_;
 };
 
 }  // namespace

@@ -1,96 +1,227 @@
+// A multi_mutex takes the mutexes of its names in their sorted order. While it waits for one, it keeps only those
+// before it. So multi_mutexes never deadlock with each other. They could with a caller who holds one name and waits
+// for another, so the names are kept only for a limited time, which doubles with each new start.
+
 #include <tranca/multi_mutex.hpp>
 
 #include <set>
 
 #include <tranca/detail/protocol/mutex_protocol.hpp>
+#include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/rights.hpp>
 
 namespace tranca {
 
 namespace {
 
 using namespace detail;
+using namespace std::chrono_literals;
 
-constexpr std::size_t max_names = 100;  // the server does nothing else while it takes them
+constexpr std::size_t max_names = 100;
+constexpr milliseconds first_keep_time{250};
 
-// Names in several hash slots of a Cluster. It waits for the names of one slot, then tries each other slot once.
-// If a slot is busy, it releases all names and waits for that slot. A waiter holds nothing, so there is no deadlock.
-class multi_slot_lock final : public lock {
+// Renews the first keys of a lock while it exists.
+class kept_keys {
 public:
-    explicit multi_slot_lock(const lock_context& all) : lock(all) {
-        for (const auto& part : all.parts)
-            slots_.emplace_back(lock_context{{all.servers.front()}, part, all.times, all.replicas});
+    kept_keys(lock_context lock, holding keys) {
+        if (keys.keys.empty()) return;
+        lock.commands.resize(keys.keys.size());
+        lease_ = std::make_shared<lease>(std::make_shared<const lock_context>(std::move(lock)), std::move(keys));
+        lease_->start_renewals();
     }
-
-    [[nodiscard]] acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        std::size_t slot = 0;
-        // Random, so that two clients that block each other do not retry at the same time.
-        const milliseconds pause{1 + static_cast<int>(10 * jitter_of(token::generate()))};
-        const attempt_function try_once = [&] { return acquire_all(requester, slot, deadline); };
-        co_return co_await acquire_by_polling(requester, deadline, try_once, pause);
+    kept_keys(const kept_keys&) = delete;
+    ~kept_keys() {
+        if (lease_) lease_->end_now();
     }
 
 private:
-    // One attempt. Begins with slots_[slot]. After a refusal, `slot` is the index of the busy one.
-    [[nodiscard]] acquired_lease acquire_all(caller& requester, std::size_t& slot, clock::time_point deadline) const {
-        auto owner = token::generate();
-        granted all{{}, clock::time_point::max(), std::numeric_limits<std::int64_t>::max()};
-        try {
-            for (std::size_t count = 0; count < slots_.size(); ++count, slot = (slot + 1) % slots_.size()) {
-                const auto until = count == 0 ? deadline : clock::time_point::min();
-                const auto one = co_await slots_[slot].acquire_with_token(requester, owner, until);
-                if (!one) {
-                    if (count > 0) release_later(context(), owner);
-                    co_return nullptr;
-                }
-                all.fence = std::max(all.fence, one->fence);
-                all.sent = std::min(all.sent, one->sent);
-                all.replicas = std::min(all.replicas, one->replicas);
+    std::shared_ptr<lease> lease_;
+};
+
+// One pass over the names, with fresh tokens.
+class multi_attempt {
+public:
+    multi_attempt(caller& requester, const lock_context& lock, clock::time_point deadline, time_limits limits)
+        : requester_(requester), lock_(lock), deadline_(deadline), limits_(limits) {
+        kept_.keys.reserve(lock.key_count());
+        releases_.reserve(lock.key_count());
+    }
+    multi_attempt(const multi_attempt&) = delete;
+    ~multi_attempt() { release_kept(); }
+
+    // False: a name was taken until the deadline, or for longer than the others may be kept. Throws error.
+    task<bool> take_all(clock::duration keep_time) {
+        auto keep_until = clock::time_point::max();
+        bool has_waited = false;
+        while (next() < lock_.key_count()) {
+            const bool is_refused = co_await try_remaining();
+            if (next() == lock_.key_count()) break;
+            if (requester_.is_stopped() || (is_refused && clock::now() >= deadline_)) co_return false;
+            if (next() > 0) keep_until = std::min(keep_until, clock::now() + keep_time);
+            const bool is_granted = co_await wait_for_next(std::min(deadline_, keep_until));
+            if (!is_granted) co_return false;
+            has_waited = true;
+        }
+        if (!has_waited && clock::now() < lock_.times.safe_until(kept_.lease_start)) co_return true;
+        co_return co_await check_leases();
+    }
+
+    [[nodiscard]] holding take_result() { return std::exchange(kept_, {}); }
+
+    // Releases what it has kept. True: the server has confirmed that.
+    task<bool> give_up() {
+        release_kept();
+        return await_releases(requester_, lock_.clients, releases_, limits_.reply);
+    }
+
+private:
+    // The index of the first name that is not kept.
+    [[nodiscard]] std::size_t next() const noexcept { return kept_.keys.size(); }
+
+    [[nodiscard]] const protocol& commands_of(std::size_t index) const noexcept {
+        return static_cast<const protocol&>(lock_.commands_of(index));
+    }
+
+    void keep(const token& owner, std::uint64_t fence, clock::time_point lease_start) noexcept {
+        kept_.lease_start = kept_.keys.empty() ? lease_start : std::min(kept_.lease_start, lease_start);
+        kept_.keys.push_back({owner, fence});
+    }
+
+    void release(std::size_t index, const token& owner) noexcept {
+        auto sent = release_in_background(lock_, index, owner);
+        if (releases_.size() == releases_.capacity()) releases_.clear();  // so that this never allocates
+        releases_.push_back(std::move(sent));
+    }
+
+    void release_kept() noexcept {
+        for (; !kept_.keys.empty(); kept_.keys.pop_back())
+            release(next() - 1, kept_.keys.back().owner);
+    }
+
+    // Tries all remaining names in one write. Keeps those before the first that is not granted, and gives the later
+    // ones back. True: that name was refused. Throws its error, unless a retry may help.
+    task<bool> try_remaining() {
+        for (std::size_t index = next(); index < lock_.key_count(); ++index)
+            if (!has_rights(lock_, index)) co_await require_rights(requester_, lock_, index, limits_);
+        const auto begun = clock::now();
+        const auto first = next();
+        const auto owner = token::generate();
+        broadcast calls;
+        calls.reserve(lock_.key_count() - first);
+        const scope_exit give_back{[&] { give_back_unkept(calls, first, owner); }};
+        for (std::size_t index = first; index < lock_.key_count(); ++index)
+            calls.push_back(start_call(requester_, lock_, index, commands_of(index).acquire_plainly(owner)));
+        for (const auto& sent : calls) {
+            const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limits_);
+            if (requester_.is_stopped()) co_return false;
+            if (const auto failure = is_done ? sent->failure() : detail::give_up(lock_.client(), *sent, begun)) {
+                if (!may_be_stale(failure->reason()) && !is_redirect(failure->reason())) throw *failure;
+                co_return false;
             }
-            const lock_command raise = [fence = all.fence](const lease_commands& part) {
-                return static_cast<const multi_mutex_protocol&>(part).raise_fences(fence);
-            };
-            const auto raised = co_await run_by_io_thread(requester, context(), raise, context().command_deadline());
-            if (raised.failure) throw *raised.failure;
-            if (clock::now() >= context().times.safe_until(all.sent))
-                throw context().times.late_grant(clock::now() - all.sent);
-            co_return start_lease(owner, std::move(all));
-        } catch (const std::exception&) {
-            release_later(context(), owner);
-            throw;
+            const auto result = commands_of(next()).read(sent->replies());
+            const auto* const success = std::get_if<grant>(&result);
+            if (success == nullptr) co_return std::holds_alternative<refusal>(result) && !sent->has_overtaken();
+            keep(owner, success->fence, sent->sent_at());
+        }
+        co_return false;
+    }
+
+    void give_back_unkept(const broadcast& calls, std::size_t first, const token& owner) noexcept {
+        for (std::size_t index = next(); index < first + calls.size(); ++index) {
+            auto& sent = *calls[index - first];
+            sent.cancel();
+            const bool is_refused = sent.is_done() && !sent.replies().empty() && sent.replies().front().is_nil();
+            if (!is_refused && may_have_run(sent)) release(index, owner);
         }
     }
 
-    std::vector<remote_lock> slots_;
+    task<bool> wait_for_next(clock::time_point until) {
+        const kept_keys renewed{lock_, kept_};
+        driver one_key{requester_, lock_, next(), token::generate(), {until}};
+        const auto result = co_await one_key.run();
+        if (result) keep(one_key.owner(), result->fence, result->lease_start);
+        co_return result.has_value();
+    }
+
+    // Starts all leases anew. False: a name was lost while it was kept.
+    task<bool> check_leases() {
+        const auto extend = [&](std::size_t index) {
+            return commands_of(index).extend(kept_.keys[index].owner, lock_.times.ttl());
+        };
+        const call_options options{.is_idempotent = true};
+        const auto calls = start_broadcast(requester_, lock_, options, extend);
+        const auto outcome = co_await await_broadcast(requester_, lock_, calls, limits_.reply);
+        if (outcome.failure) throw *outcome.failure;
+        const auto now = clock::now();
+        if (now >= lock_.times.safe_until(outcome.sent)) throw lock_.times.late_grant(now - outcome.sent);
+        if (outcome.value != 1 && now >= deadline_) throw lock_.times.late_grant(now - kept_.lease_start);
+        kept_.lease_start = outcome.sent;
+        co_return outcome.value == 1;
+    }
+
+    caller& requester_;
+    const lock_context& lock_;
+    const clock::time_point deadline_;
+    const time_limits limits_;
+    holding kept_{};
+    broadcast releases_;  // the latest ones
+};
+
+class multi_lock final : public lock {
+public:
+    using lock::lock;
+
+    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
+        const auto begun = clock::now();
+        wait_retries retries{context(), deadline};
+        // Random, so that two callers who block each other do not give up at the same time.
+        auto keep_time = std::chrono::floor<clock::duration>(first_keep_time * (1 + token::generate().jitter()));
+        while (!requester.is_stopped()) {
+            multi_attempt attempt{requester, context(), deadline, limits_for(context(), deadline, begun)};
+            std::optional<error> failure;
+            bool has_all = false;
+            try {
+                has_all = co_await attempt.take_all(keep_time);
+            } catch (const error& thrown) {
+                failure = thrown;
+            }
+            if (has_all) co_return co_await start_replicated_lease(requester, attempt.take_result());
+            const bool is_undone = co_await attempt.give_up();
+            if (failure) {
+                const auto reason = failure->in_doubt_if(!is_undone);
+                co_await retries.pause_after(requester, reason);
+                continue;
+            }
+            if (clock::now() >= deadline) break;
+            retries.on_success();
+            keep_time = std::min<clock::duration>(2 * keep_time, 24h);
+        }
+        co_return nullptr;
+    }
 };
 
 template <class Names>
-std::shared_ptr<const lock> make(const client& redis, const Names& names, const multi_options& options) {
-    const lease_times rules{options.lease};
+std::shared_ptr<const lock> make_multi(const client& redis, const Names& names, const multi_options& options) {
     std::set<std::string> keys;
     for (const auto& name : names)
         keys.emplace(main_key_for(options.prefix, name).bytes());
     if (keys.empty() || keys.size() > max_names)
         refuse_argument("a lock needs from 1 to {} names, not {}", max_names, keys.size());
-    std::map<unsigned, std::vector<std::string>> by_slot;
-    for (const auto& each : keys)
-        by_slot[redis.pool()->is_cluster() ? hash_slot(each) : 0].push_back(each);
-    std::vector<std::shared_ptr<const lease_commands>> parts;
-    for (const auto& [slot, some] : by_slot)
-        parts.push_back(std::make_shared<multi_mutex_protocol>(some, rules.ttl(), checked_label(options.label)));
-    lock_context all{std::vector(parts.size(), redis.pool()), parts.front(), rules, options.replicas};
-    if (parts.size() == 1) return std::make_shared<remote_lock>(all);
-    all.parts = parts;
-    return std::make_shared<multi_slot_lock>(all);
+    lock_context context{{redis.state()}, {}, lease_times{options.lease}, options.replicas, options.prefix.size()};
+    for (const auto& name : keys)
+        context.commands.push_back(std::make_shared<mutex_protocol>(
+            key{name}, context.times.ttl(), checked_label(options.label), redis.state()->options().max_clock_setback));
+    return std::make_shared<multi_lock>(std::move(context));
 }
 
 }  // namespace
 
 multi_mutex::multi_mutex(const client& redis, std::initializer_list<std::string_view> names,
                          const multi_options& options)
-    : acquirable(make(redis, names, options)) {}
+    : acquirable(make_multi(redis, names, options)) {}
 
 multi_mutex::multi_mutex(const client& redis, std::span<const std::string> names, const multi_options& options)
-    : acquirable(make(redis, names, options)) {}
+    : acquirable(make_multi(redis, names, options)) {}
 
 }  // namespace tranca

@@ -1,10 +1,8 @@
 #include <tranca/mutex.hpp>
 
-#include <fmt/format.h>
-
+#include <tranca/detail/locks/inspect.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/lock.hpp>
-#include <tranca/semaphore.hpp>
 
 namespace tranca {
 
@@ -12,46 +10,28 @@ namespace {
 
 using namespace detail;
 
-std::shared_ptr<const lock> make(const client& redis, std::string_view name, const mutex_options& options) {
-    if (options.fairness == fairness::on) {
-        const semaphore_options same{options.prefix,       options.lease,    true,         fairness::on,
-                                     options.waiter_lease, options.replicas, options.label};
-        return semaphore{redis, name, 1, same}.impl();
-    }
-    const lease_times rules{options.lease};
-    const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
-                                                           checked_label(options.label), options.fencing);
+std::shared_ptr<const lock> make_mutex(const client& redis, std::string_view name, const mutex_options& options) {
+    const lease_times times{options.lease};
+    const bool has_fences = options.fencing == fencing::on;
+    const auto fence_life = has_fences ? milliseconds{redis.state()->options().max_clock_setback} : milliseconds{0};
+    const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), times.ttl(),
+                                                           checked_label(options.label), fence_life);
+    lock_context context{{redis.state()}, {commands}, times, options.replicas, options.prefix.size()};
+    if (options.fairness == fairness::on) return std::make_shared<remote_lock>(std::move(context));
     return std::make_shared<remote_lock>(
-        lock_context{{redis.pool()}, commands, rules, options.replicas, sharing::queue_and_pass_on},
-        fmt::format("mutex|{}|{}", options.fencing == fencing::on, options.label));
+        with_local_queue(std::move(context), fmt::format("{:d}|{}", has_fences, options.label)));
 }
 
 }  // namespace
 
 mutex::mutex(const client& redis, std::string_view name, const mutex_options& options)
-    : acquirable(make(redis, name, options)) {}
+    : acquirable(make_mutex(redis, name, options)) {}
 
-lock_state mutex::inspect() const { return read_state(impl()->context().pool(), main_key().bytes()); }
+lock_state mutex::inspect() const { return read_state(impl()->context().clients.front(), main_key().bytes()); }
 
 bool mutex::force_release() const {
-    const auto found = inspect();
-    bool was_held = false;
-    for (const auto& holder : found.holders)
-        was_held = release_holder(impl()->context().pool(), found, holder) || was_held;
-    return was_held;
-}
-
-bool fenced_write(const client& redis, std::string_view resource, std::uint64_t fence, std::string_view value) {
-    const key name{std::string{resource}};
-    return run_command(*redis.pool(), scripts::fenced_write.call({name.bytes()}, fence, value)).integer() == 1;
-}
-
-fenced_value fenced_read(const client& redis, std::string_view resource, std::uint64_t fence) {
-    const key name{std::string{resource}};
-    const auto received = run_command(*redis.pool(), scripts::fenced_read.call({name.bytes()}, fence));
-    if (received.what() == reply_view::kind::integer) return {.refused = true};
-    if (received.size() == 0) return {};
-    return {.value = std::string{received[0].text()}};
+    const auto state = inspect();
+    return state.held() && release_holder(impl()->context().clients.front(), state, state.holders.front());
 }
 
 }  // namespace tranca

@@ -1,9 +1,17 @@
+// A quorum_mutex is a mutex on each master, of which a holder needs a majority.
+//
+// A caller tries all masters at once. If it gets no majority, it waits in the queue of the first master that refused,
+// and keeps only the masters before that one. All clients use the same order of masters, so their waiters meet in one
+// queue, and cannot deadlock. When a waiter gets that master, and every few seconds, it tries all masters again.
+
 #include <tranca/quorum_mutex.hpp>
 
 #include <fmt/ranges.h>
 
 #include <tranca/detail/protocol/mutex_protocol.hpp>
+#include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/rights.hpp>
 
 namespace tranca {
 
@@ -12,9 +20,11 @@ namespace {
 using namespace detail;
 using namespace std::chrono_literals;
 
-// A waiter polls during this time at the start and at the end of its wait. In between it sleeps on a server.
-constexpr milliseconds polling_time{300};
-constexpr unsigned max_doublings = 5;  // of the pause between two polls
+// Fences grow without any clock while the masters remember the last one.
+constexpr milliseconds quorum_fence_life = 15min;
+
+// Waiters renew the rank of a master every few seconds.
+constexpr milliseconds rank_life = 30s;
 
 // A fence whose id is larger than `id`.
 std::uint64_t fence_after(std::string_view id) {
@@ -25,9 +35,9 @@ std::uint64_t fence_after(std::string_view id) {
 
 // Proposes the next fence of a quorum_mutex: from the time of day, or a larger one if a master has had larger ones.
 //
-// A client whose clock is ahead raises the fences on the masters. Smaller proposals of other clients then cost two more round trips.
-// To avoid them the next time, a client remembers the largest fence and advances it with time. It adds 63 grants a millisecond instead
-// of 64, so that the time of day catches up. Thread-safe.
+// A client whose clock is ahead raises the fences on the masters. Smaller proposals of other clients then cost two more
+// round trips. To avoid them the next time, a client remembers the largest fence and advances it with time. It adds 63
+// grants a millisecond instead of 64, so that the time of day catches up. Thread-safe.
 class fence_proposer {
 public:
     [[nodiscard]] std::uint64_t next() {
@@ -59,156 +69,269 @@ private:
     clock::time_point seen_at_ = clock::now();
 };
 
-class quorum_lock final : public lock {
-public:
-    quorum_lock(lock_context all, std::string options_key, fencing fences, milliseconds limit)
-        : lock(std::move(all), std::move(options_key)),
-          fence_(fences == fencing::on ? helper_key(context().name().bytes(), "fences") : ""),
-          limit_(limit) {}
+// What the acquisitions of one quorum_mutex share, besides their lock_context.
+struct quorum_settings {
+    milliseconds time_limit;
+    bool has_fences;
+    mutable fence_proposer fences{};
+};
 
-    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        waiter state{requester, deadline};
-        const attempt_function one_attempt = [&] { return try_once(state); };
-        // Random, so that two clients that split the votes do not retry at the same time.
-        const auto interval = std::chrono::floor<clock::duration>(500us * (1 + 3 * jitter_of(token::generate())));
-        co_return co_await acquire_by_polling(requester, deadline, one_attempt, interval, max_doublings);
+// A call_reader for an attempt. An error of the XADD behind it only means that the master has had a larger fence.
+std::int64_t read_vote(const lock_context& lock, call& answered) {
+    const auto attempt = std::span{answered.replies()}.first(1);
+    if (attempt.front().is_error()) throw *answered.failure();
+    return std::holds_alternative<grant>(static_cast<const protocol&>(lock.commands_of()).read(attempt)) ? 1 : 0;
+}
+
+// A call_reader for which every reply but an error is a success.
+std::int64_t read_any(const lock_context&, call& answered) {
+    if (const auto failure = answered.failure()) throw *failure;
+    return 1;
+}
+
+// One acquisition. Unless it wins, it releases what the masters may hold for it when it is destroyed.
+class quorum_acquisition {
+public:
+    quorum_acquisition(caller& requester, const lock_context& lock, const quorum_settings& settings,
+                       clock::time_point deadline)
+        : requester_(requester),
+          lock_(lock),
+          settings_(settings),
+          deadline_(deadline),
+          masters_(lock.key_count(), master{token::generate()}) {}
+    quorum_acquisition(const quorum_acquisition&) = delete;
+    ~quorum_acquisition() {
+        for (std::size_t index = 0; index < masters_.size(); ++index)
+            release(index);
+    }
+
+    // Empty: taken until the deadline, or stopped. Throws error.
+    task<std::optional<holding>> run() {
+        // A caller that had to wait last time goes to the queue at once. It would overtake the next waiter otherwise.
+        bool tries_all = !lock_.queue().is_contended() || clock::now() >= deadline_;
+        for (wait_retries retries{lock_, deadline_}; !requester_.is_stopped(); tries_all = true) {
+            std::optional<error> failure;
+            try {
+                co_await require_majority_rights();
+                std::optional<holding> result;
+                if (tries_all) result = co_await try_all();
+                if (result || (tries_all && clock::now() >= deadline_)) co_return result;
+                retries.on_success();
+                co_await wait_at_first_refusal();
+            } catch (const error& thrown) {
+                failure = thrown;
+            }
+            if (failure) co_await retries.pause_after(requester_, *failure);
+        }
+        co_return std::nullopt;
     }
 
 private:
-    // The state of one acquisition.
-    struct waiter {
-        caller& requester;
-        clock::time_point deadline;
-        clock::time_point begun = clock::now();
-        attempt next_attempt = attempt::first;
-        const connection_pool* refused_by = nullptr;  // a server that refused the last attempt
-        std::vector<token> unconfirmed{};             // owners whose requests a frozen server may still execute
+    struct master {
+        token owner;
+        std::shared_ptr<call> attempt{};  // of the last try_all()
+        bool needs_release = false;       // for an earlier attempt, or for a ticket
     };
 
-    // How the servers replied to an attempt. Some replies arrive after the decision.
-    struct votes {
-        std::atomic<std::size_t> granted{0}, with_fence{0}, refused{0};
-        std::atomic<const connection_pool*> refused_by{nullptr};
+    [[nodiscard]] const protocol& commands() const noexcept {
+        return static_cast<const protocol&>(lock_.commands_of());
+    }
+    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(lock_.name().bytes(), role); }
 
-        std::int64_t add(const connection_pool& server, const std::vector<reply>& replies) {
-            const bool is_granted = replies.front().is_ok();
-            ++(is_granted ? granted : refused);
-            if (!is_granted) refused_by = &server;
-            else if (replies.size() == 1 || !replies[1].is_error()) ++with_fence;
-            return is_granted ? 1 : 0;
-        }
-    };
-
-    // One attempt. Unless it wins, its keys are released. That release also sets the waiters flag in the holder's keys.
-    acquired_lease try_once(waiter& state) const {
-        if (state.refused_by != nullptr) co_await sleep(state);
-        if (state.requester.is_stopped()) co_return nullptr;
-        std::optional<token> owner;
-        try {
-            co_await require_majority_rights(state.requester);
-            owner = token::generate();
-            if (auto acquired = co_await collect_votes(state, *owner))
-                co_return start_lease(*owner, std::move(*acquired));
-        } catch (const error& failure) {
-            if (owner) release_later(context(), *owner);
-            if (owner && failure.in_doubt()) state.unconfirmed.push_back(*owner);
-            if (!state.requester.is_stopped()) context().queue().on_failure(failure);
-            throw;
-        } catch (const std::bad_alloc&) {
-            if (owner) release_later(context(), *owner);
-            throw;
-        }
-        release_later(context(), *owner);
-        for (const auto& each : std::exchange(state.unconfirmed, {}))
-            release_later(context(), each);
-        if (!state.requester.is_stopped()) context().queue().on_refusal();
-        co_return nullptr;
+    // 1: granted, 0: refused. Empty: the master has failed, or not replied yet.
+    [[nodiscard]] std::optional<std::int64_t> vote_of(const master& asked) const noexcept try {
+        if (!asked.attempt || !asked.attempt->is_done() || asked.attempt->replies().empty()) return std::nullopt;
+        return read_vote(lock_, *asked.attempt);
+    } catch (const std::exception&) {
+        return std::nullopt;
     }
 
-    // The server may freeze, or miss the release. So no sleep is longer than the wait before it.
-    task<std::monostate> sleep(waiter& state) const {
-        const auto& all = context().servers;
-        const auto server = std::ranges::find(all, std::exchange(state.refused_by, nullptr),
-                                              [](const auto& each) { return each.get(); });
-        const auto now = clock::now();
-        const auto longest = static_cast<const protocol&>(*context().commands).longest_sleep(now - state.begun);
-        const auto time = std::min({now - state.begun, state.deadline - now, longest});
-        if (time < polling_time) co_return {};
-        state.next_attempt = attempt::after_sleep;
-        const auto index = static_cast<std::size_t>(server - all.begin());
-        const bool has_slept = co_await sleep_until_release(state.requester, context(), index, now + time);
-        if (!has_slept) state.begun = clock::now();  // polls again for a while
-        co_return {};
+    void end_attempt(master& asked) noexcept {
+        if (!asked.attempt) return;
+        asked.attempt->cancel();
+        if (vote_of(asked) != 0 && may_have_run(*asked.attempt)) asked.needs_release = true;
+        asked.attempt.reset();
     }
 
-    // Throws unless the account may release and renew on a majority of the servers.
-    [[nodiscard]] task<std::monostate> require_majority_rights(caller& requester) const {
-        const auto& commands = *context().commands;
-        const auto is_checked = [&](const auto& server) { return has_rights(*server, commands, server->where()); };
-        const auto checked = std::ranges::count_if(context().servers, is_checked);
-        if (static_cast<std::size_t>(checked) >= context().majority()) co_return {};
-        const reply_reader read = [rules = context().commands](connection_pool& server, const auto& replies) {
-            read_rights(replies, server, *rules, server.where());
-            return 1;
-        };
-        const auto command = rights_probe(commands);
-        const auto found = co_await ask_all(requester, command, read);
-        if (found.failure) throw not_in_doubt(*found.failure);
-        co_return {};
-    }
-
-    // Asks all servers for the lock. Empty: no majority granted it.
-    task<std::optional<granted>> collect_votes(waiter& state, token owner) const {
-        const auto sent = clock::now();
-        auto fence = fence_.empty() ? 0 : fences_.next();
-        auto command = context().commands->set_if_free(owner, state.next_attempt);
-        if (fence != 0)
-            command.add("XADD", fence_, "MAXLEN", 0, id_of(fence), "f", 1).add("PEXPIRE", fence_, fence_life);
-        const auto all = std::make_shared<votes>();
-        const reply_reader read = std::bind_front(&votes::add, all);
-        const auto found = co_await ask_all(state.requester, command, read);
-        if (found.failure && all->granted + all->refused < context().majority()) throw *found.failure;
-        if (found.failure || found.value != 1) {
-            state.refused_by = all->refused_by;
-            co_return std::nullopt;
-        }
-        const bool needs_fence = all->with_fence < context().majority();
-        if (needs_fence) fence = co_await raise_fence(state.requester);
-        if (clock::now() >= context().times.safe_until(sent)) throw context().times.late_grant(clock::now() - sent);
-        if (needs_fence && fence == 0) co_return std::nullopt;
-        co_return granted{{.fence = fence}, sent, static_cast<std::int64_t>(all->granted)};
-    }
-
-    // The servers have had larger fences: asks for the largest, and stores a larger one on a majority. 0: not stored.
-    [[nodiscard]] task<std::uint64_t> raise_fence(caller& requester) const {
-        const auto asked = clock::now();
-        const request next_id{"XADD", fence_, "MAXLEN", 0, "*", "f", 1};
-        const auto largest = std::make_shared<std::atomic<std::uint64_t>>(0);
-        const reply_reader read = [largest](connection_pool&, const std::vector<reply>& replies) {
-            *largest = std::max(largest->load(), fence_after(replies.front().text()));
-            return 1;
-        };
-        const auto found = co_await ask_all(requester, next_id, read);
-        if (found.failure) throw *found.failure;
-        if (found.value != 1) throw error(errc::wrong_type, "the key of the fences");
-        const auto fence = largest->load();
-        // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
-        fences_.learn(fence, asked - 2 * (clock::now() - asked));
-        const request larger_id{"XADD", fence_, "MAXLEN", 0, id_of(fence), "f", 1};
-        const reply_reader accept = any_reply;
-        const auto stored = co_await ask_all(requester, larger_id, accept);
-        co_return stored.failure || stored.value != 1 ? 0 : fence;
+    // True: it has sent a release, so the token has ended.
+    bool release(std::size_t index) noexcept {
+        end_attempt(masters_[index]);
+        if (!std::exchange(masters_[index].needs_release, false)) return false;
+        release_in_background(lock_, index, masters_[index].owner);
+        return true;
     }
 
     // Returns as soon as a majority has decided, on a stop request, or after the time limit.
-    [[nodiscard]] task<lock_result> ask_all(caller& requester, const request& command, const reply_reader& read) const {
-        const auto make = [&](const lease_commands&) { return command; };
-        return run_by_io_thread(requester, context(), make, deadline_after(limit_), clock::time_point::min(), read);
+    [[nodiscard]] task<lock_result> await_majority(const broadcast& calls, call_reader read) {
+        return await_broadcast(requester_, lock_, calls, deadline_after(settings_.time_limit), read);
     }
 
-    std::string fence_;  // its key; empty: none is wanted
-    milliseconds limit_;
-    mutable fence_proposer fences_;
+    [[nodiscard]] broadcast send_to_all(const request& commands) {
+        return start_broadcast(requester_, lock_, {}, [&](std::size_t) { return commands; });
+    }
+
+    // Throws unless the account may release and renew on a majority of the masters. It includes connecting.
+    task<bool> require_majority_rights() {
+        broadcast checks;
+        for (const auto& client : lock_.clients) {
+            checks.push_back(client->rights().find_or_start(*client, commands()));
+            if (checks.back()) checks.back()->add_waker(requester_.get_waker());
+        }
+        if (std::cmp_greater_equal(std::ranges::count(checks, nullptr), lock_.keys_needed())) co_return true;
+        const auto limits = limits_for(lock_, deadline_, begun_);
+        const auto until = std::min({limits.reply, limits.connect, deadline_after(lock_.command_timeout())});
+        const auto outcome = co_await await_broadcast(requester_, lock_, checks, until, read_rights);
+        if (outcome.failure) throw not_in_doubt(*outcome.failure);
+        co_return true;
+    }
+
+    // Asks all masters at once, without a ticket. Empty: no majority has granted it.
+    task<std::optional<holding>> try_all() {
+        holding result{.keys = {}, .lease_start = clock::now()};
+        auto fence = settings_.has_fences ? settings_.fences.next() : 0;
+        const auto attempts = send_attempts(fence);
+        const auto outcome = co_await await_majority(attempts, read_vote);
+        std::size_t replied = 0, with_fence = 0;
+        for (const auto& asked : masters_) {
+            const auto vote = vote_of(asked);
+            replied += vote ? 1U : 0U;
+            result.replicas += vote.value_or(0);
+            with_fence += vote == 1 && !asked.attempt->failure() ? 1U : 0U;
+        }
+        if (outcome.failure && replied < lock_.keys_needed()) throw *outcome.failure;
+        if (outcome.failure || outcome.value != 1) co_return std::nullopt;
+        if (with_fence < lock_.keys_needed()) fence = co_await raise_fence();
+        const auto now = clock::now();
+        if (now >= lock_.times.safe_until(result.lease_start)) throw lock_.times.late_grant(now - result.lease_start);
+        for (const auto& asked : masters_)
+            result.keys.push_back({asked.owner, fence});
+        masters_.clear();  // the lease releases them
+        lock_.queue().set_contended(was_handed_over_);
+        co_return result;
+    }
+
+    broadcast send_attempts(std::uint64_t fence) {
+        request store_fence;
+        if (fence != 0) {
+            const auto fences = key_for("fences");
+            store_fence.add("XADD", fences, "MAXLEN", 0, id_of(fence), "f", 1)
+                .add("PEXPIRE", fences, quorum_fence_life);
+        }
+        const bool is_plain = std::exchange(is_first_request_, false);
+        broadcast attempts;
+        attempts.reserve(masters_.size());
+        for (auto& asked : masters_) {
+            end_attempt(asked);
+            auto attempt = is_plain ? commands().acquire_plainly(asked.owner) : commands().acquire(asked.owner, {});
+            asked.attempt = start_call(requester_, lock_, attempts.size(), std::move(attempt.add_request(store_fence)));
+            attempts.push_back(asked.attempt);
+        }
+        return attempts;
+    }
+
+    // The masters have had larger fences: asks for the largest, and stores a larger one on a majority.
+    task<std::uint64_t> raise_fence() {
+        const auto asked = clock::now();
+        const auto fences = key_for("fences");
+        const auto next_ids = send_to_all(request{"XADD", fences, "MAXLEN", 0, "*", "f", 1});
+        const auto outcome = co_await await_majority(next_ids, read_any);
+        if (outcome.failure) throw *outcome.failure;
+        if (outcome.value != 1) throw error(errc::wrong_type, "the key of the fences");
+        std::uint64_t fence = 0;
+        for (const auto& sent : next_ids)
+            if (sent->is_done() && !sent->failure())
+                fence = std::max(fence, fence_after(sent->replies().front().text()));
+        // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
+        settings_.fences.learn(fence, asked - 2 * (clock::now() - asked));
+        const auto larger_ids = send_to_all(request{"XADD", fences, "MAXLEN", 0, id_of(fence), "f", 1});
+        const auto stored = co_await await_majority(larger_ids, read_any);
+        // Another client's attempt may have stored a larger one in between. A retry needs no pause then.
+        if (stored.failure || stored.value != 1) throw error(errc::try_again, "no majority has stored the fence");
+        co_return fence;
+    }
+
+    // Returns the masters that answer, in an order on which all clients agree, however they spell the addresses:
+    // by a random rank that the first waiter has stored on each.
+    task<std::vector<std::size_t>> rank_masters() {
+        const auto rank = key_for("rank");
+        const auto calls = start_broadcast(requester_, lock_, {}, [&](std::size_t) {
+            return request{"SET", rank, token::generate(), "NX", "PX", rank_life}.add("GETEX", rank, "PX", rank_life);
+        });
+        const auto begun = clock::now();
+        const time_limits limits{deadline_after(settings_.time_limit)};
+        std::map<std::string, std::size_t> by_rank;
+        for (std::size_t index = 0; index < calls.size(); ++index) {
+            auto& sent = *calls[index];
+            if (!lock_.client(index).is_silent()) co_await await_call(requester_, lock_.clients, sent, limits);
+            if (!sent.is_done()) lock_.client(index).transport().remember_silence(begun);
+            else if (!sent.failure()) by_rank.emplace(sent.replies()[1].text(), index);
+        }
+        std::vector<std::size_t> order;
+        for (const auto& [value, index] : by_rank)
+            order.push_back(index);
+        co_return order;
+    }
+
+    // Keeps the masters before the first one that has not granted the lock, gives the later ones back, and waits in
+    // the queue of that one. Returns when it has that master, or when it is time to try all again.
+    task<bool> wait_at_first_refusal() {
+        is_first_request_ = false;
+        const auto order = co_await rank_masters();
+        const auto queue_at = std::ranges::find_if(
+            order, [&](std::size_t index) { return !masters_[index].attempt || vote_of(masters_[index]) == 0; });
+        for (std::size_t index = 0; index < masters_.size(); ++index) {
+            const bool is_kept = queue_at != order.end() && std::find(order.begin(), queue_at + 1, index) <= queue_at;
+            if (!is_kept && release(index)) masters_[index].owner = token::generate();
+        }
+        auto pause = retry_delay(errc::try_again) * (1 + token::generate().jitter());
+        if (queue_at != order.end()) {
+            const bool has_waited = co_await wait_at(*queue_at);
+            if (has_waited) co_return true;
+        }
+        co_return co_await sleep_until(requester_, std::min(deadline_, deadline_after(ceil_milliseconds(pause))));
+    }
+
+    // False: the master has failed.
+    task<bool> wait_at(std::size_t index) {
+        // A stale key on this master must block nobody. The masters that are kept need a renewal in time, too.
+        const auto now = clock::now();
+        const auto longest = std::min<clock::duration>(3s, clock::duration{lock_.times.ttl()} / 3);
+        const auto until = now + std::min<clock::duration>(std::max<clock::duration>(now - begun_, 250ms), longest);
+        masters_[index].needs_release = true;
+        const driver_options options{.deadline = std::min(deadline_, until), .is_step_of_quorum = true};
+        driver one_master{requester_, lock_, index, masters_[index].owner, options};
+        try {
+            const auto result = co_await one_master.run();
+            was_handed_over_ = result && one_master.was_refused();
+            co_return true;
+        } catch (const error&) {
+            co_return false;
+        }
+    }
+
+    caller& requester_;
+    const lock_context& lock_;
+    const quorum_settings& settings_;
+    const clock::time_point deadline_;
+    const clock::time_point begun_ = clock::now();
+    std::vector<master> masters_;
+    bool is_first_request_ = true;
+    bool was_handed_over_ = false;  // the last wait ended with a grant
+};
+
+class quorum_lock final : public lock {
+public:
+    quorum_lock(lock_context context, milliseconds time_limit, bool has_fences)
+        : lock(std::move(context)), settings_{time_limit, has_fences} {}
+
+    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
+        quorum_acquisition acquisition{requester, context(), settings_, deadline};
+        auto result = co_await acquisition.run();
+        co_return result ? start_lease(std::move(*result)) : nullptr;
+    }
+
+private:
+    quorum_settings settings_;
 };
 
 std::string identity_of(const endpoint& where) {
@@ -232,36 +355,35 @@ lease_times times_of(const quorum_options& options) {
     return lease_times{lease};
 }
 
-std::shared_ptr<const lock> make(const quorum_mutex::clients& masters, std::string_view name,
-                                 const quorum_options& options) {
+std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, std::string_view name,
+                                        const quorum_options& options) {
     if (masters.empty()) throw error(errc::invalid_argument, "a quorum needs at least one master");
-    std::vector<std::shared_ptr<connection_pool>> servers;
-    std::vector<std::string> known;
-    for (const client& each : masters) {
-        const auto& pool = each.pool();
-        if (pool->fails_over())
+    lock_context context{
+        .clients = {}, .commands = {}, .times = times_of(options), .prefix_size = options.prefix.size()};
+    std::vector<std::string> identities;
+    for (const client& master : masters) {
+        if (master.where().servers != endpoint::deployment::single)
             throw error(errc::invalid_argument,
                         "a master of a quorum is one server, not one that Sentinel chooses, nor a Cluster");
-        auto mine = identity_of(pool->where());
-        if (std::ranges::find(known, mine) != known.end())
-            throw error(errc::invalid_argument, pool->where().printable() + ": the same master twice in a quorum");
-        known.push_back(std::move(mine));
-        servers.push_back(pool);
+        auto identity = identity_of(master.where());
+        if (std::ranges::find(identities, identity) != identities.end())
+            throw error(errc::invalid_argument, master.where().printable() + ": the same master twice in a quorum");
+        identities.push_back(std::move(identity));
+        context.clients.push_back(master.state());
     }
-    const auto limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
-    require_positive(limit, "time_limit");
-    const auto rules = times_of(options);
-    const auto kind = fmt::format("quorum|{}|{}|{}", known, options.fencing == fencing::on, options.label);
-    // Without fencing: quorum_lock proposes the fences itself.
-    const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), rules.ttl(),
-                                                           checked_label(options.label), fencing::off);
-    return std::make_shared<quorum_lock>(lock_context{servers, commands, rules, {}, sharing::queue_and_pass_on}, kind,
-                                         options.fencing, limit);
+    const auto time_limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
+    require_positive(time_limit, "time_limit");
+    // Without the fences of a mutex: a quorum proposes its own.
+    context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),
+                                                                checked_label(options.label), 0ms));
+    const bool has_fences = options.fencing == fencing::on;
+    const auto queue_options = fmt::format("quorum|{}|{}|{}", identities, has_fences, options.label);
+    return std::make_shared<quorum_lock>(with_local_queue(std::move(context), queue_options), time_limit, has_fences);
 }
 
 }  // namespace
 
 quorum_mutex::quorum_mutex(const clients& masters, std::string_view name, const quorum_options& options)
-    : acquirable(make(masters, name, options)) {}
+    : acquirable(make_quorum(masters, name, options)) {}
 
 }  // namespace tranca

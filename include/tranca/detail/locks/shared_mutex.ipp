@@ -1,6 +1,8 @@
 #include <tranca/shared_mutex.hpp>
 
-#include <tranca/detail/protocol/shared_protocol.hpp>
+#include <tranca/detail/locks/inspect.hpp>
+#include <tranca/detail/protocol/permit_protocol.hpp>
+#include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
 namespace tranca {
@@ -9,98 +11,100 @@ namespace {
 
 using namespace detail;
 
+lock_context context_for(const client& redis, std::string_view name, const shared_options& options, permit_role role) {
+    const lease_times times{options.lease};
+    permit_rules rules{.role = role,
+                       .ttl = times.ttl(),
+                       .fence_life = redis.state()->options().max_clock_setback,
+                       .label = checked_label(options.label)};
+    const auto commands = std::make_shared<permit_protocol>(main_key_for(options.prefix, name), std::move(rules));
+    return {{redis.state()}, {commands}, times, options.replicas, options.prefix.size()};
+}
+
 // The writers' side, which also owns the other two roles.
 class shared_mutex_lock final : public remote_lock {
 public:
-    using roles = shared_protocol::roles;
-
-    shared_mutex_lock(const client& redis, const key& name, const shared_options& options)
-        : remote_lock(context_for(redis, name, options, roles::writer), "writer"),
-          readers(context_for(redis, name, options, roles::reader)),
-          upgrades(context_for(redis, name, options, roles::upgrade)) {}
+    shared_mutex_lock(const client& redis, std::string_view name, const shared_options& options)
+        : remote_lock(context_for(redis, name, options, permit_role::writer)),
+          readers(context_for(redis, name, options, permit_role::reader)),
+          upgrades(context_for(redis, name, options, permit_role::upgrade)) {}
 
     remote_lock readers;
-    remote_lock upgrades;
-
-private:
-    static lock_context context_for(const client& redis, const key& name, const shared_options& options, roles role) {
-        return {
-            .servers = {redis.pool()},
-            .commands = std::make_shared<shared_protocol>(name, options.lease.ttl, checked_label(options.label), role),
-            .times = lease_times{options.lease},
-            .replicas = role == roles::upgrade ? replicas{} : options.replicas,
-            .threads = role == roles::writer ? sharing::try_then_queue : sharing::none};
-    }
+    lock_context upgrades;
 };
 
-const shared_mutex_lock& sides_of(const acquirable& one) { return static_cast<const shared_mutex_lock&>(*one.impl()); }
-
-void require_guard_of(const shared_mutex_lock& lock, const guard& held) {
-    const auto& mine = lock.context();
-    const auto& of_guard = held.lease()->context();
-    if (of_guard.servers != mine.servers || of_guard.name() != mine.name() || of_guard.times.ttl() != mine.times.ttl())
-        refuse_argument("the guard is not of the lock \"{}\", or has another ttl", mine.name().printable());
+const shared_mutex_lock& sides_of(const acquirable& primitive) {
+    return static_cast<const shared_mutex_lock&>(*primitive.impl());
 }
 
-// After an error in doubt, the server may still execute a downgrade. It would undo a later upgrade, so forbid upgrades.
-auto change_side(lease& held, std::string_view operation, const auto& change) {
-    try {
-        return change();
-    } catch (const error& failure) {
-        if (failure.in_doubt()) held.forbid_upgrade();
-        throw held.context().cannot(operation, failure);
-    }
+void require_guard_of(const lock_context& lock, const lease& held) {
+    const auto& of_guard = held.context();
+    if (of_guard.clients != lock.clients || of_guard.name() != lock.name() || of_guard.times.ttl() != lock.times.ttl())
+        refuse_argument("the guard is not of the lock \"{}\", or has another ttl", lock.name().printable());
 }
 
 }  // namespace
 
 shared_mutex::shared_mutex(const client& redis, std::string_view name, const shared_options& options)
-    : acquirable(std::make_shared<shared_mutex_lock>(redis, main_key_for(options.prefix, name), options)) {}
+    : acquirable(std::make_shared<shared_mutex_lock>(redis, name, options)) {}
 
 shared_side shared_mutex::shared() const { return shared_side{{impl(), &sides_of(*this).readers}}; }
 
+// A downgrade that got no reply may still be executed. It would undo a later upgrade, so upgrades are forbidden then.
 bool shared_mutex::downgrade(guard& held) const {
     if (!held) return false;
-    const auto& sides = sides_of(*this);
-    require_guard_of(sides, held);
-    const auto mine = held.lease();
-    const auto command = sides.upgrades.context().commands->release(mine->owner(), {});
-    const auto until = std::min(mine->safe_until(), sides.context().command_deadline());
-    lock_result record;
-    const auto received =
-        change_side(*mine, "downgrade", [&] { return run_for_holder(sides.context(), command, until, record); });
-    if (record.was_in_doubt) mine->forbid_upgrade();  // a retry succeeded, but the first request may still arrive
-    if (const auto fence = fence_in(received)) mine->set_fence(*fence);
-    else mine->report_lost("the lease had ended on the server");
-    return mine->held();
+    const auto& lock = sides_of(*this).upgrades;
+    const auto holder = held.lease();
+    require_guard_of(lock, *holder);
+    const auto until = std::min(holder->safe_until(), deadline_after(lock.command_timeout()));
+    const call_options options{
+        .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .repeat_until = until};
+    std::optional<std::uint64_t> fence;
+    try {
+        const auto answered =
+            run_call(lock.clients.front(), lock.commands_of().release(holder->owner()), options, until);
+        if (answered->is_in_doubt()) holder->forbid_upgrade();
+        if (const auto failure = answered->failure()) throw *failure;
+        fence = read_downgrade(answered->replies().front());
+    } catch (const error& failure) {
+        if (failure.in_doubt()) holder->forbid_upgrade();
+        throw lock.cannot("downgrade", failure);
+    }
+    if (fence) holder->set_fence(*fence);
+    else holder->report_lost("the lease had ended on the server");
+    return holder->held();
 }
 
 upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point deadline,
                                                const std::stop_token& stop) const {
     if (!held) return upgrade_result::lost;
-    const auto& sides = sides_of(*this);
-    require_guard_of(sides, held);
-    const auto mine = held.lease();
-    if (!mine->may_upgrade()) return upgrade_result::refused;
+    const auto& lock = sides_of(*this).upgrades;
+    const auto holder = held.lease();
+    require_guard_of(lock, *holder);
+    if (!holder->may_upgrade()) return upgrade_result::refused;
     // The wait ends with the reader's lease.
     std::stop_source end;
-    const stop_listener on_stop_or_loss{stop, mine->lost(), [&] { end.request_stop(); }};
-    thread_caller me{end.get_token(), sides.context().pool().closing()};
-    const auto found = change_side(*mine, "upgrade", [&] {
-        auto owner = mine->owner();
-        auto upgraded = sides.upgrades.acquire_with_token(me, owner, deadline).get();
-        if (!upgraded) require_open(sides.context());
-        return upgraded;
-    });
-    if (!found) return mine->held() ? upgrade_result::busy : upgrade_result::lost;
-    if (found->fence != 0) mine->set_fence(found->fence);
-    else if (!found->is_lease_gone) return upgrade_result::refused;
-    else mine->report_lost("the lease had ended on the server");
-    return mine->held() ? upgrade_result::upgraded : upgrade_result::lost;
+    const stop_listener<> on_stop_or_loss{stop, holder->lost(), [&] { end.request_stop(); }};
+    thread_caller this_thread{end.get_token(), lock.client().closing()};
+    driver upgrade{this_thread, lock, 0, holder->owner(), {deadline}};
+    const scope_exit after_giving_up{[&] {
+        if (upgrade.is_release_in_doubt()) holder->forbid_upgrade();  // that release is a downgrade
+    }};
+    try {
+        const auto result = upgrade.run().get();
+        if (!result) require_open(lock);
+        if (!result) return holder->held() ? upgrade_result::busy : upgrade_result::lost;
+        if (result->fence == 0) return upgrade_result::refused;
+        holder->set_fence(result->fence);
+    } catch (const error& failure) {
+        if (failure.reason() != errc::lease_lost) throw lock.cannot("upgrade", failure);
+        holder->report_lost("the lease had ended on the server");
+    }
+    return holder->held() ? upgrade_result::upgraded : upgrade_result::lost;
 }
 
 std::vector<lock_holder> shared_mutex::holders() const {
-    return read_state(impl()->context().pool(), main_key().bytes()).holders;
+    return read_state(impl()->context().clients.front(), main_key().bytes()).holders;
 }
 
 }  // namespace tranca

@@ -15,7 +15,7 @@
 namespace tranca::testing {
 
 // What a fake lock and its leases share.
-struct fake_lock::memory {
+struct fake_lock::memory final : detail::fake_server {
     std::mutex mutex;
     state now = state::working;
     std::uint64_t fence = 0;
@@ -23,7 +23,7 @@ struct fake_lock::memory {
 
     static error silence() { return {errc::timeout, "no reply from the fake server", effect::in_doubt}; }
 
-    detail::lock_result reply_to_holder() {
+    detail::lock_result reply_to_holder() override {
         const std::lock_guard guard{mutex};
         if (now == state::silent) return {.failure = silence(), .was_in_doubt = true};
         return {.value = now == state::taken ? -1 : 1};
@@ -43,11 +43,11 @@ struct fake_lock::memory {
 class fake_lock::lock final : public detail::lock {
 public:
     explicit lock(const std::shared_ptr<memory>& shared)
-        : detail::lock(
-              {.servers = {std::make_shared<detail::connection_pool>(endpoint{}, client_options{})},
-               .commands = std::make_shared<detail::mutex_protocol>(key{"fake"}, milliseconds{0}, "", fencing::on),
-               .times = detail::lease_times::endless(),
-               .fake_server = [shared] { return shared->reply_to_holder(); }}),
+        : detail::lock({.clients = {std::make_shared<detail::client_state>(endpoint{}, client_options{})},
+                        .commands = {std::make_shared<detail::mutex_protocol>(key{"fake"}, milliseconds{0}, "",
+                                                                              milliseconds{0})},
+                        .times = detail::lease_times::endless(),
+                        .fake = shared}),
           memory_(shared) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
@@ -65,7 +65,7 @@ private:
         if (memory_->now == state::silent) throw memory::silence();
         const auto other = memory_->holder.lock();
         if (memory_->now == state::taken || (other && other->held())) return nullptr;
-        auto held = start_lease(detail::token::generate(), {{.fence = ++memory_->fence}, clock::now()});
+        auto held = start_lease({.keys{{detail::token::generate(), ++memory_->fence}}, .lease_start = clock::now()});
         memory_->holder = held;
         return held;
     }

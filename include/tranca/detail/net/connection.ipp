@@ -1,11 +1,9 @@
 #include <tranca/detail/net/connection.hpp>
 
-#include <algorithm>
-#include <utility>
-
-#include <fmt/format.h>
+#include <array>
 
 #include <tranca/detail/protocol/script.hpp>
+#include <tranca/detail/protocol/text.hpp>
 
 namespace tranca::detail {
 
@@ -20,9 +18,16 @@ request handshake(const endpoint& where) {
     return commands;
 }
 
+error error_of(const reply_view& received, const request& commands, std::size_t index, const endpoint& where) {
+    // The server repeats arguments in some error texts, and one of them may be a password or a token.
+    const auto text = received.text().substr(0, received.text().find(", with args beginning with"));
+    return {classify_error_reply(text),
+            fmt::format("{} on {}: {}", commands.describe(index), where.printable(), printable(text, 500))};
+}
+
 }  // namespace
 
-connection::connection(const endpoint& where, clock::time_point until, server_role expected)
+connection::connection(const endpoint& where, server_role expected, clock::time_point until)
     : where_(std::make_unique<const endpoint>(where)) {
     const auto deadline = std::min(until, deadline_after(where.connect_timeout));
     stream_ = where.kind == endpoint::transport::tls ? open_tls_stream(where, deadline)
@@ -33,12 +38,13 @@ connection::connection(const endpoint& where, clock::time_point until, server_ro
     if (expected == server_role::master) commands.add("ROLE");
     std::vector<reply> replies;
     try {
-        replies = pipeline(commands, deadline);
+        replies = exchange(commands, deadline);
     } catch (const error& failure) {
         throw not_in_doubt(failure);
     }
     for (std::size_t i = 0; i < replies.size(); ++i)
-        if (i < required || !lacks_rights(reason_in(replies[i]))) throw_if_error(replies[i], commands, where, i);
+        if (replies[i].is_error() && (i < required || reason_in(replies[i]) != errc::no_permission))
+            throw error_of(replies[i], commands, i, where);
     if (expected == server_role::any || replies.back().is_error()) return;
     const auto role = replies.back()[0].text();
     if (role != "master")
@@ -46,155 +52,78 @@ connection::connection(const endpoint& where, clock::time_point until, server_ro
                     fmt::format("{} is no master but a {}", where.printable(), printable(role, 20)));
 }
 
-bool connection::stale() const noexcept {
-    return !usable() || awaited_ > 0 || has_bytes() || stream_->readable_or_closed();
-}
-
-clock::time_point connection::until(std::optional<clock::time_point> deadline) const noexcept {
-    return deadline ? *deadline : deadline_after(where_->command_timeout);
-}
-
-reply connection::exchange(const request& command, std::optional<clock::time_point> deadline) {
-    if (command.size() != 1)
-        refuse_argument("{}: one command is expected here, not {}", command.describe(), command.size());
-    return std::move(pipeline(command, deadline).front());
-}
-
-reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
-    auto received = exchange(command, deadline);
-    if (script::is_evalsha(command) && received.is_error() && remedy_for(reason_in(received)) == remedy::send_script)
-        received = exchange(script::with_text(command), deadline);
-    throw_if_error(received, command, *where_);
-    return received;
-}
-
-std::vector<reply> connection::pipeline(const request& commands, std::optional<clock::time_point> deadline) {
+std::vector<reply> connection::exchange(const request& commands, std::optional<clock::time_point> deadline) {
     std::vector<reply> replies;
     if (commands.size() == 0) return replies;
-    if (!usable()) throw_unusable(commands.describe());
-    if (awaited_ > 0)
-        refuse_argument("{}: {} replies to {} are still to be received", commands.describe(), awaited_,
-                        last_sent_.describe());
-    const auto limit = until(deadline);
-    send(commands, limit);
-    replies.reserve(commands.size());
-    while (replies.size() < commands.size())
-        replies.push_back(receive(limit));
+    if (stream_->inherited())
+        throw error(errc::forked, commands.describe() + ": the connection belongs to the parent process");
+    if (std::exchange(is_broken_, true))  // stays set if anything throws
+        throw error(errc::connection_lost, commands.describe() + ": the connection failed before");
+    const auto until = deadline.value_or(deadline_after(where_->command_timeout));
+    try {
+        queue(commands);
+        stream_->flush_all(until);
+        while (replies.size() < commands.size())
+            replies.push_back(await_reply(until));
+    } catch (const error& failure) {
+        // A server that refuses the connection sends one error, such as "max number of clients reached", and closes.
+        if (replies.empty() && failure.reason() == errc::connection_lost) read_last_reply(replies);
+        if (replies.size() == 1 && replies[0].is_error() && failure.reason() == errc::connection_lost)
+            throw error_of(replies[0], commands, 0, *where_);
+        const auto operation = commands.describe(std::min(replies.size(), commands.size() - 1));
+        throw error(failure.reason(), fmt::format("{} on {}: {}", operation, where_->printable(), failure.text()),
+                    effect::in_doubt);
+    }
+    is_broken_ = false;
     return replies;
 }
 
-reply connection::transaction(const request& commands, std::optional<clock::time_point> deadline) {
-    request whole{"MULTI"};
-    whole.add_request(commands).add("EXEC");
-    // ASKING stands only before MULTI: after it, it would be queued as one of the commands.
-    const bool asks = std::exchange(mode.sends_asking, false);
-    auto replies = pipeline(asks ? request{"ASKING"}.add_request(whole) : whole, deadline);
-    mode.sends_asking = asks;
-    if (asks) replies.erase(replies.begin());
-    // A command refused while queueing says why; EXEC then only says that it gave up.
-    for (std::size_t i = 0; i < replies.size(); ++i)
-        throw_if_error(replies[i], whole, *where_, i);
-    auto results = std::move(replies.back());
-    if (results.is_nil()) return results;
-    for (std::size_t i = 0; i < results.size(); ++i)
-        throw_if_error(results[i], commands, *where_, i);
-    return results;
+reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
+    auto replies = exchange(command, deadline);
+    if (const auto failure = first_error_in(replies, command, *where_)) throw *failure;
+    return std::move(replies.at(0));
 }
 
-void connection::send(const request& commands, std::optional<clock::time_point> deadline) {
-    if (!usable()) throw_unusable(commands.describe());
-    auto* const hook = exchange_hook::installed();
-    if (hook != nullptr) hook->before_send(*this, commands);
-    broken_ = true;  // stays set if anything throws
-    try {
-        stream_->send(mode.sends_asking ? with_asking(commands).bytes() : commands.bytes(), until(deadline));
-    } catch (const error& failure) {
-        if (const auto message = closing_message()) throw_if_error(*message, commands, *where_);
-        // A partly sent command cannot have run, but an earlier one in the same pipeline can.
-        fail(failure, commands.describe(), failure.in_doubt() && commands.size() > 1);
+reply connection::await_reply(clock::time_point deadline) {
+    for (bool is_over = false;; read(deadline)) {
+        if (auto received = parser_.next()) return std::move(*received);
+        require_reply_below(longest_reply / 16);  // the slot map of a large Cluster is the longest
+        if (is_over) throw error(errc::timeout, "no reply in time");
+        is_over = clock::now() >= deadline;  // reads once more; a server may never stop sending
     }
-    broken_ = false;
-    awaited_ += commands.size();
-    if (hook != nullptr) hook->after_send(*this);
-    last_sent_ = commands;
 }
 
-// The server's reason for closing, such as "max number of clients reached", may still be in the socket.
-std::optional<reply> connection::closing_message() noexcept try {
-    return awaited_ == 0 ? read_reply(clock::now(), nullptr) : std::nullopt;
+// After a failed write the server's reply may still be in the socket.
+void connection::read_last_reply(std::vector<reply>& replies) noexcept try {
+    read_available();
+    if (auto received = parser_.next()) replies.push_back(std::move(*received));
 } catch (const std::exception&) {
+    // There is none.
+}
+
+void connection::queue(const request& commands) { stream_->queue(commands.bytes()); }
+
+void connection::read(clock::time_point deadline) {
+    std::array<char, 32 * 1'024> buffer;
+    parser_.feed(stream_->receive(buffer, deadline));
+}
+
+void connection::require_reply_below(std::size_t bytes) const {
+    if (parser_.unfinished_bytes() > bytes) throw error(errc::protocol, "the reply is too long");
+}
+
+bool connection::is_stale() const noexcept {
+    return is_broken_ || stream_->inherited() || parser_.has_bytes() || stream_->readable_or_closed();
+}
+
+// A command that is refused inside MULTI says why. EXEC then only says that it gave up.
+std::optional<error> first_error_in(std::span<const reply> replies, const request& commands, const endpoint& where) {
+    for (std::size_t i = 0; i < replies.size(); ++i)
+        if (replies[i].is_error()) return error_of(replies[i], commands, i, where);
+    if (!is_transaction(commands) || replies.back().what() != reply_view::kind::array) return std::nullopt;
+    for (std::size_t i = 0; i < replies.back().size(); ++i)
+        if (replies.back()[i].is_error()) return error_of(replies.back()[i], commands, i + 1, where);
     return std::nullopt;
-}
-
-reply connection::receive(std::optional<clock::time_point> deadline) {
-    if (auto received = try_receive(until(deadline))) return std::move(*received);
-    fail(error(errc::timeout, "no reply in time"), last_sent_.describe(awaited_index()), true);
-}
-
-std::optional<reply> connection::try_receive(clock::time_point deadline, const interrupt* stop) {
-    const auto index = awaited_index();
-    if (!can_receive()) throw_unusable(last_sent_.describe(index));
-    if (auto* const hook = exchange_hook::installed(); hook != nullptr && stop != nullptr) hook->before_wait(*this);
-    std::optional<reply> received;
-    try {
-        received = read_reply(deadline, stop);
-    } catch (const error& failure) {
-        fail(failure, last_sent_.describe(index), true);
-    }
-    if (received && awaited_ > 0) --awaited_;
-    if (received && received->is_error()) on_error_reply(*received, index);
-    if (awaited_ == 0 && last_sent_.bytes().size() > 4'096) std::exchange(last_sent_, {});  // frees its memory
-    return received;
-}
-
-std::optional<reply> connection::read_reply(clock::time_point deadline, const interrupt* stop) {
-    std::array<char, 16 * 1024> buffer;
-    for (bool is_over = false;;) {
-        while (auto found = parser_.next()) {
-            if (parser_.was_push()) continue;
-            has_asking_reply_ = mode.sends_asking && !has_asking_reply_;
-            if (!has_asking_reply_) return found;
-        }
-        if (parser_.unfinished_bytes() > (mode.allows_long_replies ? 1U << 30 : 4U << 20))
-            throw error(errc::protocol, "the reply is too long");
-        if (is_over || (stop != nullptr && !stop->wait_until(deadline, descriptor()))) return std::nullopt;
-        const auto now = clock::now();
-        is_over = now >= deadline;  // reads once more; a server may never stop sending
-        parser_.feed(stream_->receive(buffer, stop != nullptr ? now : deadline));
-    }
-}
-
-void connection::on_error_reply(const reply& received, std::size_t index) {
-    if (auto elsewhere = parse_redirect(received.text(), address_of(*where_))) redirected_ = std::move(*elsewhere);
-    // After these two replies the server closes the connection without reading the request.
-    const bool is_refusal = received.text().starts_with("DENIED") || is_out_of_connections(reason_in(received));
-    if (is_refusal || ends_connection(reason_in(received))) retired_ = refused_ = true;
-    if (is_refusal) throw_if_error(received, last_sent_, *where_, index);
-}
-
-// To which command of `last_sent_` the next reply belongs.
-std::size_t connection::awaited_index() const noexcept {
-    return last_sent_.size() - std::min(awaited_, last_sent_.size());
-}
-
-void connection::fail(const error& why, const std::string& operation, bool in_doubt) {
-    broken_ = true;
-    throw error(why.reason(), fmt::format("{} on {}: {}", operation, where_->printable(), why.text()))
-        .in_doubt_if(in_doubt);
-}
-
-void connection::throw_unusable(const std::string& operation) const {
-    if (stream_ && stream_->inherited())
-        throw error(errc::forked, operation + ": the connection belongs to the parent process");
-    throw error(errc::connection_lost, operation + ": the connection failed before");
-}
-
-void throw_if_error(const reply_view& received, const request& commands, const endpoint& where, std::size_t index) {
-    if (!received.is_error()) return;
-    // The server repeats arguments in some error texts, and one of them may be a password or a token.
-    const auto text = received.text().substr(0, received.text().find(", with args beginning with"));
-    throw error(classify_error_reply(text),
-                fmt::format("{} on {}: {}", commands.describe(index), where.printable(), printable(text, 500)));
 }
 
 }  // namespace tranca::detail

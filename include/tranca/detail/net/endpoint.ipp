@@ -1,4 +1,4 @@
-#include <tranca/client.hpp>
+#include <tranca/endpoint.hpp>
 
 #include <arpa/inet.h>
 #include <sys/un.h>
@@ -14,9 +14,9 @@ namespace tranca {
 
 namespace {
 
+using detail::parse_integer;
 using detail::take_item;
 using detail::take_until;
-using detail::whole_number;
 using transport = endpoint::transport;
 using deployment = endpoint::deployment;
 
@@ -62,7 +62,7 @@ std::string decoded(std::string_view text, std::string_view part) {
 milliseconds duration_with_unit(std::string_view text, std::string_view option) {
     const auto digits = text.substr(0, text.find_first_not_of("0123456789"));
     const auto unit = text.substr(digits.size());
-    const auto number = whole_number<std::int64_t>(digits);
+    const auto number = parse_integer<std::int64_t>(digits);
     if (!number || (unit != "ms" && unit != "s"))
         refuse_url(fmt::format("{} must be a number with its unit, as in 500ms or 2s", option));
     if (*number > longest_duration.count()) refuse_url(fmt::format("{} is too long", option));
@@ -70,7 +70,7 @@ milliseconds duration_with_unit(std::string_view text, std::string_view option) 
 }
 
 int database_number(std::string_view text) {
-    const auto number = whole_number<int>(text);
+    const auto number = parse_integer<int>(text);
     if (!number || *number < 0) refuse_url("the database is not a number from 0 on");
     return *number;
 }
@@ -99,7 +99,7 @@ void apply_option(endpoint& target, std::string_view name, const std::string& va
     else if (name == "sentinel_password") target.sentinel_password = value;
     else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
     else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
-    else refuse_url(fmt::format("there is no option \"{}\"; client.hpp lists them", detail::printable(name, 30)));
+    else refuse_url(fmt::format("there is no option \"{}\"; endpoint.hpp lists them", detail::printable(name, 30)));
     if ((name.starts_with("sentinel_") || name == "check_every") && target.servers != deployment::sentinel)
         refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
 }
@@ -141,7 +141,7 @@ endpoint::address address_in(std::string_view text, std::uint16_t usual_port) {
     }
     if (found.host.empty()) refuse_url("there is no host");
     if (text.empty()) return found;
-    const auto port = whole_number<std::uint16_t>(text.substr(1));
+    const auto port = parse_integer<std::uint16_t>(text.substr(1));
     if (!port || *port == 0) refuse_url("the port is not a number from 1 to 65535");
     found.port = *port;
     return found;

@@ -2,7 +2,8 @@
 
 // What the library needs from the operating system besides sockets: fork(), threads, and waits that can be interrupted.
 //
-// A child of fork() closes the sockets of its parent at once, without sending a byte. A direct clone() or vfork() is not detected.
+// A child of fork() closes the sockets of its parent at once, without sending a byte. A direct clone() or vfork() is
+// not detected.
 
 #include <poll.h>
 
@@ -14,14 +15,15 @@
 #include <stop_token>
 #include <thread>
 
-#include <tranca/options.hpp>
+#include <tranca/detail/protocol/failure.hpp>
 
 namespace tranca::detail {
 
 /// Changes in a child after fork(). One atomic load.
 [[nodiscard]] std::uint64_t fork_generation() noexcept;
 
-/// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked it.
+/// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked
+/// it.
 template <class T>
 class per_process {
 public:
@@ -31,8 +33,8 @@ public:
 
     /// The first call in a process constructs it from `arguments`. Thread-safe.
     T& get(const auto&... arguments) const {
-        auto* const found = slot_.load();
-        return is_current(found) ? found->value : replace(found, std::unique_ptr<slot>{new slot{T{arguments...}}});
+        auto* const known = slot_.load();
+        return is_current(known) ? known->value : replace(known, std::unique_ptr<slot>{new slot{T{arguments...}}});
     }
 
 private:
@@ -41,9 +43,11 @@ private:
         std::uint64_t generation = fork_generation();
     };
 
-    static bool is_current(const slot* one) noexcept { return one != nullptr && one->generation == fork_generation(); }
-    T& replace(slot* old, std::unique_ptr<slot> made) const {
-        return slot_.compare_exchange_strong(old, made.get()) ? made.release()->value : old->value;
+    static bool is_current(const slot* known) noexcept {
+        return known != nullptr && known->generation == fork_generation();
+    }
+    T& replace(slot* old, std::unique_ptr<slot> fresh) const {
+        return slot_.compare_exchange_strong(old, fresh.get()) ? fresh.release()->value : old->value;
     }
 
     mutable std::atomic<slot*> slot_{nullptr};
@@ -69,14 +73,15 @@ void join_or_detach(std::thread& thread);
 }
 
 /// Calls a function when either token is requested. Not in a child: it must not wake its parent's threads.
+template <class Function = std::function<void()>>
 class stop_listener {
 public:
-    stop_listener(const std::stop_token& first, const std::stop_token& second, const std::function<void()>& call)
+    stop_listener(const std::stop_token& first, const std::stop_token& second, const Function& call)
         : first_(first, handler{call, fork_generation()}), second_(second, handler{call, fork_generation()}) {}
 
 private:
     struct handler {
-        std::function<void()> call;
+        Function call;
         std::uint64_t generation;
         void operator()() const noexcept {
             if (generation == fork_generation()) call();
@@ -85,7 +90,17 @@ private:
     std::stop_callback<handler> first_, second_;
 };
 
-/// A flag that one thread waits for, and any thread may set. A futex: it needs one system call less than a condition variable.
+/// Ends the wait of a thread or a coroutine.
+class waker {
+public:
+    virtual ~waker() = default;
+
+    /// Ends a wait, or the next one if there is none. Thread-safe; does not block.
+    virtual void wake() noexcept = 0;
+};
+
+/// A flag that one thread waits for, and any thread may set. A futex: it needs one system call less than a condition
+/// variable.
 class wake_flag {
 public:
     void set() noexcept;
@@ -93,12 +108,16 @@ public:
     /// Waits until it is set, and clears it. Returns at `when` at the latest.
     void wait_until(clock::time_point when) noexcept;
 
+    /// Clears it. True: it was set.
+    bool take() noexcept { return state_.exchange(is_clear) == is_set; }
+
 private:
-    std::atomic<int> is_set_{0};
+    static constexpr int is_clear = 0, is_set = 1, has_sleeper = 2;
+    std::atomic<int> state_{is_clear};
 };
 
-/// A flag with a descriptor for poll(). Any thread may raise it; only the waiting thread may clear it. If no descriptor is left, a wait
-/// checks the flag every 20 ms.
+/// A flag with a descriptor for poll(). Any thread may raise it; only the waiting thread may clear it. If no descriptor
+/// is left, a wait checks the flag every 20 ms.
 class interrupt {
 public:
     /// Either token raises it, too.
@@ -109,8 +128,8 @@ public:
     void clear() noexcept;
     [[nodiscard]] bool raised() const noexcept { return raised_; }
 
-    /// Waits until descriptor `other` can be read (true), or until it is raised or `when` (false).
-    bool wait_until(clock::time_point when, int other = -1) const noexcept;
+    /// Returns when it is raised, and at `when` at the latest.
+    void wait_until(clock::time_point when) const noexcept;
 
     /// Readable while it is raised; -1: none was left.
     [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
@@ -118,7 +137,61 @@ public:
 private:
     int descriptor_;
     std::atomic<bool> raised_{false};
-    std::optional<stop_listener> listener_;
+    std::optional<stop_listener<>> listener_;
+};
+
+/// Runs a function that may block on a thread of its own, and raises an interrupt at its end.
+/// The destructor does not wait for it, so the function must own all that it uses.
+template <class T>
+class background_task {
+public:
+    /// If no thread is left, it is done at once, with errc::no_resources.
+    background_task(std::function<T()> work, const std::shared_ptr<interrupt>& on_done) {
+        try {
+            thread_ = start_thread([work = std::move(work), result = result_, on_done] {
+                result->set(work);
+                on_done->raise();
+            });
+        } catch (const error& failure) {
+            result_->set([&]() -> T { throw failure; });
+            on_done->raise();
+        }
+    }
+    background_task(background_task&&) noexcept = default;
+    ~background_task() {
+        if (!thread_.joinable()) return;
+        if (is_done()) thread_.join();
+        else thread_.detach();
+    }
+
+    [[nodiscard]] bool is_done() const noexcept { return result_->is_done; }
+
+    /// Once it is done: returns the function's result, or throws its error.
+    T take() {
+        if (result_->failure) throw *result_->failure;
+        return std::move(*result_->value);
+    }
+
+private:
+    struct shared_result {
+        std::optional<T> value;
+        std::optional<error> failure;
+        std::atomic<bool> is_done = false;
+
+        void set(const auto& work) noexcept {
+            try {
+                value.emplace(work());
+            } catch (const error& thrown) {
+                failure = thrown;
+            } catch (const std::exception&) {
+                failure = no_memory();
+            }
+            is_done = true;
+        }
+    };
+
+    std::shared_ptr<shared_result> result_ = std::make_shared<shared_result>();
+    std::thread thread_;
 };
 
 }  // namespace tranca::detail

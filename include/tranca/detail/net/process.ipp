@@ -44,7 +44,8 @@ struct process {
     std::set<int> sockets;
 };
 
-// A program may start with a standard stream closed. If a socket took that number, the program's output would go to the server.
+// A program may start with a standard stream closed. If a socket took that number, the program's output would go to the
+// server.
 int above_standard_streams(int descriptor) noexcept {
     if (descriptor < 0 || descriptor > STDERR_FILENO) return descriptor;
     const int moved = ::fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
@@ -113,19 +114,20 @@ bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcep
 }
 
 void wake_flag::set() noexcept {
-    if (is_set_.exchange(1) == 0) ::syscall(SYS_futex, &is_set_, FUTEX_WAKE_PRIVATE, 1);
+    if (state_.exchange(is_set) == has_sleeper) ::syscall(SYS_futex, &state_, FUTEX_WAKE_PRIVATE, 1);
 }
 
 void wake_flag::wait_until(clock::time_point when) noexcept {
-    while (is_set_.exchange(0) == 0) {
-        const auto now = clock::now();
-        if (now >= when) return;
+    for (auto now = clock::now(); now < when; now = clock::now()) {
+        int state = is_clear;
+        if (!state_.compare_exchange_strong(state, has_sleeper) && state == is_set) break;
         const auto left = time_until(when, now);
         // SYS_futex takes two longs, even on a 32-bit system with a 64-bit time_t.
         const std::array<long, 2> limit{static_cast<long>(left.tv_sec), left.tv_nsec};
-        ::syscall(SYS_futex, &is_set_, FUTEX_WAIT_PRIVATE, 0,
+        ::syscall(SYS_futex, &state_, FUTEX_WAIT_PRIVATE, has_sleeper,
                   when == clock::time_point::max() ? nullptr : limit.data());
     }
+    take();
 }
 
 interrupt::interrupt(const std::stop_token& stop, const std::stop_token& closing)
@@ -148,13 +150,11 @@ void interrupt::clear() noexcept {
     if (raised_ && ::eventfd_read(descriptor_, &count) == 0) raised_ = false;
 }
 
-bool interrupt::wait_until(clock::time_point when, int other) const noexcept {
-    for (std::array entries{pollfd{other, POLLIN, 0}, pollfd{descriptor_, POLLIN, 0}}; !raised();) {
+void interrupt::wait_until(clock::time_point when) const noexcept {
+    while (!raised()) {
         const auto until = descriptor_ >= 0 ? when : std::min(when, deadline_after(milliseconds{20}));
-        if (wait_for_any(entries, until)) return !raised();
-        if (until == when) break;
+        if (wait_for_event(descriptor_, POLLIN, until) || until == when) return;
     }
-    return false;
 }
 
 }  // namespace tranca::detail

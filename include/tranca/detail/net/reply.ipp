@@ -84,14 +84,16 @@ constexpr int deepest_array = 32;
 // The array constructor of hiredis.
 decltype(redisReplyObjectFunctions::createArray) make_array = nullptr;
 
-// hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these limits a faulty
-// server could exhaust the memory or the stack. The type of the count depends on the version of hiredis.
+// hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these
+// limits a faulty server could exhaust the memory or the stack. The type of the count depends on the version of
+// hiredis.
 template <class Count>
 void* make_bounded_array(const redisReadTask* task, Count elements) {
     int depth = 0;
     for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
         ++depth;
-    // Only the outer two levels of a reply are long. Freeing an array takes time for each announced element, even if none arrived.
+    // Only the outer two levels of a reply are long. Freeing an array takes time for each announced element, even if
+    // none arrived.
     const auto most = depth < 2 ? max_elements : max_elements / 16;
     const bool within = depth < deepest_array && static_cast<std::size_t>(elements) <= most;
     return within ? make_array(task, elements) : nullptr;
@@ -110,6 +112,7 @@ reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree
 }
 
 void reply_parser::feed(std::string_view bytes) {
+    if (bytes.empty()) return;
     if (::redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK) throw std::bad_alloc{};
     unfinished_ += bytes.size();
 }
@@ -117,15 +120,18 @@ void reply_parser::feed(std::string_view bytes) {
 bool reply_parser::has_bytes() const noexcept { return reader_->pos < reader_->len; }
 
 std::optional<reply> reply_parser::next() {
-    void* found = nullptr;
-    if (::redisReaderGetReply(reader_.get(), &found) != REDIS_OK)
-        throw error(errc::protocol, std::string{"not a Redis reply: "} + reader_->errstr);
-    if (found == nullptr) return std::nullopt;
-    unfinished_ = 0;
+    for (;;) {
+        void* raw = nullptr;
+        if (::redisReaderGetReply(reader_.get(), &raw) != REDIS_OK)
+            throw error(errc::protocol, std::string{"not a Redis reply: "} + reader_->errstr);
+        if (raw == nullptr) return std::nullopt;
+        unfinished_ = 0;
+        reply received{static_cast<redisReply*>(raw)};
 #ifdef REDIS_REPLY_PUSH
-    was_push_ = static_cast<redisReply*>(found)->type == REDIS_REPLY_PUSH;
+        if (static_cast<redisReply*>(raw)->type == REDIS_REPLY_PUSH) continue;
 #endif
-    return reply{static_cast<redisReply*>(found)};
+        return received;
+    }
 }
 
 }  // namespace tranca::detail

@@ -16,15 +16,9 @@ bool is_in(const std::vector<endpoint::address>& some, const endpoint::address& 
 }  // namespace
 
 // One search. Only one exists at a time.
-class router::search {
+class router::searcher {
 public:
-    search(router& owner, clock::time_point until) noexcept : owner_(owner), where_(owner.where_), until_(until) {}
-    search(const search&) = delete;
-    ~search() {
-        const std::lock_guard lock{owner_.mutex_};
-        owner_.is_searching_ = false;
-        owner_.search_ended_.notify_all();
-    }
+    explicit searcher(router& owner) noexcept : owner_(owner), where_(owner.where_) {}
 
     /// Asks one sentinel. True: it names another master, or a thread has suspected the old one meanwhile.
     [[nodiscard]] bool must_replace_master() {
@@ -39,46 +33,23 @@ public:
         return !owner_.is_current_;
     }
 
-    /// Finds a slot map for all threads. With Sentinel, returns a connection to the master.
-    [[nodiscard]] std::optional<connection> run() {
-        try {
-            return ask_in_turn();
-        } catch (const error& failure) {
-            const std::lock_guard lock{owner_.mutex_};
-            owner_.is_current_ = false;
-            // Do not share a failure that our own deadline caused: other threads may have more time.
-            if (clock::now() < until_) {
-                owner_.failure_ = failure;
-                owner_.ended_ = clock::now();
-            }
-            if (!owner_.has_usable_map()) throw;
-            return std::nullopt;
-        }
-    }
-
-private:
-    [[nodiscard]] bool is_cluster() const noexcept { return where_.servers == endpoint::deployment::cluster; }
-
-    [[nodiscard]] std::optional<connection> ask_in_turn() {
+    /// Asks the sources in turn, until one has a slot map. Throws if none has.
+    void find_slot_map() {
         std::unique_lock lock{owner_.mutex_};
         const auto sources = owner_.sources_;
         lock.unlock();
         for (const auto& source : sources) {
             auto map = ask(source);
-            if (map && is_cluster()) {
-                apply(std::move(*map), source);
-                return std::nullopt;
-            }
-            if (auto redis = map ? connect_to_master(map->masters().front()) : std::nullopt) {
-                apply(std::move(*map), source);
-                return redis;
-            }
+            if (map && (is_cluster() || is_master(map->masters().front()))) return apply(std::move(*map), source);
             if (clock::now() >= until_) break;
         }
         // A refusal is the reason only if most sources refuse: the others may only be out of reach.
         throw error(2 * refusals_ > sources.size() ? refusal_ : temporary_reason_,
                     fmt::format("cannot find the servers of {}: {}", where_.printable(), failure_texts_));
     }
+
+private:
+    [[nodiscard]] bool is_cluster() const noexcept { return where_.servers == endpoint::deployment::cluster; }
 
     // Empty: the source failed or knows no master. It then moves to the end of the list.
     [[nodiscard]] std::optional<slot_map> ask(const address& source) {
@@ -89,8 +60,8 @@ private:
             std::min(share, deadline_after(std::min(where.connect_timeout, where.command_timeout), now));
         auto& redis = owner_.source_;
         try {
-            if (!redis || redis->stale() || address_of(redis->where()) != source) redis.emplace(where, deadline);
-            redis->mode.allows_long_replies = is_cluster();
+            if (!redis || redis->is_stale() || address_of(redis->where()) != source)
+                redis.emplace(where, server_role::any, deadline);
             auto map = is_cluster() ? slot_map::read(redis->command(request{"CLUSTER", "SLOTS"}, deadline), source)
                                     : master_named_by(*redis, deadline);
             if (!map.empty()) return map;
@@ -110,7 +81,7 @@ private:
         const request question{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", where_.master_name};
         const auto received = sentinel.command(question, deadline);
         if (received.is_nil()) return {};
-        const auto port = whole_number<std::uint16_t>(received[1].text());
+        const auto port = parse_integer<std::uint16_t>(received[1].text());
         if (!port) throw error(errc::protocol, "a sentinel names no port");
         const address named{std::string{received[0].text()}, *port};
         where_.at(named).validate();
@@ -118,15 +89,16 @@ private:
     }
 
     // Tries each address once, even if several sentinels name it.
-    [[nodiscard]] std::optional<connection> connect_to_master(const address& named) {
-        if (is_in(tried_, named)) return std::nullopt;
+    [[nodiscard]] bool is_master(const address& named) {
+        if (is_in(tried_, named)) return false;
         tried_.push_back(named);
         try {
-            return connection{where_.at(named), until_, server_role::master};
+            const connection checked{where_.at(named), server_role::master, until_};
+            return true;
         } catch (const error& failure) {
             if (!may_differ_elsewhere(failure.reason())) throw;
             add_failure(failure.reason(), failure.text());
-            return std::nullopt;
+            return false;
         }
     }
 
@@ -144,7 +116,6 @@ private:
         const bool is_checked = !is_cluster() && where_.check_every > milliseconds::zero();
         const std::lock_guard lock{owner_.mutex_};
         owner_.map_ = std::move(map);
-        owner_.version_.fetch_add(1, std::memory_order_relaxed);
         owner_.sources_ = std::move(sources);
         owner_.is_current_ = true;
         owner_.ended_ = clock::now();
@@ -153,7 +124,9 @@ private:
     }
 
     void add_failure(errc reason, std::string_view text) {
-        if (is_cluster() ? !may_differ_elsewhere(reason) : is_rejection(reason)) {
+        const bool is_rejected_by_sentinel =
+            reason == errc::authentication || reason == errc::no_permission || reason == errc::unknown_master;
+        if (is_cluster() ? !may_differ_elsewhere(reason) : is_rejected_by_sentinel) {
             refusal_ = reason;
             ++refusals_;
         }
@@ -163,7 +136,7 @@ private:
 
     router& owner_;
     const endpoint& where_;
-    const clock::time_point until_;
+    const clock::time_point until_ = deadline_after(std::max(where_.connect_timeout, where_.command_timeout));
     std::vector<address> tried_;
     std::size_t refusals_ = 0;
     errc refusal_{};
@@ -171,70 +144,60 @@ private:
     std::string failure_texts_;
 };
 
-router::router(const endpoint& where) : where_(where), sources_(where.seeds) {
-    if (where.servers != endpoint::deployment::single) return;
-    map_ = slot_map{address_of(where)};
+router::router(endpoint where) : where_(std::move(where)), sources_(where_.seeds) {
+    if (where_.servers != endpoint::deployment::single) return;
+    map_ = slot_map{address_of(where_)};
     is_current_ = true;
 }
 
-router::route router::find(unsigned slot, clock::time_point until) {
-    auto redis = refresh(until);
+bool router::is_search_due() const noexcept {
     const std::lock_guard lock{mutex_};
-    if (failure_ && !has_usable_map()) throw *failure_;
-    if (const auto* const server = map_.master_of(slot)) return {*server, std::move(redis)};
+    return clock::now() >= (is_current_ ? next_check_ : ended_ + pause_between_searches);
+}
+
+void router::search() {
+    std::unique_lock lock{mutex_};
+    const bool is_check = is_current_;
+    if (is_check) next_check_ = deadline_after(5 * where_.check_every);  // sooner if the sentinel replies
+    lock.unlock();
+    searcher current{*this};
+    if (!is_check || current.must_replace_master()) current.find_slot_map();
+}
+
+void router::set_failure(const error& failure) noexcept {
+    const std::lock_guard lock{mutex_};
+    if (is_current_) next_check_ = deadline_after(where_.check_every);  // a check could not even start
+    failure_ = failure;
+    ended_ = clock::now();
+}
+
+router::address router::find(unsigned slot) {
+    const std::lock_guard lock{mutex_};
+    if (failure_ && !is_map_usable()) throw *failure_;
+    if (const auto* const server = map_.master_of(slot)) return *server;
     is_current_ = false;
     throw error(errc::cluster_down, fmt::format("no node of {} serves slot {}", where_.printable(), slot));
 }
 
-std::vector<endpoint::address> router::masters() {
-    static_cast<void>(refresh(clock::time_point::max()));
+router::address router::known(unsigned slot) const {
     const std::lock_guard lock{mutex_};
-    if (failure_ && !has_usable_map()) throw *failure_;
+    const auto* const server = map_.master_of(slot);
+    return server == nullptr ? address{} : *server;
+}
+
+std::vector<endpoint::address> router::masters() const {
+    const std::lock_guard lock{mutex_};
     return map_.masters();
 }
 
-std::optional<endpoint::address> router::known(unsigned slot) const {
+bool router::has_usable_map() const noexcept {
     const std::lock_guard lock{mutex_};
-    const auto* const server = map_.master_of(slot);
-    return server == nullptr ? std::nullopt : std::optional{*server};
-}
-
-bool router::is_master(const address& server) const noexcept {
-    const std::lock_guard lock{mutex_};
-    return map_.has_master(server);
-}
-
-bool router::is_check_due() const noexcept {
-    const std::lock_guard lock{mutex_};
-    return is_current_ && is_due();
-}
-
-// Searches if this is due and no other thread does. Waits for the other one if there is no slot map to use meanwhile.
-std::optional<connection> router::refresh(clock::time_point until) {
-    std::unique_lock lock{mutex_};
-    if (!is_due()) return std::nullopt;
-    const auto limit = std::min(until, deadline_after(std::chrono::hours{1}));  // max() may overflow in a wait
-    if (!search_ended_.wait_until(lock, limit, [&] { return !is_searching_ || has_usable_map(); }))
-        throw error(errc::connect_failed,
-                    fmt::format("cannot find the servers of {}: no reply in time", where_.printable()));
-    if (is_searching_ || !is_due()) return std::nullopt;
-    is_searching_ = true;
-    const bool is_check = is_current_;
-    if (is_check) next_check_ = deadline_after(5 * where_.check_every);  // sooner if the sentinel replies
-    lock.unlock();
-    search one{*this, until};
-    if (is_check && !one.must_replace_master()) return std::nullopt;
-    return one.run();
-}
-
-// Call this and has_usable_map() with `mutex_` locked.
-bool router::is_due() const noexcept {
-    const auto now = clock::now();
-    return is_current_ ? now >= next_check_ : now >= ended_ + pause_between_searches;
+    return is_map_usable();
 }
 
 // A suspect slot map of a Cluster is still of use: most nodes work, and a wrong one replies with MOVED.
-bool router::has_usable_map() const noexcept {
+// Call this with `mutex_` locked.
+bool router::is_map_usable() const noexcept {
     return !map_.empty() && (is_current_ || where_.servers == endpoint::deployment::cluster);
 }
 
@@ -246,7 +209,7 @@ void router::ask_last(const address& source) noexcept {
 
 void router::learn(const redirect& moved) {
     const std::lock_guard lock{mutex_};
-    if (map_.empty()) return;
+    if (map_.empty() || where_.servers != endpoint::deployment::cluster) return;
     map_.learn_moved(moved.slot, moved.to);
     std::erase(sources_, moved.to);
     sources_.insert(sources_.begin(), moved.to);
@@ -254,7 +217,9 @@ void router::learn(const redirect& moved) {
 }
 
 void router::suspect(const address& server) noexcept {
-    if (!is_master(server)) return;  // it has been replaced
+    std::unique_lock lock{mutex_};
+    if (!map_.has_master(server)) return;  // it has been replaced
+    lock.unlock();
     ask_last(server);
     suspect();
 }

@@ -25,7 +25,7 @@ endpoint::address node_in(const reply_view& received, const endpoint::address& a
 std::optional<endpoint::address> address_in(std::string_view text, const endpoint::address& sender) {
     const auto colon = text.rfind(':');
     if (colon == std::string_view::npos) return std::nullopt;
-    const auto port = whole_number<std::uint16_t>(text.substr(colon + 1));
+    const auto port = parse_integer<std::uint16_t>(text.substr(colon + 1));
     if (!port || *port == 0) return std::nullopt;
     auto host = text.substr(0, colon);
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
@@ -83,7 +83,7 @@ void slot_map::learn_moved(unsigned slot, const address& to) {
 std::optional<redirect> parse_redirect(std::string_view error_text, const endpoint::address& sender) {
     const auto word = take_item(error_text, " ");
     if (word != "MOVED" && word != "ASK") return std::nullopt;
-    const auto slot = whole_number<unsigned>(take_item(error_text, " "));
+    const auto slot = parse_integer<unsigned>(take_item(error_text, " "));
     auto to = address_in(take_item(error_text, " "), sender);
     if (!slot || *slot >= cluster_slots || !to) return std::nullopt;
     return redirect{word == "ASK" ? redirect::kinds::ask : redirect::kinds::moved, *slot, std::move(*to)};

@@ -4,20 +4,27 @@
 //
 // Interrupted system calls continue with the remaining time. Writing to a closed peer is an error, not a SIGPIPE.
 
-#include <tranca/client.hpp>
 #include <tranca/detail/net/process.hpp>
+#include <tranca/endpoint.hpp>
 
 namespace tranca::detail {
 
 class stream {
 public:
-    /// Tries every address of the host until the deadline. Throws errc::connect_failed, errc::no_resources.
+    /// Looks the host up and tries its addresses, until the deadline. Throws errc::connect_failed, errc::no_resources.
     stream(const endpoint& where, clock::time_point deadline);
     stream(const stream&) = delete;
     virtual ~stream();
 
-    /// Sends all bytes. Throws errc::timeout or errc::connection_lost, in doubt if some bytes were sent.
-    virtual void send(std::string_view bytes, clock::time_point deadline);
+    /// Adds bytes to what flush() sends. No I/O.
+    virtual void queue(std::string_view bytes) { unsent_.append(bytes); }
+
+    /// Sends what the socket takes without waiting. True: nothing is left. Throws errc::connection_lost.
+    [[nodiscard]] bool flush();
+    [[nodiscard]] bool has_unsent() const noexcept { return !unsent_.empty(); }
+
+    /// Sends all. Throws errc::timeout or errc::connection_lost.
+    void flush_all(clock::time_point deadline);
 
     /// Returns at least one byte, valid until the next call, or none if the time is over. Throws errc::connection_lost.
     [[nodiscard]] virtual std::string_view receive(std::span<char> buffer, clock::time_point deadline);
@@ -32,12 +39,16 @@ public:
 
 private:
     int descriptor_;
-    milliseconds kernel_timeout_;  // SO_RCVTIMEO
+    std::string unsent_;
+    std::size_t sent_ = 0;  // how many bytes of unsent_ the socket has taken
     std::uint64_t generation_ = fork_generation();
 };
 
-/// TLS 1.2 or newer. Checks the certificate and the name of the server unless tls_options::verify is off. Throws as stream(), and
-/// errc::tls_failed, also if the library was built without OpenSSL.
+/// Is it an IPv4 or IPv6 address, and no name?
+[[nodiscard]] bool is_ip_address(const std::string& host) noexcept;
+
+/// TLS 1.2 or newer. Checks the certificate and the name of the server unless tls_options::verify is off. Throws as
+/// stream(), and errc::tls_failed, also if the library was built without OpenSSL.
 [[nodiscard]] std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline);
 
 }  // namespace tranca::detail

@@ -1,5 +1,6 @@
 #include <tranca/detail/net/stream.hpp>
 
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -23,13 +24,13 @@ bool would_block(int error_number) noexcept {
     return error_number == EAGAIN || error_number == EWOULDBLOCK || error_number == EINTR;
 }
 
-// `which`: SO_RCVTIMEO or SO_SNDTIMEO. Zero: the kernel lets a blocking call wait for ever.
-void set_socket_limit(int descriptor, int which, std::chrono::microseconds limit) noexcept {
+// Zero: the kernel lets a blocking call wait for ever.
+void set_send_limit(int descriptor, std::chrono::microseconds limit) noexcept {
     const auto seconds = std::chrono::floor<std::chrono::seconds>(limit);
     timeval value{};
     value.tv_sec = static_cast<time_t>(seconds.count());
     value.tv_usec = static_cast<suseconds_t>(std::chrono::microseconds{limit - seconds}.count());
-    ::setsockopt(descriptor, SOL_SOCKET, which, &value, sizeof value);
+    ::setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &value, sizeof value);
 }
 
 void make_blocking(int descriptor) noexcept {
@@ -42,12 +43,12 @@ int connect_blocking(int descriptor, const sockaddr* address, socklen_t length, 
     make_blocking(descriptor);
     int failure = ETIMEDOUT;
     for (auto now = clock::now(); now < deadline; now = clock::now()) {
-        set_socket_limit(descriptor, SO_SNDTIMEO, std::chrono::ceil<std::chrono::microseconds>(deadline - now));
+        set_send_limit(descriptor, std::chrono::ceil<std::chrono::microseconds>(deadline - now));
         failure = ::connect(descriptor, address, length) == 0 ? 0 : errno;
         if (failure != EAGAIN && failure != EINTR) break;
         failure = ETIMEDOUT;
     }
-    set_socket_limit(descriptor, SO_SNDTIMEO, std::chrono::microseconds::zero());
+    set_send_limit(descriptor, std::chrono::microseconds::zero());
     return failure;
 }
 
@@ -73,22 +74,36 @@ int connect_unix(const endpoint& where, clock::time_point deadline) {
     refuse(where, failure);
 }
 
-std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> look_up(const endpoint& where) {
+using address_list = std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)>;
+
+address_list ask_resolver(const endpoint& where) {
     addrinfo hints{};
     hints.ai_family = AF_UNSPEC;
     hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    const int failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found);
+    addrinfo* addresses = nullptr;
+    const int failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &addresses);
+    if (failure == EAI_SYSTEM) refuse(where, errno);
     if (failure != 0) refuse(where, ::gai_strerror(failure));
-    return {found, &::freeaddrinfo};
+    return {addresses, &::freeaddrinfo};
+}
+
+// The resolver has no time limit that we could set. So another thread asks it, and is left behind if it is too slow.
+address_list look_up(const endpoint& where, clock::time_point deadline) {
+    if (is_ip_address(where.host)) return ask_resolver(where);
+    const auto done = std::make_shared<interrupt>();
+    background_task<address_list> lookup{std::bind_front(ask_resolver, where), done};
+    done->wait_until(deadline);
+    if (!lookup.is_done()) refuse(where, "the name service did not answer in time");
+    return lookup.take();
 }
 
 void set_tcp_option(int descriptor, int level, int option, int value) noexcept {
     ::setsockopt(descriptor, level, option, &value, sizeof value);
 }
 
-// Firewalls and load balancers drop connections silently. So idle connections are probed, and a request without a TCP acknowledgement
-// fails early enough for a retry. A frozen Redis does not trigger this, since its kernel still acknowledges.
+// Firewalls and load balancers drop connections silently. So idle connections are probed, and a request without a TCP
+// acknowledgement fails early enough for a retry. A frozen Redis does not trigger this, since its kernel still
+// acknowledges.
 void set_keepalive(int descriptor, const endpoint& where) noexcept {
     constexpr int idle_seconds = 10;
     constexpr int seconds_between_probes = 5;
@@ -137,7 +152,7 @@ struct connecting_sockets {
 };
 
 int connect_tcp(const endpoint& where, clock::time_point deadline) {
-    const auto addresses = look_up(where);
+    const auto addresses = look_up(where, deadline);
     int count = 0;
     for (const auto* each = addresses.get(); each != nullptr; each = each->ai_next)
         ++count;
@@ -155,40 +170,47 @@ int connect_tcp(const endpoint& where, clock::time_point deadline) {
 
 }  // namespace
 
-stream::stream(const endpoint& where, clock::time_point deadline) : kernel_timeout_(where.command_timeout) {
+bool is_ip_address(const std::string& host) noexcept {
+    in6_addr buffer{};
+    return ::inet_pton(AF_INET, host.c_str(), &buffer) == 1 || ::inet_pton(AF_INET6, host.c_str(), &buffer) == 1;
+}
+
+stream::stream(const endpoint& where, clock::time_point deadline) {
     const bool is_tcp = where.kind != endpoint::transport::unix_socket;
     descriptor_ = is_tcp ? connect_tcp(where, deadline) : connect_unix(where, deadline);
     if (is_tcp) set_keepalive(descriptor_, where);
-    make_blocking(descriptor_);
-    set_socket_limit(descriptor_, SO_RCVTIMEO, kernel_timeout_);
 }
 
 stream::~stream() {
     if (!inherited()) close_socket(descriptor_);
 }
 
-void stream::send(std::string_view bytes, clock::time_point deadline) {
-    for (std::size_t sent = 0; sent < bytes.size();) {
-        const auto outcome = sent > 0 ? effect::in_doubt : effect::none;
-        const auto count = ::send(descriptor_, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL | MSG_DONTWAIT);
-        if (count >= 0) sent += static_cast<std::size_t>(count);
-        else if (!would_block(errno)) throw error(errc::connection_lost, std::strerror(errno), outcome);
-        else if (!wait_for_event(descriptor_, POLLOUT, deadline))
-            throw error(errc::timeout, "the server takes no more bytes", outcome);
+bool stream::flush() {
+    while (sent_ < unsent_.size()) {
+        const auto count = ::send(descriptor_, &unsent_[sent_], unsent_.size() - sent_, MSG_NOSIGNAL | MSG_DONTWAIT);
+        if (count < 0 && would_block(errno)) return false;
+        if (count < 0) throw error(errc::connection_lost, std::strerror(errno));
+        sent_ += static_cast<std::size_t>(count);
     }
+    sent_ = 0;
+    unsent_.clear();
+    if (unsent_.capacity() > 256 * 1'024) unsent_.shrink_to_fit();
+    return true;
+}
+
+void stream::flush_all(clock::time_point deadline) {
+    while (!flush())
+        if (!wait_for_event(descriptor_, POLLOUT, deadline))
+            throw error(errc::timeout, "the server takes no more bytes");
 }
 
 std::string_view stream::receive(std::span<char> buffer, clock::time_point deadline) {
-    // Most waits are as long as the kernel's own time limit. Then a blocking recv() saves a poll().
-    constexpr milliseconds tolerance{1};
-    const auto left = deadline - clock::now();
-    const bool kernel_waits = left > tolerance && std::chrono::abs(left - kernel_timeout_) < tolerance;
-    for (int flags = kernel_waits ? 0 : MSG_DONTWAIT;; flags = MSG_DONTWAIT) {
-        const auto count = ::recv(descriptor_, buffer.data(), buffer.size(), flags);
+    for (;;) {
+        const auto count = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
         if (count > 0) return {buffer.data(), static_cast<std::size_t>(count)};
         if (count == 0) throw error(errc::connection_lost, "the server closed the connection");
         if (!would_block(errno)) throw error(errc::connection_lost, std::strerror(errno));
-        if (left <= clock::duration::zero() || !wait_for_event(descriptor_, POLLIN, deadline)) return {};
+        if (clock::now() >= deadline || !wait_for_event(descriptor_, POLLIN, deadline)) return {};
     }
 }
 

@@ -2,7 +2,6 @@
 
 #if defined(TRANCA_WITH_TLS) && TRANCA_WITH_TLS
 
-#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -53,18 +52,14 @@ void identify(SSL_CTX* context, const endpoint& where) {
         refuse_tls(where, "the private_key cannot be read or does not fit the certificate: " + openssl_reason());
 }
 
-bool is_address(const std::string& host) {
-    in6_addr buffer{};
-    return ::inet_pton(AF_INET, host.c_str(), &buffer) == 1 || ::inet_pton(AF_INET6, host.c_str(), &buffer) == 1;
-}
-
 // Sends the name by SNI, and requires it in the certificate. If OpenSSL refused the name, it would check none.
 void expect_name(SSL* session, const endpoint& where) {
     const auto& name = where.tls.server_name.empty() ? where.host : where.tls.server_name;
     auto* const rules = ::SSL_get0_param(session);
-    const bool is_expected = is_address(name) ? ::X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1
-                                              : ::SSL_set_tlsext_host_name(session, name.c_str()) == 1 &&
-                                                    ::X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;
+    const bool is_expected = is_ip_address(name)
+                                 ? ::X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1
+                                 : ::SSL_set_tlsext_host_name(session, name.c_str()) == 1 &&
+                                       ::X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;
     if (!is_expected) refuse_tls(where, "the name of the server cannot be checked: " + openssl_reason());
 }
 
@@ -95,7 +90,8 @@ public:
             const auto reason = is_refused ? openssl_reason() : std::string{};
             bool is_in_time = true;
             try {
-                send_pending(deadline);  // also the alert that says why we refuse
+                queue_pending();  // also the alert that says why we refuse
+                flush_all(deadline);
                 if (!is_done && !is_refused) is_in_time = clock::now() < deadline && receive_more(buffer, deadline);
             } catch (const error& failure) {
                 if (!is_refused) refuse_tls(where, failure.text(), errc::connect_failed);
@@ -108,11 +104,11 @@ public:
         }
     }
 
-    void send(std::string_view bytes, clock::time_point deadline) override {
+    void queue(std::string_view bytes) override {
         ::ERR_clear_error();
         if (::SSL_write(session_.get(), bytes.data(), static_cast<int>(bytes.size())) <= 0)
             throw error(errc::connection_lost, openssl_reason());
-        send_pending(deadline);
+        queue_pending();
     }
 
     // Returns all that has arrived: poll() would not report bytes that stay inside OpenSSL.
@@ -127,17 +123,18 @@ public:
             const int wanted = ::SSL_get_error(session_.get(), count);
             if (wanted == SSL_ERROR_ZERO_RETURN) throw error(errc::connection_lost, "the server closed the connection");
             if (wanted != SSL_ERROR_WANT_READ) throw error(errc::connection_lost, openssl_reason());
-            send_pending(deadline);  // TLS may have to write in order to read
+            queue_pending();  // TLS may have to write in order to read
+            static_cast<void>(flush());
             if (std::exchange(is_over, clock::now() >= deadline) || !receive_more(buffer, deadline)) return {};
         }
     }
 
 private:
-    void send_pending(clock::time_point deadline) {
+    void queue_pending() {
         auto* const pending = ::SSL_get_wbio(session_.get());
         char* start = nullptr;
         const auto size = ::BIO_get_mem_data(pending, &start);
-        stream::send({start, static_cast<std::size_t>(size)}, deadline);
+        if (size > 0) stream::queue({start, static_cast<std::size_t>(size)});
         static_cast<void>(BIO_reset(pending));
     }
 

@@ -1,160 +1,104 @@
 #pragma once
 
-// The state machine of one acquisition: what to send next, and what each reply or failure means.
+// The state machine of one acquisition on one server: what to send, and what a reply, a failure or a notice means.
 //
-//     acquisition one{lock, owner, rules, deadline};
-//     for (action next = one.start(now);;) next = one.on_replies(replies, now);       // or on_failure, on_timer, on_cancel
+//     acquisition machine{commands, owner, rules, deadline};
+//     request ask = machine.next_request(channel, now);
+//     step next = machine.on_replies(replies, sent, now);       // or on_failure(), on_notice()
 //
-// It has no socket, thread or clock. A driver performs the actions and reports the results.
-//
-//   asking       an attempt was sent
-//   asleep       BLPOP blocks on the server, usually with the next attempt pipelined behind it
-//   pausing      waits in the client before the next attempt
-//   extending    restarts a lease that was granted after a long sleep
-//   confirming   waits for the replicas
-//   cleaning_up  releases what the server may hold for this token
-//
-// If a reply is lost, the request may have been executed. So the next write goes over another connection and starts
-// with a release by the same token. If the lost request runs after all releases, the ttl ends that lock.
-// If that write gets no reply either, its release may run at any later time. So that token is never used to acquire again.
-// An idempotent attempt, such as an upgrade, is repeated without a release.
+// It has no socket, thread or clock; runtime/driver.ipp does the I/O. The rules are those of detail/README.md.
+// There is only one kind of request. It takes the lock, waits in the queue, and recovers from a lost reply.
 
 #include <tranca/detail/protocol/failure.hpp>
-#include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/detail/protocol/notice.hpp>
 #include <tranca/detail/protocol/protocol.hpp>
 
 namespace tranca::detail {
 
-/// Over which connection to send.
-enum class connection_choice {
-    current,          ///< The one in use.
-    current_or_fail,  ///< The one in use; fails if it is lost. WAIT counts only the writes of its own connection.
-    other,            ///< Another one. If a reply is pending, closes the old one, and kills it if its id is known.
+/// Send the next request at this time, unless a notice comes first.
+struct ask_again {
+    clock::time_point when;
+    bool is_refused = false;            ///< The server has just refused the lock.
+    bool is_subscription_seen = false;  ///< See refusal.
 };
 
-/// Send `commands`, then report the replies, or a time-out at `until`.
-struct exchange {
-    request commands;
-    clock::time_point until;
-    connection_choice over = connection_choice::current;
-    bool keeps_failing = false;  ///< Two or more attempts in a row have failed, and the deadline has not passed.
-};
-
-/// Wait, then call on_timer().
-struct pause {
-    clock::time_point until;
-};
-
-/// It is held. The lease counts from `sent`.
+/// It is held.
 struct granted : grant {
-    clock::time_point sent{};
-    std::int64_t replicas = 0;
+    clock::time_point lease_start{};  ///< The server keeps the lock for at least one ttl from this time.
 };
 
-/// It is not held, and nothing is left on the server unless the failure is in doubt.
-struct ended {
-    std::optional<error> failure{};  ///< Without one: taken until the deadline, or cancelled.
-};
+/// It was taken until the deadline.
+struct busy {};
 
-using action = std::variant<exchange, pause, granted, ended>;
+/// An acquisition that fails throws error instead.
+using step = std::variant<ask_again, granted, busy>;
 
-struct acquisition_rules {
-    lease_times lease;
-    milliseconds command_timeout;
-    tranca::replicas replicas{};
-    bool was_reached = true;       ///< False: the server has never replied to this client; see retry_policy.
-    bool is_contended = false;     ///< The previous acquire met a refusal, so a waiter skips attempt::first.
-    bool may_change_token = true;  ///< False: an unconfirmed release ends the acquisition, in doubt.
-};
+/// When a waiter asks again after this refusal. `waited`: for how long it has waited. Pure.
+[[nodiscard]] clock::duration time_until_next_ask(const refusal& reason, milliseconds ttl, clock::duration waited);
 
 /// The state machine described above. For one thread at a time.
 class acquisition {
 public:
-    /// A deadline that is not in the future: one attempt.
-    acquisition(const protocol& lock, const token& owner, const acquisition_rules& rules, clock::time_point deadline)
-        : lock_(lock), owner_(owner), rules_(rules), deadline_(deadline) {}
+    /// A deadline that is not after `now`: one attempt. `starts_plainly`: see protocol::acquire_plainly().
+    /// `commands` and `times` must outlive it.
+    acquisition(const protocol& commands, const lease_times& times, const token& owner, bool starts_plainly,
+                clock::time_point deadline, clock::time_point now)
+        : commands_(commands),
+          times_(times),
+          owner_(owner),
+          retries_{deadline},
+          begun_(now),
+          is_plain_(starts_plainly) {}
 
-    [[nodiscard]] action start(clock::time_point now);
-    [[nodiscard]] action on_replies(const std::vector<reply>& replies, clock::time_point now);
-    [[nodiscard]] action on_failure(const error& failure, clock::time_point now);
-    [[nodiscard]] action on_timer(clock::time_point now);
+    /// Would the next request carry a ticket? Then the driver must listen for notices first.
+    [[nodiscard]] bool wants_ticket(clock::time_point now) const noexcept { return !is_plain_ && !is_over(now); }
 
-    /// The caller gives up. Only a release may follow.
-    [[nodiscard]] action on_cancel(clock::time_point now);
+    /// `channel`: where notices reach this client; empty if they do not.
+    [[nodiscard]] request next_request(std::string_view channel, clock::time_point now);
 
-    /// The token of the next attempt. If it has changed, the driver must release the old one in the background.
+    /// The replies to next_request(), none of them an error. `sent`: when it was written. Throws error.
+    [[nodiscard]] step on_replies(std::span<const reply> replies, clock::time_point sent, clock::time_point now);
+
+    /// The request failed. `may_have_run`: a part of it may have been executed. `was_reached`: see retry_policy.
+    /// Throws the error if it gives up.
+    [[nodiscard]] step on_failure(const error& failure, bool may_have_run, bool was_reached, clock::time_point now);
+
+    /// A notice for this token has arrived while no request is under way.
+    [[nodiscard]] step on_notice(const notice& received, clock::time_point now) const;
+
+    /// May the server have a ticket or a lease of this token? Then giving up needs a release.
+    [[nodiscard]] bool needs_release() const noexcept { return needs_release_ || is_asking_; }
+
+    /// May a request whose reply was lost still be executed?
+    [[nodiscard]] bool is_in_doubt() const noexcept { return is_in_doubt_; }
+
+    /// How many requests in a row have failed.
+    [[nodiscard]] unsigned failures() const noexcept { return retries_.failures; }
+
     [[nodiscard]] const token& owner() const noexcept { return owner_; }
-
-    /// True while it sleeps on the server: the wait for the reply must be interruptible. No I/O.
-    [[nodiscard]] bool is_asleep() const noexcept { return state_ == state::asleep; }
-
-    /// While it is asleep: how many replies arrive before that of BLPOP. No I/O.
-    [[nodiscard]] std::size_t replies_before_sleep() const noexcept { return replies_before_attempt_ - 1; }
-
-    /// If true, the attempt and its WAIT need the same connection, which no other caller may share. No I/O.
-    [[nodiscard]] bool waits_for_replicas() const noexcept { return rules_.replicas.wanted(); }
-
-    /// The result of the last replies: refused, refused after a wake-up, or an error. No I/O.
-    [[nodiscard]] bool is_refused() const noexcept { return was_refused_; }
-    [[nodiscard]] bool was_woken_spuriously() const noexcept { return was_refused_ && was_woken_ && !has_paused_; }
-    [[nodiscard]] const std::optional<error>& last_failure() const noexcept { return last_failure_; }
+    [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
+    [[nodiscard]] clock::time_point deadline() const noexcept { return retries_.deadline; }
 
 private:
-    enum class state { asking, asleep, pausing, extending, confirming, cleaning_up };
+    [[nodiscard]] step on_grant(grant result, clock::time_point sent, clock::time_point now);
+    [[nodiscard]] step on_refusal(const refusal& reason, clock::time_point now);
+    [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return now >= retries_.deadline; }
 
-    [[nodiscard]] bool was_blpop_redirected(const std::vector<reply>& replies) const;
-    [[nodiscard]] bool has_run_in_part(std::span<const reply> replies) const;
-    void record_failure(const error& failure);
-    [[nodiscard]] action retry(const error& failure, clock::time_point when, clock::time_point now);
-    [[nodiscard]] action on_error_reply(const std::vector<reply>& replies, const reply& failed, clock::time_point now);
-    [[nodiscard]] action on_results(const std::vector<reply>& replies, clock::time_point now);
-    [[nodiscard]] request releases() const;
-    [[nodiscard]] action send_attempt(clock::time_point now);
-    [[nodiscard]] action wait_for_release(const refusal& why, clock::time_point now);
-    [[nodiscard]] action extend(clock::time_point now);
-    [[nodiscard]] action wait_for_replicas(clock::time_point now);
-    [[nodiscard]] action on_acknowledged(const reply& copies, clock::time_point now);
-    [[nodiscard]] action grant_if_in_time(clock::time_point now);
-    [[nodiscard]] action on_refusal(const refusal& why, clock::time_point now);
-    [[nodiscard]] action clean_up(std::optional<error> failure, clock::time_point now);
-    [[nodiscard]] action fail(const error& failure, clock::time_point now);
-    [[nodiscard]] action send(request commands, clock::time_point now, clock::time_point until);
-    [[nodiscard]] request with_text_if_needed(request call) const {
-        return needs_script_text_ ? script::with_text(call) : std::move(call);
-    }
-    [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return now >= deadline_; }
-
-    const protocol& lock_;
+    const protocol& commands_;
+    const lease_times& times_;
     token owner_;
-    std::vector<token> previous_owners_;  // until their releases are confirmed
-    acquisition_rules rules_;
-    clock::time_point deadline_;
-    retry_policy retries_{deadline_, rules_.was_reached};
-    clock::time_point begun_{};
-    clock::time_point reply_deadline_{};  // when to stop waiting for a silent server
-
-    state state_ = state::asking;
-    attempt next_attempt_ = attempt::first;
-    bool needs_script_text_ = false;  // the server does not know a script by its hash
-    connection_choice next_connection_ = connection_choice::current;
-    std::size_t replies_before_attempt_ = 0;  // the same write may start with a release, a wake-up or BLPOP
-    bool must_release_ = false;  // the server may hold something for this token: release it before the next attempt
-    bool may_run_late_ = false;  // an earlier request got no reply
-    bool has_queued_ = false;    // a refused attempt blocks others until it is withdrawn
-    bool was_refused_ = false;
-    std::optional<error> last_failure_;
-    std::string slept_on_;        // the wake list of the last sleep
-    bool was_woken_ = false;      // the last sleep ended by a wake-up, not by a timer
-    bool has_paused_ = false;     // the last attempt did not directly follow that sleep
-    bool must_poll_ = false;      // BLPOP was redirected: pause once instead of sleeping
-    bool wakes_another_ = false;  // this waiter passed its last wake-up on to another
-    unsigned late_grants_ = 0;    // grants that came too late to be used; a timely refusal resets it
-    clock::time_point sent_{};
-    granted granted_{};
-    std::optional<error> final_failure_{};  // the result, after the cleanup
+    retry_policy retries_;
+    clock::time_point begun_;
+    clock::time_point asked_at_{};  // when the last request was made; its stamp
+    unsigned late_grants_ = 0;      // grants in a row that came too late to be used
+    bool is_plain_;                 // only the first request can be
+    bool has_ticket_ = false;       // the last request had one
+    bool is_asking_ = false;        // the last request has no result yet
+    bool needs_release_ = false;
+    bool is_in_doubt_ = false;
 };
 
-/// A jitter from 0 to 1, derived from the token, so that waiters do not all ask in the same millisecond. Pure.
-[[nodiscard]] double jitter_of(const token& owner);
+/// The stamp of a request made at this time. Two requests of one token never have the same. Pure.
+[[nodiscard]] inline std::int64_t stamp_of(clock::time_point asked_at) { return asked_at.time_since_epoch().count(); }
 
 }  // namespace tranca::detail

@@ -128,19 +128,13 @@ milliseconds detail::retry_delay(errc reason, unsigned earlier_failures) noexcep
     return (is_migration ? 10ms : 20ms) * (1U << std::min(earlier_failures, 5U));
 }
 
-std::optional<clock::time_point> detail::retry_policy::on_failure(errc reason, clock::time_point now) noexcept {
+std::optional<clock::time_point> detail::retry_policy::on_failure(errc reason, bool was_reached,
+                                                                  clock::time_point now) noexcept {
     const bool is_first = failures++ == 0;
-    redirects = is_redirect(reason) ? redirects + 1 : 0;
-    silent_since = is_silence(reason) ? std::min(silent_since, now) : clock::time_point::max();
-    was_reached = was_reached || is_temporary(reason);  // only a server reports these
     if (is_final(reason)) return std::nullopt;
-    if ((is_first && may_be_stale(reason)) || (redirects > 0 && redirects <= max_redirects)) return now;
-
-    const bool may_be_dead_connection = is_first && was_reached;
-    const bool may_recover =
-        is_silence(reason) ? may_be_dead_connection || now < silent_since + silence_allowed : was_reached;
-    if (deadline == clock::time_point::max() ? !may_recover : now >= deadline) return std::nullopt;
-    return std::min(deadline, now + retry_delay(reason, std::min(failures - 1, max_doublings)));
+    if (is_first && (may_be_stale(reason) || is_redirect(reason))) return now;
+    if (deadline == clock::time_point::max() ? !was_reached : now >= deadline) return std::nullopt;
+    return std::min(deadline, now + retry_delay(reason, failures - 1));
 }
 
 error::error(errc code, const std::string& text, effect outcome)

@@ -1,7 +1,7 @@
 #pragma once
 
 // What an error means for the operation that got it, and when to retry. The table is in error.ipp.
-// No other file of the library compares error codes. No I/O, no clock.
+// No I/O, no clock.
 
 #include <tranca/command.hpp>
 #include <tranca/error.hpp>
@@ -52,64 +52,29 @@ constexpr bool ends_connection(errc reason) {
 /// The connection may have been closed, or its server demoted, while it was idle: one retry needs no pause.
 constexpr bool may_be_stale(errc reason) { return reason == errc::connection_lost || reason == errc::read_only; }
 
-/// There is no room for another connection, here or at the server. An open one can still be used.
-constexpr bool is_out_of_connections(errc reason) {
-    return reason == errc::max_clients || reason == errc::no_resources;
-}
-
-/// The Cluster is changing, and has executed nothing of the request.
-constexpr bool is_cluster_change(errc reason) { return reason == errc::try_again || reason == errc::cluster_down; }
-
-/// A sentinel rejects our settings.
-constexpr bool is_rejection(errc reason) {
-    return reason == errc::authentication || reason == errc::no_permission || reason == errc::unknown_master;
-}
-
-/// The server did not reply in time. It may still execute the request later.
-constexpr bool is_silence(errc reason) { return reason == errc::timeout; }
-
-/// The request was executed, but its reply cannot be understood.
-constexpr bool is_unreadable(errc reason) { return reason == errc::protocol; }
-
-/// Another program uses the key. For a holder that is the same as another owner.
-constexpr bool is_foreign_key(errc reason) { return reason == errc::wrong_type; }
-
-constexpr bool lacks_rights(errc reason) { return reason == errc::no_permission; }
-constexpr bool is_migrating(errc reason) { return reason == errc::ask; }
-constexpr bool needs_new_slot_map(errc reason) { return reason == errc::cluster_down; }
-
-/// Unless it is in doubt, this error shows that no part of a request was executed.
-constexpr bool precedes_execution(errc reason) { return reason == errc::connection_lost || is_cluster_change(reason); }
-
 /// The same error for a caller whose own request was not sent.
 [[nodiscard]] inline error not_in_doubt(const error& failure) { return {failure.reason(), failure.text()}; }
 
-/// Decides whether and when an operation retries. Acquisitions and connection_pool::with_connection() use it.
+/// Decides whether and when an acquisition retries.
 ///
-/// - A final error ends the operation.
+/// - A final error ends it.
 /// - A redirect, or a first failure that a stale connection explains, is retried at once, even after the deadline.
 /// - Other failures are retried after growing pauses, until the deadline.
-/// - An operation without a deadline ends if its server was never reached, or stays silent.
+/// - Without a deadline it ends if its server was never reached, since the address may be wrong.
 struct retry_policy {
     clock::time_point deadline;
-    bool was_reached = true;          ///< A server has replied before, so the address is right.
-    milliseconds silence_allowed{0};  ///< Without a deadline: for how long to retry after the first time-out.
-    unsigned max_doublings = 5;       ///< How often the retry delay may double.
+    unsigned failures = 0;  ///< Since the last success.
 
-    // Since the last success.
-    unsigned failures = 0;
-    unsigned redirects = 0;
-    clock::time_point silent_since = clock::time_point::max();
-
-    /// When to retry; `now`: at once. Empty: give up.
-    [[nodiscard]] std::optional<clock::time_point> on_failure(errc reason, clock::time_point now) noexcept;
-    void on_success() noexcept { *this = {deadline, true, silence_allowed, max_doublings}; }
+    /// When to retry; `now`: at once. Empty: give up. `was_reached`: a server has replied to this client before.
+    [[nodiscard]] std::optional<clock::time_point> on_failure(errc reason, bool was_reached,
+                                                              clock::time_point now) noexcept;
+    void on_success() noexcept { failures = 0; }
 };
 
 /// A preallocated error, in doubt. Never destroyed: threads may still use it while the process exits.
 [[nodiscard]] inline const error& no_memory() {
-    static const auto* const made = new error(errc::no_resources, "no memory is left", effect::in_doubt);
-    return *made;
+    static const auto* const failure = new error(errc::no_resources, "no memory is left", effect::in_doubt);
+    return *failure;
 }
 
 }  // namespace tranca::detail

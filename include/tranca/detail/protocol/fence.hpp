@@ -2,7 +2,8 @@
 
 // Fencing numbers, and the scripts of a resource that checks them.
 //
-// A fence is made of the id of a Redis stream entry, "<milliseconds>-<sequence>". Ids always grow, by the server's clock or by one.
+// A fence is made of the id of a Redis stream entry, "<milliseconds>-<sequence>". Ids always grow, by the server's
+// clock or by one.
 
 #include <tranca/detail/protocol/script.hpp>
 #include <tranca/detail/protocol/text.hpp>
@@ -17,17 +18,21 @@ inline constexpr std::uint64_t grants_per_millisecond = 64;
 
 inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // in milliseconds since 1970
 
-/// How long the server keeps the last id. Fences still grow if its clock is set back by less than this.
-inline constexpr milliseconds fence_life{900'000};
-
-/// The fence of a grant; 0: the server has given out too many ids in this millisecond. Below 2^53 until the year 2081, so that
-/// Lua and JavaScript can compare it. Throws errc::protocol for anything that is no id.
+/// The fence of a grant; 0: the server has given out too many ids in this millisecond. Below 2^53 until the year 2081,
+/// so that Lua and JavaScript can compare it. Throws errc::protocol for anything that is no id.
 [[nodiscard]] inline std::uint64_t fence_of(std::string_view id) {
-    const auto time = whole_number<std::uint64_t>(take_item(id, "-")).value_or(0);
-    const auto sequence = whole_number<std::uint64_t>(id);
+    const auto time = parse_integer<std::uint64_t>(take_item(id, "-")).value_or(0);
+    const auto sequence = parse_integer<std::uint64_t>(id);
     if (time <= start_of_2012 || !sequence) throw error(errc::protocol, "not the id of a stream");
     if (*sequence >= grants_per_millisecond) return 0;
     return ((time - start_of_2012) * grants_per_millisecond + *sequence) * fences_per_grant;
+}
+
+/// The same for an id that a script has made, which always has a fence.
+[[nodiscard]] inline std::uint64_t required_fence_of(std::string_view id) {
+    const auto fence = fence_of(id);
+    if (fence == 0) throw error(errc::protocol, "the id has no fence");
+    return fence;
 }
 
 /// The inverse of fence_of().

@@ -46,16 +46,28 @@ void require_proper_hash_tag(std::string_view name) {
 key main_key_for(std::string_view prefix, std::string_view name) {
     auto whole = prefixed_key(prefix, name);
     require_proper_hash_tag(whole.bytes());
+    if (is_helper_key(whole.bytes()))
+        refuse_argument("the name {} has the form of another lock's helper key", whole.printable());
     return whole;
 }
 
 std::string helper_key(std::string_view main_key, std::string_view role) {
     const auto tag = hash_tag(main_key);
-    std::string made;
-    made.reserve(main_key.size() + tag.size() + role.size() + 4);
-    made.append("{").append(tag).append("}:").append(role);
-    if (tag.size() != main_key.size()) made.append(":").append(main_key);
-    return made;
+    std::string result;
+    result.reserve(main_key.size() + tag.size() + role.size() + 4);
+    result.append(main_key).append(":{").append(tag).append("}:").append(role);
+    return result;
+}
+
+bool is_helper_key(std::string_view key_bytes) {
+    constexpr std::array roles{"queue", "tickets",      "fences",         "probe",   "leader",        "rank",
+                               "state", "permit-queue", "permit-tickets", "numbers", "numbers-in-use"};
+    const auto tag = hash_tag(key_bytes);
+    return std::ranges::any_of(roles, [&](std::string_view role) {
+        const auto suffix_size = tag.size() + role.size() + 4;
+        return key_bytes.size() > suffix_size &&
+               key_bytes == helper_key(key_bytes.substr(0, key_bytes.size() - suffix_size), role);
+    });
 }
 
 std::string printable(std::string_view bytes, std::size_t limit) {

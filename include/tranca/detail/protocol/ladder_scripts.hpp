@@ -27,7 +27,8 @@ if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end
 return released
 )lua"};
 
-// KEYS holders   ARGV token, its new time, '1' if that may shorten the lease   Reply: 1 done, 0 it is not among the holders
+// KEYS holders   ARGV token, its new time, '1' if that may shorten the lease
+// Reply: 1 done, 0 it is not among the holders
 // ZREM comes first: a server without memory accepts ZADD only in a script that has written before.
 inline constexpr script refresh_permit{R"lua(
 local time = redis.call('ZSCORE', KEYS[1], ARGV[1])

@@ -6,10 +6,10 @@
 //     auto until = rules.safe_until(sent);           // sent + 10 s - 1 ms (precision) - 10 ms (drift) - 1 s (margin)
 //
 // A lease counts from before its request was sent. The server starts to count later, so its key lives longer.
-// safe_until() subtracts the precision (the server counts whole milliseconds), the drift (clocks may differ by a thousandth
-// of the ttl) and the margin. A ttl of 1 ms leaves nothing: such a grant always comes too late.
-// Not guaranteed: exclusion for a process that is paused. What it has sent may still arrive. Only a fence that the
-// resource checks covers that.
+// safe_until() subtracts the precision (the server counts whole milliseconds), the drift (clocks may differ by a
+// thousandth of the ttl) and the margin. A ttl of 1 ms leaves nothing: such a grant always comes too late. Not
+// guaranteed: exclusion for a process that is paused. What it has sent may still arrive. Only a fence that the resource
+// checks covers that.
 
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>

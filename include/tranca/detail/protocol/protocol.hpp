@@ -2,10 +2,10 @@
 
 // The commands of a lock or a semaphore, and what the replies mean.
 //
-//     request ask = lock.acquire(owner, attempt::first);
-//     acquire_result received = lock.read(replies);                  // a grant or a refusal
+//     request ask = commands.acquire(owner, ticket{stamp, channel});
+//     acquire_result result = commands.read(replies);                  // a grant or a refusal
 //
-// One immutable object for all acquisitions of a primitive. No I/O, no clock, thread-safe.
+// One immutable object serves all acquisitions of a primitive. No I/O, no clock, thread-safe.
 
 #include <span>
 #include <variant>
@@ -17,73 +17,76 @@
 
 namespace tranca::detail {
 
-enum class attempt {
-    first,        ///< The first or only one. If refused, it does not register the caller as a waiter.
-    waiting,      ///< If refused, the caller sleeps on the wake list: a release must wake a waiter.
-    after_sleep,  ///< The same after a sleep: other waiters may still sleep.
+/// What a waiter asks the server to keep in the queue.
+struct ticket {
+    std::int64_t stamp = 0;      ///< Identifies the request. A notice returns it.
+    std::string_view channel{};  ///< Where to publish the notice. Empty: the waiter polls.
 };
+
+/// A ticket lasts for one ttl, but not longer than this. The scripts have the same number.
+inline constexpr milliseconds longest_ticket{10'000};
 
 /// What an acquisition was given.
 struct grant {
     std::uint64_t fence = 0;              ///< 0: none.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    bool is_lease_gone = false;  ///< Why an upgrade failed. True: the read lease expired. False: another upgrade waits.
 };
 
-/// Another owner has the lock, or all permits are taken.
+/// Another owner has the lock, all permits are taken, or another waiter comes first.
 struct refusal {
-    milliseconds retry_after = milliseconds::max();  ///< Until the first blocking lease ends; max: unknown or never.
-    std::size_t which = 0;                           ///< Index of the name that is taken.
-    bool wake_another = false;                       ///< Another waiter may succeed: pass the wake-up on.
+    milliseconds retry_after = milliseconds::max();  ///< Until a lease or ticket that blocks us ends; max: unknown.
+    bool is_subscription_seen = false;               ///< The server has a subscriber on the ticket's channel.
+    bool will_be_notified = false;                   ///< False: a waiter must poll.
+    std::int64_t position = 0;                       ///< Of a waiter that polls; 0 is the first.
 };
 
-/// The lock was set, but got no fence. Release it, then retry with attempt::waiting.
-struct incomplete {};
+/// The plain commands have set the lock, but got no fence. The script will return the grant with one.
+struct missing_fence {};
 
-using acquire_result = std::variant<grant, refusal, incomplete>;
+using acquire_result = std::variant<grant, refusal, missing_fence>;
+
+/// Reads the array with which a script refuses. Throws errc::protocol for anything else.
+[[nodiscard]] refusal read_refusal(const reply_view& received);
+
+/// Reads the reply to SET NX. False: the key exists. Throws errc::protocol for anything but OK and nil.
+[[nodiscard]] bool was_set(const reply_view& received);
 
 /// The result of a release or an extension: 1 done, 0 nothing was held, -1 another owner has it.
-/// For an array of results, returns the smallest. Throws errc::protocol for anything else.
+/// An array of one result counts as that result. Throws errc::protocol for anything else.
 [[nodiscard]] std::int64_t result_of(const reply_view& received);
 
-/// Redis checks its timers ten times a second, so a sleep on the server may last this much longer.
-inline constexpr milliseconds server_timer_precision{100};
-
-/// The BLPOP of a waiter.
-[[nodiscard]] request sleep_on(std::string_view wake_list, milliseconds time);
-
-/// How a held lock or permit is renewed and released.
+/// How a held lock or permit is renewed and released. Each request is one command, and may be repeated.
 class lease_commands {
 public:
     /// Each kind needs its own ACL rights.
-    enum class kinds { mutex, multi, semaphore, fair_semaphore, shared, ladder_lock, ladder_semaphore };
+    enum class kind { mutex, semaphore, numbered_semaphore, shared_mutex, ladder_lock, ladder_semaphore };
 
-    lease_commands(kinds kind, key name) : kind_(kind), name_(std::move(name)) {}
+    lease_commands(kind type, key name) : type_(type), name_(std::move(name)) {}
     virtual ~lease_commands() = default;
 
-    /// Releases what `owner` holds, if anything, and withdraws a waiter. One command; see result_of(). `held` is empty if the
-    /// caller knows of no grant, as after a refusal or a lost reply.
-    [[nodiscard]] virtual request release(const token& owner, const grant& held) const = 0;
+    /// Releases what `owner` holds, and withdraws its ticket. See result_of().
+    [[nodiscard]] virtual request release(const token& owner) const = 0;
 
-    /// Sets the lease's remaining time. One command; see result_of().
-    [[nodiscard]] virtual request extend(const token& owner, const grant& held, milliseconds ttl) const = 0;
+    /// Sets the remaining time of the lease. See result_of().
+    [[nodiscard]] virtual request extend(const token& owner, milliseconds ttl) const = 0;
 
-    /// A release for an owner that holds nothing. It fails if the account may not release. One command.
-    [[nodiscard]] virtual request probe(const token& nobody) const { return release(nobody, {}); }
+    /// Sets it for the last time. A lock that is renewed also gets owner.retired() as its token, so that a late
+    /// renewal or acquire cannot change the time again.
+    [[nodiscard]] virtual request expire(const token& owner, milliseconds ttl) const { return extend(owner, ttl); }
 
-    /// For the servers of a quorum: SET NX. Empty for other kinds than a mutex.
-    [[nodiscard]] virtual request set_if_free(const token&, attempt) const { return {}; }
+    /// A release for an owner that holds nothing. It fails if the account may not release.
+    [[nodiscard]] virtual request probe(const token& nobody) const { return release(nobody); }
 
     /// The key. Errors and events show it, and it determines the Cluster node.
     [[nodiscard]] const key& name() const noexcept { return name_; }
-    [[nodiscard]] kinds kind() const noexcept { return kind_; }
+    [[nodiscard]] kind type() const noexcept { return type_; }
 
 protected:
     [[nodiscard]] std::string_view main_key() const noexcept { return name_.bytes(); }
     [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(main_key(), role); }
 
 private:
-    kinds kind_;
+    kind type_;
     key name_;
 };
 
@@ -92,30 +95,19 @@ class protocol : public lease_commands {
 public:
     using lease_commands::lease_commands;
 
-    /// One attempt, as one or several commands.
-    [[nodiscard]] virtual request acquire(const token& owner, attempt how) const = 0;
+    /// Asks for the lock by a script. With a ticket, a refusal keeps a place in the queue.
+    /// Idempotent: for the same owner it keeps the place, renews the ticket, or returns the grant.
+    [[nodiscard]] virtual request acquire(const token& owner, const std::optional<ticket>& waiting) const = 0;
 
-    /// Reads the replies to acquire(), none of them an error. Throws errc::protocol for unexpected ones.
+    /// A first attempt by plain commands, which cost the server less. It is not idempotent, and overtakes the queue
+    /// if a lease has just expired.
+    [[nodiscard]] virtual request acquire_plainly(const token& owner) const { return acquire(owner, std::nullopt); }
+
+    /// Reads the replies to either, none of them an error. Throws errc::protocol for unexpected ones.
     [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;
 
-    /// The list on which a refused waiter sleeps.
-    [[nodiscard]] virtual std::string wake_list(const token& owner, const refusal& why) const = 0;
-
-    /// How long a waiter may sleep before it has to ask again. The argument: for how long it has waited.
-    [[nodiscard]] virtual clock::duration longest_sleep(clock::duration) const noexcept { return milliseconds{3'000}; }
-
-    /// Does the first attempt use plain commands, which cost less than a script?
-    [[nodiscard]] virtual bool has_plain_attempt() const noexcept { return false; }
-
-    /// Does a repeated attempt with the same token return the first one's grant? Then a retry needs no release.
-    [[nodiscard]] virtual bool is_idempotent() const noexcept { return false; }
-
-    /// Does the server keep an entry for a refused waiter? It blocks others until it expires, or release() removes it.
-    [[nodiscard]] virtual bool queues_on_server() const noexcept { return false; }
-
-    /// True: a waiter sends its next attempt once BLPOP has returned, so a frozen waiter is never granted the lock.
-    /// False: it sends both in one write, which saves a round trip.
-    [[nodiscard]] virtual bool waits_for_blpop_reply() const noexcept { return false; }
+    /// Reads the fence of a notice. Empty: the notice lacks a part of the grant, so the waiter must ask.
+    [[nodiscard]] virtual std::optional<grant> read_notice(std::string_view fence) const = 0;
 };
 
 }  // namespace tranca::detail

@@ -99,29 +99,39 @@ std::string request::describe(std::size_t index) const {
     return key.empty() ? name : fmt::format("{} \"{}\"", name, detail::printable(key));
 }
 
-request detail::script::with_text(const request& call) {
-    if (!is_evalsha(call)) return call;
-    auto rest = call.bytes();
+request detail::script::with_text(const request& commands) {
+    if (!starts_with_evalsha(commands)) return commands;
+    auto rest = commands.bytes();
     auto arguments = take_command(rest);
     arguments[0] = "EVAL";
-    arguments[1] = call.script_->text;
-    return request{}.add_all(arguments);
+    arguments[1] = commands.script_->text;
+    request result;
+    result.add_all(arguments);
+    while (!rest.empty())
+        result.add_all(take_command(rest));
+    return result;
 }
 
+bool detail::is_transaction(const request& commands) { return commands.bytes().starts_with("*1\r\n$5\r\nMULTI\r\n"); }
+
 request detail::with_asking(const request& commands) {
-    request all;
+    request result;
+    if (is_transaction(commands)) return std::move(result.add("ASKING").add_request(commands));
     for (auto rest = commands.bytes(); !rest.empty();)
-        all.add("ASKING").add_all(take_command(rest));
-    return all;
+        result.add("ASKING").add_all(take_command(rest));
+    return result;
 }
 
 std::string_view detail::first_key(const request& commands) {
     auto rest = commands.bytes();
+    if (is_transaction(commands)) take_command(rest);
     return rest.empty() ? std::string_view{} : key_of(take_command(rest));
 }
 
 bool detail::changes_connection(const request& commands) {
-    for (auto rest = commands.bytes(); !rest.empty();)
+    auto rest = commands.bytes();
+    if (is_transaction(commands) && commands.size() > 1) take_command(rest);  // its EXEC ends it
+    while (!rest.empty())
         if (changes_state(take_command(rest))) return true;
     return false;
 }

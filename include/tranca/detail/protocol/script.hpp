@@ -1,6 +1,7 @@
 #pragma once
 
-// The requests of the library: calls of Lua scripts, and what the pool must know about a command. All functions are pure.
+// The requests of the library: calls of Lua scripts, and what the transport must know about a command. All functions
+// are pure.
 
 #include <algorithm>
 #include <array>
@@ -49,22 +50,23 @@ public:
 
     [[nodiscard]] constexpr std::string_view sha1() const noexcept { return {digits_.data(), digits_.size()}; }
 
-    /// Builds an EVALSHA. An argument may be a container of texts. Empty keys, and empty texts in a container, are left out.
+    /// Builds an EVALSHA. An argument may be a container of texts. Empty keys, and empty texts in a container, are left
+    /// out.
     template <class Keys = std::initializer_list<std::string_view>>
     [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
-        request made;
-        made.script_ = this;
-        made.begin_command(3 + count(keys) + (count(arguments) + ... + 0));
-        const auto append_each = [&](const auto&... all) { (append(made, all), ...); };
+        request command;
+        command.script_ = this;
+        command.begin_command(3 + count(keys) + (count(arguments) + ... + 0));
+        const auto append_each = [&](const auto&... all) { (append(command, all), ...); };
         append_each("EVALSHA", sha1(), count(keys), keys, arguments...);
-        return made;
+        return command;
     }
 
-    /// Was this request made by call()?
-    [[nodiscard]] static bool is_evalsha(const request& call) { return call.script_ != nullptr && call.size() == 1; }
+    /// Is the first command one that call() has made?
+    [[nodiscard]] static bool starts_with_evalsha(const request& commands) { return commands.script_ != nullptr; }
 
-    /// The same call as EVAL, for a server that has replied NOSCRIPT. Any other request is returned unchanged.
-    [[nodiscard]] static request with_text(const request& call);
+    /// The same request with EVAL first, for a server that has replied NOSCRIPT. Others are returned unchanged.
+    [[nodiscard]] static request with_text(const request& commands);
 
     std::string_view text;
 
@@ -73,7 +75,7 @@ private:
     static std::size_t count(const auto& texts) {
         return texts.size() - static_cast<std::size_t>(std::count(texts.begin(), texts.end(), std::string_view{}));
     }
-    static void append(request& to, const request_argument auto& one) { to.append(one); }
+    static void append(request& to, const request_argument auto& argument) { to.append(argument); }
     static void append(request& to, const auto& texts) {
         for (const std::string_view each : texts)
             if (!each.empty()) to.append(each);
@@ -82,10 +84,18 @@ private:
     std::array<char, 40> digits_;
 };
 
-/// A copy with ASKING before each command, for the Cluster node that an ASK has named.
+/// Does it begin with MULTI?
+[[nodiscard]] bool is_transaction(const request& commands);
+
+/// The commands between MULTI and EXEC.
+[[nodiscard]] inline request as_transaction(const request& commands) {
+    return std::move(request{"MULTI"}.add_request(commands).add("EXEC"));
+}
+
+/// A copy for the Cluster node that an ASK has named. It has ASKING before each command, or once before a transaction.
 [[nodiscard]] request with_asking(const request& commands);
 
-/// The first key of the first command, which determines the Cluster node. Empty: it has none.
+/// The first key of the first command after any MULTI. It determines the Cluster node. Empty: it has none.
 [[nodiscard]] std::string_view first_key(const request& commands);
 
 /// Does any command change the meaning of later ones on its connection, as SELECT, MULTI and SUBSCRIBE do?

@@ -7,7 +7,9 @@
 
 #include <fmt/format.h>
 
-#include <tranca/client.hpp>
+#include <tranca/command.hpp>
+#include <tranca/endpoint.hpp>
+#include <tranca/error.hpp>
 
 namespace tranca::detail {
 
@@ -33,7 +35,7 @@ template <class... Values>
 
 /// Parses an integer. Empty unless the whole text is one.
 template <class Number>
-[[nodiscard]] std::optional<Number> whole_number(std::string_view text) {
+[[nodiscard]] std::optional<Number> parse_integer(std::string_view text) {
     Number value{};
     const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
@@ -51,12 +53,16 @@ template <class Number>
 /// fall into different Cluster slots. For primitives that use more than one key. No I/O.
 void require_proper_hash_tag(std::string_view name);
 
-/// `prefix` + `name` as the main key of a primitive that has helper keys. Throws errc::invalid_argument for a bad name or hash tag. No I/O.
+/// `prefix` + `name` as the main key of a primitive that has helper keys. Throws errc::invalid_argument for a bad name
+/// or hash tag. No I/O.
 [[nodiscard]] key main_key_for(std::string_view prefix, std::string_view name);
 
-/// Another key of a primitive, in the same Cluster slot: {lock:a}:wake, {shop}:wake:lock:{shop}:7. Two main keys never share one.
-/// It can collide with a main key only if the prefix is empty or starts with '{'. Pure.
+/// Another key of a primitive: lock:a:{lock:a}:queue, lock:{shop}:7:{shop}:queue. It begins with the main key, so one
+/// ACL pattern covers both, and it has the same hash slot. Two main keys never share one. Pure.
 [[nodiscard]] std::string helper_key(std::string_view main_key, std::string_view role);
+
+/// Does it have the form of a helper_key()? main_key_for() refuses such a name. Pure.
+[[nodiscard]] bool is_helper_key(std::string_view key_bytes);
 
 /// Bytes made fit for a terminal: printable ASCII stays, everything else becomes \xNN; at most `limit` characters.
 /// Pure.

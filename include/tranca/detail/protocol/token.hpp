@@ -6,16 +6,16 @@
 #include <chrono>
 #include <cstdint>
 #include <string_view>
-#include <vector>
 
 #include <tranca/error.hpp>
 
 namespace tranca::detail {
 
-/// Identifies a holder: the second in which it asked for the lock, and 96 random bits from the operating system. One for each acquisition.
+/// Identifies a holder: the second in which it asked for the lock, and 96 random bits from the operating system. One
+/// for each acquisition.
 ///
-///     const auto mine = token::generate();
-///     mine.text();    // 32 hexadecimal digits, as stored in Redis
+///     const auto owner = token::generate();
+///     owner.text();    // 32 hexadecimal digits, as stored in Redis
 ///
 /// It is no secret: any account that may read the key can read the token.
 class token {
@@ -27,17 +27,24 @@ public:
 
     /// The token of a holder that was found on the server. Throws errc::invalid_argument unless it has 32 characters.
     [[nodiscard]] static token of_text(std::string_view text) {
-        token made;
-        if (text.size() != made.digits_.size()) throw error(errc::invalid_argument, "not a token");
-        std::copy(text.begin(), text.end(), made.digits_.begin());
-        return made;
+        if (text.size() != size) throw error(errc::invalid_argument, "not a token");
+        token result;
+        std::copy(text.begin(), text.end(), result.digits_.begin());
+        return result;
     }
 
-    /// Another token, with the random digits in another order. No system call.
-    [[nodiscard]] token successor() const noexcept {
-        auto next = *this;
-        std::next_permutation(next.digits_.begin() + 8, next.digits_.end() - 2);  // keeps the time and the jitter
-        return next;
+    /// The token that a lock gets by release_after(). It differs in the last digit. Pure.
+    [[nodiscard]] token retired() const noexcept {
+        auto other = *this;
+        other.digits_.back() = digits_.back() == '0' ? '1' : '0';
+        return other;
+    }
+
+    /// A number from 0 to 1 that differs between tokens, so that competing clients do not retry together. Pure.
+    [[nodiscard]] double jitter() const noexcept {
+        unsigned number = 0;
+        std::from_chars(&digits_[size - 2], digits_.data() + size, number, 16);
+        return number / 255.0;
     }
 
     /// When it was made, by the clock of its maker. No I/O.
@@ -56,12 +63,5 @@ private:
 
     std::array<char, size> digits_{};
 };
-
-/// Adds a token that may hold the lock, so that later attempts release it. Keeps the first 15 and the latest one: those are
-/// the most likely to have reached the server, before and after an outage.
-inline void add_unconfirmed(std::vector<token>& unconfirmed, const token& owner) {
-    if (unconfirmed.size() == 16) unconfirmed.pop_back();
-    unconfirmed.push_back(owner);
-}
 
 }  // namespace tranca::detail

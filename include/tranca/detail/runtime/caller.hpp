@@ -1,86 +1,28 @@
 #pragma once
 
-// Threads and coroutines run the same code. A function that may wait returns a task, and waits by caller::wait_until().
+// Who waits: a thread, which blocks, or a coroutine on the I/O thread, which is suspended.
+//
+//     while (!sent->is_done() && !requester.is_stopped()) co_await requester.wait_until(deadline, lock.clients);
 
-#include <coroutine>
-#include <exception>
-#include <utility>
+#include <mutex>
+#include <vector>
 
 #include <tranca/detail/net/process.hpp>
+#include <tranca/detail/runtime/task.hpp>
 
 namespace tranca::detail {
 
-/// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended.
-///
-///     task<int> sum(caller& who) { co_await who.wait_until(noon); co_return 1 + co_await rest(who); }
-///     int all = sum(this_thread).get();
-///
-/// It starts when it is called. Await it once, or call get() once if its caller is a thread.
-template <class T>
-class [[nodiscard]] task {
-public:
-    struct promise_type;
-    using frame = std::coroutine_handle<promise_type>;
+class client_state;
+class transport;
 
-    task(task&& other) noexcept : frame_(std::exchange(other.frame_, {})) {}
-    ~task() {
-        if (frame_) frame_.destroy();
-    }
+using client_list = std::span<const std::shared_ptr<client_state>>;
 
-    [[nodiscard]] T get() { return await_resume(); }
-
-    // For co_await.
-    [[nodiscard]] bool await_ready() const noexcept { return frame_.done(); }
-    void await_suspend(std::coroutine_handle<> caller) noexcept { frame_.promise().caller = caller; }
-    T await_resume() {
-        if (frame_.promise().failure) std::rethrow_exception(frame_.promise().failure);
-        return std::move(*frame_.promise().result);
-    }
-
-    struct promise_type {
-        std::coroutine_handle<> caller{};  // suspended until this one ends
-        std::optional<T> result{};
-        std::exception_ptr failure{};
-
-        struct end : std::suspend_always {
-            void await_suspend(frame ended) const noexcept {
-                if (const auto next = ended.promise().caller) next.resume();
-            }
-        };
-
-        [[nodiscard]] task get_return_object() noexcept { return task{frame::from_promise(*this)}; }
-        [[nodiscard]] std::suspend_never initial_suspend() const noexcept { return {}; }
-        [[nodiscard]] end final_suspend() const noexcept { return {}; }
-        void return_value(T value) { result.emplace(std::move(value)); }
-        void unhandled_exception() noexcept { failure = std::current_exception(); }
-    };
-
-private:
-    explicit task(frame started) noexcept : frame_(started) {}
-
-    frame frame_;
-};
-
-/// Ends the waits of a caller. Held by shared_ptr, because wake() may run after the caller was destroyed.
-class waker {
-public:
-    virtual ~waker() = default;
-
-    /// Ends a wait, or the next one if there is none. Thread-safe.
-    virtual void wake() noexcept = 0;
-};
-
-/// Who acquires a lock: a thread, which blocks while it waits, or a coroutine on the I/O thread, which is suspended.
-///
-///     while (!is_decided() && !who.is_stopped()) co_await who.wait_until(deadline);      // its waker ends the wait
 class caller {
 public:
     /// Either token ends its waits: the user's, and the client's.
     explicit caller(std::stop_token stop = {}, std::stop_token closing = {}) noexcept
         : stop_(std::move(stop)), closing_(std::move(closing)) {}
     virtual ~caller() = default;
-
-    [[nodiscard]] const std::stop_token& stop() const noexcept { return stop_; }
 
     /// Has the user given up?
     [[nodiscard]] bool is_cancelled() const noexcept { return stop_.stop_requested(); }
@@ -89,31 +31,59 @@ public:
     [[nodiscard]] bool is_stopped() const noexcept { return stop_.stop_requested() || closing_.stop_requested(); }
 
     [[nodiscard]] virtual bool is_thread() const noexcept = 0;
+
+    /// It may be used after the caller was destroyed.
     [[nodiscard]] virtual std::shared_ptr<waker> get_waker() = 0;
 
-    /// For co_await: returns at `when`, or earlier if it is woken or stopped.
-    struct wait : std::suspend_always {
+    struct wait {
         caller& requester;
-        clock::time_point when;
         bool await_ready() const noexcept { return requester.is_thread(); }
-        void await_suspend(std::coroutine_handle<> waiting) const { requester.suspend_until(when, waiting); }
+        void await_suspend(std::coroutine_handle<> coroutine) const noexcept { requester.suspend(coroutine); }
+        void await_resume() const noexcept {}
     };
-    [[nodiscard]] wait wait_until(clock::time_point when) {
-        if (!listener_) listener_.emplace(stop_, closing_, [mine = get_waker().get()] { mine->wake(); });
-        block_until(when);
-        return {{}, *this, when};
+
+    /// For co_await: returns at `when`, or earlier if it is woken or stopped, or without a reason.
+    /// A caller that expects replies or notices names their clients, so that somebody polls their transports.
+    [[nodiscard]] wait wait_until(clock::time_point when, client_list clients = {}) {
+        if (!listener_) listener_.emplace(stop_, closing_, wake_function{get_waker().get()});
+        begin_wait(when, clients);
+        return {*this};
     }
 
     /// Stop requests no longer wake this caller. Call this before the waker is destroyed.
     void ignore_stop() noexcept { listener_.reset(); }
 
 private:
-    virtual void block_until(clock::time_point) {}                             // for a thread
-    virtual void suspend_until(clock::time_point, std::coroutine_handle<>) {}  // for a coroutine
+    struct wake_function {
+        waker* target;
+        void operator()() const noexcept { target->wake(); }
+    };
+
+    virtual void begin_wait(clock::time_point when, client_list clients) = 0;  // a thread waits in here
+    virtual void suspend(std::coroutine_handle<>) noexcept {}
 
     std::stop_token stop_;
     std::stop_token closing_;
-    std::optional<stop_listener> listener_;
+    std::optional<stop_listener<wake_function>> listener_;
+};
+
+/// How a thread waits, and how it is woken: asleep, or in poll() as the poller of some transports.
+class sleeper final : public waker {
+public:
+    void wake() noexcept override;
+
+    void sleep_until(clock::time_point when) noexcept { flag_.wait_until(when); }
+
+    /// Writes, polls and reads once, and then ends the polling of these transports.
+    void poll_once(std::span<transport* const> transports, clock::time_point when) noexcept;
+
+private:
+    void set_interrupt(interrupt* of_poll) noexcept;
+
+    wake_flag flag_;
+    std::vector<pollfd> entries_;
+    std::mutex mutex_;
+    interrupt* interrupt_ = nullptr;  // while it is in poll(); guarded by mutex_
 };
 
 /// A caller that blocks its thread while it waits.
@@ -123,17 +93,12 @@ public:
     ~thread_caller() override { ignore_stop(); }
 
     bool is_thread() const noexcept override { return true; }
-    std::shared_ptr<waker> get_waker() override { return signal_ ? signal_ : signal_ = std::make_shared<signal>(); }
+    std::shared_ptr<waker> get_waker() override { return sleeper_ ? sleeper_ : sleeper_ = std::make_shared<sleeper>(); }
 
 private:
-    struct signal final : waker {
-        void wake() noexcept override { flag.set(); }
-        wake_flag flag;
-    };
+    void begin_wait(clock::time_point when, client_list clients) override;
 
-    void block_until(clock::time_point when) override { signal_->flag.wait_until(when); }
-
-    std::shared_ptr<signal> signal_;  // made when it first waits
+    std::shared_ptr<sleeper> sleeper_;  // made when it is first needed
 };
 
 }  // namespace tranca::detail

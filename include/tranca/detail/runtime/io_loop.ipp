@@ -7,15 +7,19 @@ namespace tranca::detail {
 using namespace std::chrono_literals;
 
 constexpr std::size_t max_notifiers = 4;
+constexpr int max_resumed_in_a_row = 256;
 
-io_caller::io_caller(const connection_pool& pool, std::stop_token stop)
-    : caller(std::move(stop), pool.closing()), loop_(pool.io().shared_from_this()) {
-    loop_->start();
+io_caller::io_caller(const client_state& client, std::stop_token stop, std::stop_token closing)
+    : caller(std::move(stop), std::move(closing)), loop_(client.io().shared_from_this()) {
+    loop_->start(client.where(), client.options());
     timer_ = timers{{until_, this}}.extract({until_, this});
+    ++loop_->coroutines_;
 }
 
-void io_caller::start(std::coroutine_handle<> coroutine) noexcept {
-    waiting_ = coroutine;
+io_caller::~io_caller() { --loop_->coroutines_; }
+
+void io_caller::start(detached coroutine) noexcept {
+    waiting_ = coroutine.frame;
     wake();
 }
 
@@ -27,81 +31,47 @@ void io_caller::wake() noexcept {
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
-void io_caller::suspend_until(clock::time_point when, std::coroutine_handle<> waiting) {
-    timer_.value().first = until_ = when;
-    waiting_ = waiting;
+void io_caller::begin_wait(clock::time_point when, client_list clients) {
+    until_ = when;
+    followed_ = clients;
+}
+
+void io_caller::suspend(std::coroutine_handle<> coroutine) noexcept {
+    timer_.value().first = until_;
+    waiting_ = coroutine;
     loop_->suspended_.insert(std::move(timer_));
+    for (const auto& client : followed_)
+        client->transport().follow();
 }
 
 void io_caller::resume() {
+    if (!waiting_) return;
     if (auto timer = loop_->suspended_.extract({until_, this})) timer_ = std::move(timer);
-    if (waiting_) std::exchange(waiting_, nullptr).resume();
+    for (const auto& client : std::exchange(followed_, {}))
+        client->transport().stop_following();
+    std::exchange(waiting_, nullptr).resume();
 }
 
-void io_loop::start_threads() {
+void io_loop::start_thread_once(const endpoint& where, const client_options& options) {
     const std::lock_guard lock{mutex_};
     if (is_running_) return;
-    signals_ = std::make_shared<io_signals>();
-    if (signals_->wake.descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for the I/O thread");
-    if (notifiers_.empty()) add_notifier();
+    transport_.emplace(where, options, [this](time_point when) { wake_at(when); });
     thread_ = start_thread([self = shared_from_this()] { self->run(); });
     is_running_ = true;
 }
 
 void io_loop::stop() noexcept {
     std::unique_lock lock{mutex_};
-    stops_at_ = deadline_after(1s);
+    stopped_at_ = clock::now();
     has_lost_.notify_all();
     unlock_and_wake(lock, time_point::min());
     join_or_detach(thread_);
     std::ranges::for_each(notifiers_, join_or_detach);
 }
 
-void io_loop::submit_all(std::span<submission> all) {
-    start();
-    std::unique_lock lock{mutex_};
-    std::ranges::move(all, std::back_inserter(inbox_));
-    unlock_and_wake(lock, time_point::min());
-}
-
-bool io_loop::end_session(std::uint64_t session) noexcept {
-    {
-        const std::lock_guard lock{mutex_};
-        std::erase_if(inbox_, [&](const submission& one) { return one.session == session; });
-    }
-    bool is_free = true;
-    for (auto& each : channels_)
-        if (each.server().session == session) is_free = each.end_session() && is_free;
-    return is_free;
-}
-
-void io_loop::drain(time_point until) noexcept {
-    std::unique_lock lock{mutex_};
-    if (!is_running_ || thread_.get_id() == std::this_thread::get_id()) return;
-    unlock_and_wake(lock, time_point::min());
-    lock.lock();
-    became_idle_.wait_until(lock, until, [&] { return is_idle_ && inbox_.empty(); });
-}
-
-bool io_loop::adopt_connections(const lock_context& lock) {
-    bool caller_may_need_it = false;
-    for (std::size_t i = 0; i < lock.servers.size(); ++i) {
-        const auto slot_key = lock.part(i).name().bytes();
-        const target to{lock.servers[i], slot_key};
-        const std::lock_guard guard{mutex_};
-        if (std::ranges::find(connected_, to) != connected_.end()) continue;
-        auto idle = lock.servers[i]->take_idle(slot_key);
-        if (!idle) continue;
-        adopted_.emplace_back(to, std::move(*idle));
-        connected_.push_back(to);
-        caller_may_need_it = std::this_thread::get_id() != thread_.get_id();
-    }
-    return caller_may_need_it;
-}
-
 void io_loop::watch(const std::shared_ptr<lease>& held) {
-    start();
     std::unique_lock lock{mutex_};
+    if (notifiers_.empty()) add_notifier();
     const auto when = held->next_event();
     watched_.erase({held->next_check_, held.get()});
     watched_.emplace(when, held.get());
@@ -133,14 +103,20 @@ void io_loop::post_loss(std::shared_ptr<lease> lost) noexcept try {
     // No thread is left: an existing notifier will do it.
 }
 
-// Unlocks first, since the woken thread locks the mutex at once. A release does not update `wakes_at_`: one useless wake-up later is
-// cheaper than a wake-up for each release.
+void io_loop::wake_at(time_point when) noexcept {
+    if (when == time_point::max()) return;
+    std::unique_lock lock{mutex_};
+    unlock_and_wake(lock, when);
+}
+
+// Unlocks first, since the woken thread locks the mutex at once. A release does not update `wakes_at_`: one useless
+// wake-up later is cheaper than a wake-up for each release.
 void io_loop::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept {
+    const bool must_wake = when < wait_ends_at_;  // never if it is awake
+    if (must_wake) wait_ends_at_ = time_point::min();
     wakes_at_ = std::min(wakes_at_, when);
-    const bool must_wake = when < poll_ends_at_;  // never if it is awake
-    if (must_wake) poll_ends_at_ = time_point::min();
     lock.unlock();
-    if (must_wake) signals_->wake.raise();
+    if (must_wake) sleeper_.wake();
 }
 
 void io_loop::add_notifier() {
@@ -150,7 +126,7 @@ void io_loop::add_notifier() {
 
 void io_loop::run_notifier() {
     for (std::unique_lock lock{mutex_};; --pending_losses_) {
-        has_lost_.wait(lock, [&] { return stops_at_ || !lost_.empty(); });
+        has_lost_.wait(lock, [&] { return stopped_at_ || !lost_.empty(); });
         auto next = lost_.pop();
         if (!next) return;
         lock.unlock();
@@ -161,52 +137,16 @@ void io_loop::run_notifier() {
 }
 
 void io_loop::run() {
-    for (;;) {
+    while (!may_end()) {
         try {
-            step(clock::now());
-            if (may_end()) return;
-            poll(plan_poll());
+            const auto now = clock::now();
+            check_leases(now);
+            resume_callers(now);
         } catch (const std::exception&) {
-            // No memory: try again soon. An interrupted renewal is due again before its lease ends.
-            signals_->wake.wait_until(clock::now() + 10ms);
+            // No memory. An interrupted renewal is due again before its lease ends.
         }
+        wait_for_work();
     }
-}
-
-void io_loop::step(time_point now) {
-    take_inbox();
-    check_leases(now);
-    resume_callers(now);
-    for (auto& each : channels_)
-        each.serve(now, to_requeue_);
-    std::erase_if(channels_, [](const channel& each) { return each.can_be_removed(); });
-    for (auto& one : std::exchange(to_requeue_, {}))
-        enqueue(std::move(one));
-}
-
-void io_loop::take_inbox() {
-    std::unique_lock lock{mutex_};
-    signals_->wake.clear();
-    is_idle_ = false;
-    poll_ends_at_ = time_point::min();
-    auto all = std::exchange(inbox_, {});
-    auto given = std::exchange(adopted_, {});
-    lock.unlock();
-    for (auto& one : all)
-        enqueue(std::move(one));
-    for (auto& [to, redis] : given)
-        channel_to(to).adopt(std::move(redis));
-}
-
-void io_loop::enqueue(submission one) noexcept try {
-    channel_to(target{one}).add(std::move(one));
-} catch (const std::exception&) {
-    one.finish(no_memory());  // its caller waits for a result
-}
-
-channel& io_loop::channel_to(const target& to) {
-    const auto found = std::ranges::find_if(channels_, [&](const auto& one) { return one.takes_requests(to); });
-    return found != channels_.end() ? *found : channels_.emplace_back(to, signals_);
 }
 
 void io_loop::resume_callers(time_point now) {
@@ -214,20 +154,23 @@ void io_loop::resume_callers(time_point now) {
         const std::lock_guard lock{mutex_};
         return woken_.pop();
     };
-    while (const auto requester = take_woken())
+    // Only so many at a time, so that renewals and replies do not wait for all of them.
+    for (int count = 0; count < max_resumed_in_a_row; ++count) {
+        auto requester = take_woken();
+        const bool is_timer_due = !suspended_.empty() && suspended_.begin()->first <= now;
+        if (!requester && is_timer_due) requester = suspended_.begin()->second->shared_from_this();
+        if (!requester) return;
         requester->resume();
-    while (!suspended_.empty() && suspended_.begin()->first <= now)
-        suspended_.begin()->second->shared_from_this()->resume();
+    }
 }
 
-bool io_loop::has_work() const {
-    const auto has_none = [](const channel& each) { return each.is_idle() || each.is_out_of_reach(); };
-    return !suspended_.empty() || !std::ranges::all_of(channels_, has_none);
-}
-
-bool io_loop::may_end() {
-    const std::lock_guard lock{mutex_};
-    return stops_at_ && inbox_.empty() && woken_.empty() && (clock::now() >= *stops_at_ || !has_work());
+bool io_loop::may_end() noexcept {
+    std::unique_lock lock{mutex_};
+    wait_ends_at_ = time_point::min();
+    const auto stopped_at = stopped_at_;
+    lock.unlock();
+    return stopped_at && (clock::now() >= *stopped_at + 1s || transport_->is_silent() ||
+                          !transport_->has_calls_to_deliver(*stopped_at));
 }
 
 void io_loop::check_leases(time_point now) {
@@ -250,33 +193,27 @@ void io_loop::check_leases(time_point now) {
     if (!due.empty()) renew(due, now);
 }
 
-// Decides when the next poll ends, and publishes the state of the loop for other threads.
-clock::time_point io_loop::plan_poll() {
+// The thread polls only for one round at a time. So a callback that it runs may poll for itself.
+void io_loop::wait_for_work() noexcept {
     const auto now = clock::now();
-    auto until = suspended_.empty() ? time_point::max() : suspended_.begin()->first;
-    for (const auto& each : channels_)
-        until = std::min(until, each.next_time(now));
-    const std::lock_guard lock{mutex_};
-    connected_.clear();
-    for (const auto& each : channels_)
-        if (each.has_shared_connection()) connected_.push_back(each.server());
-    if (!inbox_.empty() || !woken_.empty()) return now;
-    is_idle_ = !has_work();
-    if (is_idle_) became_idle_.notify_all();
-    if (stops_at_) until = is_idle_ ? now : std::min(until, *stops_at_);
-    if (wakes_at_ <= now) wakes_at_ = time_point::max();
-    // With nothing to watch it still wakes at `wakes_at_`, so that the next lease need not wake it.
-    return poll_ends_at_ = std::min(until, watched_.empty() ? wakes_at_ : watched_.begin()->first);
+    std::unique_lock lock{mutex_};
+    if (wakes_at_ <= now) wakes_at_ = time_point::max();  // all that was asked for is looked at below
+    lock.unlock();
+    const std::array polled{&*transport_};
+    if (transport_->poll_if_needed(now)) sleeper_.poll_once(polled, plan_wait(time_point::max()));
+    else sleeper_.sleep_until(plan_wait(transport_->poller_needed_at()));
 }
 
-void io_loop::poll(time_point until) {
-    descriptors_ = {{signals_->wake.descriptor(), POLLIN, 0}};
-    for (const auto& each : channels_)
-        if (each.awaited_descriptor() >= 0) descriptors_.push_back({each.awaited_descriptor(), POLLIN, 0});
-    if (!wait_for_any(descriptors_, until)) return;
-    auto entry = descriptors_.begin();
-    for (auto& each : channels_)
-        if (each.awaited_descriptor() >= 0 && (++entry)->revents != 0) each.set_readable();
+// Decides when the next wait ends, and publishes that for other threads.
+clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
+    const std::lock_guard lock{mutex_};
+    if (!woken_.empty()) return time_point::min();
+    // It also wakes at `wakes_at_` for a lease that has ended since, so that the next lease need not wake it.
+    auto until = std::min(poller_needed_at, wakes_at_);
+    if (!suspended_.empty()) until = std::min(until, suspended_.begin()->first);
+    if (!watched_.empty()) until = std::min(until, watched_.begin()->first);
+    if (stopped_at_) until = std::min(until, deadline_after(1ms));
+    return wait_ends_at_ = until;
 }
 
 }  // namespace tranca::detail

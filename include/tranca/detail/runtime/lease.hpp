@@ -2,57 +2,28 @@
 
 // What a guard points to: a held lock or permit, and its lease.
 
-#include <tranca/acquirable.hpp>
-#include <tranca/detail/runtime/local_queue.hpp>
-#include <tranca/detail/runtime/operation.hpp>
+#include <tranca/detail/runtime/exchange.hpp>
+#include <tranca/guard.hpp>
 
 namespace tranca::detail {
 
-/// How the threads of a process share a lock.
-enum class sharing {
-    none,               ///< Each one waits on the server.
-    try_then_queue,     ///< Each one tries once; then one at a time waits on the server: a semaphore, a writer.
-    queue_and_pass_on,  ///< One at a time asks the server, and they pass on the lock: a mutex.
-};
+/// What an acquisition has got.
+struct holding {
+    struct held_key {
+        token owner;
+        std::uint64_t fence = 0;  ///< 0: none.
+    };
 
-/// What all acquisitions of one lock have in common. Immutable.
-struct lock_context {
-    std::vector<std::shared_ptr<connection_pool>> servers;  ///< One, one per quorum node, or one per entry of `parts`.
-    std::shared_ptr<const lease_commands> commands;
-    lease_times times;
-    tranca::replicas replicas{};
-    sharing threads = sharing::none;
-    std::shared_ptr<per_process<local_queue>> queues{};  ///< Null for sharing::none.
-    /// For a multi_mutex in several hash slots: the commands for each. All parts must succeed, not just a majority.
-    std::vector<std::shared_ptr<const lease_commands>> parts{};
-    std::function<lock_result()> fake_server{};  ///< Replies in place of the servers; see testing.hpp.
-
-    [[nodiscard]] local_queue& queue() const { return queues->get(); }
-    [[nodiscard]] bool can_pass_on() const noexcept { return threads == sharing::queue_and_pass_on; }
-    [[nodiscard]] clock::time_point command_deadline() const { return deadline_after(pool().where().command_timeout); }
-    [[nodiscard]] connection_pool& pool() const noexcept { return *servers.front(); }
-    [[nodiscard]] const key& name() const noexcept { return commands->name(); }
-    [[nodiscard]] const lease_commands& part(std::size_t server) const noexcept {
-        return parts.empty() ? *commands : *parts[server];
-    }
-    [[nodiscard]] std::size_t majority() const noexcept { return servers.size() / 2 + 1; }
-    [[nodiscard]] std::size_t needed() const noexcept { return parts.empty() ? majority() : servers.size(); }
-    [[nodiscard]] tally new_tally() const noexcept { return {.servers = servers.size(), .needed = needed()}; }
-
-    /// The same error, with the operation and the key in its text: `cannot extend "lock:a": ...`.
-    [[nodiscard]] error cannot(std::string_view operation, const error& why) const;
-
-    /// Are too many of its servers silent?
-    [[nodiscard]] bool is_silent() const noexcept {
-        const auto silent = std::ranges::count_if(servers, [](const auto& each) { return each->is_silent(); });
-        return static_cast<std::size_t>(silent) > servers.size() - needed();
-    }
+    std::vector<held_key> keys;           ///< One for each key of the lock.
+    std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
+    clock::time_point lease_start{};      ///< The servers keep the lock for at least one ttl from this time.
+    std::int64_t replicas = 0;            ///< See guard::replicas().
 };
 
 /// See the top of this file. Thread-safe. In a child after fork() it holds nothing and sends nothing.
 class lease final : public std::enable_shared_from_this<lease> {
 public:
-    lease(std::shared_ptr<const lock_context> lock, const token& owner, granted acquired);
+    lease(std::shared_ptr<const lock_context> lock, holding&& acquired);
     ~lease();
 
     /// Starts the renewals, if the options ask for them. Throws errc::no_resources if no thread or descriptor is left.
@@ -63,12 +34,12 @@ public:
     [[nodiscard]] bool is_releasing() const noexcept { return is_releasing_; }
     [[nodiscard]] clock::time_point safe_until() const noexcept { return valid_until_; }
     [[nodiscard]] std::stop_token lost() noexcept;
-    [[nodiscard]] const granted& acquired() const noexcept { return acquired_; }
+    [[nodiscard]] const holding& acquired() const noexcept { return acquired_; }
     [[nodiscard]] std::uint64_t fence() const noexcept { return fence_; }
     void set_fence(std::uint64_t fence) noexcept { fence_ = fence; }
     [[nodiscard]] bool may_upgrade() const noexcept { return may_upgrade_; }  // of a shared_mutex
     void forbid_upgrade() noexcept { may_upgrade_ = false; }
-    [[nodiscard]] const token& owner() const noexcept { return owner_; }
+    [[nodiscard]] const token& owner(std::size_t index = 0) const noexcept { return acquired_.keys[index].owner; }
     [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
     void set_thread() noexcept { thread_ = std::this_thread::get_id(); }  // which acquired it
     [[nodiscard]] bool was_acquired_by_this_thread() const noexcept { return thread_ == std::this_thread::get_id(); }
@@ -76,11 +47,12 @@ public:
 
     /// See guard.
     bool extend();
-    release_result release() noexcept { return release_until(context_->command_deadline()); }
+    release_result release() noexcept { return release_until(deadline_after(context_->command_timeout())); }
     void release_after(milliseconds time);
     void abandon() noexcept;
 
-    /// For the guard's destructor. Like release(), but sends nothing once the key has expired, and does not wait for a silent server.
+    /// For the guard's destructor. Like release(), but sends nothing once the key has expired, and does not wait for a
+    /// silent server.
     release_result release_if_held() noexcept;
 
     /// Releases without waiting. `done` gets the result, perhaps on the I/O thread.
@@ -110,6 +82,12 @@ public:
 
     void notify_loss() noexcept;
 
+    /// For a renewal of a quorum: sets the lock again on a master that has lost it.
+    void restore_key(std::size_t index);
+
+    /// Ends the renewals without a release and without an event: another lease takes the keys over.
+    void end_now() noexcept;
+
     std::shared_ptr<lease> next_in_list{};  ///< For the list of lost leases.
 
 private:
@@ -121,20 +99,21 @@ private:
     bool lose(const char* why) noexcept;
     void restart(clock::time_point sent) noexcept;
     void schedule_renewal(clock::time_point when) noexcept;
-    [[nodiscard]] lock_command extend_command(milliseconds ttl) const;
-    [[nodiscard]] lock_command release_command() const;
+    [[nodiscard]] lock_result set_ttl(clock::time_point valid_until, const auto& make_request);
     [[nodiscard]] std::int64_t set_last_ttl(milliseconds left);
     release_result release_until(clock::time_point until) noexcept;
     [[nodiscard]] bool begin_release() noexcept;
-    [[nodiscard]] release_result end_release(const lock_result& found) noexcept;
-    void end_now() noexcept;
-    void report(release_result result, const lock_result& found) const noexcept;
+    [[nodiscard]] broadcast send_release(caller& requester);
+    [[nodiscard]] detached finish_release(std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
+                                          broadcast calls, std::function<void(release_result)> done);
+    [[nodiscard]] release_result end_release(const lock_result& outcome) noexcept;
+    void leave_local_queue() noexcept;
+    void report(release_result result, const lock_result& outcome) const noexcept;
     void report(event::kind what, std::string_view detail = {}) const noexcept;
 
     const std::shared_ptr<const lock_context> context_;
-    io_loop& io_;  // owned by the pool
-    const token owner_;
-    const granted acquired_;
+    io_loop& io_;  // owned by the client
+    const holding acquired_;
     const std::uint64_t generation_;
     std::atomic<std::uint64_t> fence_;
     std::uint64_t times_passed_on_ = 0;  // from thread to thread
@@ -143,20 +122,20 @@ private:
     const clock::time_point begun_;
 
     std::atomic<state> state_{state::held};
-    std::atomic<bool> is_releasing_{false};
-    std::atomic<clock::time_point> renewal_sent_at_{clock::time_point::min()};
+    std::atomic<bool> is_retiring_{false};        // release_after() changes its token
+    std::atomic<bool> is_releasing_{false};       // it has ended, but its release is not queued yet
     std::atomic<clock::time_point> valid_until_;  // until when its holder may rely on it
     std::atomic<clock::time_point> renew_at_{clock::time_point::max()};
     std::atomic<clock::time_point> expired_by_;  // when the server has surely expired it
 
-    std::mutex request_mutex_;          // held by extend() and release()
-    bool was_held_ = false;             // when the first release began
-    bool release_unconfirmed_ = false;  // a release may have been executed without a reply
-    bool needs_release_ = false;        // the server has not replied to a release yet
+    std::mutex request_mutex_;                       // held by extend() and release()
+    bool was_held_ = false;                          // when the first release began
+    std::atomic<bool> release_unconfirmed_ = false;  // a release may have been executed without a reply
+    std::atomic<bool> needs_release_ = false;        // the server has not replied to a release yet
 
     std::mutex loss_mutex_;
     std::optional<std::stop_source> loss_;
-    std::optional<error> last_failure_;  // of a renewal
+    std::unique_ptr<error> last_failure_;  // of a renewal
     const char* why_lost_ = "";
 
     clock::time_point next_check_{};  // its key in io_loop::watched_; guarded by io_loop::mutex_

@@ -19,30 +19,30 @@ std::stop_token stopped_token() {
 // Why a lease was lost. The key of a semaphore or shared_mutex may still exist for other holders.
 const char* loss_reason(std::int64_t result, const lock_context& lock) {
     if (result != 0) return "another owner has the key";
-    const auto kind = lock.commands->kind();
-    using kinds = lease_commands::kinds;
-    const bool is_sorted_set = kind == kinds::semaphore || kind == kinds::fair_semaphore || kind == kinds::shared;
+    using enum lease_commands::kind;
+    const auto type = lock.commands_of().type();
+    const bool is_sorted_set = type == semaphore || type == numbered_semaphore || type == shared_mutex;
     return is_sorted_set ? "it is no longer held" : "the key was gone";
+}
+
+// The result of `work`, or the failure that it throws.
+lock_result result_or_failure(const auto& work) noexcept try { return work(); } catch (const error& failure) {
+    return {.failure = failure, .was_in_doubt = true};
+} catch (const std::exception&) {
+    return {.failure = no_memory()};
 }
 
 }  // namespace
 
-error lock_context::cannot(std::string_view operation, const error& why) const {
-    const auto start = fmt::format("cannot {} \"", operation);
-    if (why.text().starts_with(start)) return why;  // from a lock inside this one
-    return error{why.reason(), start + name().printable() + "\": " + why.text()}.in_doubt_if(why.in_doubt());
-}
-
-lease::lease(std::shared_ptr<const lock_context> lock, const token& owner, granted acquired)
+lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
     : context_(std::move(lock)),
-      io_(context_->pool().io()),
-      owner_(owner),
+      io_(context_->client().io()),
       acquired_(std::move(acquired)),
       generation_(fork_generation()),
-      fence_(acquired_.fence),
+      fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // several names have no common one
       begun_(clock::now()) {
     stopped_token();  // allocates now: lost() needs it when no memory is left
-    restart(acquired_.sent);
+    restart(acquired_.lease_start);
 }
 
 lease::~lease() {
@@ -50,16 +50,7 @@ lease::~lease() {
 }
 
 void lease::start_renewals() {
-    if (context_->times.renew_every() == milliseconds::zero()) return;
-    io_.start();  // first: if that fails, the release needs the connection
-    const bool lacks_connection = io_.adopt_connections(*context_);
-    io_.watch(shared_from_this());
-    if (!lacks_connection) return;
-    try {
-        static_cast<void>(context_->pool().borrow(context_->name().bytes()));  // connects now, for the release
-    } catch (const error&) {
-        // The release will connect again, or use the I/O thread's connection.
-    }
+    if (context_->times.renew_every() > milliseconds::zero()) io_.watch(shared_from_this());
 }
 
 // Restarts the lease: the server has executed a request sent at `sent`.
@@ -85,12 +76,11 @@ lease::due_work lease::on_timer(clock::time_point now) noexcept {
     if (now >= safe_until()) return {.lost = lose("the lease ended")};
     if (now < renew_at_.load()) return {.next = next_event()};
     renew_at_ = now + (safe_until() - now) / 4 * 3;  // in case there is no reply
-    renewal_sent_at_ = now;
     return {.next = next_event(), .renew = true};
 }
 
 bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
-    if (state_ != state::held) return false;
+    if (state_ != state::held || is_retiring_) return false;
     if (result != 1) return lose(loss_reason(result, *context_));
     std::unique_lock lock{loss_mutex_};
     const bool is_in_time = clock::now() < safe_until();  // a guard that was false stays false
@@ -110,11 +100,13 @@ void lease::report_lost(const char* why) noexcept {
 
 void lease::on_extension_failed(const error& failure) noexcept {
     bool is_new = false;
-    {
+    try {
         const std::lock_guard lock{loss_mutex_};
         is_new = !last_failure_ || last_failure_->reason() != failure.reason();
         // A time-out does not replace an earlier error, which explains more: the last retries have hardly any time.
-        if (!last_failure_ || !is_silence(failure.reason())) last_failure_ = failure;
+        if (!last_failure_ || failure.reason() != errc::timeout) last_failure_ = std::make_unique<error>(failure);
+    } catch (const std::exception&) {
+        // No memory for the reason.
     }
     if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
     schedule_renewal(clock::now() + std::max(context_->times.renew_every() / 8, milliseconds{5}));
@@ -131,7 +123,7 @@ bool lease::lose(const char* why) noexcept {
 
 void lease::notify_loss() noexcept {
     // First, since a listener may wait for a thread that queues for this lock.
-    if (context_->can_pass_on()) context_->queue().on_lease_ended(*this);
+    leave_local_queue();
     std::optional<std::stop_source> listeners;
     std::string why;
     try {
@@ -172,15 +164,28 @@ void lease::ensure_watched() noexcept {
     }
 }
 
-lock_command lease::extend_command(milliseconds ttl) const {
-    return [this, ttl](const lease_commands& part) { return part.extend(owner_, acquired_, ttl); };
+// Holds `request_mutex_`, so that the SET cannot follow the release.
+void lease::restore_key(std::size_t index) {
+    const std::unique_lock lock{request_mutex_, std::try_to_lock};
+    if (!lock || !held()) return;
+    const auto& commands = static_cast<const protocol&>(context_->commands_of(index));
+    context_->client(index).transport().send_in_background(
+        std::make_shared<call>(commands.acquire_plainly(owner(index)), call_options{}));
 }
 
-lock_command lease::release_command() const {
-    return [this](const lease_commands& part) { return part.release(owner_, acquired_); };
+// Sends `make_request(index)` for each key, and repeats it after temporary failures while the lease lasts.
+lock_result lease::set_ttl(clock::time_point valid_until, const auto& make_request) {
+    const auto until = std::min(valid_until, deadline_after(context_->command_timeout()));
+    return result_or_failure([&] {
+        thread_caller this_thread;
+        const auto calls =
+            start_broadcast(this_thread, *context_, {.is_idempotent = true, .repeat_until = until}, make_request);
+        return await_broadcast(this_thread, *context_, calls, until).get();
+    });
 }
 
-// Listeners and event sinks may use or destroy the guard. So the functions below keep `self`, and unlock before they report.
+// Listeners and event sinks may use or destroy the guard. So the functions below keep `self`, and unlock before they
+// report.
 
 bool lease::extend() {
     if (inherited()) return false;
@@ -188,10 +193,11 @@ bool lease::extend() {
     std::unique_lock lock{request_mutex_};
     bool is_lost = clock::now() >= safe_until() && lose("the lease ended");
     if (state_ == state::held) {
-        const auto until = std::min(safe_until(), context_->command_deadline());
-        const auto found = run_on_lock(*context_, extend_command(context_->times.ttl()), until);
-        if (found.failure) throw context_->cannot("extend", *found.failure);
-        is_lost = on_extension(found.value, found.sent);
+        const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
+            return context_->commands_of(index).extend(owner(index), context_->times.ttl());
+        });
+        if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
+        is_lost = on_extension(outcome.value, outcome.sent);
     }
     lock.unlock();
     if (is_lost) notify_loss();
@@ -203,39 +209,56 @@ release_result lease::release_until(clock::time_point until) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{request_mutex_};
     if (state_ == state::ended && !needs_release_) return release_result::expired;
-    const auto found =
-        begin_release() ? run_on_lock(*context_, release_command(), until, expired_by_) : lock_result{.value = 1};
-    const auto result = end_release(found);
+    const auto outcome = result_or_failure([&] {
+        if (!begin_release()) return lock_result{.value = 1};
+        thread_caller this_thread;
+        const auto calls = send_release(this_thread);
+        return await_broadcast(this_thread, *context_, calls, until).get();
+    });
+    const auto result = end_release(outcome);
     lock.unlock();
-    report(result, found);
+    report(result, outcome);
     return result;
 }
 
+// Queues the release before it returns, so that a later request of this client goes behind it.
 void lease::release_in_background(std::function<void(release_result)> done) noexcept {
     if (!done) done = [](release_result) {};
     if (inherited()) return done(release_result::expired);
+    const auto self = shared_from_this();
     std::unique_lock lock{request_mutex_};
-    const bool was_ended = state_ == state::ended;
-    const bool must_send = !was_ended && begin_release() && clock::now() < expired_by_.load();
-    lock.unlock();
-    if (was_ended) return done(release_result::expired);
-    const auto finish = [self = shared_from_this(), done = std::move(done)](const lock_result& found) {
-        const auto result = self->end_release(found);
-        self->report(result, found);
-        done(result);
-    };
-    if (!must_send) return finish({.value = 1});
-    try {
-        ++io_.releases_begun;
-        const std::shared_ptr<void> pending{nullptr,
-                                            [self = shared_from_this()](void*) { ++self->io_.releases_ended; }};
-        run_in_background(*context_, release_command(), expired_by_,
-                          [finish, pending](const lock_result& result) { finish(result); });
-    } catch (const error& failure) {
-        finish({.failure = failure});
-    } catch (const std::exception&) {
-        finish({.failure = no_memory()});
+    if (state_ == state::ended) {
+        lock.unlock();
+        return done(release_result::expired);
     }
+    bool is_started = false;
+    const auto outcome = result_or_failure([&] {
+        if (!begin_release() || clock::now() >= expired_by_.load()) return lock_result{.value = 1};
+        if (context_->fake) return context_->fake->reply_to_holder();
+        const auto requester = std::make_shared<io_caller>(context_->client());
+        requester->start(finish_release(self, requester, send_release(*requester), done));
+        is_started = true;
+        return lock_result{};
+    });
+    if (is_started) return;
+    const auto result = end_release(outcome);
+    lock.unlock();
+    report(result, outcome);
+    done(result);
+}
+
+detached lease::finish_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
+                               broadcast calls, std::function<void(release_result)> done) {
+    lock_result outcome;
+    try {
+        const auto until = std::min(deadline_after(context_->command_timeout()), expired_by_.load());
+        outcome = co_await await_broadcast(*requester, *context_, calls, until);
+    } catch (const std::exception&) {
+        outcome.failure = no_memory();
+    }
+    const auto result = end_release(outcome);
+    report(result, outcome);
+    done(result);
 }
 
 // Ends the lease locally. True: send a release. False: the lock was passed to a local waiter.
@@ -244,39 +267,51 @@ bool lease::begin_release() noexcept {
     is_releasing_ = true;  // before state_ changes, so that the local queue still sees a holder
     state_ = state::ended;
     io_.forget(*this);
-    const bool may_pass_on = !needs_release_ && was_held_ && context_->can_pass_on();
+    const bool may_pass_on = !needs_release_ && was_held_ && context_->queues;
     needs_release_ = !may_pass_on || !context_->queue().pass_on(*this);
-    is_releasing_ = needs_release_;
+    is_releasing_ = needs_release_.load();
     return needs_release_;
 }
 
-release_result lease::end_release(const lock_result& found) noexcept {
-    if (is_releasing_ && context_->can_pass_on()) context_->queue().on_lease_ended(*this);
+// The transport repeats it until it is answered, or the lease has expired.
+broadcast lease::send_release(caller& requester) {
+    auto calls = start_broadcast(requester, *context_, {.is_idempotent = true, .repeat_until = expired_by_},
+                                 [&](std::size_t index) { return context_->commands_of(index).release(owner(index)); });
+    if (is_releasing_) leave_local_queue();
+    return calls;
+}
+
+void lease::leave_local_queue() noexcept {
+    if (context_->queues) context_->queue().on_lease_ended(*this);
     is_releasing_ = false;
-    // After a temporary failure the release is repeated in the background.
-    const bool may_still_run = found.failure && (found.failure->in_doubt() || !is_final(found.failure->reason()));
-    release_unconfirmed_ = release_unconfirmed_ || found.was_in_doubt || may_still_run;
-    if (found.failure) return release_result::unknown;
+}
+
+release_result lease::end_release(const lock_result& outcome) noexcept {
+    if (is_releasing_) leave_local_queue();
+    const auto& failure = outcome.failure;
+    const bool may_still_run = failure && (failure->in_doubt() || !is_final(failure->reason()));
+    if (outcome.was_in_doubt || may_still_run) release_unconfirmed_ = true;
+    if (failure) return release_result::unknown;
     needs_release_ = false;
-    // If an earlier release got no reply, it may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
-    if (found.value < 0) return release_unconfirmed_ ? release_result::unknown : release_result::taken;
-    const bool is_ours = was_held_ && (found.value == 1 || release_unconfirmed_);
+    // An earlier release without a reply may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
+    if (outcome.value < 0) return release_unconfirmed_ ? release_result::unknown : release_result::taken;
+    const bool is_ours = was_held_ && (outcome.value == 1 || release_unconfirmed_);
     return is_ours ? release_result::released : release_result::expired;
 }
 
-void lease::report(release_result result, const lock_result& found) const noexcept {
+void lease::report(release_result result, const lock_result& outcome) const noexcept {
     switch (result) {
     case release_result::released: return report(event::kind::released);
     case release_result::expired:
         return report(event::kind::release_expired, was_held_ ? "" : "the lease had ended before its release");
     case release_result::taken: return report(event::kind::release_taken);
     case release_result::unknown:
-        return report(event::kind::release_unknown, found.failure ? found.failure->what() : "");
+        return report(event::kind::release_unknown, outcome.failure ? outcome.failure->what() : "");
     }
 }
 
 void lease::report(event::kind what, std::string_view detail) const noexcept {
-    context_->pool().report(what, context_->name(), detail, clock::now() - begun_, begun_);
+    context_->client().report(what, context_->name(), detail, clock::now() - begun_, begun_);
 }
 
 release_result lease::release_if_held() noexcept {
@@ -286,7 +321,7 @@ release_result lease::release_if_held() noexcept {
         return release_result::expired;
     }
     // If the server is silent, release in the background: many guards must not wait one by one.
-    const auto limit = context_->is_silent() ? clock::now() : context_->command_deadline();
+    const auto limit = context_->is_silent() ? clock::now() : deadline_after(context_->command_timeout());
     return release_until(std::min(limit, expired_by_.load()));
 }
 
@@ -304,11 +339,11 @@ void lease::abandon() noexcept {
 void lease::end_now() noexcept {
     state_ = state::ended;
     io_.forget(*this);
-    if (context_->can_pass_on()) context_->queue().on_lease_ended(*this);
+    leave_local_queue();
 }
 
 void lease::release_after(milliseconds time) {
-    if (context_->times.is_endless() && !context_->fake_server)
+    if (context_->times.is_endless() && !context_->fake)
         refuse_argument("\"{}\" has no ttl that could end it", context_->name().printable());
     const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
     if (left <= milliseconds::zero() || inherited()) {
@@ -329,24 +364,19 @@ void lease::release_after(milliseconds time) {
 
 // Stops the renewals, and lets the lock expire after `left`. Returns as result_of().
 std::int64_t lease::set_last_ttl(milliseconds left) {
-    io_.forget(*this);  // no renewal may follow
-    thread_caller me;
-    const auto until = std::min(safe_until(), context_->command_deadline());
-    const auto extend_to = [&](milliseconds ttl) {
-        return run_by_io_thread(me, *context_, extend_command(ttl), until).get();
-    };
-    // A pending renewal may be resent after NOSCRIPT or a redirect, and overwrite the last ttl.
-    // So first send an ordinary extension, and wait for it.
-    if (clock::now() < renewal_sent_at_.load() + context_->pool().where().command_timeout)
-        extend_to(context_->times.ttl());
+    io_.forget(*this);
+    is_retiring_ = true;  // a renewal that is under way will not find our token
+    const auto valid_until = safe_until();
     if (left < context_->times.ttl()) {  // the key may expire early, even without a reply
         const std::lock_guard lock{loss_mutex_};
         valid_until_ = clock::now();
     }
-    const auto found = extend_to(left);
-    if (!found.failure) return found.value;
+    const auto outcome = set_ttl(
+        valid_until, [&](std::size_t index) { return context_->commands_of(index).expire(owner(index), left); });
+    if (!outcome.failure) return outcome.value;
+    is_retiring_ = false;
     if (!context_->times.is_endless()) io_.watch(shared_from_this());
-    throw context_->cannot("extend", *found.failure);
+    throw context_->cannot("extend", *outcome.failure);
 }
 
 std::shared_ptr<lease> lease::create_successor() {
@@ -356,13 +386,13 @@ std::shared_ptr<lease> lease::create_successor() {
     if (context_->times.safe_until(clock::now()) - safe_until() > milliseconds{100}) return nullptr;
     const auto fence = fence_.load();
     if (times_passed_on_ + 1 == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0)) return nullptr;
-    auto next = std::make_shared<lease>(context_, owner_, acquired_);
+    auto next = std::make_shared<lease>(context_, holding{acquired_});
     next->times_passed_on_ = times_passed_on_ + 1;
     next->fence_ = fence == 0 ? 0 : fence + 1;
     next->valid_until_ = safe_until();
     next->expired_by_ = expired_by_.load();
     next->renew_at_ = std::min(next->renew_at_.load(), renew_at_.load());
-    io_.watch(next);  // not start_renewals(): it may connect, and the local queue is locked
+    next->start_renewals();
     return next;
 }
 

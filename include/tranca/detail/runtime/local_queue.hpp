@@ -1,25 +1,17 @@
 #pragma once
 
-// The threads and coroutines of a client queue here for a name, so that only one at a time sends requests for it.
+// The threads and coroutines of a client queue here for a mutex. One at a time has the turn, and waits on the server.
+// A holder passes its lease on to the next in the queue, without a round trip.
 //
-//     auto entry = co_await queue->enter(requester, deadline);
-//     if (entry.turn) ...                       // ask the server, then end_turn(acquired)
-//     else if (entry.must_ask) ...              // ask the server once, beside the thread that has the turn
-//     else if (entry.passed_lease) ...          // another thread of this process has passed its lock on
-//     else if (entry.failure) throw *entry.failure;
-//     else ...                                  // taken until the deadline, or stopped
-//
-// First come, first served. After 64 holders in a row, a lock is released for other processes. enter() returns "taken"
-// only if this process holds the lock, or if the server has just refused it: an older reply says nothing about a server
-// that may be gone since.
+// First come, first served. After 64 holders in a row, or 100 ms, the lock is released for other processes.
+// A caller is told "taken" only if this process holds the lock. Otherwise it asks the server once at its deadline.
 
-#include <deque>
+#include <list>
 #include <map>
 #include <mutex>
 
 #include <tranca/command.hpp>
 #include <tranca/detail/runtime/caller.hpp>
-#include <tranca/error.hpp>
 
 namespace tranca::detail {
 
@@ -28,72 +20,68 @@ class lease;
 /// See the top of this file. Thread-safe.
 class local_queue {
 public:
-    struct entry {
-        bool turn = false;
-        bool must_ask = false;
-        std::shared_ptr<lease> passed_lease{};
-        std::optional<error> failure{};
+    /// How a wait in the queue has ended.
+    enum class entry {
+        turn,          ///< Ask the server, then call end_turn().
+        ask_once,      ///< The deadline has passed. Ask the server once, beside the thread that has the turn.
+        passed_lease,  ///< Another thread of this process has passed its lease on.
+        busy,          ///< Another thread of this process held it until the deadline, or the caller was stopped.
     };
 
-    /// Waits for a turn. Past the deadline, waits only for the pending reply to another thread.
-    [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline);
+    /// Takes the turn if nobody has it, holds the lock, or waits.
+    [[nodiscard]] bool try_take_turn() noexcept;
 
-    /// Did the server refuse any attempt during the previous turn?
-    [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
-
-    /// Would enter() return a turn at once?
-    [[nodiscard]] bool is_idle();
-
-    [[nodiscard]] bool has_overdue_waiter();
-
-    /// The lease of the thread that holds the lock. Null: there is none.
-    [[nodiscard]] std::shared_ptr<lease> holder();
-
-    /// A thread that asked the server, with or without a turn, reports: the lock is taken, or the attempt failed.
-    void on_refusal() noexcept;
-    void on_failure(const error& failure) noexcept;
-
-    /// The thread with the turn gives up. All waiters without a deadline fail with its error, instead of one after another.
-    void on_giving_up(const error& failure) noexcept;
+    /// Waits in the queue. Throws the error of fail_endless_waits().
+    [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline,
+                                    std::shared_ptr<lease>& passed_lease);
 
     /// Ends a turn: with the lease that was acquired, or without.
     void end_turn(const std::shared_ptr<lease>& acquired) noexcept;
 
-    /// Instead of a release: gives the lock to the first waiting thread. False: none waits, or create_successor() fails.
+    /// The thread with the turn cannot reach the server. All waiters without a deadline fail with its error, instead
+    /// of one after another.
+    void fail_endless_waits(const error& failure) noexcept;
+
+    /// Instead of a release: gives the lock to the first waiter. False: none waits, or create_successor() fails.
     [[nodiscard]] bool pass_on(lease& holder) noexcept;
 
-    /// Call this when a lease is released or lost: the next waiter may get the turn.
+    /// Call this when a lease is lost, or its release was sent: the next waiter may get the turn.
     void on_lease_ended(const lease& holder) noexcept;
+
+    /// The lease of the thread that holds the lock. Null: there is none.
+    [[nodiscard]] std::shared_ptr<lease> holder();
+
+    /// Did the last acquisition have to wait on the server?
+    [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
+    void set_contended(bool is_contended) noexcept { is_contended_ = is_contended; }
 
 private:
     struct waiter {
-        const caller& requester;
         std::shared_ptr<waker> to_wake;
         clock::time_point deadline;
-        std::optional<entry> got{};
+        std::optional<entry> result{};
+        std::shared_ptr<lease> passed_lease{};
+        std::optional<error> failure{};
     };
 
     [[nodiscard]] bool is_held() const noexcept;
-    [[nodiscard]] bool is_turn_free() const noexcept { return !is_turn_taken_ && waiters_.empty() && !is_held(); }
-    [[nodiscard]] bool leave_if_over(waiter& mine) noexcept;
-    void end_waits(clock::time_point first, clock::time_point last, const std::optional<error>& failure) noexcept;
+    [[nodiscard]] task<entry> wait_in_queue(caller& requester, waiter& self);
     void assign_turn(std::unique_lock<std::mutex> lock) noexcept;
-    void serve_first(std::unique_lock<std::mutex> lock, entry got) noexcept;
+    void serve_first(std::unique_lock<std::mutex> lock, entry result) noexcept;
     void set_holder(const std::shared_ptr<lease>& held) noexcept;
 
     std::mutex mutex_;
-    std::deque<waiter*> waiters_;
-    bool is_turn_taken_ = false;  // a thread has its turn
-    bool is_refused_ = false;     // the server refused an attempt: the thread with the turn may be asleep
-    std::atomic<bool> is_contended_{false};
+    std::list<waiter*> waiters_;
     std::weak_ptr<lease> holder_;
+    bool is_turn_taken_ = false;
+    std::atomic<bool> is_contended_{false};
 };
 
 /// The queues of a client. Thread-safe.
 class queue_registry {
 public:
-    /// Threads share a queue if their locks have the same name and `options_key`, which describes the options that must be equal.
-    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const key& name, std::string options_key);
+    /// Threads share a queue if their locks have the same name and the same `options`.
+    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const key& name, std::string_view options);
 
     /// The leases that threads of this process have on a name.
     [[nodiscard]] std::vector<std::shared_ptr<lease>> holders(std::string_view name);

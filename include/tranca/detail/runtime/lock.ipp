@@ -1,112 +1,126 @@
 #include <tranca/detail/runtime/lock.hpp>
 
-#include <tranca/detail/io_loop.hpp>
+#include <set>
+
+#include <tranca/detail/runtime/driver.hpp>
 
 namespace tranca::detail {
 
-lock::lock(lock_context context, std::string options_key) {
-    require_replicas(context.replicas, context.times.ttl());
-    // A thread may pass its lease on only to a waiter that wants the same kind of lease.
-    if (context.can_pass_on())
-        options_key +=
-            fmt::format("|{}|{}|{}", context.times.as_text(), context.replicas.count, context.replicas.on_disk);
-    if (context.threads != sharing::none)
-        context.queues = context.pool().queues().find(context.name(), std::move(options_key));
-    context_ = std::make_shared<const lock_context>(std::move(context));
-}
-
-void require_open(const lock_context& lock) {
-    if (lock.pool().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
-}
+namespace {
 
 // Ends a turn of the local queue on scope exit.
 struct queue_turn {
-    ~queue_turn() { queue.end_turn(to_pass_on); }
+    explicit queue_turn(local_queue& taken_from) noexcept : queue(taken_from) {}
+    ~queue_turn() { queue.end_turn(acquired); }
 
     local_queue& queue;
-    std::shared_ptr<lease> to_pass_on{};
+    std::shared_ptr<lease> acquired{};
 };
 
-// Lets one thread of the process at a time ask the server. Throws error, also one that another thread got.
-static acquired_lease acquire_in_turn(caller& requester, const lock& primitive, clock::time_point deadline) {
+// Lets one thread of the process at a time wait on the server. Throws error, also one that another thread got.
+acquired_lease acquire_in_turn(caller& requester, const lock& primitive, clock::time_point deadline) {
     auto& queue = primitive.context().queue();
-    auto entry = co_await queue.enter(requester, deadline);
-    while (entry.passed_lease) {
-        if (entry.passed_lease->held()) co_return std::move(entry.passed_lease);
-        entry.passed_lease->release_in_background();  // this thread woke up after the lease had ended
-        entry = co_await queue.enter(requester, deadline);
+    auto entry = local_queue::entry::turn;
+    if (!queue.try_take_turn()) {
+        std::shared_ptr<lease> passed_lease;
+        entry = co_await queue.enter(requester, deadline, passed_lease);
+        if (entry == local_queue::entry::passed_lease) co_return passed_lease;
+        if (entry == local_queue::entry::busy) co_return nullptr;
     }
-    require_open(primitive.context());
-    if (entry.failure) throw not_in_doubt(*entry.failure);
-    if (entry.must_ask) co_return co_await primitive.acquire(requester, deadline);
-    if (!entry.turn) co_return nullptr;
-    queue_turn turn{queue};
+    std::optional<queue_turn> turn;
+    if (entry == local_queue::entry::turn) turn.emplace(queue);
     try {
         auto held = co_await primitive.acquire(requester, deadline);
-        if (primitive.context().can_pass_on()) turn.to_pass_on = held;
+        if (turn) turn->acquired = held;
         co_return held;
     } catch (const error& failure) {
         const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
-        if (is_out_of_reach && deadline == clock::time_point::max()) queue.on_giving_up(failure);
+        if (is_out_of_reach && deadline == clock::time_point::max()) queue.fail_endless_waits(failure);
         throw;
     }
 }
 
-static acquired_lease try_then_queue(caller& requester, const lock& primitive, clock::time_point deadline) {
-    try {
-        auto held = co_await primitive.acquire(requester, clock::time_point::min());
-        if (held || clock::now() >= deadline || requester.is_stopped()) co_return held;
-    } catch (const error& failure) {
-        if (is_final(failure.reason()) || clock::now() >= deadline) throw;
-    }
-    co_return co_await acquire_in_turn(requester, primitive, deadline);
+void release_all_in_background(const lock_context& lock, const holding& acquired) noexcept {
+    for (std::size_t index = 0; index < acquired.keys.size(); ++index)
+        release_in_background(lock, index, acquired.keys[index].owner);
 }
 
-static acquired_lease acquire_lease(caller& requester, const lock& primitive, clock::time_point deadline) {
-    const auto& lock = primitive.context();
-    if (lock.threads == sharing::none) return primitive.acquire(requester, deadline);
-    if (lock.threads == sharing::queue_and_pass_on) return acquire_in_turn(requester, primitive, deadline);
-    // Under contention, an attempt before queueing is usually refused, or overtakes a waiter that was just woken.
-    // So skip it, unless the caller would then wait behind another thread without having asked the server.
-    if (lock.queue().is_contended() && lock.queue().is_idle() && clock::now() < deadline)
-        return acquire_in_turn(requester, primitive, deadline);
-    return try_then_queue(requester, primitive, deadline);
+// Returns how many replicas have acknowledged. Throws errc::too_few_replicas.
+std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
+    if (const auto failure = answered.failure()) throw *failure;
+    if (result_of(answered.replies()[0]) != 1)
+        throw error(errc::too_few_replicas, "the lock was gone before the replicas had acknowledged it");
+    const auto& copies = answered.replies()[1];
+    const auto count = wanted.on_disk ? copies[1].integer() : copies.integer();
+    const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
+    if (!lacks_disk && count >= wanted.count) return count;
+    throw error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
+                                                    lacks_disk ? "not on the server's disk, and " : "", count,
+                                                    wanted.count, wanted.within.count()));
 }
 
-// An attempt can overtake a release that this client sends in the background. So after a refusal, wait for the
-// releases that were pending at the start, and try once more.
-static acquired_lease acquire_behind_releases(caller& requester, const lock& primitive, clock::time_point deadline) {
-    const auto& io = primitive.context().pool().io();
-    const std::uint64_t earlier_releases = io.releases_begun;
-    const auto limit = primitive.context().command_deadline();
-    auto held = co_await acquire_lease(requester, primitive, deadline);
-    if (held || clock::now() >= limit) co_return held;
-    while (io.releases_ended < earlier_releases && clock::now() < limit && !requester.is_stopped())
-        co_await requester.wait_until(deadline_after(milliseconds{1}));
-    if (requester.is_stopped()) co_return nullptr;
-    co_return co_await acquire_lease(requester, primitive, clock::time_point::min());
+// WAIT blocks its connection, and counts only the writes of that connection. So a renewal goes before it.
+task<std::int64_t> await_replicas(caller& requester, const lock_context& lock, std::size_t index, const token& owner) {
+    const auto& wanted = lock.replicas;
+    auto commands = script::with_text(lock.commands_of(index).extend(owner, lock.times.ttl()));
+    if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
+    else commands.add("WAIT", wanted.count, wanted.within);
+    const auto begun = clock::now();
+    const auto time_limit = wanted.within + lock.command_timeout();
+    const time_limits limits{deadline_after(time_limit, begun)};
+    const call_options options{
+        .is_idempotent = true, .repeat_until = limits.reply, .time_limit = time_limit, .needs_own_connection = true};
+    const auto sent = start_call(requester, lock, index, std::move(commands), options);
+    const bool is_done = co_await await_call(requester, lock.clients, *sent, limits);
+    if (!is_done) throw give_up(lock.client(), *sent, begun);
+    co_return read_acknowledgements(wanted, *sent);
+}
+
+}  // namespace
+
+lock::lock(lock_context context) : context_(std::make_shared<const lock_context>(std::move(context))) {
+    require_replicas(context_->replicas, context_->times.ttl());
+}
+
+lock_context with_local_queue(lock_context context, std::string_view options) {
+    const auto all_options =
+        fmt::format("{}|{}|{}|{}", options, context.times.as_text(), context.replicas.count, context.replicas.on_disk);
+    context.queues = context.client().queues().find(context.name(), all_options);
+    return context;
+}
+
+void require_open(const lock_context& lock) {
+    if (lock.client().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
+}
+
+void report_if_held_here(const lock_context& lock) {
+    const auto holder = lock.queues ? lock.queue().holder() : nullptr;
+    if (holder && holder->held() && holder->was_acquired_by_this_thread())
+        lock.client().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
 // Reports the events of one acquire. Without a sink it does not even read the clock.
 struct acquire_reporter {
-    void operator()(event::kind what, std::string_view why = {}, clock::time_point since = {}) const noexcept {
-        if (lock.pool().has_sink()) lock.pool().report(what, lock.name(), why, clock::now() - start, since);
+    void operator()(event::kind what, std::string_view reason = {}, clock::time_point since = {}) const noexcept {
+        if (has_sink()) lock.client().report(what, lock.name(), reason, clock::now() - start, since);
     }
+    [[nodiscard]] bool has_sink() const noexcept { return lock.client().options().sink != nullptr; }
 
     const lock_context& lock;
-    clock::time_point start = lock.pool().has_sink() ? clock::now() : clock::time_point{};
+    clock::time_point start = has_sink() ? clock::now() : clock::time_point{};
 };
 
-task<guard> acquire(caller& requester, std::shared_ptr<const lock> primitive, clock::time_point deadline) {
-    const auto& lock = primitive->context();
+task<guard> acquire(caller& requester, const lock& primitive, clock::time_point deadline) {
+    const auto& lock = primitive.context();
     const acquire_reporter report{lock};
     report(event::kind::asked);
     try {
         std::shared_ptr<lease> held;
-        const auto& io = lock.pool().io();
-        const std::uint64_t releases_ended = io.releases_ended;
-        const auto attempt = releases_ended < io.releases_begun ? acquire_behind_releases : acquire_lease;
-        if (!requester.is_stopped()) held = co_await attempt(requester, *primitive, deadline);
+        if (!requester.is_stopped()) {
+            auto work =
+                lock.queues ? acquire_in_turn(requester, primitive, deadline) : primitive.acquire(requester, deadline);
+            held = co_await work;
+        }
         if (!held && !requester.is_cancelled()) require_open(lock);
         if (held && requester.is_thread()) held->set_thread();
         if (held) report(event::kind::acquired, {}, held->begun());
@@ -121,76 +135,61 @@ task<guard> acquire(caller& requester, std::shared_ptr<const lock> primitive, cl
     }
 }
 
-std::shared_ptr<lease> lock::start_lease(const token& owner, granted acquired) const {
+acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
+    // Under contention a plain attempt would only be refused. Without a local queue, fairness::on forbids it.
+    const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
+    driver one_key{requester, context(), 0, token::generate(), {deadline, starts_plainly}};
+    holding acquired{.keys{{one_key.owner()}}};  // now, so that a grant is not lost for want of memory
+    auto result = co_await one_key.run();
+    if (context().queues && deadline != clock::time_point::min())
+        context().queue().set_contended(one_key.was_refused());
+    if (!result) co_return nullptr;
+    acquired.keys.front().fence = result->fence;
+    acquired.permits = std::move(result->permits);
+    acquired.lease_start = result->lease_start;
+    if (!context().replicas.wanted()) co_return start_lease(std::move(acquired));  // saves a coroutine frame
+    co_return co_await start_replicated_lease(requester, std::move(acquired));
+}
+
+std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     std::shared_ptr<lease> held;
     try {
-        held = std::make_shared<lease>(context_, owner, std::move(acquired));
+        held = std::make_shared<lease>(context_, std::move(acquired));
         held->start_renewals();
         return held;
     } catch (const std::exception& failure) {
-        if (held) held->release();
-        else release_later(*context_, owner);
+        release_all_in_background(*context_, held ? held->acquired() : acquired);
         throw error(errc::no_resources, std::string{"it could not be renewed: "} + failure.what());
     }
 }
 
-acquired_lease lock::acquire_by_polling(caller& requester, clock::time_point deadline, const attempt_function& try_once,
-                                        clock::duration interval, unsigned doublings) const {
-    retry_policy retries{.deadline = deadline, .silence_allowed = context_->pool().where().command_timeout};
-    for (unsigned refusals = 0; !requester.is_stopped();) {
-        std::optional<clock::time_point> retry_at;
-        try {
-            auto held = co_await try_once();
-            if (held || clock::now() >= deadline) co_return held;
-            retries.on_success();
-            retry_at = std::min(deadline, clock::now() + interval * (1U << std::min(refusals++, doublings)));
-        } catch (const error& failure) {
-            retries.was_reached = std::ranges::any_of(context_->servers, &connection_pool::was_reached);
-            retry_at = retries.on_failure(failure.reason(), clock::now());
-            if (!retry_at && !requester.is_stopped()) throw;
-        }
-        while (!requester.is_stopped() && clock::now() < *retry_at)
-            co_await requester.wait_until(*retry_at);
-    }
-    co_return nullptr;
-}
-
-bool has_rights(const connection_pool& pool, const lease_commands& lock, const endpoint& server) {
-    return pool.rights_checked(static_cast<unsigned>(lock.kind()), server);
-}
-
-// Sends each script by text and by hash: EVAL and EVALSHA are separate rights.
-request rights_probe(const lease_commands& lock) {
-    const auto nobody = token::generate();
-    const auto release = lock.probe(nobody);
-    const auto extension = lock.extend(nobody, {}, milliseconds{1'000});
-    return script::with_text(release)
-        .add_request(script::with_text(extension))
-        .add_request(release)
-        .add_request(extension);
-}
-
-void read_rights(const std::vector<reply>& replies, connection_pool& pool, const lease_commands& lock,
-                 const endpoint& server) {
-    bool has_failed = false;
-    for (const auto& one : replies) {
-        if (!one.is_error()) continue;
-        const auto reason = reason_in(one);
-        if (lacks_rights(reason))
-            throw error(reason, "the account may not release or renew it: " + std::string{one.text()});
-        if (is_temporary(reason)) throw error(reason, std::string{one.text()});
-        has_failed = true;
-    }
-    if (!has_failed) pool.set_rights_checked(static_cast<unsigned>(lock.kind()), server);
-}
-
-void require_rights(connection& redis, connection_pool& pool, const lease_commands& lock, clock::time_point until) {
-    if (has_rights(pool, lock, redis.where()) || redis.mode.sends_asking) return;
+acquired_lease lock::start_replicated_lease(caller& requester, holding acquired) const {
+    if (!context().replicas.wanted()) co_return start_lease(std::move(acquired));
+    std::optional<error> failure;
     try {
-        read_rights(redis.pipeline(rights_probe(lock), until), pool, lock, redis.where());
-    } catch (const error& failure) {
-        throw not_in_doubt(failure);
+        // Replication keeps the order of writes, so one acknowledgement covers all keys of a server.
+        std::set<endpoint::address> servers;
+        acquired.replicas = std::numeric_limits<std::int64_t>::max();
+        for (std::size_t index = 0; index < acquired.keys.size(); ++index) {
+            if (!servers.insert(context().client().address_for(context().name(index).bytes())).second) continue;
+            const auto count = co_await await_replicas(requester, context(), index, acquired.keys[index].owner);
+            acquired.replicas = std::min(acquired.replicas, count);
+        }
+        const auto now = clock::now();
+        if (now >= context().times.safe_until(acquired.lease_start))
+            throw context().times.late_grant(now - acquired.lease_start);
+    } catch (const error& thrown) {
+        failure = thrown;
+    } catch (const std::exception&) {
+        failure = no_memory();
     }
+    if (!failure) co_return start_lease(std::move(acquired));
+    broadcast releases;
+    for (std::size_t index = 0; index < acquired.keys.size(); ++index)
+        releases.push_back(release_in_background(context(), index, acquired.keys[index].owner));
+    const bool is_undone = co_await await_releases(requester, context().clients, releases, clock::time_point::max());
+    if (requester.is_stopped()) co_return nullptr;
+    throw not_in_doubt(*failure).in_doubt_if(!is_undone);
 }
 
 }  // namespace tranca::detail

@@ -1,3 +1,5 @@
+// Renews the leases that are due. Mutexes of one server share a command.
+
 #include <tranca/detail/runtime/io_loop.hpp>
 
 #include <map>
@@ -9,15 +11,18 @@ namespace tranca::detail {
 
 namespace {
 
-// Leases per command. The server does nothing else while it renews them.
+// Keys for each command. The server does nothing else while it renews them.
 constexpr std::size_t max_batch_size = 100;
 
-// One lease and the results of its servers.
-struct extension {
+// A short lease replaces a silent connection before command_timeout, but not sooner than this: others use it, too.
+constexpr milliseconds shortest_time_limit{250};
+
+// The renewal of one lease, and the results on its keys.
+struct renewal {
     std::shared_ptr<lease> held;
-    clock::time_point sent;
-    tally votes = held->context().new_tally();
-    std::vector<std::size_t> servers_without_key{};
+    clock::time_point begun;
+    tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
+    std::vector<std::size_t> missing_keys{};
     bool is_decided = false;
 
     void decide() {
@@ -26,112 +31,131 @@ struct extension {
         is_decided = true;
         const auto& lock = held->context();
         if (!result) held->on_extension_failed(*votes.failure);
-        else if (held->on_extension(*result, sent)) lock.pool().io().post_loss(held);
-        else if (*result == 1) lock.pool().report(event::kind::renewed, lock.name(), {}, {}, held->begun());
+        else if (held->on_extension(*result, begun)) lock.client().io().post_loss(held);
+        else if (*result == 1) lock.client().report(event::kind::renewed, lock.name(), {}, {}, held->begun());
+    }
+
+    // Sets the lock again on the masters of a quorum that lost their data, once a majority has confirmed it.
+    void restore_missing_keys() {
+        const auto& lock = held->context();
+        if (!lock.is_quorum() || votes.done < votes.needed) return;
+        for (const auto index : std::exchange(missing_keys, {}))
+            held->restore_key(index);
     }
 };
 
-// One lease on one of its servers.
-struct part {
-    std::shared_ptr<extension> all;
-    std::size_t server;
+// One key of a lease.
+struct key_renewal {
+    std::shared_ptr<renewal> whole;
+    std::size_t index;
 
-    [[nodiscard]] const lease& held() const noexcept { return *all->held; }
-    [[nodiscard]] const lease_commands& commands() const noexcept { return held().context().part(server); }
+    [[nodiscard]] const lock_context& lock() const noexcept { return whole->held->context(); }
+    [[nodiscard]] const token& owner() const noexcept { return whole->held->owner(index); }
+    [[nodiscard]] clock::duration time_left() const noexcept { return whole->held->safe_until() - whole->begun; }
+
+    void add_result(const auto& result_or_error) const {
+        whole->votes.add(result_or_error);
+        whole->decide();
+        whole->restore_missing_keys();
+    }
 };
 
-// Leases that one command renews.
-using group = std::vector<part>;
+// Keys that one command renews.
+using batch = std::vector<key_renewal>;
 
-// At most half of the remaining time, to leave room for a second attempt.
-clock::time_point time_limit(const part& one) {
-    const auto sent = one.all->sent;
-    const auto most = deadline_after(one.held().context().pool().where().command_timeout, sent);
-    return std::min(most, sent + (one.held().safe_until() - sent) / 2);
-}
-
-request request_for(const group& some) {
-    const auto& first = some.front().held();
-    if (some.size() == 1)
-        return some.front().commands().extend(first.owner(), first.acquired(), first.context().times.ttl());
-    std::vector<std::string_view> locks;
-    std::vector<std::string_view> owners;
-    for (const auto& one : some) {
-        locks.push_back(one.held().context().name().bytes());
-        owners.push_back(one.held().owner().text());
+request request_for(const batch& keys) {
+    const auto& first = keys.front();
+    const auto ttl = first.lock().times.ttl();
+    if (keys.size() == 1) return first.lock().commands_of(first.index).extend(first.owner(), ttl);
+    std::vector<std::string_view> names, owners;
+    for (const auto& renewed : keys) {
+        names.push_back(renewed.lock().name(renewed.index).bytes());
+        owners.push_back(renewed.owner().text());
     }
-    return scripts::extend_mutex.call(locks, first.context().times.ttl(), owners);
+    return scripts::extend_mutex.call(names, ttl, owners);
 }
 
-// Sets the lock again on quorum servers that lost their data, once a majority has confirmed it.
-void restore(extension& renewed) {
-    const auto& held = *renewed.held;
-    const auto& lock = held.context();
-    if (renewed.votes.done < lock.majority() || !held.held()) return;
-    // after_sleep sets the waiters flag, since a waiter may sleep on that server.
-    for (const auto server : std::exchange(renewed.servers_without_key, {}))
-        if (auto again = lock.commands->set_if_free(held.owner(), attempt::after_sleep); again.size() > 0)
-            lock.pool().io().enqueue({lock.servers[server], std::string{lock.name().bytes()}, std::move(again),
-                                      held.safe_until(), [](const call_result&) {}});
+// Half of the remaining time, to leave room for a second attempt.
+milliseconds time_limit_for(const batch& keys) {
+    const auto& soonest = *std::ranges::min_element(keys, {}, &key_renewal::time_left);
+    const auto half = std::chrono::floor<milliseconds>(soonest.time_left() / 2);
+    return std::min<milliseconds>(std::max(half, shortest_time_limit),
+                                  soonest.lock().client(soonest.index).where().command_timeout);
 }
 
-void send_extension(const group& some);
+void start_renewal(batch keys);
 
-void on_reply(const group& some, const call_result& received) {
-    const auto failure = failure_in(received);
-    for (std::size_t i = 0; i < some.size(); ++i) {
-        auto& all = *some[i].all;
-        if (!failure) {
-            const auto& results = std::get<std::vector<reply>>(received).front();
-            const auto result = some.size() > 1 ? results[i].integer() : result_of(results);
-            all.votes.add(result);
-            if (result == 0) all.servers_without_key.push_back(some[i].server);
-        } else if (some.size() > 1 && is_final(failure->reason())) {
-            send_extension({some[i]});  // alone: another lock of the group may be the reason
-        } else {
-            all.votes.add(*failure);
-        }
-        all.decide();
-        restore(all);
+void apply_single_result(const key_renewal& renewed, call& answered) try {
+    const auto result = read_result(renewed.lock(), answered);
+    if (result == 0) renewed.whole->missing_keys.push_back(renewed.index);
+    renewed.add_result(result);
+} catch (const error& failure) {
+    renewed.add_result(failure);
+}
+
+// Only a success counts in a batch. Anything else may be due to another key, or to a proxy that has sent the script to
+// the server of the first key. So such a key is renewed again, alone.
+void apply_batch_results(const batch& keys, call& answered) {
+    const auto failure = answered.failure();
+    const auto has_succeeded = [&](std::size_t i) {
+        const auto& results = answered.replies().front();
+        if (results.what() != reply_view::kind::array || results.size() != keys.size()) return false;
+        return results[i].what() == reply_view::kind::integer && results[i].integer() == 1;
+    };
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        if (failure && !is_final(failure->reason())) keys[i].add_result(*failure);
+        else if (!failure && has_succeeded(i)) keys[i].add_result(std::int64_t{1});
+        else start_renewal({keys[i]});
     }
 }
 
-void send_extension(const group& some) {
-    const auto& first = some.front();
-    const auto& lock = first.held().context();
-    const auto until = time_limit(*std::ranges::min_element(some, {}, time_limit));
-    lock.pool().io().enqueue({lock.servers[first.server], std::string{first.commands().name().bytes()},
-                              request_for(some), until,
-                              [some](const call_result& received) { on_reply(some, received); }});
+detached send_renewal(std::shared_ptr<io_caller> requester, batch keys) {
+    try {
+        const auto& lock = keys.front().lock();
+        const auto index = keys.front().index;
+        const call_options options{.time_limit = time_limit_for(keys), .is_urgent = true};
+        const auto sent = start_call(*requester, lock, index, request_for(keys), options);
+        // The transport ends every call: by a reply, or when its connection fails or stays silent.
+        while (!sent->is_done())
+            co_await requester->wait_until(clock::time_point::max(), lock.clients_of(index));
+        if (keys.size() == 1) apply_single_result(keys.front(), *sent);
+        else apply_batch_results(keys, *sent);
+    } catch (const std::exception&) {
+        // No memory. The renewal is due again before the lease ends.
+    }
 }
 
-// May it be renewed in a batch? Not if it ends soon: its short time limit would apply to the whole batch.
-bool can_batch(const part& one) {
-    const auto& lock = one.held().context();
-    const bool has_time = one.held().safe_until() - one.all->sent > lock.times.ttl() / 2;
-    return has_time && lock.commands->kind() == lease_commands::kinds::mutex && !lock.servers[one.server]->is_cluster();
+void start_renewal(batch keys) {
+    const auto requester = std::make_shared<io_caller>(keys.front().lock().client());
+    requester->start(send_renewal(requester, std::move(keys)));
+}
+
+// In a Cluster one command cannot have keys of several hash slots.
+bool can_batch(const key_renewal& renewed) {
+    const auto& lock = renewed.lock();
+    return lock.commands_of(renewed.index).type() == lease_commands::kind::mutex && !lock.client().is_cluster();
 }
 
 }  // namespace
 
 void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now) {
-    std::map<std::pair<const connection_pool*, milliseconds>, group> groups;
+    std::map<std::pair<const client_state*, milliseconds>, batch> batches;  // by server and ttl
     for (const auto& held : due) {
-        const auto all = std::make_shared<extension>(extension{.held = held, .sent = now});
+        const auto whole = std::make_shared<renewal>(renewal{.held = held, .begun = now});
         const auto& lock = held->context();
-        for (std::size_t i = 0; i < lock.servers.size(); ++i) {
-            const part one{all, i};
-            if (!can_batch(one)) {
-                send_extension({one});
+        for (std::size_t index = 0; index < lock.key_count(); ++index) {
+            const key_renewal renewed{whole, index};
+            if (!can_batch(renewed)) {
+                start_renewal({renewed});
                 continue;
             }
-            auto& others = groups[{lock.servers[i].get(), lock.times.ttl()}];
-            others.push_back(one);
-            if (others.size() == max_batch_size) send_extension(std::exchange(others, {}));
+            auto& keys = batches[{&lock.client(index), lock.times.ttl()}];
+            keys.push_back(renewed);
+            if (keys.size() == max_batch_size) start_renewal(std::exchange(keys, {}));
         }
     }
-    for (const auto& [server, some] : groups)
-        if (!some.empty()) send_extension(some);
+    for (auto& [server, keys] : batches)
+        if (!keys.empty()) start_renewal(std::move(keys));
 }
 
 }  // namespace tranca::detail

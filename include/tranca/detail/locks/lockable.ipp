@@ -1,0 +1,89 @@
+#include <tranca/lockable.hpp>
+
+#include <tuple>
+
+#include <tranca/detail/runtime/lock.hpp>
+#include <tranca/shared_mutex.hpp>
+
+namespace tranca {
+
+lockable::lockable(const shared_mutex& primitive) : exclusive_(primitive), shared_(primitive.shared()) {}
+
+namespace {
+
+std::uint64_t this_thread_number() noexcept {
+    static std::atomic<std::uint64_t> last_number{0};
+    thread_local const std::uint64_t number = ++last_number;
+    return number;
+}
+
+// std::lock() takes one lock, tries the others, and releases the first if one is taken. Threads that do so in several
+// orders can refuse one another for ever. So a thread that was refused several times pauses after such a release, when
+// it holds nothing.
+struct refusals {
+    unsigned in_a_row = 0;
+    bool last_try_failed = false;
+};
+thread_local refusals refused;
+constexpr unsigned usual_refusals = 3;
+
+void pause_after_refusals() {
+    if (!std::exchange(refused.last_try_failed, false) || refused.in_a_row <= usual_refusals) return;
+    const auto most = std::chrono::nanoseconds{milliseconds{1U << std::min(refused.in_a_row - usual_refusals, 6U)}};
+    std::this_thread::sleep_for(clock::now().time_since_epoch() % most);  // as good as random
+}
+
+}  // namespace
+
+bool lockable::try_lock() {
+    const bool is_locked = keep(exclusive_.try_acquire(), mode::exclusive);
+    refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1, .last_try_failed = !is_locked};
+    if (refused.in_a_row == usual_refusals) report_if_held_here(exclusive_.impl()->context());
+    return is_locked;
+}
+
+bool lockable::keep(guard held, mode how) {
+    if (held.busy()) return false;
+    const std::lock_guard lock{mutex_};
+    holders_.insert(holders_.begin(), {this_thread_number(), how, std::move(held)});
+    return true;
+}
+
+void lockable::release(mode how) noexcept {
+    std::unique_lock lock{mutex_};
+    // An ended lease goes before a live one: the holder of the live one may still rely on it.
+    const auto rank = [&](const holder& entry) {
+        return std::tuple{entry.how != how, entry.thread != this_thread_number(), static_cast<bool>(entry.held)};
+    };
+    const auto chosen = std::ranges::min_element(holders_, {}, rank);
+    if (chosen == holders_.end() || chosen->how != how) return;
+    const guard held = std::move(chosen->held);
+    holders_.erase(chosen);
+    lock.unlock();
+    const auto result = held.lease()->release_if_held();
+    lock.lock();
+    last_release_ = result;
+    lock.unlock();
+    pause_after_refusals();
+}
+
+std::stop_token lockable::lost() const noexcept {
+    std::unique_lock lock{mutex_};
+    const auto found = std::ranges::find(holders_, this_thread_number(), &holder::thread);
+    const auto held = found == holders_.end() ? nullptr : found->held.lease();
+    lock.unlock();  // lost() may run listeners that use this object
+    return held ? held->lost() : std::stop_token{};
+}
+
+void lockable::require() const {
+    const std::lock_guard lock{mutex_};
+    const auto found = std::ranges::find(holders_, this_thread_number(), &holder::thread);
+    if (found == holders_.end() || !found->held) throw lease_lost("a lock that was required is not held");
+}
+
+std::optional<release_result> lockable::last_release() const noexcept {
+    const std::lock_guard lock{mutex_};
+    return last_release_;
+}
+
+}  // namespace tranca

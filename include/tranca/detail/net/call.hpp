@@ -1,0 +1,111 @@
+#pragma once
+
+// One request on its way to a server, and its result.
+//
+//     auto ping = std::make_shared<call>(request{"PING"}, call_options{});
+//     ping->add_waker(waker);  transport.send(ping);
+//     if (ping->is_done()) use(ping->replies());
+//
+// The sender and the transport share it. The sender may stop waiting at any time.
+
+#include <list>
+#include <mutex>
+#include <vector>
+
+#include <tranca/detail/net/process.hpp>
+#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/protocol/failure.hpp>
+
+namespace tranca::detail {
+
+struct call_options {
+    unsigned slot = 0;                        ///< The hash slot of its keys. Only a Cluster uses it.
+    std::optional<endpoint::address> node{};  ///< Sends it to this server, whatever the slot.
+
+    /// May it be executed twice? Then it is repeated after any temporary failure, until `repeat_until`.
+    /// Otherwise it is repeated only while a Cluster refuses it with TRYAGAIN or CLUSTERDOWN.
+    bool is_idempotent = false;
+    clock::time_point repeat_until = clock::time_point::min();
+
+    /// How long the server may stay silent before the connection counts as dead. Empty: command_timeout.
+    std::optional<milliseconds> time_limit{};
+
+    bool is_urgent = false;             ///< It goes before the requests that are not yet written.
+    bool is_retry = false;              ///< It may wait for the next regular attempt to connect.
+    bool needs_own_connection = false;  ///< It may block its connection, or change its state.
+    bool allows_long_replies = false;   ///< Up to 1 GB instead of 4 MB, which no reply to a lock's command reaches.
+};
+
+class call {
+public:
+    call(request commands, call_options options) : commands_(std::move(commands)), options_(std::move(options)) {}
+
+    // For the sender. Thread-safe.
+
+    /// Wakes it when the call is done.
+    void add_waker(std::weak_ptr<waker> to_wake);
+    [[nodiscard]] bool is_done() const noexcept { return is_done_; }
+
+    /// From now on it is neither written nor repeated.
+    void cancel() noexcept;
+    [[nodiscard]] bool is_cancelled() const noexcept { return is_cancelled_; }
+
+    /// Was it written at least once?
+    [[nodiscard]] bool was_written() const noexcept { return was_written_; }
+
+    /// May the server have executed it without a reply, or still execute it?
+    [[nodiscard]] bool is_in_doubt() const noexcept;
+
+    /// Why its last attempt failed: a transport error, or the first error reply. Empty: none has failed.
+    [[nodiscard]] std::optional<error> failure() const noexcept;
+
+    // For the sender, once it is done.
+
+    /// One for each command; none after a transport error.
+    [[nodiscard]] std::vector<reply>& replies() noexcept { return replies_; }
+    [[nodiscard]] clock::time_point sent_at() const noexcept { return sent_at_; }
+    [[nodiscard]] const endpoint::address& server() const noexcept { return server_; }
+
+    /// It was executed before an earlier request, which had to be sent again.
+    [[nodiscard]] bool has_overtaken() const noexcept { return has_overtaken_; }
+
+private:
+    friend class pipeline;
+    friend class transport;
+
+    [[nodiscard]] bool begin_write(clock::time_point now) noexcept;
+    void set_failure(const std::optional<error>& failure) noexcept;
+    [[nodiscard]] bool prepare_resend(bool follows_redirects);
+    [[nodiscard]] std::optional<clock::time_point> next_attempt(errc reason, clock::time_point now) noexcept;
+    void finish() noexcept;
+
+    // Only the thread that polls the transport uses these, until the call is done.
+    request commands_;
+    const call_options options_;
+    std::vector<reply> replies_;
+    endpoint::address server_;
+    std::optional<redirect> redirect_;  // where the next attempt goes
+    clock::time_point sent_at_{};
+    clock::time_point repeat_at_{};
+    unsigned failures_ = 0;
+    unsigned redirects_ = 0;
+    bool awaits_search_ = false;  // its server was out of reach, and may have been replaced
+    bool has_overtaken_ = false;
+
+    mutable std::mutex mutex_;  // guards all below
+    std::vector<std::weak_ptr<waker>> wakers_;
+    std::optional<error> failure_;
+    bool is_in_flight_ = false;
+    bool was_in_doubt_ = false;
+    std::atomic<bool> was_written_ = false;
+    std::atomic<bool> is_cancelled_ = false;
+    std::atomic<bool> is_done_ = false;
+};
+
+/// A list, since moving a call from one to another must not allocate memory.
+using call_list = std::list<std::shared_ptr<call>>;
+
+/// Moves the first call of `from` to the end of `to`.
+inline void move_first(call_list& from, call_list& to) noexcept { to.splice(to.end(), from, from.begin()); }
+
+}  // namespace tranca::detail

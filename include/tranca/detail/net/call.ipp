@@ -1,0 +1,78 @@
+#include <tranca/detail/net/call.hpp>
+
+#include <tranca/detail/protocol/script.hpp>
+
+namespace tranca::detail {
+
+void call::add_waker(std::weak_ptr<waker> to_wake) {
+    const std::lock_guard lock{mutex_};
+    if (!is_done_) wakers_.push_back(std::move(to_wake));
+}
+
+void call::cancel() noexcept {
+    const std::lock_guard lock{mutex_};
+    is_cancelled_ = true;
+}
+
+bool call::is_in_doubt() const noexcept {
+    const std::lock_guard lock{mutex_};
+    return is_in_flight_ || was_in_doubt_;
+}
+
+std::optional<error> call::failure() const noexcept {
+    const std::lock_guard lock{mutex_};
+    return failure_;
+}
+
+// False: it was cancelled. The mutex makes sure that a sender that cancels learns whether it was written.
+bool call::begin_write(clock::time_point now) noexcept {
+    const std::lock_guard lock{mutex_};
+    if (is_cancelled_) return false;
+    replies_.clear();
+    sent_at_ = now;
+    is_in_flight_ = was_written_ = true;
+    return true;
+}
+
+// Records how an attempt has ended.
+void call::set_failure(const std::optional<error>& failure) noexcept {
+    const std::lock_guard lock{mutex_};
+    was_in_doubt_ = was_in_doubt_ || (failure && failure->in_doubt());
+    is_in_flight_ = false;
+    failure_ = failure;
+}
+
+// Looks at replies of which some are errors. True: send it again, with the text of its script or to another node.
+bool call::prepare_resend(bool follows_redirects) {
+    if (reason_in(replies_.front()) == errc::no_script && script::starts_with_evalsha(commands_)) {
+        commands_ = script::with_text(commands_);
+        return true;
+    }
+    const auto has_redirect = [](const reply& received) { return is_redirect(reason_in(received)); };
+    const auto redirected = std::ranges::find_if(replies_, has_redirect);
+    const bool has_run_in_part = !is_transaction(commands_) && !std::ranges::all_of(replies_, has_redirect);
+    if (redirected == replies_.end() || has_run_in_part || !follows_redirects || options_.node) return false;
+    redirect_ = parse_redirect(redirected->text(), server_);
+    return redirect_ && redirects_++ < max_redirects;
+}
+
+// When to repeat it after a failure. Empty: never.
+std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_point now) noexcept {
+    const bool was_not_executed = reason == errc::try_again || reason == errc::cluster_down;
+    if (is_cancelled_ || is_final(reason) || !(options_.is_idempotent || was_not_executed)) return std::nullopt;
+    redirects_ = 0;
+    if (failures_++ == 0 && may_be_stale(reason)) return now;
+    repeat_at_ = now + retry_delay(reason, failures_ / 4);  // the delay doubles after every four failures
+    return repeat_at_ < options_.repeat_until ? std::optional{repeat_at_} : std::nullopt;
+}
+
+void call::finish() noexcept {
+    std::unique_lock lock{mutex_};
+    is_done_ = true;
+    const auto wakers = std::move(wakers_);
+    lock.unlock();
+    for (const auto& weak : wakers)
+        if (const auto to_wake = weak.lock()) to_wake->wake();
+}
+
+}  // namespace tranca::detail

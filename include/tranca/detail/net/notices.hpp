@@ -1,0 +1,97 @@
+#pragma once
+
+// Receives the notices by which a release tells a waiter that it holds the lock.
+//
+//     notices::listener listener{all, owner, waker};       // before the request that writes the ticket
+//     auto channel = all.channel_of(server);               // for the ticket; empty: the waiter must poll
+//     if (listener.has_notice()) use(listener.take());
+//
+// A client has one subscription for each server on which it waits, and each has a channel of its own. A channel is
+// used only after a test notice has arrived on it. When a subscription starts or ends, all waiters ask again.
+//
+// Thread-safe.
+
+#include <map>
+#include <unordered_map>
+
+#include <tranca/detail/net/call.hpp>
+#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/protocol/notice.hpp>
+
+namespace tranca::detail {
+
+class notices {
+public:
+    /// `wake_poller` is raised when prepare() has work.
+    notices(const endpoint& where, std::shared_ptr<interrupt> wake_poller)
+        : where_(where), wake_poller_(std::move(wake_poller)) {}
+
+    /// Receives the notices for one token while it exists.
+    class listener {
+    public:
+        listener(notices& source, const token& owner, waker& to_wake);
+        listener(const listener&) = delete;
+        ~listener();
+
+        [[nodiscard]] bool has_notice() const noexcept { return has_notice_; }
+        void forget_notice() noexcept { has_notice_ = false; }
+
+        /// Returns the latest notice, and forgets it. One with the stamp 0 only means: ask again.
+        [[nodiscard]] notice take();
+
+    private:
+        friend class notices;
+
+        notices& source_;
+        waker& to_wake_;
+        notice latest_;
+        std::atomic<bool> has_notice_ = false;
+    };
+
+    /// The channel for a ticket on this server. Empty: notices do not work there, or not yet.
+    [[nodiscard]] std::string channel_of(const endpoint::address& server) const;
+
+    /// A server has refused a waiter, and said whether it sees the subscription to `channel`. Subscribes if necessary.
+    void on_refusal(const endpoint::address& server, std::string_view channel, bool is_seen);
+
+    [[nodiscard]] bool has_listeners() const noexcept { return listener_count_ > 0; }
+
+    // For the thread that polls the transport.
+
+    /// Adds one entry for each subscription, and the calls that publish test notices. Returns when to call it again.
+    [[nodiscard]] clock::time_point prepare(clock::time_point now, std::vector<pollfd>& entries, call_list& to_send);
+
+    /// Reads the subscriptions that poll() has found readable. Returns how many of the entries were its own.
+    [[nodiscard]] std::ptrdiff_t receive(std::span<const pollfd> entries) noexcept;
+
+    void unsubscribe_all() noexcept;
+
+private:
+    struct subscription {
+        std::string channel;
+        std::optional<background_task<connection>> connecting{};
+        std::optional<connection> redis{};
+        bool is_wanted = false;  // a waiter has asked for a new one
+        bool works = false;      // the test notice has arrived
+        clock::time_point test_ends_at{};
+        unsigned attempts = 0;  // since the server has last seen it
+        clock::time_point next_attempt_at{};
+    };
+
+    void subscribe(const endpoint::address& server, subscription& state, clock::time_point now);
+    void start_test(const endpoint::address& server, subscription& state, clock::time_point now, call_list& to_send);
+    void read(subscription& state);
+    void deliver(std::string_view message);
+    void end(subscription& state) noexcept;
+    void make_all_ask_again() noexcept;
+
+    const endpoint& where_;
+    const std::shared_ptr<interrupt> wake_poller_;
+
+    mutable std::mutex mutex_;  // guards all below, and the notices of the listeners
+    std::map<endpoint::address, subscription> subscriptions_;
+    std::unordered_map<std::string_view, listener*> listeners_;  // by the text of their tokens
+    std::atomic<std::size_t> listener_count_ = 0;
+};
+
+}  // namespace tranca::detail

@@ -1,0 +1,94 @@
+#pragma once
+
+// One connection to one server, with any number of calls in flight. It never blocks.
+//
+// Calls that arrive together leave in one write, and the server executes them in that order. Another thread connects.
+// If a call must be sent again, writing stops until all replies have arrived. So the calls behind it stay behind it.
+//
+// Only the thread that polls the transport uses it.
+
+#include <tranca/detail/net/call.hpp>
+#include <tranca/detail/net/connection.hpp>
+
+namespace tranca::detail {
+
+class pipeline {
+public:
+    /// `is_dedicated`: it serves one call at a time; see call_options::needs_own_connection.
+    pipeline(endpoint server, server_role role, bool is_dedicated)
+        : server_(std::move(server)), address_(address_of(server_)), role_(role), is_dedicated_(is_dedicated) {}
+
+    /// Queues the first call of `from`.
+    void add(call_list& from) noexcept;
+
+    // After each of these three has thrown, the transport must call fail_all().
+
+    /// Connects if necessary, and writes the queued calls. `connected` is raised when an attempt to connect ends.
+    void write(clock::time_point now, const std::shared_ptr<interrupt>& connected);
+
+    /// Reads what has arrived. Calls that have all their replies go to answered().
+    void read(clock::time_point now);
+
+    /// Throws if the server has been silent for too long.
+    void require_progress(clock::time_point now) const;
+
+    /// Closes the connection, and returns all calls, each with this failure.
+    [[nodiscard]] call_list fail_all(const error& failure) noexcept;
+
+    [[nodiscard]] call_list& answered() noexcept { return answered_; }
+
+    /// Keeps the first answered call, which must be sent again, and stops writing.
+    void hold_for_resend() noexcept { move_first(answered_, to_resend_); }
+    [[nodiscard]] bool has_resends() const noexcept { return !to_resend_.empty(); }
+
+    /// Stops writing, and closes the connection once all replies have arrived.
+    void retire() noexcept { is_retired_ = true; }
+
+    /// If writing was stopped and all replies have arrived: returns the calls that are left, in their order.
+    [[nodiscard]] call_list take_if_drained() noexcept;
+
+    /// Closes the connection if it has had no call since this time.
+    void close_if_idle_since(clock::time_point time) noexcept;
+
+    [[nodiscard]] pollfd poll_entry() const noexcept;
+
+    /// When write() or require_progress() has work even if nothing arrives.
+    [[nodiscard]] clock::time_point next_time() const noexcept;
+
+    [[nodiscard]] bool is_idle() const noexcept { return queued_.empty() && in_flight_.empty() && !has_resends(); }
+    [[nodiscard]] bool is_connected() const noexcept { return connection_.has_value(); }
+    [[nodiscard]] bool is_connecting() const noexcept { return !connection_ && (connecting_ || !queued_.empty()); }
+    [[nodiscard]] bool is_dedicated() const noexcept { return is_dedicated_; }
+    [[nodiscard]] clock::time_point last_reply_at() const noexcept { return last_reply_at_; }
+    [[nodiscard]] const endpoint& server() const noexcept { return server_; }
+    [[nodiscard]] const endpoint::address& address() const noexcept { return address_; }
+
+private:
+    void connect(clock::time_point now, const std::shared_ptr<interrupt>& connected);
+    void close_if_stale(clock::time_point now) noexcept;
+    void write_queued(clock::time_point now);
+    void take_reply(reply received);
+    [[nodiscard]] bool can_write() const noexcept;
+    [[nodiscard]] clock::time_point next_connect() const noexcept;
+    [[nodiscard]] milliseconds time_limit() const noexcept;
+    [[nodiscard]] error failure_of(const call& failed, const error& failure, bool was_written) const noexcept;
+
+    const endpoint server_;
+    const endpoint::address address_;
+    const server_role role_;
+    const bool is_dedicated_;
+
+    std::optional<connection> connection_;
+    std::optional<background_task<connection>> connecting_;
+    bool is_retired_ = false;
+    clock::time_point last_reply_at_{};  // time_point{}: none yet on this connection
+
+    // While the server is out of reach.
+    std::optional<clock::time_point> first_failed_connect_;
+    clock::time_point last_failed_connect_{};
+    bool has_first_attempt_ = false;  // a queued call is not a retry
+
+    call_list queued_, in_flight_, answered_, to_resend_;
+};
+
+}  // namespace tranca::detail

@@ -1,0 +1,168 @@
+#include <tranca/detail/net/pipeline.hpp>
+
+#include <tranca/detail/protocol/script.hpp>
+
+namespace tranca::detail {
+
+using namespace std::chrono_literals;
+
+// An urgent call waits behind at most this many, which take the server some tens of milliseconds.
+constexpr std::size_t max_in_flight = 2'048;
+
+// The server can start on the first part while the next one is prepared.
+constexpr std::size_t bytes_per_write = 64 * 1'024;
+
+void pipeline::add(call_list& from) noexcept {
+    const auto& added = *from.front();
+    has_first_attempt_ = has_first_attempt_ || (!added.options_.is_retry && added.failures_ == 0);
+    queued_.splice(added.options_.is_urgent ? queued_.begin() : queued_.end(), from, from.begin());
+}
+
+void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
+    if (connection_ && in_flight_.empty() && !queued_.empty()) close_if_stale(now);
+    if (!connection_) connect(now, connected);
+    if (!connection_) return;
+    try {
+        while (connection_->flush() && can_write())
+            write_queued(now);
+    } catch (const error&) {
+        read(now);  // throws the server's reason for closing, if that has arrived
+        throw;
+    }
+}
+
+// Otherwise the next call would be lost, and in doubt. A busy connection is not worth the system call.
+void pipeline::close_if_stale(clock::time_point now) noexcept {
+    if (last_reply_at_ == clock::time_point{} || (!is_dedicated_ && now - last_reply_at_ < 1ms)) return;
+    if (connection_->is_stale()) connection_.reset();
+}
+
+void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
+    if (!connecting_ && !queued_.empty() && now >= next_connect())
+        connecting_.emplace([server = server_, role = role_] { return connection{server, role}; }, connected);
+    if (!connecting_ || !connecting_->is_done()) return;
+    auto attempt = std::move(*connecting_);
+    connecting_.reset();
+    last_failed_connect_ = now;
+    first_failed_connect_ = first_failed_connect_.value_or(now);
+    connection_ = attempt.take();  // throws if it has failed
+    first_failed_connect_.reset();
+    last_reply_at_ = {};
+}
+
+// The pauses between attempts grow with the length of an outage.
+clock::time_point pipeline::next_connect() const noexcept {
+    if (!first_failed_connect_) return clock::time_point::min();
+    const auto outage = last_failed_connect_ - *first_failed_connect_;
+    return last_failed_connect_ + std::min<clock::duration>(outage / 4, has_first_attempt_ ? 20ms : 250ms);
+}
+
+bool pipeline::can_write() const noexcept {
+    return !queued_.empty() && in_flight_.size() < max_in_flight && !has_resends() && !is_retired_;
+}
+
+void pipeline::write_queued(clock::time_point now) {
+    for (std::size_t size = 0; size < bytes_per_write && can_write();) {
+        auto& next = *queued_.front();
+        if (!next.begin_write(now)) {
+            queued_.pop_front();
+            continue;
+        }
+        move_first(queued_, in_flight_);
+        const bool is_asking = next.redirect_ && next.redirect_->kind == redirect::kinds::ask;
+        if (is_asking) connection_->queue(with_asking(next.commands_));
+        else connection_->queue(next.commands_);
+        if (is_dedicated_ && changes_connection(next.commands_)) retire();
+        size += next.commands_.bytes().size();
+    }
+}
+
+void pipeline::read(clock::time_point now) {
+    connection_->read_available();
+    while (auto received = connection_->next_reply()) {
+        last_reply_at_ = now;
+        take_reply(std::move(*received));
+    }
+    const bool allows_long_reply = !in_flight_.empty() && in_flight_.front()->options_.allows_long_replies;
+    connection_->require_reply_below(allows_long_reply ? longest_reply : longest_lock_reply);
+}
+
+void pipeline::take_reply(reply received) {
+    // After these two the server closes the connection without reading any request.
+    if (received.is_error() && (received.text().starts_with("DENIED") || reason_in(received) == errc::max_clients))
+        throw error(reason_in(received), printable(received.text(), 500));
+    if (in_flight_.empty()) throw error(errc::protocol, "a reply that nobody asked for");
+    auto& first = *in_flight_.front();
+    first.replies_.reserve(first.commands_.size());
+    first.replies_.push_back(std::move(received));
+    const bool is_asking = first.redirect_ && first.redirect_->kind == redirect::kinds::ask;
+    const auto askings = !is_asking ? 0 : is_transaction(first.commands_) ? 1 : first.commands_.size();
+    if (first.replies_.size() < first.commands_.size() + askings) return;
+    for (std::size_t i = 0; i < askings; ++i)  // each reply to ASKING stands before that of its command
+        first.replies_.erase(first.replies_.begin() + static_cast<std::ptrdiff_t>(i));
+    first.redirect_.reset();
+    move_first(in_flight_, answered_);
+}
+
+milliseconds pipeline::time_limit() const noexcept {
+    return in_flight_.front()->options_.time_limit.value_or(server_.command_timeout);
+}
+
+void pipeline::require_progress(clock::time_point now) const {
+    if (in_flight_.empty() || now < next_time()) return;
+    // An impatient call must not make the others time out: they are retried at once after connection_lost.
+    if (time_limit() < server_.command_timeout)
+        throw error(errc::connection_lost, fmt::format("no reply in {} ms", time_limit().count()), effect::in_doubt);
+    throw error(errc::timeout, "no reply in time", effect::in_doubt);
+}
+
+clock::time_point pipeline::next_time() const noexcept {
+    if (!in_flight_.empty())
+        return deadline_after(time_limit(), std::max(in_flight_.front()->sent_at_, last_reply_at_));
+    if (queued_.empty() || connecting_) return clock::time_point::max();
+    return connection_ ? clock::time_point::min() : next_connect();
+}
+
+call_list pipeline::fail_all(const error& failure) noexcept {
+    for (const auto* const calls : {&to_resend_, &in_flight_, &queued_})
+        for (const auto& failed : *calls) {
+            failed->replies_.clear();
+            failed->redirect_.reset();
+            failed->set_failure(failure_of(*failed, failure, calls == &in_flight_));
+        }
+    connection_.reset();
+    is_retired_ = has_first_attempt_ = false;
+    call_list result = std::move(to_resend_);
+    result.splice(result.end(), in_flight_);
+    result.splice(result.end(), queued_);
+    return result;
+}
+
+error pipeline::failure_of(const call& failed, const error& failure, bool was_written) const noexcept try {
+    if (!connection_) return not_in_doubt(failure);  // its text names the server
+    const bool was_refused = failure.reason() == errc::max_clients || failure.reason() == errc::authentication;
+    return {failure.reason(),
+            fmt::format("{} on {}: {}", failed.commands_.describe(), server_.printable(), failure.text()),
+            was_written && !was_refused ? effect::in_doubt : effect::none};
+} catch (const std::exception&) {
+    return no_memory();
+}
+
+call_list pipeline::take_if_drained() noexcept {
+    if (!in_flight_.empty() || (!has_resends() && !is_retired_)) return {};
+    if (std::exchange(is_retired_, false)) connection_.reset();
+    call_list result = std::move(to_resend_);
+    result.splice(result.end(), queued_);
+    return result;
+}
+
+void pipeline::close_if_idle_since(clock::time_point time) noexcept {
+    if (in_flight_.empty() && last_reply_at_ != clock::time_point{} && last_reply_at_ <= time) connection_.reset();
+}
+
+pollfd pipeline::poll_entry() const noexcept {
+    if (!connection_) return {-1, 0, 0};
+    return {connection_->descriptor(), static_cast<short>(connection_->has_unsent() ? POLLIN | POLLOUT : POLLIN), 0};
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,346 @@
+#include <tranca/detail/net/transport.hpp>
+
+namespace tranca::detail {
+
+using namespace std::chrono_literals;
+
+// While a server is down, further calls are not repeated.
+constexpr std::size_t max_delayed_calls = 10'000;
+
+// Each takes a thread. Further calls wait until a dedicated pipeline is free.
+constexpr std::ptrdiff_t max_connecting = 16;
+
+// The I/O thread reads the replies that nobody waits for after this time. Often the next caller has done it by then.
+constexpr milliseconds unattended_time{20};
+
+transport::transport(endpoint where, const client_options& options,
+                     std::function<void(clock::time_point)> request_poller)
+    : where_(std::move(where)),
+      max_idle_connections_(options.max_idle_connections),
+      max_idle_time_(options.max_idle_time),
+      request_poller_(std::move(request_poller)) {
+    if (interrupt_->descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for the client");
+}
+
+void transport::send(std::shared_ptr<call> outgoing) {
+    call_list entry{std::move(outgoing)};
+    std::unique_lock lock{mutex_};
+    move_first(entry, inbox_);
+    const bool must_wake_poller = has_poller_;
+    lock.unlock();
+    if (must_wake_poller) interrupt_->raise();
+}
+
+void transport::send_in_background(std::shared_ptr<call> outgoing) {
+    send(std::move(outgoing));
+    request_poller_(poller_needed_at());
+}
+
+void transport::remember_silence(clock::time_point waiting_since) noexcept {
+    if (replied_at_.load() < waiting_since) failed_at_ = clock::now();
+}
+
+void transport::close() noexcept {
+    is_closed_ = must_repeat_now_ = true;
+    interrupt_->raise();
+}
+
+bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
+    const std::lock_guard lock{mutex_};
+    return (has_calls_ || !inbox_.empty()) && connect_failed_at_.load() < since;
+}
+
+// Who polls.
+
+bool transport::poll_or_follow() noexcept {
+    const std::lock_guard lock{mutex_};
+    if (has_poller_) {
+        ++followers_;
+        return false;
+    }
+    begin_polling();
+    return true;
+}
+
+void transport::follow() noexcept {
+    std::unique_lock lock{mutex_};
+    ++followers_;
+    const auto when = needed_at();
+    lock.unlock();
+    request_poller_(when);
+}
+
+void transport::stop_following() noexcept {
+    const std::lock_guard lock{mutex_};
+    --followers_;
+}
+
+bool transport::poll_if_needed(clock::time_point now) noexcept {
+    const std::lock_guard lock{mutex_};
+    if (needed_at() > now) return false;
+    begin_polling();
+    return true;
+}
+
+clock::time_point transport::poller_needed_at() noexcept {
+    const std::lock_guard lock{mutex_};
+    return needed_at();
+}
+
+// Call this and begin_polling() with `mutex_` locked.
+clock::time_point transport::needed_at() const noexcept {
+    if (has_poller_) return clock::time_point::max();
+    const bool is_awaited = followers_ > 0 && (has_calls_ || notices_.has_listeners());
+    return is_awaited || !inbox_.empty() ? clock::time_point::min() : due_at_;
+}
+
+void transport::begin_polling() noexcept {
+    has_poller_ = true;
+    has_calls_ = has_calls_ || !inbox_.empty();
+    unrouted_.splice(unrouted_.end(), inbox_);
+}
+
+// Wakes the senders last. Each may then become the poller for its next call.
+void transport::end_polling() noexcept {
+    const call_list finished = std::move(finished_);
+    const bool awaits_replies = !unrouted_.empty() || !std::ranges::all_of(pipelines_, &pipeline::is_idle);
+    const bool has_calls = awaits_replies || !returned_.empty() || !delayed_.empty();
+    const auto due_at = awaits_replies ? std::min(next_time(), clock::now() + unattended_time) : next_time();
+    std::unique_lock lock{mutex_};
+    has_poller_ = false;
+    has_calls_ = has_calls;
+    due_at_ = due_at;
+    const auto when = needed_at();
+    lock.unlock();
+    request_poller_(when);
+    for (const auto& done : finished)
+        done->finish();
+}
+
+// When there is work even if nothing arrives.
+clock::time_point transport::next_time() const noexcept {
+    if (!returned_.empty() || !finished_.empty()) return clock::time_point::min();
+    auto next = std::min(next_repeat_, next_idle_check_);
+    if (!unrouted_.empty() && holds_calls_until_ != clock::time_point{}) next = std::min(next, holds_calls_until_);
+    for (const auto& target : pipelines_)
+        next = std::min(next, target.next_time());
+    return next;
+}
+
+// Before poll(): routing and writing.
+
+clock::time_point transport::prepare(std::vector<pollfd>& entries) {
+    const auto now = clock::now();
+    first_entry_ = entries.size();
+    entries.push_back({interrupt_->descriptor(), POLLIN, 0});
+    const auto next_for_notices = notices_.prepare(now, entries, unrouted_);
+    take_due_repeats(now);
+    close_idle_pipelines(now);
+    route_all(now);
+    bool is_connecting = search_ && !unrouted_.empty();
+    for (auto& target : pipelines_) {
+        serve(target, now, [&] { target.write(now, interrupt_); });
+        entries.push_back(target.poll_entry());
+        is_connecting = is_connecting || target.is_connecting();
+    }
+    is_connecting_ = is_connecting;
+    return std::min(next_for_notices, next_time());
+}
+
+void transport::take_due_repeats(clock::time_point now) noexcept {
+    const bool takes_all = must_repeat_now_ && must_repeat_now_.exchange(false);
+    if (now < next_repeat_ && !takes_all) return;
+    next_repeat_ = clock::time_point::max();
+    for (call_list all = std::move(delayed_); !all.empty();) {
+        const auto when = all.front()->repeat_at_;
+        const bool is_due = takes_all || when <= now + 5ms;  // a little early, so that the list is seldom searched
+        move_first(all, is_due ? returned_ : delayed_);
+        if (!is_due) next_repeat_ = std::min(next_repeat_, when);
+    }
+}
+
+// With Sentinel and in a Cluster, another thread searches for the servers when the router asks for that.
+void transport::update_search(clock::time_point now) {
+    if (!search_ && !unrouted_.empty() && router_->is_search_due()) {
+        const auto search = [servers = router_] {
+            servers->search();
+            return std::monostate{};
+        };
+        search_.emplace(search, interrupt_);
+        // After a failover the old master may still accept commands. But a silent sentinel must not stop renewals.
+        if (where_.servers == endpoint::deployment::sentinel) holds_calls_until_ = now + 50ms;
+    }
+    if (now >= holds_calls_until_ || (search_ && search_->is_done())) holds_calls_until_ = {};
+    if (!search_ || !search_->is_done()) return;
+    try {
+        search_->take();
+    } catch (const error& failure) {
+        router_->set_failure(failure);
+    }
+    search_.reset();
+}
+
+void transport::route_all(clock::time_point now) {
+    unrouted_.splice(unrouted_.begin(), returned_);
+    if (where_.servers != endpoint::deployment::single) update_search(now);
+    for (call_list all = std::move(unrouted_); !all.empty();) {
+        auto& outgoing = *all.front();
+        try {
+            if (outgoing.is_cancelled()) all.pop_front();
+            else if (auto* const target = pipeline_for(outgoing, now)) target->add(all);
+            else move_first(all, unrouted_);
+            continue;
+        } catch (const error& failure) {
+            outgoing.set_failure(failure);
+            if (failure.temporary()) replied_at_ = now;  // only a server reports these
+            connect_failed_at_ = failed_at_ = clock::now();
+        } catch (const std::exception&) {
+            outgoing.set_failure(no_memory());
+        }
+        outgoing.replies_.clear();
+        repeat_or_finish_first(all, now);
+    }
+}
+
+// Null: the call must wait, for a search or for a dedicated pipeline.
+pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
+    const auto& options = outgoing.options_;
+    auto& named = outgoing.redirect_;
+    if (named && named->kind == redirect::kinds::moved) router_->learn(*named);
+    if (named || options.node) {
+        outgoing.server_ = named ? named->to : *options.node;
+    } else {
+        if (search_ && (outgoing.awaits_search_ || now < holds_calls_until_ || !router_->has_usable_map()))
+            return nullptr;
+        outgoing.server_ = router_->find(options.slot);
+    }
+    return pipeline_to(outgoing.server_, options.needs_own_connection);
+}
+
+pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedicated) {
+    pipeline* unconnected = nullptr;
+    for (auto& target : pipelines_) {
+        if (target.is_dedicated() != is_dedicated || target.address() != server) continue;
+        if (!is_dedicated || (target.is_idle() && target.is_connected())) return &target;
+        if (target.is_idle() && unconnected == nullptr) unconnected = &target;
+    }
+    if (is_dedicated && std::ranges::count_if(pipelines_, &pipeline::is_connecting) >= max_connecting) return nullptr;
+    if (unconnected != nullptr) return unconnected;
+    const bool has_sentinels = where_.servers == endpoint::deployment::sentinel;
+    return &pipelines_.emplace_back(where_.at(server), has_sentinels ? server_role::master : server_role::any,
+                                    is_dedicated);
+}
+
+// Dedicated connections beyond max_idle_connections stay for a second, since another caller may need one soon.
+void transport::close_idle_pipelines(clock::time_point now) noexcept {
+    std::size_t dedicated = 0;
+    next_idle_check_ = clock::time_point::max();
+    for (auto& target : pipelines_) {
+        const bool is_surplus = target.is_dedicated() && target.is_connected() && ++dedicated > max_idle_connections_;
+        const auto longest_idle_time = is_surplus ? std::min(1'000ms, max_idle_time_) : max_idle_time_;
+        target.close_if_idle_since(deadline_after(-longest_idle_time, now));
+        if (is_surplus) next_idle_check_ = now + 250ms;
+    }
+}
+
+// After poll(): reading, and what becomes of each call.
+
+void transport::receive(std::span<const pollfd> entries) noexcept {
+    const auto now = clock::now();
+    auto entry = entries.begin() + static_cast<std::ptrdiff_t>(first_entry_);
+    if ((entry++)->revents != 0) interrupt_->clear();
+    entry += notices_.receive({entry, entries.end()});
+    for (auto& target : pipelines_) {
+        const bool is_readable = ((entry++)->revents & ~POLLOUT) != 0 && target.is_connected();
+        serve(target, now, [&] {
+            if (is_readable) target.read(now);
+            target.require_progress(now);
+        });
+        if (is_closed_ && target.is_idle()) target.close_if_idle_since(now);
+    }
+    if (is_closed_ && !notices_.has_listeners()) notices_.unsubscribe_all();
+}
+
+// Does some work on a pipeline, and takes the calls that it has answered, failed or given back.
+void transport::serve(pipeline& target, clock::time_point now, const auto& work) noexcept {
+    std::optional<error> failure;
+    try {
+        work();
+    } catch (const error& thrown) {
+        failure = thrown;
+    } catch (const std::exception&) {
+        failure = no_memory();  // a reply may be lost: the next one must not be taken for it
+    }
+    while (!target.answered().empty())
+        settle_first_answered(target, now);
+    if (failure) on_pipeline_failure(target, *failure, now);
+    returned_.splice(returned_.end(), target.take_if_drained());
+}
+
+void transport::settle_first_answered(pipeline& target, clock::time_point now) noexcept {
+    auto& answered = *target.answered().front();
+    replied_at_.store(now, std::memory_order_relaxed);
+    answered.has_overtaken_ = target.has_resends();
+    try {
+        const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
+        answered.set_failure(failure);
+        if (!failure) return move_first(target.answered(), finished_);
+        if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) return target.hold_for_resend();
+        on_error_reply(target, answered, *failure);
+    } catch (const std::exception&) {
+        answered.replies_.clear();
+        answered.set_failure(no_memory());
+    }
+    answered.redirect_.reset();
+    repeat_or_finish_first(target.answered(), now);
+}
+
+void transport::on_error_reply(pipeline& target, call& answered, const error& failure) {
+    const auto reason = failure.reason();
+    if (is_redirect(reason) && where_.servers == endpoint::deployment::cluster) {
+        router_->suspect();
+        const bool was_followed_in_vain = std::ranges::all_of(answered.replies_, &reply::is_error);
+        if (was_followed_in_vain)
+            answered.set_failure(
+                error{errc::try_again, failure.text() + "; this redirect is invalid, or one of too many"});
+    }
+    if (reason == errc::cluster_down) router_->suspect();
+    if (ends_connection(reason)) {
+        target.retire();
+        suspect(target.address(), clock::now());
+    }
+}
+
+void transport::on_pipeline_failure(pipeline& target, const error& failure, clock::time_point now) noexcept {
+    const bool has_failed_to_connect = !target.is_connected();
+    auto failed = target.fail_all(failure);
+    if (failed.empty()) return;                  // the server has closed an idle connection
+    if (failure.temporary()) replied_at_ = now;  // only a server reports these
+    failed_at_ = clock::now();
+    if (has_failed_to_connect) connect_failed_at_ = failed_at_.load();
+    suspect(target.address(), now);
+    const bool may_be_replaced = has_failed_to_connect && where_.servers != endpoint::deployment::single &&
+                                 may_differ_elsewhere(failure.reason());
+    while (!failed.empty()) {
+        if (may_be_replaced && !std::exchange(failed.front()->awaits_search_, true)) move_first(failed, returned_);
+        else repeat_or_finish_first(failed, now);
+    }
+}
+
+// What ended one connection, a firewall or a failover, has most likely ended the idle ones, too.
+void transport::suspect(const endpoint::address& server, clock::time_point now) noexcept {
+    router_->suspect(server);
+    for (auto& target : pipelines_)
+        if (target.is_dedicated() && target.is_idle() && target.address() == server) target.close_if_idle_since(now);
+}
+
+void transport::repeat_or_finish_first(call_list& failed, clock::time_point now) noexcept {
+    auto& first = *failed.front();
+    const auto when = first.next_attempt(first.failure()->reason(), now);
+    if (when == now) return move_first(failed, returned_);
+    if (!when || delayed_.size() >= max_delayed_calls) return move_first(failed, finished_);
+    next_repeat_ = std::min(next_repeat_, *when);
+    move_first(failed, delayed_);
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,67 @@
+#pragma once
+
+// What a tranca::client points to. Its primitives and guards share it, and may outlive the client.
+// After fork() the child starts with a new transport and a new I/O thread. Thread-safe.
+
+#include <tranca/client.hpp>
+#include <tranca/detail/net/transport.hpp>
+
+namespace tranca::detail {
+
+class io_loop;
+class queue_registry;
+class rights_checks;
+
+class client_state {
+public:
+    /// Throws errc::invalid_argument for a bad endpoint or option. No I/O.
+    client_state(endpoint where, client_options options);
+    ~client_state();
+
+    /// Starts the I/O thread at the first call. Throws errc::no_resources if no thread or descriptor is left.
+    [[nodiscard]] detail::transport& transport() const;
+
+    [[nodiscard]] io_loop& io() const;
+    [[nodiscard]] queue_registry& queues() const;
+    [[nodiscard]] rights_checks& rights() const;
+
+    /// Requested when the client is destroyed: waits end.
+    [[nodiscard]] const std::stop_token& closing() const;
+
+    /// Ends waits, closes idle connections, and drains: the process may end next. Guards can still release.
+    void close() noexcept;
+
+    /// Waits until the releases in the background are answered, for command_timeout at most.
+    void drain() noexcept;
+
+    /// Reports an event to the sink and the handler in the client_options.
+    void report(event::kind what, const key& name, std::string_view detail = {}, std::chrono::nanoseconds elapsed = {},
+                clock::time_point since = {}) const noexcept;
+
+    /// See transport. Both are false before the first call.
+    [[nodiscard]] bool was_reached() const noexcept;
+    [[nodiscard]] bool is_silent() const noexcept;
+
+    /// The last known server of this key. Without a host: not known yet. No I/O.
+    [[nodiscard]] endpoint::address address_for(std::string_view slot_key) const;
+
+    /// For call_options::slot.
+    [[nodiscard]] unsigned slot_of(std::string_view slot_key) const noexcept {
+        return is_cluster() ? hash_slot(slot_key) : 0;
+    }
+
+    [[nodiscard]] bool is_cluster() const noexcept { return where_.servers == endpoint::deployment::cluster; }
+    [[nodiscard]] const endpoint& where() const noexcept { return where_; }
+    [[nodiscard]] const client_options& options() const noexcept { return options_; }
+
+private:
+    struct of_process;
+
+    [[nodiscard]] of_process& current() const;
+
+    endpoint where_;
+    client_options options_;
+    per_process<of_process> state_;
+};
+
+}  // namespace tranca::detail

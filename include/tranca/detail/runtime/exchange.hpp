@@ -1,0 +1,102 @@
+#pragma once
+
+// Sends requests through the transport, and waits for their replies: to one server, or to all keys of a lock.
+//
+//     auto sent = start_call(requester, lock, 0, commands);
+//     if (!co_await await_call(requester, lock.clients, *sent, limits)) throw give_up(lock.client(), *sent, begun);
+
+#include <tranca/detail/runtime/caller.hpp>
+#include <tranca/detail/runtime/lock_context.hpp>
+
+namespace tranca::detail {
+
+/// Until when a caller waits for a call.
+struct time_limits {
+    clock::time_point reply;
+    clock::time_point connect = clock::time_point::max();  ///< Applies while the call waits for a connection.
+};
+
+/// The limits of an acquire with this deadline. Its last reply may come command_timeout after the deadline.
+[[nodiscard]] time_limits limits_for(const lock_context& lock, clock::time_point deadline, clock::time_point begun);
+
+/// Sends commands to the server of one key of the lock. The requester must wait for the call next.
+[[nodiscard]] std::shared_ptr<call> start_call(caller& requester, const lock_context& lock, std::size_t index,
+                                               request commands, call_options options = {});
+
+/// False: it is not done in time, or the requester was stopped.
+[[nodiscard]] task<bool> await_call(caller& requester, client_list clients, const call& sent, time_limits limits);
+
+/// The error for a call that is not done although its sender has waited since `begun`.
+[[nodiscard]] error no_reply(const client_state& client, const call& sent, clock::time_point begun);
+
+/// Cancels a call that is not done, and returns the same error.
+[[nodiscard]] error give_up(const client_state& client, call& sent, clock::time_point begun);
+
+/// May the server have executed any part of this call, which is done or cancelled?
+[[nodiscard]] bool may_have_run(call& sent) noexcept;
+
+/// Sends a call and waits for it on this thread, for its time limit at most. Throws transport errors.
+/// The options must name the slot or the node.
+[[nodiscard]] std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands,
+                                             call_options options, clock::time_point until);
+
+/// Runs commands that may be executed twice, on the server of their first key. Returns the last reply.
+/// Repeats them after temporary failures, for command_timeout and until `until` at most. Throws error replies.
+reply run_idempotent(const std::shared_ptr<client_state>& client, request commands,
+                     clock::time_point until = clock::time_point::max());
+
+/// Releases one key for a token that has ended without a lease. The transport repeats the release until it is
+/// answered, or the ttl is over. Null: there is no memory for it.
+std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept;
+
+/// Waits for such releases, even if the requester is stopped: for a quarter of a second, and until `until` at most.
+/// True: all have succeeded, and none can be executed again.
+[[nodiscard]] task<bool> await_releases(caller& requester, client_list clients,
+                                        std::span<const std::shared_ptr<call>> releases, clock::time_point until);
+
+/// Counts the results on the keys of a lock; see result_of().
+struct tally {
+    std::size_t keys = 0;
+    std::size_t needed = 0;
+    std::size_t done = 0, refused = 0, failed = 0;
+    std::int64_t refusal = 0;
+    std::size_t failed_permanently = 0;  ///< How many of `failed` a retry cannot fix.
+    /// A temporary failure if there was one, unless the permanent ones alone rule out a success.
+    std::optional<error> failure{};
+
+    void add(std::int64_t result) noexcept;
+    void add(const error& reason) noexcept;
+    [[nodiscard]] bool is_complete() const noexcept { return done + refused + failed == keys; }
+
+    /// Too many have failed: the pending replies cannot produce a result().
+    [[nodiscard]] bool is_hopeless() const noexcept;
+
+    /// 1 if `needed` keys succeeded; 0 or -1 if refusals rule that out; otherwise empty.
+    [[nodiscard]] std::optional<std::int64_t> result() const noexcept;
+};
+
+/// Reads a call that is done, as result_of() does. Throws error.
+using call_reader = std::int64_t (*)(const lock_context& lock, call& answered);
+
+/// The call_reader for releases and extensions.
+[[nodiscard]] std::int64_t read_result(const lock_context& lock, call& answered);
+
+/// One call for each key of a lock. A null call counts as a success.
+using broadcast = std::vector<std::shared_ptr<call>>;
+
+/// Sends `make_request(index)` for each key. The requester must wait for the calls next.
+[[nodiscard]] broadcast start_broadcast(caller& requester, const lock_context& lock, const call_options& options,
+                                        const auto& make_request) {
+    broadcast calls;
+    calls.reserve(lock.key_count());
+    for (std::size_t index = 0; index < lock.key_count() && !lock.fake; ++index)
+        calls.push_back(start_call(requester, lock, index, make_request(index), options));
+    return calls;
+}
+
+/// Waits for all replies, or in a quorum until a majority has decided. Also ends at `until`, and on a stop request.
+/// It cancels nothing.
+[[nodiscard]] task<lock_result> await_broadcast(caller& requester, const lock_context& lock, const broadcast& calls,
+                                                clock::time_point until, call_reader read = read_result);
+
+}  // namespace tranca::detail

@@ -1,0 +1,209 @@
+#include <tranca/detail/runtime/exchange.hpp>
+
+namespace tranca::detail {
+
+using namespace std::chrono_literals;
+
+// A caller waits a little longer than the transport, whose error says more and which then replaces the connection.
+constexpr milliseconds transport_head_start{10};
+
+// A very short wait still gets this long to connect, as on a new client.
+constexpr milliseconds shortest_connect_time{250};
+
+time_limits limits_for(const lock_context& lock, clock::time_point deadline, clock::time_point begun) {
+    const auto reply = deadline_after(lock.command_timeout() + transport_head_start, std::max(begun, deadline));
+    if (deadline <= begun) return {reply};
+    return {reply, std::max(deadline, deadline_after(shortest_connect_time))};
+}
+
+std::shared_ptr<call> start_call(caller& requester, const lock_context& lock, std::size_t index, request commands,
+                                 call_options options) {
+    auto& client = lock.client(index);
+    options.slot = client.slot_of(lock.name(index).bytes());
+    auto outgoing = std::make_shared<call>(std::move(commands), std::move(options));
+    outgoing->add_waker(requester.get_waker());
+    client.transport().send(outgoing);
+    return outgoing;
+}
+
+// Waits at least once, so that the call is written even if no time is left.
+task<bool> await_call(caller& requester, client_list clients, const call& sent, time_limits limits) {
+    while (!sent.is_done()) {
+        const auto until = requester.is_stopped() ? clock::time_point::min() : std::min(limits.reply, limits.connect);
+        co_await requester.wait_until(until, clients);
+        if (sent.is_done()) break;
+        const auto now = clock::now();
+        if (now >= limits.reply || requester.is_stopped()) co_return false;
+        if (now < limits.connect) continue;
+        if (!sent.was_written() && clients.front()->transport().is_connecting()) co_return false;
+        limits.connect = clock::time_point::max();
+    }
+    co_return true;
+}
+
+error no_reply(const client_state& client, const call& sent, clock::time_point begun) {
+    auto& network = client.transport();
+    network.remember_silence(begun);
+    const bool is_in_doubt = sent.is_in_doubt() || (sent.was_written() && !sent.failure());
+    if (const auto earlier = sent.failure()) return earlier->in_doubt_if(is_in_doubt);
+    if (!is_in_doubt && network.is_connecting())
+        return {errc::connect_failed, fmt::format("connecting to {}: not done in time", client.where().printable())};
+    return error{errc::timeout, "waiting for a reply from " + client.where().printable()}.in_doubt_if(is_in_doubt);
+}
+
+error give_up(const client_state& client, call& sent, clock::time_point begun) {
+    sent.cancel();
+    return no_reply(client, sent, begun);
+}
+
+// A script that fails with a final error may already have written.
+bool may_have_run(call& sent) noexcept {
+    if (sent.is_in_doubt()) return true;
+    if (!sent.is_done()) return sent.was_written();
+    return std::ranges::any_of(sent.replies(), [](const reply& received) {
+        return !received.is_error() || remedy_for(reason_in(received)) == remedy::give_up;
+    });
+}
+
+std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands, call_options options,
+                               clock::time_point until) {
+    const auto begun = clock::now();
+    thread_caller this_thread;
+    options.allows_long_replies = true;
+    auto sent = std::make_shared<call>(std::move(commands), std::move(options));
+    sent->add_waker(this_thread.get_waker());
+    client->transport().send(sent);
+    if (!await_call(this_thread, {&client, 1}, *sent, {deadline_after(transport_head_start, until)}).get())
+        throw give_up(*client, *sent, begun);
+    if (sent->replies().empty()) throw sent->failure()->in_doubt_if(sent->is_in_doubt());
+    return sent;
+}
+
+reply run_idempotent(const std::shared_ptr<client_state>& client, request commands, clock::time_point until) {
+    until = std::min(until, deadline_after(client->where().command_timeout));
+    const call_options options{
+        .slot = client->slot_of(first_key(commands)), .is_idempotent = true, .repeat_until = until};
+    const auto answered = run_call(client, std::move(commands), options, until);
+    if (const auto failure = answered->failure()) throw failure->in_doubt_if(answered->is_in_doubt());
+    return std::move(answered->replies().back());
+}
+
+std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept
+    try {
+    auto& client = lock.client(index);
+    const call_options options{.slot = client.slot_of(lock.name(index).bytes()),
+                               .is_idempotent = true,
+                               .repeat_until = lock.times.expired_by(clock::now())};
+    auto release = std::make_shared<call>(lock.commands_of(index).release(owner), options);
+    client.transport().send_in_background(release);
+    return release;
+} catch (const std::exception&) {
+    return nullptr;  // the ttl ends the lock
+}
+
+task<bool> await_releases(caller& requester, client_list clients, std::span<const std::shared_ptr<call>> releases,
+                          clock::time_point until) {
+    until = std::min(until, deadline_after(250ms));
+    bool are_confirmed = true;
+    for (const auto& release : releases) {
+        if (release) release->add_waker(requester.get_waker());
+        while (release && !release->is_done() && clock::now() < until)
+            co_await requester.wait_until(until, clients);
+        are_confirmed =
+            are_confirmed && release && release->is_done() && !release->failure() && !release->is_in_doubt();
+    }
+    co_return are_confirmed;
+}
+
+void tally::add(std::int64_t result) noexcept {
+    refusal = std::min(refusal, result);
+    ++(result == 1 ? done : refused);
+}
+
+void tally::add(const error& reason) noexcept {
+    if (reason.reason() == errc::wrong_type) return add(-1);  // for a holder the same as another owner
+    ++failed;
+    const bool is_permanent = is_final(reason.reason());
+    if (is_permanent) ++failed_permanently;
+    else if (failure && may_be_stale(failure->reason())) return;  // keep it: it allows a retry at once
+    const bool rules_out_success = failed_permanently > keys - needed;
+    if (!failure || is_permanent == rules_out_success) failure = reason;
+}
+
+bool tally::is_hopeless() const noexcept {
+    const auto pending = keys - done - refused - failed;
+    return done + pending < needed && refused + pending <= keys - needed;
+}
+
+std::optional<std::int64_t> tally::result() const noexcept {
+    if (done >= needed) return 1;
+    return refused > keys - needed ? std::optional{refusal} : std::nullopt;
+}
+
+std::int64_t read_result(const lock_context&, call& answered) {
+    if (const auto failure = answered.failure()) throw *failure;
+    return result_of(answered.replies().front());
+}
+
+namespace {
+
+tally count_results(const lock_context& lock, const broadcast& calls, call_reader read) {
+    tally votes{.keys = calls.size(), .needed = lock.keys_needed()};
+    for (const auto& sent : calls) {
+        try {
+            if (!sent) votes.add(1);
+            else if (sent->is_done() && sent->replies().empty()) votes.add(*sent->failure());
+            else if (sent->is_done()) votes.add(read(lock, *sent));
+        } catch (const error& failure) {
+            votes.add(failure);
+        }
+    }
+    return votes;
+}
+
+bool is_decided(const lock_context& lock, const tally& votes) {
+    return votes.is_complete() || (lock.is_quorum() && (votes.result() || votes.is_hopeless()));
+}
+
+lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes) {
+    lock_result result{.value = votes.result().value_or(0), .sent = clock::time_point::max()};
+    for (const auto& sent : calls) {
+        if (!sent || (!sent->is_done() && votes.result())) continue;
+        result.was_in_doubt = result.was_in_doubt || sent->is_in_doubt();
+        if (sent->is_done() && !sent->replies().empty()) result.sent = std::min(result.sent, sent->sent_at());
+    }
+    if (votes.result()) return result;
+    result.failure = votes.failure->in_doubt_if(result.was_in_doubt);
+    if (lock.is_quorum()) {
+        const auto text =
+            fmt::format("{} of {} servers replied; {}", votes.done + votes.refused, votes.keys, votes.failure->text());
+        result.failure = error{votes.failure->reason(), text}.in_doubt_if(result.was_in_doubt);
+    }
+    result.was_in_doubt = result.was_in_doubt || votes.done > 0;
+    return result;
+}
+
+}  // namespace
+
+task<lock_result> await_broadcast(caller& requester, const lock_context& lock, const broadcast& calls,
+                                  clock::time_point until, call_reader read) {
+    if (lock.fake) co_return lock.fake->reply_to_holder();
+    const auto begun = clock::now();
+    // Looks at the calls first, since a shared one may have been done before the requester's waker was added.
+    auto votes = count_results(lock, calls, read);
+    for (bool is_over = false; !is_decided(lock, votes) && !is_over;) {
+        co_await requester.wait_until(requester.is_stopped() ? clock::time_point::min() : until, lock.clients);
+        is_over = clock::now() >= until || requester.is_stopped();
+        votes = count_results(lock, calls, read);
+    }
+    // A caller that has not waited for its whole time has learnt nothing about silence.
+    const auto silent_since = begun < until && !requester.is_stopped() ? begun : clock::time_point::min();
+    if (!is_decided(lock, votes))
+        for (std::size_t index = 0; index < calls.size(); ++index)
+            if (calls[index] && !calls[index]->is_done())
+                votes.add(no_reply(lock.client(index), *calls[index], silent_since));
+    if (!votes.result() && !votes.failure) votes = count_results(lock, calls, read);  // the last reply has just come
+    co_return result_from(lock, calls, votes);
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,71 @@
+#pragma once
+
+// What all acquisitions and leases of one primitive have in common. Immutable.
+//
+// A lock has one or more keys. A mutex has one. A multi_mutex has one for each name, and needs them all.
+// A quorum_mutex has one on each master, and needs a majority.
+
+#include <tranca/detail/protocol/protocol.hpp>
+#include <tranca/detail/runtime/client_state.hpp>
+#include <tranca/detail/runtime/local_queue.hpp>
+
+namespace tranca::detail {
+
+/// The result of a release or an extension on the keys of a lock.
+struct lock_result {
+    std::int64_t value = 0;          ///< See result_of().
+    std::optional<error> failure{};  ///< If set, `value` has no meaning.
+    bool was_in_doubt = false;       ///< The command may have been executed more than once.
+    clock::time_point sent{};        ///< No command that got a reply was written earlier.
+};
+
+/// Replies in place of the servers; see testing.hpp.
+class fake_server {
+public:
+    virtual ~fake_server() = default;
+    [[nodiscard]] virtual lock_result reply_to_holder() = 0;
+};
+
+struct lock_context {
+    std::vector<std::shared_ptr<client_state>> clients;           ///< One, or one for each master of a quorum.
+    std::vector<std::shared_ptr<const lease_commands>> commands;  ///< One, or one for each name.
+    lease_times times;
+    tranca::replicas replicas{};
+    std::size_t prefix_size = 0;                         ///< A key is a prefix of this size and a name.
+    std::shared_ptr<per_process<local_queue>> queues{};  ///< Null: threads do not pass this lock on.
+    std::shared_ptr<fake_server> fake{};
+
+    [[nodiscard]] bool is_quorum() const noexcept { return clients.size() > 1; }
+    [[nodiscard]] std::size_t key_count() const noexcept { return std::max(clients.size(), commands.size()); }
+    [[nodiscard]] std::size_t keys_needed() const noexcept { return is_quorum() ? key_count() / 2 + 1 : key_count(); }
+
+    // Of the key with this index.
+    [[nodiscard]] client_state& client(std::size_t index = 0) const noexcept { return *clients_of(index).front(); }
+    [[nodiscard]] client_list clients_of(std::size_t index) const noexcept {
+        return {&clients[is_quorum() ? index : 0], 1};
+    }
+    [[nodiscard]] const lease_commands& commands_of(std::size_t index = 0) const noexcept {
+        return *commands[is_quorum() ? 0 : index];
+    }
+    [[nodiscard]] const key& name(std::size_t index = 0) const noexcept { return commands_of(index).name(); }
+
+    [[nodiscard]] local_queue& queue() const { return queues->get(); }
+    [[nodiscard]] milliseconds command_timeout() const noexcept { return client().where().command_timeout; }
+
+    /// Has any of its servers ever replied?
+    [[nodiscard]] bool was_reached() const noexcept { return std::ranges::any_of(clients, &client_state::was_reached); }
+
+    /// Are too many of its servers silent?
+    [[nodiscard]] bool is_silent() const noexcept {
+        const auto silent = static_cast<std::size_t>(std::ranges::count_if(clients, &client_state::is_silent));
+        return silent > key_count() - keys_needed();
+    }
+
+    /// The same error, with the operation and the key in its text: `cannot extend "lock:a": ...`.
+    [[nodiscard]] error cannot(std::string_view operation, const error& failure) const {
+        const auto text = fmt::format("cannot {} \"{}\": {}", operation, name().printable(), failure.text());
+        return error{failure.reason(), text}.in_doubt_if(failure.in_doubt());
+    }
+};
+
+}  // namespace tranca::detail

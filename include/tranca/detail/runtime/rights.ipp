@@ -1,0 +1,64 @@
+#include <tranca/detail/runtime/rights.hpp>
+
+namespace tranca::detail {
+
+// A release and an extension for a token that holds nothing. Each is sent by text and by hash, since EVAL and EVALSHA
+// are separate rights. Afterwards the server knows both scripts.
+static request probe_for(const lease_commands& commands) {
+    const auto nobody = token::generate();
+    const auto release = commands.probe(nobody);
+    const auto extension = commands.extend(nobody, milliseconds{1'000});
+    return script::with_text(release)
+        .add_request(script::with_text(extension))
+        .add_request(release)
+        .add_request(extension);
+}
+
+std::shared_ptr<call> rights_checks::find_or_start(client_state& client, const lease_commands& commands) {
+    auto& network = client.transport();
+    const auto slot_key = commands.name().bytes();
+    const std::lock_guard lock{mutex_};
+    auto& [probe, has_passed] = checks_[{commands.type(), client.address_for(slot_key)}];
+    if (probe && probe->is_done()) has_passed = !std::exchange(probe, nullptr)->failure();
+    if (has_passed || probe) return probe;
+    auto fresh = std::make_shared<call>(probe_for(commands),
+                                        call_options{.slot = client.slot_of(slot_key), .is_idempotent = true});
+    network.send(fresh);
+    return probe = std::move(fresh);
+}
+
+std::int64_t read_rights(const lock_context&, call& probe) {
+    if (probe.replies().empty()) throw *probe.failure();
+    for (const auto& received : probe.replies()) {
+        const auto reason = reason_in(received);
+        if (reason == errc::no_permission)
+            throw error(reason, "the account may not release or renew it: " + printable(received.text(), 500));
+        if (is_temporary(reason)) throw error(reason, printable(received.text(), 500));
+    }
+    return 1;
+}
+
+bool has_rights(const lock_context& lock, std::size_t index) {
+    return lock.client(index).rights().find_or_start(lock.client(index), lock.commands_of(index)) == nullptr;
+}
+
+task<bool> require_rights(caller& requester, const lock_context& lock, std::size_t index, time_limits limits) {
+    auto& client = lock.client(index);
+    const auto begun = clock::now();
+    // The second round is for a server that was found only by the first.
+    for (int round = 0; round < 2; ++round) {
+        const auto probe = client.rights().find_or_start(client, lock.commands_of(index));
+        if (!probe) break;
+        probe->add_waker(requester.get_waker());
+        const bool is_done = co_await await_call(requester, lock.clients_of(index), *probe, limits);
+        try {
+            if (!is_done) throw no_reply(client, *probe, requester.is_stopped() ? clock::time_point::min() : begun);
+            read_rights(lock, *probe);
+        } catch (const error& failure) {
+            throw not_in_doubt(failure);
+        }
+    }
+    co_return true;
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,89 @@
+#pragma once
+
+// Threads and coroutines run the same code. A function that may wait returns a task, and waits by caller::wait_until().
+
+#include <coroutine>
+#include <exception>
+#include <functional>
+#include <optional>
+#include <utility>
+
+namespace tranca::detail {
+
+/// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended.
+///
+///     task<int> answer(caller& requester) { co_await requester.wait_until(noon); co_return 42; }
+///     int result = answer(this_thread).get();
+///
+/// It starts when it is called. Await it once, or call get() once if its caller is a thread.
+template <class T>
+class [[nodiscard]] task {
+public:
+    struct promise_type;
+    using frame = std::coroutine_handle<promise_type>;
+
+    task(task&& other) noexcept : frame_(std::exchange(other.frame_, {})) {}
+    ~task() {
+        if (frame_) frame_.destroy();
+    }
+
+    [[nodiscard]] T get() { return await_resume(); }
+
+    // For co_await.
+    [[nodiscard]] bool await_ready() const noexcept { return frame_.done(); }
+    void await_suspend(std::coroutine_handle<> caller) noexcept { frame_.promise().caller = caller; }
+    T await_resume() {
+        if (frame_.promise().failure) std::rethrow_exception(frame_.promise().failure);
+        return std::move(*frame_.promise().result);
+    }
+
+    struct promise_type {
+        std::coroutine_handle<> caller{};  // suspended until this one ends
+        std::optional<T> result{};
+        std::exception_ptr failure{};
+
+        struct end : std::suspend_always {
+            void await_suspend(frame ended) const noexcept {
+                if (const auto next = ended.promise().caller) next.resume();
+            }
+        };
+
+        [[nodiscard]] task get_return_object() noexcept { return task{frame::from_promise(*this)}; }
+        [[nodiscard]] std::suspend_never initial_suspend() const noexcept { return {}; }
+        [[nodiscard]] end final_suspend() const noexcept { return {}; }
+        void return_value(T value) { result.emplace(std::move(value)); }
+        void unhandled_exception() noexcept { failure = std::current_exception(); }
+    };
+
+private:
+    explicit task(frame started) noexcept : frame_(started) {}
+
+    frame frame_;
+};
+
+/// Calls a function at the end of the scope.
+class scope_exit {
+public:
+    explicit scope_exit(std::function<void()> action) noexcept : action_(std::move(action)) {}
+    scope_exit(const scope_exit&) = delete;
+    ~scope_exit() { action_(); }
+
+private:
+    std::function<void()> action_;
+};
+
+/// A coroutine that nobody awaits. It starts when `frame` is resumed, and must not throw.
+struct detached {
+    struct promise_type {
+        [[nodiscard]] detached get_return_object() noexcept {
+            return {std::coroutine_handle<promise_type>::from_promise(*this)};
+        }
+        [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
+        [[nodiscard]] std::suspend_never final_suspend() const noexcept { return {}; }
+        void return_void() const noexcept {}
+        [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
+    };
+    std::coroutine_handle<> frame;
+};
+
+}  // namespace tranca::detail
