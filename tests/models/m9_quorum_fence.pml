@@ -1,4 +1,4 @@
-/* M9: the fencing numbers of a lock on three independent masters (impl/quorum_mutex.ipp).
+/* M9: the fencing numbers of a lock on three independent masters (detail/locks/quorum_mutex.ipp).
  *
  * Each master keeps the largest number it has seen, and accepts only a larger one. A client proposes a number, near the time of the day.
  * If a majority accepts it, it is the fence. Otherwise the client asks the masters for new numbers, and proposes one more than the

@@ -1,0 +1,281 @@
+/* M12: the queue of tickets of a mutex (detail/protocol/queue_script.hpp, mutex_protocol.ipp, acquisition.ipp).
+ *
+ * Each of N clients makes one acquisition with one token. The server may execute each request that was ever sent: at
+ * any time, in any order, many times or never. A client may read a reply or a notice at any time, or never. Time may
+ * pass between any two steps, so a client may freeze anywhere. The server may miss the subscription of a live client.
+ *
+ * Checks
+ * - Two clients never both consider their lease valid.
+ * - Each holder has a larger fence than all holders before it.
+ * - A script never leaves the lock free while the queue has a ticket.
+ * - A killed waiter never gets the lock.
+ * - A frozen waiter blocks the lock only for the life of its ticket.
+ *
+ * NO_FENCES      no fences: a smaller search, for three clients
+ *
+ * Each of these switches leaves out a rule:
+ * REUSE_TOKEN    rule 1: a client acquires again with a token that it has released
+ * FROM_NOTICE    rule 4: a client counts its lease from the arrival of the notice
+ * ANY_STAMP      rule 4: a client takes the notice of an older request for that of its last request
+ * WHOLE_TTL      rule 4: a client counts on a whole ttl, although a ticket is shorter (needs TICKET < TTL)
+ * NEW_EXPIRY     rule 4: the server gives the first ticket a new ttl
+ * NO_NUMSUB      rule 7: the server does not look for the subscription
+ * KEEP_EXPIRED   rule 7: the server does not skip expired tickets
+ * PUBLISH_FIRST  rule 7: the server publishes, and skips the ticket if PUBLISH counts no receiver */
+/* search: depth first */
+#ifndef N
+#define N 2
+#endif
+#ifndef TTL
+#define TTL 2
+#endif
+#ifndef TICKET
+#define TICKET TTL              /* the life of a ticket: the ttl, but 10 s at most */
+#endif
+#define POLLING_TICKET 1        /* the life of a ticket without a channel */
+#define NOBODY N
+
+mtype = { IDLE, TRYING, WAITING, HOLDING, RELEASED, KILLED };  /* TRYING: the last request is the plain SET NX */
+
+/* The clients. A stamp is one bit here: is it that of the client's last request? */
+mtype state[N] = IDLE;
+byte age[N];                    /* the time since the last request was sent, or since the lease began; TTL at most */
+bit sent_release[N];
+
+/* The messages. Each holds a fence; 0: there is none. A refusal is no message, as a client may ask again at any time. */
+byte reply[N], notice[N];
+bit notice_has_last_stamp[N];
+bit awaits_xadd[N];             /* the plain SET NX has won; its XADD is a separate command */
+
+/* The server. */
+byte holder = NOBODY, lease_left;
+byte queue[N] = NOBODY;
+byte ticket_left[N];
+bit has_ticket[N], ticket_has_channel[N], ticket_has_last_stamp[N];
+
+/* For the checks. */
+byte largest_fence;             /* of all holders so far */
+byte may_block_for[N];          /* for how long the client's executed requests entitle it to the lock */
+
+byte i, j, first;               /* 0 between steps */
+bit is_live, is_used;
+
+#define IS_VALID(c) (state[c] == HOLDING && age[c] < TTL)
+
+/* Only the order of fences matters. A new fence is above all others, and renumber_fences() closes the gaps. */
+#ifdef NO_FENCES
+#define NEW_FENCE(nth) 1
+#else
+#define NEW_FENCE(nth) (2 * N + 1 + nth)
+#endif
+inline renumber_fences() {
+	j = 0;
+	for (first : 1 .. NEW_FENCE(2)) {
+		is_used = 0;
+		if :: largest_fence == first -> largest_fence = j + 1; is_used = 1 :: else fi;
+		for (i : 0 .. N - 1) {
+			if :: reply[i] == first -> reply[i] = j + 1; is_used = 1 :: else fi;
+			if :: notice[i] == first -> notice[i] = j + 1; is_used = 1 :: else fi
+		};
+		j = j + is_used
+	}
+}
+
+/* Ends each step. It also clears what no later step reads, which keeps the search small. */
+inline end_step() {
+	d_step {
+		for (i : 0 .. N - 1) {
+			if
+			:: state[i] != TRYING && state[i] != WAITING ->
+			   reply[i] = 0; notice[i] = 0; awaits_xadd[i] = 0; ticket_has_last_stamp[i] = 0
+			:: else
+			fi;
+#if !defined(ANY_STAMP) && !defined(FROM_NOTICE)
+			if :: age[i] == TTL -> reply[i] = 0; notice[i] = 0; ticket_has_last_stamp[i] = 0 :: else fi;
+			if :: !notice_has_last_stamp[i] -> notice[i] = 0 :: else fi;
+#endif
+			if :: notice[i] == 0 -> notice_has_last_stamp[i] = 0 :: else fi;
+			if :: holder != i && !has_ticket[i] -> may_block_for[i] = 0 :: else fi
+		};
+#ifndef NO_FENCES
+		renumber_fences();
+#endif
+		i = 0; j = 0; first = 0; is_live = 0; is_used = 0
+	}
+}
+
+/* ---- The script ---- */
+
+inline remove_ticket(c) {
+	d_step {
+		j = 0;
+		for (i : 0 .. N - 1) { if :: queue[i] != c -> queue[j] = queue[i]; j++ :: else fi };
+		if :: j < N -> queue[j] = NOBODY :: else fi;
+		has_ticket[c] = 0; ticket_left[c] = 0; ticket_has_channel[c] = 0; ticket_has_last_stamp[c] = 0
+	}
+}
+
+inline set_lock(c, life) { holder = (life > 0 -> c : NOBODY); lease_left = life }
+
+inline publish(c) {
+	if
+	:: notice[c] = NEW_FENCE(1); notice_has_last_stamp[c] = ticket_has_last_stamp[c]
+	:: notice[c] != 0           /* an older notice arrives later, and replaces this one */
+	fi
+}
+
+inline check_ticket(c) {
+	is_live = 1;
+#ifndef KEEP_EXPIRED
+	is_live = ticket_left[c] > 0;
+#endif
+#ifndef NO_NUMSUB
+	if
+	:: is_live && ticket_has_channel[c] ->
+	   if
+	   :: state[c] != KILLED    /* the server sees the subscription */
+	   :: is_live = 0;
+#ifdef PUBLISH_FIRST
+	      publish(c)            /* in a Cluster, PUBLISH reaches subscribers that it does not count */
+#endif
+	   fi
+	:: else
+	fi
+#endif
+}
+
+/* Gives a free lock to the first live ticket. `caller` is the client that acquires, or NOBODY. */
+inline serve_queue(caller) {
+	do
+	:: holder == NOBODY && queue[0] != NOBODY ->
+	   first = queue[0];
+	   if
+	   :: first == caller -> set_lock(first, TTL); is_live = 1
+	   :: else ->
+	      check_ticket(first);
+	      if
+	      :: is_live ->
+#ifdef NEW_EXPIRY
+	         set_lock(first, TTL);
+#else
+	         set_lock(first, ticket_left[first]);
+#endif
+	         if :: ticket_has_channel[first] -> publish(first) :: else fi
+	      :: else
+	      fi
+	   fi;
+	   remove_ticket(first);
+	   if :: is_live -> break :: else fi
+	:: else -> break
+	od;
+	assert(holder != NOBODY || queue[0] == NOBODY)
+}
+
+inline write_ticket(c, is_last_request) {
+	if
+	:: ticket_has_channel[c] = 1; ticket_left[c] = TICKET
+	:: ticket_has_channel[c] = 0; ticket_left[c] = POLLING_TICKET
+	fi;
+	ticket_has_last_stamp[c] = is_last_request;
+	may_block_for[c] = ticket_left[c];
+	if
+	:: !has_ticket[c] -> has_ticket[c] = 1; i = 0; do :: queue[i] != NOBODY -> i++ :: else -> break od; queue[i] = c
+	:: else
+	fi
+}
+
+inline run_acquire(c, is_last_request) {
+	serve_queue(c);
+	if
+	:: holder == NOBODY || holder == c ->
+	   set_lock(c, TTL); may_block_for[c] = TTL;
+	   if :: is_last_request -> reply[c] = NEW_FENCE(2) :: else fi
+	:: else ->
+	   if
+	   :: write_ticket(c, is_last_request)
+	   :: skip                  /* the attempt at the deadline has no ticket */
+	   fi
+	fi
+}
+
+inline run_release(c) {
+	if :: holder == c -> set_lock(c, 0) :: else -> remove_ticket(c) fi;
+	if :: holder == NOBODY && queue[0] == c -> remove_ticket(c) :: else fi;
+	if :: holder == NOBODY -> serve_queue(NOBODY) :: else fi
+}
+
+/* ---- The state machine ---- */
+
+inline send_acquire(c) {
+	state[c] = WAITING; age[c] = 0;
+	reply[c] = 0; awaits_xadd[c] = 0; notice_has_last_stamp[c] = 0; ticket_has_last_stamp[c] = 0
+}
+
+inline hold(c, fence) {
+	for (i : 0 .. N - 1) { assert(!IS_VALID(i)) };
+#ifndef NO_FENCES
+	assert(fence > largest_fence); largest_fence = fence;
+#endif
+	state[c] = HOLDING
+}
+
+#ifdef ANY_STAMP
+#define IS_STAMP_RIGHT(c) true
+#else
+#define IS_STAMP_RIGHT(c) notice_has_last_stamp[c]
+#endif
+#if defined(FROM_NOTICE)
+#define AGE_BY_NOTICE(c) 0
+#elif defined(WHOLE_TTL)
+#define AGE_BY_NOTICE(c) age[c]
+#else
+#define AGE_BY_NOTICE(c) (age[c] + TTL - TICKET)
+#endif
+#define IS_ACQUIRING(c) (state[c] == TRYING || state[c] == WAITING)
+
+#define me _pid
+active [N] proctype client() {
+end:	do
+	:: atomic {
+	   if
+	   /* The client's own steps. */
+	   :: state[me] == IDLE -> state[me] = TRYING
+	   :: state[me] == IDLE || IS_ACQUIRING(me) -> send_acquire(me)
+	   :: reply[me] != 0 && age[me] < TTL -> hold(me, reply[me])
+	   :: state[me] == WAITING && notice[me] != 0 && IS_STAMP_RIGHT(me) && AGE_BY_NOTICE(me) < TTL ->
+	      age[me] = AGE_BY_NOTICE(me); hold(me, notice[me])
+	   :: IS_ACQUIRING(me) || state[me] == HOLDING -> state[me] = RELEASED; sent_release[me] = 1; age[me] = 0
+#ifdef REUSE_TOKEN
+	   :: state[me] == RELEASED -> send_acquire(me)
+#endif
+	   /* A waiter is killed. Any other crash is a freeze that never ends. */
+	   :: state[me] == WAITING && ticket_has_channel[me] && holder != me -> state[me] = KILLED; age[me] = 0
+
+	   /* The server executes one of the client's requests. */
+	   :: state[me] != IDLE && state[me] != KILLED && holder == NOBODY ->   /* the plain SET NX */
+	      set_lock(me, TTL); may_block_for[me] = TTL; awaits_xadd[me] = (state[me] == TRYING)
+	   :: awaits_xadd[me] -> awaits_xadd[me] = 0; reply[me] = NEW_FENCE(1)
+	   :: state[me] == WAITING -> run_acquire(me, true)
+	   :: state[me] != IDLE && state[me] != TRYING && state[me] != KILLED -> run_acquire(me, false)
+	   :: sent_release[me] -> run_release(me)
+	   fi;
+	   end_step();
+	   assert(holder == NOBODY || (state[holder] != KILLED && lease_left <= may_block_for[holder]))
+	   }
+	od
+}
+
+active proctype time() {
+end:	do
+	:: atomic {
+	   for (i : 0 .. N - 1) {
+		if :: (IS_ACQUIRING(i) || state[i] == HOLDING) && age[i] < TTL -> age[i]++ :: else fi;
+		if :: ticket_left[i] > 0 -> ticket_left[i]-- :: else fi;
+		if :: may_block_for[i] > 0 -> may_block_for[i]-- :: else fi
+	   };
+	   if :: lease_left > 0 -> lease_left-- :: else fi;
+	   if :: lease_left == 0 -> holder = NOBODY :: else fi;
+	   end_step()
+	   }
+	od
+}
