@@ -27,7 +27,8 @@ public:
     static constexpr std::size_t masters = 3;  // at the start the first three
     static constexpr unsigned slots = 16'384;
 
-    // With certificates, which must outlive it, the nodes speak TLS with one another, and with clients at a second port.
+    // With certificates, which must outlive it, the nodes speak TLS with one another, and with clients at a second
+    // port.
     explicit cluster_set(std::chrono::milliseconds node_timeout, const tls_certificates* tls = nullptr);
 
     [[nodiscard]] std::string url(std::string_view account = {}) const;

@@ -7,7 +7,8 @@
 //     all.finish();                                 // no wait has failed, and later holders have larger fences
 //     EXPECT_EQ(all.overlaps(), 0u);
 //
-// A hold is counted from the first to the last moment at which its guard said yes, so two that are counted as overlapping did overlap.
+// A hold is counted from the first to the last moment at which its guard said yes, so two that are counted as
+// overlapping did overlap.
 #pragma once
 
 namespace tranca::testing {
@@ -68,8 +69,9 @@ public:
     }
 
 private:
-    // Those whose fence is not larger than that of every hold that had begun before they asked, whichever server granted it. Where two
-    // masters grant side by side, it may be smaller by what their clocks differ: some milliseconds on a busy machine.
+    // Those whose fence is not larger than that of every hold that had begun before they asked, whichever server
+    // granted it. Where two masters grant side by side, it may be smaller by what their clocks differ: some
+    // milliseconds on a busy machine.
     [[nodiscard]] std::size_t fences_out_of_order() const {
         auto asking = holds_;
         std::ranges::sort(asking, {}, &hold::asked);

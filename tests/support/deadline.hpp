@@ -40,8 +40,8 @@ private:
     steady::time_point end_;
 };
 
-// Calls `predicate` until it is true or `limit` is over, and returns its last result: every millisecond, and less often after
-// a while, since a request to a server takes processor time from the tests beside this one.
+// Calls `predicate` until it is true or `limit` is over, and returns its last result: every millisecond, and less often
+// after a while, since a request to a server takes processor time from the tests beside this one.
 template <typename Predicate>
 [[nodiscard]] bool eventually(steady::duration limit, Predicate&& predicate) {
     const deadline end{limit};
@@ -68,8 +68,8 @@ template <typename Predicate>
 
 inline constexpr int attempts_at_a_bound = 5;
 
-// True if `measured`, which returns how long it took, was below `limit` in one of some attempts. For bounds so close that a
-// machine that stands still for a moment breaks them: what is at fault is too slow every time.
+// True if `measured`, which returns how long it took, was below `limit` in one of some attempts. For bounds so close
+// that a machine that stands still for a moment breaks them: what is at fault is too slow every time.
 template <typename Measured>
 [[nodiscard]] bool once_below(steady::duration limit, Measured&& measured) {
     for (int attempt = 0; attempt < attempts_at_a_bound; ++attempt)

@@ -1,4 +1,5 @@
-// errors: the tranca::error that a piece of code throws. Its result is ignored; any other exception passes and fails the test.
+// errors: the tranca::error that a piece of code throws. Its result is ignored; any other exception passes and fails
+// the test.
 //
 //     EXPECT_TRUE(fails_with(errc::stopped, [&] { return lock.acquire(); }));
 //     EXPECT_TRUE(error_of([&] { return lock.try_acquire(); }).in_doubt());

@@ -4,8 +4,9 @@
 //     flush_scripts(server);                         // done and over
 //     const account reader = rights(server, {"~*", "&*", "+@read"});      // an ACL user, for client{reader.url()}
 //
-// For one server; the network's faults are in tcp_proxy.hpp, a wholly invented server is fake_server.hpp, a dying client is
-// in process.hpp. Two faults on one server at a time are fine unless both set the same thing (memory and eviction).
+// For one server; the network's faults are in tcp_proxy.hpp, a wholly invented server is fake_server.hpp, a dying
+// client is in process.hpp. Two faults on one server at a time are fine unless both set the same thing (memory and
+// eviction).
 #pragma once
 
 #include <chrono>
@@ -52,8 +53,8 @@ fault no_replicas(redis_server& server);  // writes get -NOREPLICAS
 fault out_of_memory(redis_server& server);               // writes that need memory get -OOM
 fault disk_error(redis_server& server);                  // writes get -MISCONF, DEL too
 std::int64_t evict_keys_with_ttl(redis_server& server);  // by volatile-ttl; returns how many went
-// Blocks the server for some milliseconds, then runs the command. For commands that lose keys: fences are not guaranteed to grow
-// if two grants and the loss between them fall into one millisecond.
+// Blocks the server for some milliseconds, then runs the command. For commands that lose keys: fences are not
+// guaranteed to grow if two grants and the loss between them fall into one millisecond.
 void run_slowly(redis_server& server, const std::vector<std::string>& command);
 
 // Scripts.

@@ -1,7 +1,7 @@
 #pragma once
 
-// Included before everything else in each test program, together with gmock and tranca.hpp: what most tests need, compiled once. Tests name
-// the library's internals without `detail::`.
+// Included before everything else in each test program, together with gmock and tranca.hpp: what most tests need,
+// compiled once. Tests name the library's internals without `detail::`.
 
 #include <algorithm>
 #include <array>

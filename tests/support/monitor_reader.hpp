@@ -3,8 +3,8 @@
 //     monitor_reader monitor{server};
 //     EXPECT_EQ(monitor.take_names(), (command_text{"EVALSHA", "GET"}));
 //
-// All commands that were run before a call are seen, so a test needs no pause. The server reports what scripts call as well;
-// it never reports AUTH. For one thread at a time.
+// All commands that were run before a call are seen, so a test needs no pause. The server reports what scripts call as
+// well; it never reports AUTH. For one thread at a time.
 #pragma once
 
 #include <cctype>

@@ -6,7 +6,8 @@
 //
 // A transport error throws raw_error, an error reply is a value; the helpers below `command` throw on both. A
 // connection that the server has closed meanwhile is made anew before a command. One thread at a time. Neither SIGPIPE
-// nor another signal disturbs it. Named "tranca-test", so that a test can distinguish its own connections from the library's.
+// nor another signal disturbs it. Named "tranca-test", so that a test can distinguish its own connections from the
+// library's.
 #pragma once
 
 #include <chrono>

@@ -6,17 +6,40 @@
 // The server is the one of the test binary, emptied before each test.
 #pragma once
 
+#include <algorithm>
+#include <string>
+#include <vector>
+
 #include "support/deadline.hpp"
 #include "support/redis_server.hpp"
 
 namespace tranca::testing {
 
+/// The tickets in all queues of a server: "<expiry> <stamp> <life of the fence key> <channel>".
+[[nodiscard]] inline std::vector<std::string> tickets_on(raw_client& raw) {
+    std::vector<std::string> tickets;
+    for (const auto& key : raw.keys("*}:*tickets"))
+        for (const auto& ticket : raw.must({"HVALS", key}).items)
+            tickets.push_back(ticket.text);
+    return tickets;
+}
+
+/// How many waiters sleep until a notice comes. The others poll.
+[[nodiscard]] inline std::size_t sleepers_on(raw_client& raw) {
+    const auto has_channel = [](const std::string& ticket) { return !ticket.ends_with(' '); };
+    return static_cast<std::size_t>(std::ranges::count_if(tickets_on(raw), has_channel));
+}
+
 class redis_fixture : public ::testing::Test {
 protected:
-    /// Waits until so many clients sleep on the server.
+    /// Waits until so many waiters have a ticket.
+    [[nodiscard]] bool queued(std::size_t count) {
+        return eventually(std::chrono::seconds{20}, [&] { return tickets_on(raw).size() == count; });
+    }
+
+    /// Waits until so many waiters sleep. Waiters for another program's lock never do.
     [[nodiscard]] bool asleep(std::size_t count) {
-        return eventually(std::chrono::seconds{20},
-                          [&] { return raw.info("blocked_clients") == std::to_string(count); });
+        return eventually(std::chrono::seconds{20}, [&] { return sleepers_on(raw) == count; });
     }
 
     redis_server& server{fresh()};

@@ -3,8 +3,8 @@
 // That sanitizer does not lock its allocator around fork(). A lock that another thread holds at the fork stays held
 // in the child, so the child's next thread deadlocks at its start. Clang 17 takes these locks itself.
 // Does nothing for the thread sanitizer, which does not let anybody take its locks.
-// Handlers run backwards before a fork: this one has to be installed first, before anything that installs another, since nobody
-// allocates once it has run.
+// Handlers run backwards before a fork: this one has to be installed first, before anything that installs another,
+// since nobody allocates once it has run.
 #pragma once
 
 #include <pthread.h>

@@ -159,7 +159,8 @@ std::string sentinel_set::role_of(std::uint16_t port) {
 redis_server& sentinel_set::wait_for_another_master(std::uint16_t old) {
     std::uint16_t next = 0;
     const bool found = eventually(40s, [&] {
-        // One that was asked for and came to nothing (a busy machine) is not begun again by itself; while it goes on, it is refused.
+        // One that was asked for and came to nothing (a busy machine) is not begun again by itself; while it goes on,
+        // it is refused.
         if (replacing_ == old && named_by(0) == old) ask(0, {"SENTINEL", "FAILOVER", std::string{name}});
         next = master_port();
         return next != 0 && next != old && role_of(next) == "master";

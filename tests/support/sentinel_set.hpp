@@ -6,8 +6,9 @@
 //     set.wait_for_another_master(old_port);             // until the sentinels name another one, and it says it is
 //
 // The sentinels know one another from the start and take a server for dead after 300 ms without a reply. With
-// `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's port.
-// Servers and sentinels then come from an address of their own, so that a proxy can distinguish them from the clients:
+// `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's
+// port. Servers and sentinels then come from an address of their own, so that a proxy can distinguish them from the
+// clients:
 //
 //     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // only clients still reach the master
 #pragma once

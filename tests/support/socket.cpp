@@ -97,9 +97,9 @@ bool is_alive(const std::filesystem::path& reservation) {
     return owner == 0 || ::kill(owner, 0) == 0 || errno == EPERM;  // 0: it is being written
 }
 
-// Keeps tests that run side by side away from each other's ports, also while nobody listens there: a server that a test has killed still
-// has clients and neighbours who try to reach it. A reservation lasts as long as the process that made it; what it leaves behind is a small
-// file. False: another process has it, or this one had it before.
+// Keeps tests that run side by side away from each other's ports, also while nobody listens there: a server that a test
+// has killed still has clients and neighbours who try to reach it. A reservation lasts as long as the process that made
+// it; what it leaves behind is a small file. False: another process has it, or this one had it before.
 bool reserve_port(std::uint16_t port) {
     static const auto folder = reservation_folder();
     const auto reservation = folder / std::to_string(port);
