@@ -125,9 +125,12 @@ request mutex_protocol::expire(const token& owner, milliseconds ttl) const {
 }
 
 // Uses a key that is never held. Otherwise the script could return before DEL, and not check that right.
+// A renewal reaches its PEXPIRE only for a lock that is held, so that right is checked separately.
 request mutex_protocol::probe(const token& nobody) const {
     const auto unused = key_for("probe");
-    return scripts::mutex().call({unused, unused, unused, unused}, "release", value_for(nobody));
+    auto commands = scripts::mutex().call({unused, unused, unused, unused}, "release", value_for(nobody));
+    commands.add("PEXPIRE", unused, 1);
+    return commands;
 }
 
 }  // namespace tranca::detail
