@@ -177,11 +177,12 @@ if role == 'u' then
   end
   return fence_for('w', fence_life)
 end
-keep(state, fence_life)
-if not member and can_never_fit(owner) then return stamp and {1000, 1, -1} or {1000} end
-if not member and (first_ticket or not fits(role)) then return refuse(time_left(first_ticket), 'RPUSH', true) end
+local is_refused = not member and (first_ticket or not fits(role))
 member = member or owner
-admit(member, now + ttl)
+if not is_refused then admit(member, now + ttl) end  -- a server without memory refuses only a script's first write
+keep(state, fence_life)
+if is_refused and can_never_fit(owner) then return stamp and {1000, 1, -1} or {1000} end
+if is_refused then return refuse(time_left(first_ticket), 'RPUSH', true) end
 if limit == '0' then return fence_for(role_of(member), fence_life) end
 if not numbers then return 'OK' end
 local its_numbers = redis.call('HGET', numbers, owner) or assign_numbers()
