@@ -286,8 +286,21 @@ public:
         const auto entrance =
             co_await helper_.impl()->acquire(requester, std::min(latest, deadline_after(helper_wait_)));
         if (!entrance) co_return nullptr;
-        const scope_exit leave{[&] { entrance->release_in_background(); }};
-        co_return co_await polling_lock_of(permits_).try_once(requester, deadline, begun);
+        std::shared_ptr<lease> held;
+        std::exception_ptr failure;
+        try {
+            held = co_await polling_lock_of(permits_).try_once(requester, deadline, begun);
+        } catch (const std::exception&) {
+            failure = std::current_exception();
+        }
+        entrance->end_now();
+        const std::array release{release_in_background(entrance->context(), 0, entrance->owner())};
+        // The wait for that release uses up the permit's lease, so it may take only half of it.
+        auto until = limits_for(context(), deadline, begun).reply;
+        if (held) until = std::min(until, held->begun() + (held->safe_until() - held->begun()) / 2);
+        co_await await_releases(requester, context().clients, release, until);
+        if (failure) std::rethrow_exception(failure);
+        co_return held;
     }
 
 private:

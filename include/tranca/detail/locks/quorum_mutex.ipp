@@ -126,6 +126,16 @@ public:
         co_return std::nullopt;
     }
 
+    // Releases all masters. Waits only for those that have granted the lock: others may be silent.
+    task<bool> give_up() {
+        broadcast releases;
+        for (std::size_t index = 0; index < masters_.size(); ++index) {
+            const bool has_replied = vote_of(masters_[index]) == 1;
+            if (auto sent = release(index); sent && has_replied) releases.push_back(std::move(sent));
+        }
+        co_return co_await await_releases(requester_, lock_.clients, releases, deadline_after(settings_.time_limit));
+    }
+
 private:
     struct master {
         token owner;
@@ -153,12 +163,11 @@ private:
         asked.attempt.reset();
     }
 
-    // True: it has sent a release, so the token has ended.
-    bool release(std::size_t index) noexcept {
+    // Returns the release, if one was needed. The token has ended then.
+    std::shared_ptr<call> release(std::size_t index) noexcept {
         end_attempt(masters_[index]);
-        if (!std::exchange(masters_[index].needs_release, false)) return false;
-        release_in_background(lock_, index, masters_[index].owner);
-        return true;
+        if (!std::exchange(masters_[index].needs_release, false)) return nullptr;
+        return release_in_background(lock_, index, masters_[index].owner);
     }
 
     // Returns as soon as a majority has decided, on a stop request, or after the time limit.
@@ -326,8 +335,16 @@ public:
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
         quorum_acquisition acquisition{requester, context(), settings_, deadline};
-        auto result = co_await acquisition.run();
-        co_return result ? start_lease(std::move(*result)) : nullptr;
+        std::exception_ptr failure;
+        try {
+            auto result = co_await acquisition.run();
+            if (result) co_return start_lease(std::move(*result));
+        } catch (const error&) {
+            failure = std::current_exception();
+        }
+        co_await acquisition.give_up();
+        if (failure) std::rethrow_exception(failure);
+        co_return nullptr;
     }
 
 private:
