@@ -11,6 +11,8 @@
 // overlapping did overlap.
 #pragma once
 
+#include <tranca/detail/protocol/fence.hpp>
+
 namespace tranca::testing {
 
 struct hold {

@@ -56,6 +56,7 @@ struct tcp_proxy::link {
     stream to_server{};
     stream to_client{};
     std::deque<seen_command> pending{};  // without a reply so far
+    bool is_muted{false};                // a reply was swallowed: a client would mistake the next one for it
 
     [[nodiscard]] stream& lane(direction flow) { return flow == direction::to_server ? to_server : to_client; }
     [[nodiscard]] const unique_fd& source(direction flow) const {
@@ -337,8 +338,10 @@ void tcp_proxy::take_reply(link& connection, std::string_view bytes) {
         command = std::move(connection.pending.front());
         connection.pending.pop_front();
     }
+    if (connection.is_muted) return;
     const auto rule = std::ranges::find_if(faults_.swallows, [&](const auto& each) { return each.first(command); });
     if (rule == faults_.swallows.end()) return enqueue(connection, direction::to_client, bytes, command);
+    connection.is_muted = true;
     connection.end(rule->second);
     faults_.swallows.erase(rule);
 }
