@@ -143,7 +143,7 @@ TEST_F(Asio, AnOuterCancellationReachesTheBodyAndTheWait) {
         for (int i = 0; i < 30; ++i)
             co_await (async_acquire(lock, 60s, use_awaitable) || pause(std::chrono::milliseconds{i % 7}));
     }());
-    EXPECT_TRUE(asleep(0));
+    EXPECT_TRUE(queued(0));
     raw.del("lock:thing");
     EXPECT_TRUE(lock.try_acquire_for(1s));
 }
@@ -218,7 +218,7 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
     ASSERT_TRUE(eventually(patience, [&] {
         using kind = event::kind;
         const auto ended = events->count(kind::acquired) + events->count(kind::failed) + events->count(kind::in_doubt);
-        return ended == count && raw.keys("lock:[0-9]*").empty();
+        return ended == count && raw.keys("lock:*[0-9]").empty();
     }));
     run_on_threads();
     EXPECT_EQ(started, 0);
@@ -286,7 +286,7 @@ TEST_F(Asio, NoCancellationIsLostOnSeveralThreads) {
     }
     run_on_threads();
     EXPECT_EQ(aborted, count);
-    EXPECT_TRUE(eventually(patience, [&] { return raw.keys("lock:[0-9]*").empty(); }));
+    EXPECT_TRUE(eventually(patience, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }
 
 // The sanitizers find what goes wrong here.
@@ -350,7 +350,7 @@ TEST_F(Asio, TryAfterOwnReleaseSucceeds) {
             for (int i = 0; i < 100; ++i) {
                 const bool is_done = co_await with(primitive, 0ms, body);
                 refused += is_done ? 0 : 1;
-                if (i % 2 == 0) refused += primitive.try_acquire().busy() ? 1 : 0;  // over another connection
+                if (i % 2 == 0) refused += primitive.try_acquire().busy() ? 1 : 0;
             }
         };
         run(try_repeatedly());

@@ -118,10 +118,11 @@ TEST_F(Async, AThousandCoroutinesThatWantOneNameShareAConnection) {
     for (int i = 0; i < count; ++i)
         use();
     EXPECT_TRUE(events.run_until(60s, [&] { return served == count; }));
-    EXPECT_LE(server.foreign_connections(), 2) << "one for the waiters, one that is idle";
+    EXPECT_LE(server.foreign_connections(), 2) << "one for requests, one for notices";
 }
 
-// Whatever it was doing: nothing is held afterwards, nobody sleeps on the server, and the next one gets the lock at once.
+// Whatever it was doing: nothing is held afterwards, nobody sleeps on the server, and the next one gets the lock at
+// once.
 TEST_F(Async, StoppedAtAnyTimeLeavesNothing) {
     const client other{server.url()};
     std::minstd_rand random{1};
@@ -141,7 +142,7 @@ TEST_F(Async, StoppedAtAnyTimeLeavesNothing) {
         ASSERT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; })) << round;
         ASSERT_EQ(one.completions, 1) << round;
     }
-    EXPECT_TRUE(asleep(0));
+    EXPECT_TRUE(queued(0));
     EXPECT_TRUE(lock.try_acquire_for(1s));
 }
 
@@ -158,19 +159,20 @@ TEST_F(Async, StoppedBeforeTheReplyLeavesNoWaiter) {
         stop.request_stop();
         ASSERT_TRUE(completes(one));
         EXPECT_TRUE(one.held.busy());
-        EXPECT_TRUE(asleep(0));
+        EXPECT_TRUE(queued(0));
         theirs.release();
         EXPECT_TRUE(lock.try_acquire());
     }
 }
 
-// Its connection is closed, but the server reads what was sent over it only later: it must find no request for the lock there.
-TEST_F(Async, StoppedBeforeTheServerReadsItsRequestsTakesNothing) {
+// The server grants the lock after the stop. The release behind the request frees it.
+TEST_F(Async, StoppedBeforeTheServerReadsItsRequestLeavesNothing) {
     tcp_proxy proxy{server.tcp()};
     const client slow{proxy.url()};
     static_cast<void>(mutex{slow, "other"}.acquire());  // its rights are known
     guard theirs = lock.acquire();
-    const auto requests = proxy.hold(text_like("CLIENT INFO"));
+    proxy.forget_commands();
+    const auto requests = proxy.hold(text_like(" acquire "));
     outcome one;
     std::stop_source stop;
     acquire(mutex{slow, "thing"}, 60s, one, stop.get_token());
@@ -179,7 +181,8 @@ TEST_F(Async, StoppedBeforeTheServerReadsItsRequestsTakesNothing) {
     ASSERT_TRUE(completes(one));
     theirs.release();
     proxy.let_go(requests);
-    EXPECT_TRUE(throughout(100ms, [&] { return raw.exists("lock:thing") == 0; }));
+    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands(text_like(" release ")) > 0; }));
+    EXPECT_TRUE(mutex(slow, "thing").try_acquire());
 }
 
 TEST_F(Async, ThrowingCompletionDoesNotDropTheOthers) {
@@ -246,8 +249,8 @@ TEST_F(Async, AnEventLoopThatIsGoneReleasesWhatItWasGranted) {
     auto gone = std::make_unique<event_loop>();
     async::acquire(lock, 5s, gone->executor(), [](const std::exception_ptr&, const async::guard&) { FAIL(); });
     gone.reset();
-    EXPECT_TRUE(
-        eventually(5s, [&] { return raw.exists("{lock:thing}:fences") == 1 && raw.exists("lock:thing") == 0; }));
+    EXPECT_TRUE(eventually(
+        5s, [&] { return raw.exists(helper_key("lock:thing", "fences")) == 1 && raw.exists("lock:thing") == 0; }));
 }
 
 }  // namespace

@@ -11,8 +11,10 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
     event_loop events;
     const client redis{server.url()};
     const auto name = [](int i) { return "thing-" + std::to_string(i); };
+    const client other{server.url()};
+    std::vector<guard> blockers;
     for (int i = 0; i < count; ++i)
-        raw.must({"SET", "lock:" + name(i), "theirs", "PX", "600000"});
+        blockers.push_back(mutex{other, name(i), {.lease = {.ttl = 600s}}}.acquire());
     const auto before_waits = thread_count();
     std::vector<async::guard> held;
     for (int i = 0; i < count; ++i)
@@ -24,19 +26,17 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
     ASSERT_TRUE(asleep(count));
     EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; })) << "I/O, and the notifier";
 
-    // At rest: a long wait asks less often.
-    const auto sent = [&] { return raw.calls("blpop") + raw.calls("evalsha"); };
-    static_cast<void>(throughout(9s, [&] { return events.run() == 0; }));
+    EXPECT_LE(server.foreign_connections(), 3);
+
+    // At rest, each waiter asks every 3 s.
+    const auto sent = [&] { return raw.calls("evalsha"); };
     const auto before = sent();
     const stopwatch since;
-    static_cast<void>(throughout(4s, [&] { return events.run() == 0; }));
+    static_cast<void>(throughout(6s, [&] { return events.run() == 0; }));
     const auto seconds = std::chrono::duration<double>(since.elapsed()).count();
     EXPECT_LT(static_cast<double>(sent() - before) / seconds, 500);
 
-    for (int i = 0; i < count; ++i)
-        raw.must({"DEL", "lock:" + name(i)});
-    for (int i = 0; i < count; ++i)
-        raw.must({"LPUSH", "{lock:" + name(i) + "}:wake", "1"});
+    blockers.clear();
     EXPECT_TRUE(events.run_until(30s, [&] { return held.size() == count; }));
     for (const auto& each : held)
         EXPECT_TRUE(each);

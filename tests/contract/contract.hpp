@@ -78,26 +78,21 @@ protected:
     void occupy() { of.occupy(raw, name); }
     void expire() { of.expire(raw, name); }
     [[nodiscard]] std::int64_t milliseconds_left(milliseconds ttl) { return of.milliseconds_left(raw, name, ttl); }
-    [[nodiscard]] std::int64_t attempts() {
-        // A mutex asks by SET first; a waiter asks by a script, which sends SET only if the lock is free.
-        const bool is_mutex = of.commands.first == "set" && of.commands.refusal == "pttl";
-        return raw.calls(of.commands.first) + (is_mutex ? raw.calls("pttl") : 0);
-    }
+    [[nodiscard]] std::int64_t attempts() { return raw.calls(of.commands.first) / of.key_count; }
 
     /// Waits until an attempt was made in vain, on a connection of its own: for another thread than the test's.
     [[nodiscard]] bool wait_for_a_refusal() {
         auto own = server.raw();
-        return eventually(10s, [&] {
-            const bool is_asleep = own.must({"INFO", "clients"}).text.find("blocked_clients:0") == std::string::npos;
-            return is_asleep || own.calls(of.commands.refusal) >= 1;
-        });
+        return eventually(10s,
+                          [&] { return of.polls ? own.calls(of.commands.refusal) > 0 : !tickets_on(own).empty(); });
     }
 
-    /// The keys, but for those that a header says may stay: "{lock:thing}:fences" and its like, "thing:counter".
+    /// All keys except those that outlive a lease, such as the last fence. A queue must not stay.
     [[nodiscard]] std::vector<std::string> keys_left() {
         auto keys = raw.keys();
-        std::erase_if(keys, [](const std::string& each) {
-            return each.find("}:") != std::string::npos || each.ends_with(":counter");
+        std::erase_if(keys, [](const std::string& key) {
+            const bool is_of_queue = key.ends_with("queue") || key.ends_with("tickets");
+            return (is_helper_key(key) && !is_of_queue) || key.ends_with(":counter");
         });
         return keys;
     }

@@ -2,8 +2,9 @@
 //
 //     contract_exit_program URL return|exit|quick_exit|throw|abort|alone|working|waiting
 //
-// The client stands before the guard, so that it is destroyed after it. "alone": it has handled an error before, and the server
-// has gone when it ends. "working", "waiting": another thread acquires and releases a static mutex, or waits for it.
+// The client stands before the guard, so that it is destroyed after it. "alone": it has handled an error before, and
+// the server has gone when it ends. "working", "waiting": another thread acquires and releases a static mutex, or waits
+// for it.
 #include <atomic>
 #include <cstdlib>
 #include <stdexcept>

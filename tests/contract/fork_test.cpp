@@ -67,7 +67,7 @@ TEST_P(Fork, WhileAnotherThreadWaitsDisturbsNobody) {
         auto next = rival_on(other).try_acquire_for(20s);
         EXPECT_TRUE(next);
     }};
-    EXPECT_TRUE(eventually(10s, [&] { return attempts() > 1; }));
+    EXPECT_TRUE(wait_for_a_refusal());
     for (int i = 0; i < 5; ++i) {
         child_process child{[&] {
             EXPECT_FALSE(held);

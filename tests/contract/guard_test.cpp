@@ -2,10 +2,6 @@
 #include <deque>
 
 #include <tranca/detail/protocol/ladder_scripts.hpp>
-#include <tranca/detail/protocol/mutex_protocol.hpp>
-#include <tranca/detail/protocol/script.hpp>
-#include <tranca/detail/protocol/semaphore_protocol.hpp>
-#include <tranca/detail/protocol/shared_protocol.hpp>
 
 #include "contract/contract.hpp"
 
@@ -18,12 +14,11 @@ static_assert(std::is_nothrow_default_constructible_v<guard> && std::is_nothrow_
 static_assert(!std::is_convertible_v<guard, bool>, "only by asking for it");
 static_assert(noexcept(std::declval<guard&>().release()) && noexcept(std::declval<guard&>().abandon()));
 
-bool is_release(const std::string& sha1) {
-    using namespace detail::scripts;
-    constexpr std::array all{release_mutex.sha1(),          release_multi.sha1(),  release_permits.sha1(),
-                             release_queued_permits.sha1(), release_shared.sha1(), release_lock.sha1(),
-                             release_permit.sha1()};
-    return std::ranges::find(all, sha1) != all.end();
+bool is_release(const std::vector<std::string>& arguments) {
+    if (arguments.front() != "EVALSHA") return false;
+    const bool is_of_ladder =
+        arguments[1] == scripts::release_lock.sha1() || arguments[1] == scripts::release_permit.sha1();
+    return is_of_ladder || std::ranges::count(arguments, "release") == 1;
 }
 
 class Guard : public contract {
@@ -33,8 +28,9 @@ protected:
     /// The first key of each release since the last monitor.take().
     [[nodiscard]] std::vector<std::string> releases() {
         std::vector<std::string> keys;
-        for (const auto& one : monitor.take())
-            if (one.name() == "EVALSHA" && is_release(one.arguments.at(1))) keys.push_back(one.arguments.at(3));
+        for (const auto& command : monitor.take())
+            if (is_release(command.arguments)) keys.push_back(command.arguments.at(3));
+        std::erase_if(keys, [](const std::string& key) { return key.ends_with('~'); });  // a multi_mutex's second name
         return keys;
     }
 

@@ -3,32 +3,45 @@
 #include <tranca/detail/runtime/caller.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
+#include "support/documented_rights.hpp"
+
 namespace tranca::testing {
 namespace {
 
 /// Acquires by tranca::async, and waits for the completion: the asynchronous front keeps the same contract.
 class async_lock final : public detail::lock {
 public:
-    // Its own pool is never used, so only the lock behind it reports events.
+    // Its own client is never used, so only the lock behind it reports events.
     explicit async_lock(const acquirable& behind)
-        : lock({{std::make_shared<connection_pool>(endpoint{}, client_options{})},
+        : lock({{std::make_shared<client_state>(endpoint{}, client_options{})},
                 behind.impl()->context().commands,
                 behind.impl()->context().times}),
           behind_(behind) {}
 
-    [[nodiscard]] detail::acquired_lease acquire(detail::caller& who, clock::time_point deadline) const override {
+    [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
         auto wait = milliseconds::max();
         if (deadline != clock::time_point::max())
             wait = std::max(0ms, deadline > clock::now() ? ceil_milliseconds(deadline - clock::now()) : 0ms);
-        std::promise<guard> outcome;
+        const auto outcome = std::make_shared<std::promise<guard>>();
+        auto result = outcome->get_future();
+        std::stop_source stop;
         async::acquire(
             behind_, wait, [](const std::function<void()>& completion) { completion(); },
-            [&](const std::exception_ptr& failure, async::guard held) {
-                if (failure) outcome.set_exception(failure);
-                else outcome.set_value(std::move(held).take());
+            [outcome, to_wake = requester.get_waker()](const std::exception_ptr& failure, async::guard held) {
+                if (failure) outcome->set_exception(failure);
+                else outcome->set_value(std::move(held).take());
+                to_wake->wake();
             },
-            who.stop());
-        co_return outcome.get_future().get().take();
+            stop.get_token());
+        while (result.wait_for(0s) != std::future_status::ready && !requester.is_stopped())
+            co_await requester.wait_until(clock::time_point::max());
+        if (requester.is_stopped()) stop.request_stop();
+        try {
+            co_return result.get().take();
+        } catch (const error& failure) {  // without the name of the lock, which our caller adds again
+            const auto name_size = context().cannot("acquire", error{failure.reason(), ""}).text().size();
+            throw error{failure.reason(), failure.text().substr(name_size)}.in_doubt_if(failure.in_doubt());
+        }
     }
 
 private:
@@ -66,9 +79,9 @@ acquirable make_mutex(const client& redis, const lock_settings& how) {
     return mutex{redis, how.name, {.lease = how.lease(), .fairness = Fairness}};
 }
 
-template <fairness Fairness, bool Numbered = false>
+template <bool Numbered>
 acquirable make_semaphore(const client& redis, const lock_settings& how) {
-    return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .numbered = Numbered, .fairness = Fairness}};
+    return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .numbered = Numbered}};
 }
 
 acquirable make_quorum(const client& redis, const lock_settings& how) {
@@ -97,11 +110,10 @@ std::int64_t server_milliseconds(raw_client& raw) {
     return std::stoll(time[0].text) * 1'000 + std::stoll(time[1].text) / 1'000;
 }
 
-// Not by ZCARD and ZRANGE, by which attempts and refusals of a semaphore are counted.
 std::vector<std::string> members(raw_client& raw, const std::string& key) {
     std::vector<std::string> all;
-    for (const auto& each : raw.must({"ZREVRANGE", key, "0", "-1"}).items)
-        all.insert(all.begin(), each.text);
+    for (const auto& each : raw.must({"ZRANGE", key, "0", "-1"}).items)
+        all.push_back(each.text);
     return all;
 }
 
@@ -154,9 +166,8 @@ void model::occupy(raw_client& raw, const std::string& name) const {
         raw.must({"ZADD", key + ":owner", "-1", "foreign"});
         return;
     case holder_format::permits:
-        raw.del("{" + key + "}:state");
-        raw.must({"ZADD", key, std::to_string(server_milliseconds(raw) + 60'000), foreign + "|0|it"});
-        raw.must({"SETBIT", "{" + key + "}:numbers", "0", "1"});
+        raw.del(helper_key(key, "state"));
+        raw.must({"ZADD", key, std::to_string(server_milliseconds(raw) + 60'000), foreign + "|1|it"});
         return;
     case holder_format::sides:
         raw.must({"ZADD", key, std::to_string(server_milliseconds(raw) + 60'000), foreign + "|w|it"});
@@ -168,8 +179,7 @@ const std::vector<model>& models() {
     static const std::vector<model> all = [] {
         const attempt_commands by_set{"set", "set", "SET"};
         const attempt_commands by_counter{"incr", "zrem", "EXEC", 2};
-        const attempt_commands of_permits{"zcard", "zrange", "EVALSHA"};
-        const attempt_commands of_sides{"time", "zrange", "EVALSHA"};
+        const attempt_commands by_script{"time", "", "EVALSHA"};
         std::vector<model> made{
             {"naive_lock", "lock:", text, {"setnx", "setnx", "SETNX"}, make_naive_lock},
             {"timeout_lock", "lock:", text, {"setnx", "ttl", "SETNX"}, ladder_lock<ladder::timeout_lock>},
@@ -177,14 +187,13 @@ const std::vector<model>& models() {
             {"clock_semaphore", "", start_times, {"zadd", "zrem", "EXEC"}, ladder_semaphore<ladder::clock_semaphore>},
             {"fair_semaphore", "", start_times, by_counter, ladder_semaphore<ladder::fair_semaphore>},
             {"guarded_semaphore", "", start_times, by_counter, ladder_semaphore<ladder::guarded_semaphore>},
-            {"mutex", "lock:", text, {"set", "pttl", "SET"}, make_mutex<fairness::off>},
-            {"semaphore", "semaphore:", permits, of_permits, make_semaphore<fairness::off>},
-            {"fair_mutex", "lock:", permits, of_permits, make_mutex<fairness::on>},
-            {"numbered_semaphore", "semaphore:", permits, of_permits, make_semaphore<fairness::off, true>},
-            {"semaphore_in_turn", "semaphore:", permits, of_permits, make_semaphore<fairness::on>},
-            {"multi_mutex", "lock:", text, {"exists", "pttl", "EVALSHA"}, make_multi_mutex},
-            {"shared_mutex", "lock:", sides, of_sides, writers},
-            {"shared_side", "lock:", sides, of_sides, readers, writers},
+            {"mutex", "lock:", text, by_set, make_mutex<fairness::off>},
+            {"semaphore", "semaphore:", permits, by_script, make_semaphore<false>},
+            {"fair_mutex", "lock:", text, by_script, make_mutex<fairness::on>},
+            {"numbered_semaphore", "semaphore:", permits, by_script, make_semaphore<true>},
+            {"multi_mutex", "lock:", text, by_set, make_multi_mutex},
+            {"shared_mutex", "lock:", sides, by_script, writers},
+            {"shared_side", "lock:", sides, by_script, readers, writers},
             {"quorum", "lock:", text, by_set, make_quorum},
         };
         for (auto& each : made) {
@@ -194,6 +203,11 @@ const std::vector<model>& models() {
             each.is_exact = !is("clock_semaphore", "fair_semaphore", "shared_side");
             each.polls = is("naive_lock", "timeout_lock", "px_lock") || each.format == start_times;
             each.is_sample = is("px_lock", "guarded_semaphore", "mutex", "semaphore", "shared_mutex");
+            each.key_count = is("multi_mutex") ? 2 : 1;
+            if (each.polls) each.rights = acl::ladder;
+            else if (each.format == text) each.rights = is("quorum") ? acl::quorum_mutex : acl::mutex;
+            else if (each.format == sides) each.rights = acl::shared_mutex;
+            else each.rights = is("semaphore") ? acl::semaphore : acl::numbered_semaphore;
         }
         for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})
             made.push_back(through_async(*std::ranges::find(made, title, &model::title)));

@@ -23,14 +23,14 @@ struct lock_settings {
 enum class holder_format {
     text,         // a string: the token, and perhaps a label
     start_times,  // a sorted set of tokens by the start of each lease, in seconds of the client's clock
-    permits,      // a sorted set of "<token>|<number>|<label>" by the end of each lease, in ms of the server's clock
+    permits,      // a sorted set of "<token>|<weight>|<label>" by the end of each lease, in ms of the server's clock
     sides,        // the same, but "<token>|r|<label>" for a reader and "<token>|w|<label>" for a writer
 };
 
 /// The commands by which a test recognises the steps of an attempt.
 struct attempt_commands {
-    std::string first;            // sent once an attempt, as commandstats names it
-    std::string refusal;          // the last one of an attempt in vain, as commandstats names it
+    std::string first;            // sent once for each attempt and key, as commandstats names it
+    std::string refusal;          // of the ladder: the last one of a refused attempt
     std::string grant;            // makes the client a holder ...
     std::size_t grant_number{1};  // ... if it is the how-manieth of an attempt
 };
@@ -43,12 +43,14 @@ struct model {
     holder_format format;
     attempt_commands commands;
     maker make;
-    maker make_rival{make};  // what a holder of it keeps out
-    bool has_ttl{true};      // only then has it a lease that ends
-    bool has_limit{false};   // admits one, whatever the lock_settings says
-    bool is_exact{true};     // never more holders than allowed, whatever the interleaving
-    bool polls{false};       // as those of the ladder do; the others sleep until a release wakes them
-    bool is_sample{false};   // one of the few for tests of what does not depend on the primitive
+    maker make_rival{make};     // what a holder of it keeps out
+    bool has_ttl{true};         // only then has it a lease that ends
+    bool has_limit{false};      // admits one, whatever the lock_settings says
+    bool is_exact{true};        // never more holders than allowed, whatever the interleaving
+    bool polls{false};          // as those of the ladder do; the others wait in a queue
+    bool is_sample{false};      // one of the few for tests of what does not depend on the primitive
+    std::int64_t key_count{1};  // how many names it locks
+    std::string_view rights{};  // see documented_rights.hpp
 
     [[nodiscard]] std::string key_of(const std::string& name) const { return prefix + name; }
     /// Can a release see that the lock is another owner's?

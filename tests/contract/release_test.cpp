@@ -15,7 +15,7 @@ TEST_P(Release, ReturnsReleasedExactlyOnce) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(Release, IsOneRoundTripAndNothingAfterwards) {
+TEST_P(Release, IsOneCommandForEachKeyAndNothingAfterwards) {
     const auto primitive = make();
     warm_up(primitive);
     monitor_reader monitor{server};
@@ -23,7 +23,7 @@ TEST_P(Release, IsOneRoundTripAndNothingAfterwards) {
         auto held = primitive.acquire();
         monitor.take();
         held.release();
-        EXPECT_EQ(monitor.take_names().size(), 1u);
+        EXPECT_EQ(std::ssize(monitor.take_names()), of.key_count);
         held.release();
     }
     EXPECT_THAT(monitor.take_names(), IsEmpty());

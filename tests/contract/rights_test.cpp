@@ -1,12 +1,14 @@
 // Accounts with restricted ACL rights, and keys that hold foreign data.
 #include "contract/contract.hpp"
+#include "support/documented_rights.hpp"
 
 namespace tranca::testing {
 namespace {
 
 class Rights : public contract {
 protected:
-    /// Such an account either gets everything done or gets an error from the first attempt, which leaves nothing behind.
+    /// Such an account either gets everything done or gets an error from the first attempt, which leaves nothing
+    /// behind.
     void works_or_fails_early(const account& user, const std::string& lacking) {
         const client limited{user.url()};
         guard held;
@@ -39,14 +41,16 @@ TEST_P(Rights, AccountWithoutOneCommandWorksOrFailsAtOnce) {
     EXPECT_TRUE(make().acquire().extend());  // the server knows the scripts
     raw.flush();
     for (const std::string command :
-         {"eval",        "evalsha",   "script",        "set",       "setnx", "get",    "pexpire",
-          "ttl",         "multi",     "exec",          "zadd",      "zrem",  "zrank",  "zremrangebyscore",
-          "zinterstore", "incr",      "hset",          "hget",      "hdel",  "hmget",  "zcard",
-          "zscore",      "zrevrange", "zrangebyscore", "pexpireat", "hlen",  "exists", "del"})
+         {"eval",        "evalsha",   "script",        "set",       "setnx",  "get",    "pexpire",
+          "ttl",         "multi",     "exec",          "zadd",      "zrem",   "zrank",  "zremrangebyscore",
+          "zinterstore", "incr",      "hset",          "hget",      "hdel",   "hmget",  "zcard",
+          "zscore",      "zrevrange", "zrangebyscore", "pexpireat", "hlen",   "exists", "del",
+          "mget",        "time",      "pttl",          "xadd",      "lindex", "setbit", "bitpos"})
         works_or_fails_early(without(server, {command}), command);
 }
 
-// Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which cannot check rights in a script.
+// Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which cannot check rights in
+// a script.
 TEST_P(Rights, AreCheckedEvenIfTheLockIsBusy) {
     const bool can_check = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
     if (of.polls || !can_check) return;
@@ -85,21 +89,28 @@ TEST_P(Rights, AccountWithFewKeysWorksOrFailsAtOnce) {
     works_or_fails_early(rights(server, {"~elsewhere:*", "&*", "+@all"}), "its key");
 }
 
-// Every command a primitive needs is one it sends: an account with these and no other gets all done.
-TEST_P(Rights, DocumentedCommandsAreEnough) {
-    std::istringstream rules{
-        "~* +evalsha +eval +script|load +set +setnx +get +mget +del +pexpire +ttl +multi +exec +zadd +zrem "
-        "+zrank +zremrangebyscore +zinterstore +incr +time +pttl +exists +llen +lpush +blpop +zcard "
-        "+zscore +zrange +zrevrange +zrangebyscore +hget +hmget +hset +hdel +hlen +pexpireat +xadd "
-        "+setrange +setbit +bitpos +zcount +hincrby"};
-    using word = std::istream_iterator<std::string>;
-    const auto user = rights(server, {word{rules}, word{}});
+// One key pattern covers the lock and its helper keys.
+TEST_P(Rights, DocumentedRulesAreEnough) {
+    const auto keys = "~" + of.prefix + "*";
+    const auto user = of.polls ? rights_for(server, {keys, of.rights})
+                               : rights_for(server, {keys, acl::queue, acl::notices, of.rights});
     const client limited{user.url()};
+    const client holding{user.url()};
     flush_scripts(server);
-    auto held = make_on(limited).acquire();
+    server.must({"ACL", "LOG", "RESET"});
+    make_on(limited).acquire().abandon();
+    expire();
+    auto held = make_on(holding).acquire();
     EXPECT_TRUE(held.extend());
     EXPECT_TRUE(rival_on(limited).try_acquire().busy());
+    EXPECT_TRUE(rival_on(limited).try_acquire_for(20ms).busy());
+    auto next = std::async(std::launch::async, [&] { return rival_on(limited).try_acquire_for(patience); });
+    EXPECT_TRUE(of.polls || asleep(1));
     EXPECT_EQ(held.release(), release_result::released);
+    held = next.get();
+    EXPECT_TRUE(held);
+    if (of.has_ttl) held.release_after(5s);
+    EXPECT_EQ(server.must({"ACL", "LOG"}).size(), 0u) << server.must({"ACL", "LOG"});
 }
 
 OVER_EVERY_MODEL(Rights);

@@ -128,7 +128,7 @@ TEST_P(ServerState, RepeatedNoscriptIsAnError) {
     fake_server forgetful{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
     const client newcomer{forgetful.url()};
     EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomer).try_acquire_for(10s); }));
-    EXPECT_LE(forgetful.commands("EVAL|EVALSHA|SCRIPT"), 12u);
+    EXPECT_LE(forgetful.commands("EVAL|EVALSHA|SCRIPT"), 12 * static_cast<std::size_t>(of.key_count));
 }
 
 TEST_P(ServerState, ExtendDetectsAnEviction) {

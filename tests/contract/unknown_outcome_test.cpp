@@ -151,16 +151,17 @@ TEST_P(UnknownOutcome, WaitOnAFrozenServerEndsInTime) {
     EXPECT_LT(since_start.elapsed(), 2s);
 }
 
-// All threads of a process at the same time, however many they are.
-TEST_P(UnknownOutcome, OnAFrozenServerEndsWaitsWithoutADeadline) {
-    const auto freeze = frozen(server);
-    const stopwatch since_start;
-    {
-        std::vector<std::jthread> threads;
-        for (int i = 0; i < 8; ++i)
-            threads.emplace_back([&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { return primitive.acquire(); })); });
-    }
-    EXPECT_LT(since_start.elapsed(), 3s);
+TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
+    auto freeze = frozen(server);
+    const auto connections = proxy.connections_seen();
+    auto waiter = std::async(std::launch::async, [&] { return primitive.acquire(); });
+    EXPECT_TRUE(eventually(patience, [&] {
+        return events.count(event::kind::server_unavailable) > 0 && proxy.connections_seen() >= connections + 3;
+    }));
+    EXPECT_EQ(events.count(event::kind::server_unavailable), 1) << events.text();
+    freeze.end();
+    const auto held = waiter.get();
+    EXPECT_TRUE(held);
 }
 
 // Nothing was asked for yet but whether the account may release: that can have no effect.

@@ -89,8 +89,8 @@ TEST_P(WaitingAtRest, EndsAtItsDeadlineWithALastAttempt) {
     const auto primitive = make({.poll = 1h});
     warm_up(primitive);
     bool acquired = false;
-    // The last attempt comes before the end of the first slice. Where the machine stood still for so long that the holder
-    // did not go in time, once more.
+    // The last attempt comes before the end of the first slice. Where the machine stood still for so long that the
+    // holder did not go in time, once more.
     EXPECT_TRUE(eventually(10s, [&] {
         clock::time_point released{};
         auto other = held_until_a_refusal([&] { released = clock::now(); });
@@ -134,11 +134,9 @@ TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
     make({.ttl = 1s}).acquire().abandon();
     auto held = rival({.ttl = ttl}).try_acquire_for(10s);
     ASSERT_TRUE(held);
-    // Sent when the first lease had ended, or a moment before, also as far as the server stood still then; less drift and
-    // margin. One that waits without polling has sent its attempt before it slept, at most an eighth of its ttl ago. If
-    // it counted from the start of the wait, a second would be missing.
-    const auto ahead = of.polls ? 0ms : ttl / 8;
-    EXPECT_GE(held.safe_until(), start + 1s + ttl - 82ms - ahead - 500ms);
+    // Sent when the first lease had ended, or a moment before, also as far as the server stood still then; less drift
+    // and margin. If it counted from the start of the wait, a second would be missing.
+    EXPECT_GE(held.safe_until(), start + 1s + ttl - 82ms - 500ms);
     EXPECT_LE(held.safe_until(), clock::now() + ttl - 80ms);
     EXPECT_TRUE(held.extend());
 }

@@ -1,7 +1,7 @@
 // multi_fixture: the base of the tests of several names at once.
 //
 //     using MultiMutex = multi_fixture;
-//     TEST_F(MultiMutex, TakesAllOrNone) { const auto held = lock_on({"b"}).acquire(); EXPECT_TRUE(both().try_acquire().busy()); }
+//     TEST_F(MultiMutex, TakesAllOrNone) { const auto held = others({"b"}).acquire(); ... }
 #pragma once
 
 namespace tranca::testing {
@@ -22,6 +22,13 @@ protected:
 
     /// As another process would have it.
     [[nodiscard]] acquirable others(const names& all) const { return lock_on(stranger, all); }
+
+    /// The keys of all locks, without their helper keys.
+    [[nodiscard]] names locked_keys() {
+        auto keys = raw.keys();
+        std::erase_if(keys, is_helper_key);
+        return keys;
+    }
 
     client redis{server.url()};
     client stranger{server.url()};

@@ -1,4 +1,6 @@
-// All names or none: whom they keep out, their common fence, and what is left once one of them is lost.
+// All names or none: whom they keep out, their fences, and what is left once one of them is lost.
+#include <tranca/detail/protocol/fence.hpp>
+
 #include "multi_mutex/multi_fixture.hpp"
 
 namespace tranca::testing {
@@ -11,7 +13,7 @@ TEST_F(MultiMutex, TakesAllNamesOrNone) {
         const auto held = others({busy}).acquire();
         EXPECT_TRUE(both().try_acquire().busy());
         EXPECT_TRUE(both().try_acquire_for(20ms).busy());
-        EXPECT_THAT(raw.keys("lock:*"), ElementsAre("lock:" + busy));
+        EXPECT_THAT(locked_keys(), ElementsAre("lock:" + busy));
     }
     const auto held = both().acquire();
     for (const names& some : {names{"a"}, {"b"}, {"b", "c"}, {"c", "a"}})
@@ -30,19 +32,23 @@ TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
     EXPECT_EQ(find_locks(redis).size(), 2u);
 }
 
-TEST_F(MultiMutex, HasOneFenceAboveTheEarlierOnesOfEachName) {
+TEST_F(MultiMutex, HasAGrowingFenceForEachName) {
     std::map<std::string, std::uint64_t> last;
     const auto expect_next = [&](const names& some) {
-        const auto next = others(some).acquire().fence().value_or(0);
-        for (const auto& name : some)
+        const auto held = others(some).acquire();
+        EXPECT_EQ(held.fence().has_value(), some.size() == 1);
+        EXPECT_FALSE(held.fence("another name"));
+        for (const auto& name : some) {
+            const auto next = held.fence(name).value_or(0);
             EXPECT_GT(next, std::exchange(last[name], next)) << name << " of " << ::testing::PrintToString(some);
+        }
     };
     for (int i = 0; i < 5; ++i)
         for (const names& some : {names{"a", "b"}, {"a"}, {"b", "c"}, {"c", "a"}, {"b"}})
             expect_next(some);
     // The last fence of one name is an hour ahead, as after a failover to a server whose clock is behind.
     const auto id = fence_id(1h);
-    raw.must({"XADD", "{lock:b}:fences", id, "f", "1"});
+    raw.must({"XADD", helper_key("lock:b", "fences"), id, "f", "1"});
     last["b"] = fence_of(id);
     expect_next({"a", "b"});
     expect_next({"a"});
@@ -53,7 +59,7 @@ TEST_F(MultiMutex, CountsANameGivenTwiceOnce) {
         auto held = multi_mutex{redis, some}.acquire();
         EXPECT_TRUE(held.extend());
         EXPECT_EQ(held.release(), release_result::released);
-        EXPECT_THAT(raw.keys("lock:*"), IsEmpty());
+        EXPECT_THAT(locked_keys(), IsEmpty());
     }
 }
 
@@ -63,10 +69,10 @@ TEST_F(MultiMutex, TakesUpToAHundredNames) {
         all.push_back("n" + std::to_string(i));
     all.push_back("n0");
     auto held = multi_mutex{redis, all}.acquire();
-    EXPECT_EQ(raw.keys("lock:*").size(), 100u);
+    EXPECT_EQ(locked_keys().size(), 100u);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_THAT(raw.keys("lock:*"), IsEmpty());
+    EXPECT_THAT(locked_keys(), IsEmpty());
     all.push_back("n100");
     for (const names& bad : {all, {}, {"a", ""}, {"a", "b{"}}) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { multi_mutex{redis, bad}; })) << bad.size();
@@ -103,7 +109,7 @@ TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
             EXPECT_TRUE(lost.stop_requested());
             EXPECT_EQ(held.release(), result);
             EXPECT_EQ(raw.exists("lock:" + gone), exists);
-            EXPECT_EQ(raw.keys("lock:*").size(), static_cast<std::size_t>(exists)) << "the other one was left behind";
+            EXPECT_EQ(locked_keys().size(), static_cast<std::size_t>(exists)) << "the other one was left behind";
             raw.flush();
         }
 }
@@ -121,7 +127,7 @@ TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
 }
 
 TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
-    for (const std::string key : {"lock:b", "{lock:b}:fences"}) {
+    for (const auto& key : {"lock:b"s, helper_key("lock:b", "fences")}) {
         make_wrong_type(server, key);
         EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(20ms); })) << key;
         EXPECT_EQ(raw.exists("lock:a"), 0);
@@ -134,9 +140,54 @@ TEST_F(MultiMutex, FencesOfManyGrantsStillGrowAfterTheirKeysAreLost) {
     const auto lock = both();
     std::optional<std::uint64_t> last;
     for (int i = 0; i < 1'000; ++i)
-        last = lock.acquire().fence();
+        last = lock.acquire().fence("b");
     run_slowly(server, {"FLUSHALL"});
-    EXPECT_GT(lock.acquire().fence(), last);
+    EXPECT_GT(lock.acquire().fence("b"), last);
+}
+
+TEST_F(MultiMutex, KeepsOnlyEarlierNamesWhileItWaits) {
+    auto blocker = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return multi_mutex{redis, {"c", "b", "a"}}.acquire(); });
+    EXPECT_TRUE(eventually(patience, [&] {
+        return sleepers_on(raw) == 1 && locked_keys() == names{"lock:a", "lock:b"};
+    }));
+    blocker.release();
+    const auto held = waiter.get();
+    EXPECT_THAT(locked_keys(), ElementsAre("lock:a", "lock:b", "lock:c"));
+}
+
+// The multi_mutex keeps "a" and waits for "b". The holder of "b" waits for "a".
+TEST_F(MultiMutex, DoesNotDeadlockWithAHolderOfSingleLocks) {
+    auto second = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
+    EXPECT_TRUE(asleep(1));
+    EXPECT_TRUE(others({"a"}).try_acquire_for(patience));
+    second.release();
+    EXPECT_FALSE(waiter.get().busy());
+}
+
+TEST_F(MultiMutex, StartsAnewIfAKeptNameWasLostDuringTheWait) {
+    auto blocker = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
+    EXPECT_TRUE(asleep(1));
+    raw.set("lock:a", "foreign", 60s);
+    blocker.release();
+    EXPECT_EQ(waiter.wait_for(200ms), std::future_status::timeout);
+    raw.del("lock:a");
+    auto held = waiter.get();
+    EXPECT_TRUE(held.extend());
+}
+
+TEST_F(MultiMutex, LeaseOfEveryNameLastsAsLongAsTheGuardSays) {
+    auto blocker = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return both({.ttl = 60s, .margin = 0ms}).acquire(); });
+    EXPECT_TRUE(asleep(1));
+    blocker.release();
+    const auto held = waiter.get();
+    for (const std::string key : {"lock:a", "lock:b"}) {
+        const milliseconds time_left{raw.pttl(key)};
+        EXPECT_GE(clock::now() + time_left, held.safe_until()) << key;
+    }
 }
 
 }  // namespace

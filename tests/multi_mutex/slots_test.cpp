@@ -1,5 +1,7 @@
 // Names in several hash slots of a Cluster: one at each of its nodes.
 
+#include <tranca/detail/protocol/fence.hpp>
+
 #include "cluster/cluster_fixture.hpp"
 #include "multi_mutex/multi_fixture.hpp"
 #include "mutex/sleeping_thread.hpp"
@@ -29,7 +31,7 @@ protected:
     const names wanted{name_at(0), name_at(1), name_at(2)};
 };
 
-TEST_F(Slots, AreTakenAllOrNoneWithOneFence) {
+TEST_F(Slots, AreTakenAllOrNoneWithAFenceForEachName) {
     std::map<std::string, std::uint64_t> last;
     for (const auto& busy : wanted) {
         const auto held = others({busy}).acquire();
@@ -44,21 +46,24 @@ TEST_F(Slots, AreTakenAllOrNoneWithOneFence) {
     last[wanted[1]] = fence_of(id);
     auto held = all().acquire();
     for (const auto& name : wanted) {
-        EXPECT_GT(held.fence(), last[name]);
+        EXPECT_GT(held.fence(name), last[name]);
         EXPECT_TRUE(others({name}).try_acquire().busy());
     }
     EXPECT_EQ(held.release(), release_result::released);
     for (const auto& name : wanted)
-        EXPECT_GT(others({name}).try_acquire().fence(), held.fence());
+        EXPECT_GT(others({name}).try_acquire().fence(), held.fence(name));
 }
 
-TEST_F(Slots, AreWaitedForHoldingNothing) {
+TEST_F(Slots, AreWaitedForWithoutHoldingLaterNames) {
     for (const auto& busy : wanted) {
         auto held = others({busy}).acquire();
         guard got;
         const sleeping_thread waiter{[&] { got = all().try_acquire_for(30s); }};
-        EXPECT_TRUE(eventually(patience, [&] { return has_a_waiter(owner_of(busy)); }));
-        EXPECT_TRUE(are_free(without(busy)));
+        auto raw = owner_of(busy).raw();
+        EXPECT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 1; }));
+        auto later = wanted;
+        std::erase_if(later, [&](const std::string& name) { return name <= busy; });
+        EXPECT_TRUE(are_free(later));
         held.release();
         EXPECT_TRUE(waiter.done_within(1500ms)) << "it was not woken";
         EXPECT_TRUE(got);

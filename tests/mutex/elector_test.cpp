@@ -1,4 +1,5 @@
 // Leader election: one leader at a time, known to everybody.
+#include "support/documented_rights.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -120,7 +121,6 @@ TEST_F(Elector, WatchReportsEachChangeOnce) {
     ASSERT_TRUE(watcher.reports({"nobody"}));
     first.run({}, [&](const term&, const std::stop_token&) { EXPECT_TRUE(watcher.reports({"nobody", "one:1"})); });
     EXPECT_TRUE(watcher.reports({"nobody", "one:1", "nobody"}));
-    EXPECT_EQ(raw.info("blocked_clients"), "0");
 }
 
 TEST_F(Elector, WatchReportsALeaderThatEndedWithoutResigning) {
@@ -138,6 +138,15 @@ TEST_F(Elector, WatchReturnsWhenTheClientIsDestroyed) {
     auto own = std::make_unique<client>(server.url());
     const elector watched{*own, "cleanup", "watcher"};
     watched.watch({}, [&](const std::optional<term>&) { own.reset(); });
+}
+
+TEST_F(Elector, NeedsOnlyTheDocumentedRights) {
+    const auto user = rights_for(server, {"~lock:*", acl::queue, acl::notices, acl::elector});
+    const client limited{user.url()};
+    const elector candidate{limited, "cleanup", "three:3"};
+    server.must({"ACL", "LOG", "RESET"});
+    candidate.run({}, [&](const term& current, const std::stop_token&) { EXPECT_EQ(candidate.leader(), current); });
+    EXPECT_EQ(server.must({"ACL", "LOG"}).size(), 0u) << server.must({"ACL", "LOG"});
 }
 
 }  // namespace

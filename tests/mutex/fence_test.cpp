@@ -17,8 +17,8 @@ protected:
 
 TEST_F(Fence, GrowsWhenTheServerHasForgottenEverything) {
     const auto first = next(lock_with());
-    EXPECT_GT(raw.pttl(fence_key), 880'000);  // kept for 15 minutes, and not for days
-    EXPECT_LE(raw.pttl(fence_key), 900'000);
+    EXPECT_GT(raw.pttl(fence_key), 20'000);  // client_options::max_clock_setback
+    EXPECT_LE(raw.pttl(fence_key), 30'000);
     raw.flush();
     ASSERT_TRUE(throughout(2ms, [] { return true; }));  // a fence is the server's time, in milliseconds
     const auto second = next(lock_with());

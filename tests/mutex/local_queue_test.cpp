@@ -1,5 +1,5 @@
-// Threads of one process queue inside it: one waiter on the server, first come first served, and a lock that is passed on costs no
-// command. A server failure reaches every queued thread.
+// Threads of one process queue inside it: one waiter on the server, first come first served, and a lock that is passed
+// on costs no command. A server failure reaches every queued thread.
 #include <list>
 
 #include "mutex/mutex_fixture.hpp"
@@ -56,9 +56,9 @@ TEST_F(LocalQueue, CostsOneWaiterOnTheServer) {
         const auto held = lock.acquire();
         ++granted;
     });
-    EXPECT_TRUE(throughout(300ms, [&] { return std::stoll(raw.info("blocked_clients")) <= 1; }));
-    EXPECT_LE(server.foreign_connections(), 3);
-    free_and_wake();
+    EXPECT_TRUE(throughout(300ms, [&] { return tickets_on(raw).size() <= 1; }));
+    EXPECT_LE(server.foreign_connections(), 2);
+    vacate();
     EXPECT_TRUE(eventually(10s, [&] { return granted == 12; }));
 }
 
@@ -125,9 +125,9 @@ TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
 // Its reply would come seconds later, when the first thread asks again.
 TEST_F(LocalQueue, AttemptReturnsInTimeWhileAnotherThreadSleeps) {
     const auto lock = lock_with();
-    raw.set(lock_key, "foreign", 60s);
+    occupy();
     const waiter sleeping{lock};
-    ASSERT_TRUE(eventually(10s, [&] { return raw.info("blocked_clients") != "0"; }));
+    ASSERT_TRUE(asleep(1));
     for (const auto wait : {0ms, 100ms})
         EXPECT_TRUE(takes_between(0ms, wait + 500ms, [&] { EXPECT_TRUE(lock.try_acquire_for(wait).busy()); }));
 }
@@ -169,7 +169,7 @@ TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
             const auto held = other->lock.acquire();
             at_grant = turns.load();
         }};
-        EXPECT_TRUE(eventually(10s, [&] { return next.done() || raw.info("blocked_clients") != "0"; }));
+        EXPECT_TRUE(eventually(10s, [&] { return next.done() || !tickets_on(raw).empty(); }));
         const auto at_sleep = turns.load();
         EXPECT_TRUE(next.done_within(20s));
         // 64 passed on, the one before them, and the thread that acquires first after them.
@@ -202,7 +202,7 @@ TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
     first.stop.request_stop();
     EXPECT_TRUE(first.done_within(10s));
     ASSERT_TRUE(asleep(1));
-    free_and_wake();
+    vacate();
     EXPECT_TRUE(second.granted_within(woken));
 }
 
@@ -278,7 +278,7 @@ TEST_F(LocalQueue, ManyReleasesWaitForAFrozenServerOnlyOnce) {
         EXPECT_LT(since_start.elapsed(), 8s);
     }
     // What was sent without waiting arrives when the server goes on.
-    EXPECT_TRUE(eventually(10s, [&] { return raw.keys("lock:*").empty(); }));
+    EXPECT_TRUE(eventually(10s, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }
 
 }  // namespace

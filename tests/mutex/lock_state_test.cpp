@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "mutex/mutex_fixture.hpp"
+#include "support/documented_rights.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -71,17 +72,16 @@ TEST_F(LockState, FindLocksListsAllSorted) {
     EXPECT_EQ(find_locks(redis, "many:*").size(), 2500u);
 }
 
-// It is not taken for a lock without a ttl.
 TEST_F(LockState, LockThatExpiresDuringTheScanIsNotListed) {
-    const fake_server ending{after_handshake([](const seen_command& asked) {
-        const auto& name = asked.arguments.at(0);
-        if (name == "SCAN") return fake_reply{"*2\r\n$1\r\n0\r\n*1\r\n$6\r\nlock:a\r\n"};
-        if (name == "TIME") return fake_reply{"*2\r\n$1\r\n1\r\n$1\r\n0\r\n"};
-        if (name == "TYPE") return fake_reply{"+string\r\n"};
-        if (name == "GET") return fake_reply{"$5\r\nvalue\r\n"};
-        return fake_reply{name == "PTTL" ? ":-2\r\n" : ":0\r\n"};
-    })};
-    EXPECT_THAT(find_locks(client{ending.url()}), IsEmpty());
+    tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url()};
+    occupy();
+    proxy.hold_reply("SCAN");
+    auto locks = std::async(std::launch::async, [&] { return find_locks(through); });
+    EXPECT_TRUE(proxy.wait_until_held(patience));
+    raw.del(lock_key);
+    proxy.let_go();
+    EXPECT_THAT(locks.get(), IsEmpty());
 }
 
 TEST_F(LockState, ForceReleaseWakesAWaiter) {
@@ -150,15 +150,16 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
     const auto permit = semaphore{redis, "a", 2, {.lease = {.ttl = 2h}, .numbered = true}}.acquire();
     const auto reader = shared_mutex{redis, "b", {.lease = {.ttl = 2h}}}.shared().acquire();
     use_briefly();
-    EXPECT_GT(milliseconds{raw.pttl("{semaphore:a}:numbers")}, 2h);
-    EXPECT_GT(milliseconds{raw.pttl("{lock:b}:fence")}, 2h);
+    EXPECT_GT(milliseconds{raw.pttl(helper_key("semaphore:a", "numbers"))}, 2h);
+    EXPECT_GT(milliseconds{raw.pttl(helper_key("lock:b", "state"))}, 2h);
 }
 
-TEST_F(LockState, UnusedWakeUpsOfASemaphoreAreBounded) {
-    raw.set("{semaphore:a}:waiting", "1");
-    for (int i = 0; i < 200; ++i)
-        EXPECT_TRUE(semaphore(redis, "a", 1).acquire());
-    EXPECT_LE(raw.must({"LLEN", "{semaphore:a}:wake"}).integer, 64);
+TEST_F(LockState, NeedsOnlyTheDocumentedRights) {
+    const auto user = rights_for(server, {"~lock:* ~semaphore:*", acl::inspect});
+    const auto held = lock_with().acquire();
+    const auto permit = semaphore{redis, "calls", 2, {.numbered = true}}.acquire();
+    const client limited{user.url()};
+    EXPECT_THAT(names_of(find_locks(limited, "*")), ElementsAre(lock_key, "semaphore:calls"));
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #include "contract/contract.hpp"
 #include "mutex/mutex_fixture.hpp"
 
-#include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/lease.hpp>
 
 namespace tranca::testing {
@@ -144,18 +143,17 @@ using ReleaseAfter = mutex_fixture;
 TEST_F(ReleaseAfter, IsNotOverwrittenByAResentRenewal) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url() + "?command_timeout=20s"};
-    auto held = mutex{through, "thing", lasting(60s, 1s)}.acquire();
+    auto held = mutex{through, "thing", lasting(60s, 200ms)}.acquire();
     flush_scripts(server);
     proxy.hold_reply(extension());
     ASSERT_TRUE(proxy.wait_until_held(10s));
-    raw.must({"SCRIPT", "LOAD", std::string{scripts::extend_mutex.text}});
-    proxy.forget_commands();
+    raw.must({"SCRIPT", "LOAD", std::string{scripts::expire_mutex.text}});
     std::jthread releasing{[&] { held.release_after(1h); }};
-    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(extension()) > 0; }));
+    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(calling(scripts::expire_mutex)) > 0; }));
     proxy.let_go();
     releasing.join();
-    through.pool()->io().drain(clock::now() + 10s);
-    EXPECT_GT(raw.must({"PTTL", lock_key}).integer, 60'000);
+    through.state()->drain();
+    EXPECT_GT(raw.pttl(lock_key), 60'000);
 }
 
 }  // namespace

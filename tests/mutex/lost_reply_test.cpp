@@ -16,17 +16,21 @@ protected:
     mutex lock{through, "thing", lasting(60s)};
 };
 
-// The first connection may still carry a request, although the second one, which was to end it, broke too.
+// The notice is lost, and so are the replies to the next two requests.
 TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
-    const auto kill = text_like("^CLIENT KILL ");
     occupy();
     waiter next{lock};
     ASSERT_TRUE(asleep(1));
-    proxy.swallow_reply("BLPOP", ending::keep_open);
-    proxy.swallow_reply(kill, ending::reset);
-    free_and_wake();
+    proxy.black_hole(direction::to_client);
+    vacate();
+    const auto owner = raw.get(lock_key);
+    proxy.forget_commands();
+    proxy.cut();
+    EXPECT_TRUE(eventually(patience, [&] { return proxy.commands(text_like(" acquire ")) >= 2; }));
+    proxy.cut();
+    proxy.pass();
     ASSERT_TRUE(next.granted_within(20s));
-    EXPECT_GE(proxy.commands(kill), 2u);
+    EXPECT_EQ(raw.get(lock_key), owner);
     EXPECT_EQ(next.held.release(), release_result::released);
     EXPECT_FALSE(exists());
 }

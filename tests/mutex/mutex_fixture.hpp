@@ -15,10 +15,10 @@
 namespace tranca::testing {
 
 inline const std::string lock_key = "lock:thing";
-inline const std::string fence_key = "{lock:thing}:fences";
-inline const std::string wake_key = "{lock:thing}:wake";
+inline const std::string fence_key = helper_key(lock_key, "fences");
+inline const std::string occupant = std::string(token::size, 'f') + "-another process";
 
-/// How soon a waiter is granted the lock that a release woke: it would ask again by itself after 2.5 s.
+/// How soon a waiter is granted the lock that a release passes on: it would ask again by itself after 3 s.
 constexpr milliseconds woken = 1'500ms;
 
 /// `renew_every`: nullopt for a third of the ttl.
@@ -31,7 +31,9 @@ constexpr milliseconds woken = 1'500ms;
     return text_like("^EVALSHA " + std::string{which.sha1()} + " ");
 }
 [[nodiscard]] inline command_match extension() { return calling(detail::scripts::extend_mutex); }
-[[nodiscard]] inline command_match release() { return calling(detail::scripts::release_mutex); }
+[[nodiscard]] inline command_match release() {
+    return text_like("^EVALSHA " + std::string{scripts::mutex().sha1()} + " .* release ");
+}
 
 /// One acquisition on a thread of its own; stopped at the end of its scope.
 class waiter {
@@ -79,13 +81,12 @@ protected:
 
     [[nodiscard]] bool exists() { return raw.exists(lock_key) == 1; }
     [[nodiscard]] std::int64_t expires_at() { return raw.expires_at(lock_key); }
-    void occupy(milliseconds ttl = 60s) { raw.set(lock_key, "foreign", ttl); }
 
-    /// What the release of another process does.
-    void free_and_wake() {
-        raw.must({"EVAL",
-                  "redis.call('DEL', KEYS[1]) redis.call('LPUSH', KEYS[2], 1) redis.call('PEXPIRE', KEYS[2], 2000)",
-                  "2", lock_key, wake_key});
+    /// What the acquire and the release of another process do.
+    void occupy(milliseconds ttl = 60s) { raw.set(lock_key, occupant, ttl); }
+    void vacate() {
+        raw.must({"EVAL", std::string{scripts::mutex().text}, "4", lock_key, helper_key(lock_key, "queue"),
+                  helper_key(lock_key, "tickets"), fence_key, "release", occupant});
     }
 
     /// Until so many leases more were renewed: the next renewal is a whole period away.

@@ -33,7 +33,8 @@ TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
     }
 }
 
-// A worker that hangs, or a guard that is leaked, holds for max_hold + ttl at most. A renewal that failed before is not repeated after.
+// A worker that hangs, or a guard that is leaked, holds for max_hold + ttl at most. A renewal that failed before is not
+// repeated after.
 TEST_F(Renewal, StopsAtMaxHold) {
     auto options = lasting(1500ms, 300ms);
     options.lease.max_hold = 400ms;
@@ -101,14 +102,13 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     workers.clear();
     std::map<std::string, int> releases;
     for (const auto& command : monitor.take())
-        if (!command.is_of_script && command.name() == "EVALSHA" &&
-            command.arguments.at(1) == detail::scripts::release_mutex.sha1())
+        if (std::ranges::count(command.arguments, "release") == 1)
             ++releases[command.arguments.back()];  // by their token
     EXPECT_EQ(releases.size(), 8u * 40);
     EXPECT_TRUE(std::ranges::all_of(releases, [](const auto& each) { return each.second == 1; }));
     EXPECT_GT(events->count(event::kind::renewed), 100u);
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
-    EXPECT_TRUE(throughout(50ms, [&] { return raw.keys("lock:*").empty(); }));
+    EXPECT_TRUE(throughout(50ms, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }
 
 // They give up sooner, and must not take the connection away from the others.
@@ -143,6 +143,27 @@ TEST_F(Renewal, OfManyLocksTakesNoMoreThreadsThanOfOne) {
     EXPECT_EQ(thread_count(), threads);
     EXPECT_LE(open_descriptors(), descriptors + 1);
     EXPECT_TRUE(std::ranges::all_of(all, [](const guard& each) { return static_cast<bool>(each); }));
+}
+
+// A sharding proxy sends a script to the server of its first key, which does not have the other locks.
+TEST_F(Renewal, FailureInABatchIsConfirmedSingly) {
+    const fake_server sharded{after_handshake([&](const seen_command& command) {
+        if (command.arguments.front() == "SET") return fake_reply{"+OK\r\n"};
+        if (command.arguments.at(1) != scripts::extend_mutex.sha1()) return fake_reply{":1\r\n"};
+        std::string results = "*" + command.arguments.at(2) + "\r\n:1\r\n";
+        for (int i = 1; i < std::stoi(command.arguments[2]); ++i)
+            results += ":0\r\n";
+        return fake_reply{results};
+    })};
+    const client behind_proxy{sharded.url(), {.sink = events}};
+    const mutex_options options{.lease = {.ttl = 60s, .renew_every = 100ms}, .fencing = fencing::off};
+    std::vector<guard> held;
+    for (int i = 0; i < 20; ++i)
+        held.push_back(mutex{behind_proxy, std::to_string(i), options}.acquire());
+    const auto batch = text_like("^EVALSHA " + std::string{scripts::extend_mutex.sha1()} + " (?!1 )");
+    EXPECT_TRUE(eventually(patience, [&] { return sharded.commands(batch) >= 2; }));
+    EXPECT_TRUE(renewed(2 * held.size()));
+    EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
 }
 
 }  // namespace

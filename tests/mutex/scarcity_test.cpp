@@ -113,28 +113,24 @@ TEST_F(ResourceLimits, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
     {
         const no_descriptors none;
         EXPECT_TRUE(is_renewed(held));
-        EXPECT_EQ(redis.command("PING").text(), "PONG") << "the renewals have taken the only connection";
+        EXPECT_TRUE(mutex(redis, "other").try_acquire());
     }
     const scarce no_threads{refuses_threads, true};
     const auto full = too_many_clients(server);
     EXPECT_TRUE(is_renewed(held));
-    EXPECT_EQ(redis.command("PING").text(), "PONG");
+    EXPECT_TRUE(mutex(redis, "other").try_acquire());
 }
 
-TEST_F(ResourceLimits, AcquireReplacesABrokenRenewalConnection) {
+TEST_F(ResourceLimits, AcquireReplacesABrokenConnection) {
     static_cast<void>(lock_with(lasting(60s)).acquire());
     kill_connections(server);
-    EXPECT_TRUE(eventually(10s, [&] {
-        const auto held = lock_with(lasting(60s)).acquire();
-        redis.pool()->drop_idle();
-        return eventually(1s, [&] { return server.foreign_connections() == 1; });
-    }));
+    const auto held = lock_with(lasting(60s)).acquire();
+    EXPECT_EQ(server.foreign_connections(), 1);
 }
 
 TEST_F(ResourceLimits, NothingIsAcquiredWithoutAThreadToRenewIt) {
     {
         const scarce no_threads{refuses_threads, true};
-        EXPECT_TRUE(lock_with(lasting(10s, 0ms)).try_acquire()) << "it needs no renewal";
         EXPECT_TRUE(fails_with(errc::no_resources, lock_key, [&] { return lock_with().acquire(); }));
         EXPECT_FALSE(exists());
     }
@@ -142,7 +138,6 @@ TEST_F(ResourceLimits, NothingIsAcquiredWithoutAThreadToRenewIt) {
 }
 
 TEST_F(ResourceLimits, NothingIsAcquiredWithoutADescriptorForTheThreadThatRenewsIt) {
-    redis.command("PING");  // leaves an idle connection
     {
         const no_descriptors none;
         EXPECT_TRUE(fails_with(errc::no_resources, [&] { return lock_with().acquire(); }));

@@ -11,12 +11,13 @@ TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFence) {
     other->lock.acquire().release();  // its rights are known
     for (const bool never_expires : {false, true}) {
         occupy(60s);
-        if (never_expires) raw.set(lock_key, "foreign");
-        monitor_reader monitor{server};
+        if (never_expires) raw.set(lock_key, occupant);
         waiter next{other->lock};
+        ASSERT_TRUE(asleep(1));
+        monitor_reader monitor{server};
         ASSERT_TRUE(throughout(1s, [&] { return !next.is_done(); }));
-        EXPECT_LE(monitor.take_names().size(), 10u);  // two attempts, a sleep, a new connection
-        free_and_wake();
+        EXPECT_LE(monitor.take_names().size(), 1u);
+        vacate();
         EXPECT_TRUE(next.granted_within(woken));
     }
     EXPECT_TRUE(eventually(5s, [&] { return raw.keys() == std::vector<std::string>{fence_key}; }))
@@ -58,25 +59,16 @@ TEST_F(MutexWaiting, NewClientSurvivesMaxclients) {
     EXPECT_TRUE(mutex(fresh, "thing").acquire());
 }
 
-// The numbers of connections begin anew on another server: the one with our number there is somebody else's.
-TEST_F(MutexWaiting, KillsNobodyElsesConnectionOnAnotherServer) {
+TEST_F(MutexWaiting, GoesOnAtAnotherServerBehindTheSameAddress) {
     occupy();
-    redis_server next_server;
-    std::vector<raw_client> bystanders;
-    std::vector<std::int64_t> numbers;
-    for (const auto enough = raw.id() + 20; numbers.empty() || numbers.back() < enough;) {
-        bystanders.push_back(next_server.raw());
-        numbers.push_back(bystanders.back().id());
-    }
+    const redis_server next_server;
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const waiter next{mutex{through, "thing"}};
     ASSERT_TRUE(asleep(1));
     proxy.redirect(next_server.tcp());
     proxy.cut();
-    ASSERT_TRUE(next.granted_within(10s));
-    for (std::size_t i = 0; i < bystanders.size(); ++i)
-        EXPECT_EQ(bystanders[i].id(), numbers[i]) << "its connection had to be made anew";
+    EXPECT_TRUE(next.granted_within(woken));
 }
 
 }  // namespace

@@ -4,7 +4,6 @@ tranca_add_test(
   decision_test.cpp
   faults_test.cpp
   holder_test.cpp
-  io_loop_test.cpp
   waiting_test.cpp
   LABELS integration threaded
   SHARDS 4

@@ -1,4 +1,6 @@
 // A client gets the lock if more than half of the masters grant it. Its fence is larger than every earlier one.
+#include <tranca/detail/protocol/fence.hpp>
+
 #include "quorum/quorum_fixture.hpp"
 
 namespace tranca::testing {

@@ -1,4 +1,5 @@
-// Dead, silent, slow or refusing masters. A faulty minority is tolerated; a faulty majority causes an error, not a hang.
+// Dead, silent, slow or refusing masters. A faulty minority is tolerated; a faulty majority causes an error, not a
+// hang.
 #include "quorum/quorum_fixture.hpp"
 
 namespace tranca::testing {

@@ -9,7 +9,7 @@
 namespace tranca::testing {
 
 inline const std::string lock_key = "lock:thing";
-inline const std::string fence_key = "{lock:thing}:fences";
+inline const std::string fence_key = helper_key(lock_key, "fences");
 
 /// Renewed by hand only, and with time enough for a machine that is busy, unless a test says otherwise.
 [[nodiscard]] inline quorum_options by_hand(milliseconds ttl = 10s, milliseconds time_limit = 1s) {

@@ -7,7 +7,17 @@ namespace {
 
 class QuorumWait : public quorum_fixture {
 protected:
-    static int sleepers_on(std::size_t number) { return std::stoi(node(number).raw().info("blocked_clients")); }
+    static std::size_t sleepers_at(std::size_t number) {
+        auto raw = node(number).raw();
+        return sleepers_on(raw);
+    }
+
+    /// Waits until one of three masters has so many sleeping waiters, and returns its number.
+    static std::size_t master_with_sleepers(std::size_t count) {
+        std::size_t number = 0;
+        EXPECT_TRUE(eventually(patience, [&] { return sleepers_at(++number %= 3) == count; }));
+        return number;
+    }
 };
 
 // Two threads and a coroutine. All sleep on the only master, so each holder must wake the next.
@@ -20,21 +30,19 @@ TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
     event_loop events;
     async::acquire(third.lock(), 30s, events.executor(), [&](auto, async::guard got) { served += got ? 1 : 0; });
     auto raw = node(0).raw();
-    EXPECT_TRUE(throughout(3s, [&] { return served == 0; }));
-    const auto sleeps = raw.calls("blpop");
-    ASSERT_TRUE(eventually(patience, [&] { return raw.calls("blpop") >= sleeps + 3; }));
-    EXPECT_LT(raw.calls("set"), 3 * 35);
+    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 3; }));
+    raw.reset_stats();
+    EXPECT_TRUE(throughout(2s, [&] { return served == 0; }));
+    EXPECT_LT(raw.calls("evalsha"), 3 * 15);  // it tries all masters again after 0.25, 0.5, 1 and 2 s
     held.release();
-    EXPECT_TRUE(events.run_until(1'500ms, [&] { return served == 3; })) << "a sleep lasts for 2.8 s by now";
+    EXPECT_TRUE(events.run_until(1'500ms, [&] { return served == 3; }));
 }
 
 TEST_F(QuorumWait, GoesOnIfTheMasterOnWhichItSleepsFreezes) {
     const voters others{urls(3)};
     auto held = held_on_all(others.lock(by_hand(60s)), 3);
     std::jthread waiter{[&] { EXPECT_TRUE(mine.lock().try_acquire_for(60s)); }};
-    std::size_t number = 0;
-    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(++number %= 3) == 1; }));
-    const auto silence = frozen(node(number));
+    const auto silence = frozen(node(master_with_sleepers(1)));
     const stopwatch since_release;
     held.release();
     waiter.join();
@@ -107,11 +115,38 @@ TEST_F(QuorumWait, FirstWaitOfAClientSurvivesAShortSilence) {
     EXPECT_TRUE(own.lock(by_hand(30s, 50ms)).acquire());
 }
 
-TEST_F(QuorumWait, RestoredKeyHasTheWaitersFlag) {
-    const auto held = held_on_all(mine.lock({.lease = {.renew_every = 50ms}, .time_limit = 1s}), 3);
-    node(0).must({"FLUSHALL"});
-    ASSERT_TRUE(eventually(patience, [&] { return exists(0); }));
-    EXPECT_TRUE(inspect(mine[0], lock_key).waiters);
+TEST_F(QuorumWait, ServesWaitersInOrderHoweverTheyListTheMasters) {
+    const std::array<voters, 4> processes{voters{urls(3)}, voters{{node(2).url(), node(1).url(), node(0).url()}},
+                                          voters{{node(1).unix_url(), node(2).unix_url(), node(0).unix_url()}},
+                                          voters{{node(2).unix_url(), node(0).url(), node(1).unix_url()}}};
+    auto held = held_on_all(mine.lock(by_hand(60s)), 3);
+    std::mutex order_mutex;
+    std::vector<std::size_t> order;
+    std::vector<std::jthread> waiters;
+    for (std::size_t i = 0; i < processes.size(); ++i) {
+        waiters.emplace_back([&, i] {
+            const auto turn = processes[i].lock().acquire();
+            const std::lock_guard lock{order_mutex};
+            order.push_back(i);
+        });
+        master_with_sleepers(i + 1);
+    }
+    held.release();
+    waiters.clear();
+    EXPECT_THAT(order, ElementsAre(0, 1, 2, 3));
+}
+
+TEST_F(QuorumWait, StaleKeyOnTheFirstMasterBlocksNobody) {
+    const voters others{urls(3)};
+    auto held = held_on_all(others.lock(by_hand(60s)), 3);
+    auto waiter = std::async(std::launch::async, [&] { return mine.lock().try_acquire_for(patience); });
+    const auto first = master_with_sleepers(1);
+    node(first).must({"SET", lock_key, std::string(token::size, 'f') + "-crashed", "PX", "60000"});
+    const stopwatch since_release;
+    held.release();
+    EXPECT_FALSE(waiter.get().busy());
+    EXPECT_LT(since_release.elapsed(), 5s);
+    EXPECT_TRUE(mine.lock().try_acquire_for(patience));
 }
 
 }  // namespace

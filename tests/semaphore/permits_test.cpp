@@ -20,6 +20,7 @@ protected:
             raw.must({"ZADD", "semaphore:thing", "XX", "1", permit.text});
     }
 
+    const std::string state_key = helper_key("semaphore:thing", "state");
     client redis{server.url()};
 };
 
@@ -43,34 +44,31 @@ TEST_F(Permits, AreCountedWithoutTheExpired) {
     EXPECT_TRUE(calls.weighted(3).try_acquire());
 }
 
-TEST_F(Permits, ContendedWaiterSendsOneAttemptBeforeBlpop) {
-    tcp_proxy proxy{server.tcp()};
-    const client through{proxy.url()};
-    const semaphore calls{through, "thing", 1};
+TEST_F(Permits, ContendedAcquireIsOneRequest) {
+    const semaphore calls{redis, "thing", 1};
     auto held = limited_to(1, 60s).acquire();
-    ASSERT_TRUE(calls.try_acquire_for(1s).busy());
-    proxy.forget_commands();
-    std::jthread waiter{[&](std::stop_token stop) { static_cast<void>(calls.try_acquire_for(60s, stop)); }};
-    ASSERT_TRUE(eventually(patience, [&] { return proxy.commands("BLPOP") > 0 && proxy.commands("EVALSHA") > 1; }));
-    EXPECT_EQ(proxy.commands("EVALSHA"), 2u) << "one before BLPOP, and one behind it";
+    auto first = std::async(std::launch::async, [&] { return calls.acquire(); });
+    ASSERT_TRUE(asleep(1));  // the client has subscribed
+    held.release();
+    held = first.get();
+    raw.reset_stats();
+    auto second = std::async(std::launch::async, [&] { return calls.acquire(); });
+    ASSERT_TRUE(asleep(1));
+    held.release();
+    held = second.get();
+    EXPECT_EQ(raw.calls("evalsha"), 2) << "one acquire and one release";
 }
 
-TEST_F(Permits, AreTakenAtOnceWhileAnotherThreadSleeps) {
+TEST_F(Permits, ThatHaveExpiredGoToTheWaitersWhenAnyClientAsks) {
     const auto calls = limited_to(2, 60s);
     const auto held = calls.weighted(2).acquire();
-    const auto wait = [&](std::stop_token stop) { static_cast<void>(calls.try_acquire_for(60s, stop)); };
-    std::jthread first{wait};
+    auto first = std::async(std::launch::async, [&] { return calls.try_acquire_for(60s); });
     ASSERT_TRUE(asleep(1));
-    const auto attempts = raw.calls("evalsha");
-    const std::jthread second{wait};
-    ASSERT_TRUE(eventually(patience, [&] { return raw.calls("evalsha") != attempts; }));
-    raw.del("{semaphore:thing}:waiting");  // so that `first` leaves no wake-up behind
-    first = {};                            // its turn ends with a refusal, and `second` gets the turn
-    ASSERT_TRUE(asleep(1));
-    let_lapse();  // wakes nobody
+    let_lapse();  // sends no notice
     const stopwatch waited;
-    EXPECT_FALSE(calls.try_acquire_for(60s).busy());
-    EXPECT_LT(waited.elapsed(), 2s) << "the other thread sleeps for 3 s";
+    EXPECT_FALSE(calls.try_acquire().busy());
+    EXPECT_FALSE(first.get().busy());
+    EXPECT_LT(waited.elapsed(), 2s) << "the waiter asks again after 3 s";
 }
 
 TEST_F(Permits, ShowTheirHolders) {
@@ -236,9 +234,9 @@ TEST_F(Limit, SetLimitOverridesDeclaredLimits) {
     EXPECT_TRUE(held.back());
     EXPECT_TRUE(limited_to(7).try_acquire().busy());
     EXPECT_EQ(limited_to(2).available(), 0);
-    raw.must({"PEXPIRE", "{semaphore:thing}:state", "5000"});
+    raw.must({"PEXPIRE", state_key, "5000"});
     EXPECT_TRUE(limited_to(7).try_acquire().busy());
-    EXPECT_GT(raw.pttl("{semaphore:thing}:state"), 23 * 3'600'000) << "for a day from its last use";
+    EXPECT_GT(raw.pttl(state_key), 23 * 3'600'000) << "for a day from its last use";
 }
 
 TEST_F(Limit, ThatIsRaisedWakesWaiters) {
@@ -267,22 +265,59 @@ TEST_F(Limit, LoweringKeepsHoldersAndRefusesNewOnes) {
     EXPECT_THAT(permits_of(calls.try_acquire()), ElementsAre(0));
 }
 
-// More than there is, since the limit was lowered: it waits, and keeps nobody out.
+// The limit is lowered before the waiter comes, or while it is the first in the queue.
 TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
     const auto calls = limited_to(3);
-    calls.set_limit(2);
-    std::stop_source enough;
-    std::jthread big{[&] { static_cast<void>(calls.weighted(3).try_acquire_for(patience, enough.get_token())); }};
+    for (const bool is_lowered_first : {true, false}) {
+        auto held = calls.acquire();
+        if (is_lowered_first) calls.set_limit(2);
+        raw.reset_stats();
+        auto heavy = std::async(std::launch::async, [&] { return calls.weighted(3).try_acquire_for(patience); });
+        EXPECT_TRUE(is_lowered_first ? eventually(patience, [&] { return raw.calls("evalsha") > 0; }) : asleep(1));
+        if (!is_lowered_first) calls.set_limit(2);
+        EXPECT_TRUE(calls.try_acquire());
+        held.release();
+        EXPECT_TRUE(calls.weighted(2).try_acquire());
+        calls.set_limit(3);
+        EXPECT_FALSE(heavy.get().busy());
+    }
+}
+
+// Permits that pass from holder to waiter must keep the record alive, too.
+TEST_F(Limit, StaysRecordedUnderContention) {
+    const client forgetful{server.url(), {.max_clock_setback = 1ms}};
+    const semaphore calls{forgetful, "thing", 1, {.lease = {.ttl = 3s}}};
+    auto held = calls.acquire();
+    raw.must({"PEXPIRE", state_key, "1500"});
+    auto next = std::async(std::launch::async, [&] { return calls.acquire(); });
     ASSERT_TRUE(asleep(1));
-    EXPECT_TRUE(calls.try_acquire());
-    EXPECT_TRUE(calls.weighted(2).try_acquire());
-    enough.request_stop();
+    held.release();
+    held = next.get();
+    const auto lease_end = std::stoll(raw.must({"ZRANGE", "semaphore:thing", "0", "0", "WITHSCORES"})[1].text);
+    EXPECT_GE(raw.expires_at(state_key), lease_end - 1);
+    EXPECT_TRUE(fails_with(errc::limit_differs, [&] { return limited_to(2).try_acquire(); }));
+}
+
+TEST_F(Limit, HoldsAfterTheLossOfAnyHelperKey) {
+    for (const std::string role : {"state", "numbers", "numbers-in-use", "permit-queue", "permit-tickets"}) {
+        SCOPED_TRACE(role);
+        const auto calls = numbered(3);
+        auto two = calls.weighted(2).acquire();
+        auto waiter = std::async(std::launch::async, [&] { return calls.weighted(2).try_acquire_for(patience); });
+        EXPECT_TRUE(asleep(1));
+        EXPECT_EQ(raw.del(helper_key("semaphore:thing", role)), 1);
+        EXPECT_TRUE(calls.weighted(2).try_acquire().busy());
+        EXPECT_EQ(calls.available(), 1);
+        two.release();
+        kill_connections(server);  // so that the waiter asks again now
+        EXPECT_FALSE(waiter.get().busy());
+    }
 }
 
 // Many waiters of one process.
 using Waiters = semaphore_fixture;
 
-TEST_F(Waiters, ThreadsShareOneServerWaitAndAreAllServed) {
+TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
     const auto calls = limited_to(4);
     auto all = calls.weighted(4).acquire();
     overlap_counter above_limit{4}, above_one{1};
@@ -296,7 +331,8 @@ TEST_F(Waiters, ThreadsShareOneServerWaitAndAreAllServed) {
                 std::this_thread::sleep_for(1ms);  // its work
                 ++served;
             });
-        ASSERT_TRUE(asleep(1));
+        ASSERT_TRUE(asleep(64));
+        EXPECT_EQ(server.foreign_connections(), 2);
         const stopwatch since_the_release;
         all.release();
         EXPECT_TRUE(eventually(patience, [&] { return served == 64; }));
@@ -308,12 +344,12 @@ TEST_F(Waiters, ThreadsShareOneServerWaitAndAreAllServed) {
 
 using SemaphoreRights = redis_fixture;
 
-TEST_F(SemaphoreRights, FairSemaphoreIsCheckedEvenAfterAPlainOne) {
-    const auto user = without(server, {"hdel"});
+TEST_F(SemaphoreRights, NumberedSemaphoreIsCheckedEvenAfterAPlainOne) {
+    const auto user = without(server, {"exists"});  // only the release of numbers needs it
     const client limited{user.url()};
     EXPECT_TRUE(semaphore(limited, "plain", 1).acquire());
-    const semaphore fair{limited, "fair", 1, {.fairness = fairness::on}};
-    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return fair.try_acquire(); }));
+    const semaphore numbered{limited, "numbered", 1, {.numbered = true}};
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return numbered.try_acquire(); }));
 }
 
 }  // namespace

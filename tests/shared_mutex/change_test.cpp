@@ -1,5 +1,6 @@
 // Atomic downgrade and upgrade. An upgrade waits until the other readers have left.
 #include "shared_mutex/shared_fixture.hpp"
+#include "support/documented_rights.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -68,6 +69,38 @@ TEST_F(ModeChange, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
     EXPECT_FALSE(writer.is_done());
     held.release();
     EXPECT_TRUE(writer.is_done(soon));
+}
+
+// The ticket of an upgrade ends after 10 s, the reader's lease after a minute.
+TEST_F(ModeChange, UpgradeThatWaitedDoesNotShortenTheLease) {
+    auto held = readers.acquire();
+    const auto lease_end = raw.must({"ZSCORE", "lock:thing", holders().front()}).text;
+    auto other = readers.acquire();
+    auto upgrade = wait_to_upgrade(lock, held);
+    ASSERT_TRUE(asleep(1));
+    other.release();
+    ASSERT_EQ(upgrade.result(), upgrade_result::upgraded);
+    EXPECT_EQ(raw.must({"ZSCORE", "lock:thing", holders().front()}).text, lease_end);
+    EXPECT_GT(raw.pttl("lock:thing"), 30'000);
+}
+
+// The server has granted the upgrade, but the notice has not arrived.
+TEST_F(ModeChange, UpgradeThatIsGivenUpLeavesAReader) {
+    tcp_proxy proxy{server.tcp()};
+    const auto far = another(proxy.url());
+    auto held = far.shared().acquire();
+    auto other = readers.acquire();
+    auto upgrade = wait_to_upgrade(far, held);
+    ASSERT_TRUE(asleep(1));
+    proxy.black_hole(direction::to_client, 2);  // the subscription
+    other.release();
+    EXPECT_EQ(mode(), lock_mode::exclusive);
+    upgrade.stop();
+    EXPECT_EQ(upgrade.result(), upgrade_result::busy);
+    EXPECT_TRUE(eventually(long_wait, [&] { return mode() == lock_mode::shared; }));
+    EXPECT_TRUE(readers.try_acquire());
+    EXPECT_TRUE(lock.try_acquire().busy());
+    EXPECT_EQ(held.release(), release_result::released);
 }
 
 // Two that waited for each other to leave would wait for ever.
@@ -154,11 +187,7 @@ TEST_F(ModeChange, DowngradeWorksDuringOom) {
 }
 
 TEST_F(ModeChange, NeedsNoMoreRightsThanTheReadmeSays) {
-    std::istringstream words{
-        "~lock:* ~{lock:* +eval +evalsha "
-        "+time +get +set +exists +pexpire +pttl +llen +lpush +blpop +zadd +zcount +zrange "
-        "+zrangebyscore +zrem +zremrangebyscore +zscore"};
-    const auto user = rights(server, {std::istream_iterator<std::string>{words}, {}});
+    const auto user = rights_for(server, {"~lock:*", acl::queue, acl::notices, acl::shared_mutex});
     const auto limited = another(user.url());
     lock_for(50ms).acquire().abandon();
     auto held = limited.shared().acquire();

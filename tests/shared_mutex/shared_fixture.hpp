@@ -39,7 +39,7 @@ class shared_fixture : public redis_fixture {
 protected:
     [[nodiscard]] shared_mutex lock_for(milliseconds ttl) const { return {redis, "thing", lasting(ttl)}; }
 
-    /// The same lock as another process has it: writers of one client sleep on the server one at a time.
+    /// The same lock as another process has it.
     [[nodiscard]] shared_mutex another(const std::string& url = {}) {
         return {others_.emplace_back(url.empty() ? server.url() : url), "thing", lasting(60s)};
     }

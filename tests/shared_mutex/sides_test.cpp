@@ -97,11 +97,11 @@ TEST_F(SharedModel, AgreesWithTheServerUnderRandomOperations) {
 
 class SharedState : public shared_fixture {
 protected:
-    /// Roles of keys, and after how many seconds without use each is gone at the latest. Lists of wake-ups may be there as well.
+    /// Roles of keys, and after how many seconds without use each is gone at the latest.
     void expect_keys(std::map<std::string, int> expected) {
         for (const auto& key : raw.keys()) {
-            const auto role = key == "lock:thing" ? "holders" : key.substr(std::string{"{lock:thing}:"}.size());
-            const auto most = role.starts_with("wake-") ? 2 : expected[role];
+            const auto role = key == "lock:thing" ? "holders" : key.substr(key.rfind(':') + 1);
+            const auto most = expected[role];
             EXPECT_TRUE(raw.pttl(key) > 0 && raw.pttl(key) <= 1'000 * most) << key << ": " << raw.pttl(key);
             expected.erase(role);
         }
@@ -112,18 +112,18 @@ protected:
 TEST_F(SharedState, KeysHaveTheDocumentedFormatAndTtl) {
     auto reading = readers.acquire();
     EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|r\\|me")));
-    expect_keys({{"holders", 60}, {"fence", 960}});
+    expect_keys({{"holders", 60}, {"state", 90}});
     {
         const auto writer = wait_for(another());
         ASSERT_TRUE(asleep(1));
-        expect_keys({{"holders", 60}, {"fence", 960}, {"writers", 5}});
+        expect_keys({{"holders", 60}, {"state", 90}, {"permit-queue", 10}, {"permit-tickets", 10}});
         const auto reader = wait_for(another().shared());
         ASSERT_TRUE(asleep(2));
-        expect_keys({{"holders", 60}, {"fence", 960}, {"writers", 5}, {"readers", 10}});
+        expect_keys({{"holders", 60}, {"state", 90}, {"permit-queue", 10}, {"permit-tickets", 10}});
         EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
         EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|w\\|me")));
     }
-    expect_keys({{"holders", 60}, {"fence", 960}, {"readers", 10}});  // both have given up
+    expect_keys({{"holders", 60}, {"state", 90}});  // both have given up
     reading.release();
     EXPECT_EQ(raw.exists("lock:thing"), 0);
 }

@@ -1,8 +1,15 @@
-// A release wakes the waiters. A waiting writer keeps new readers out until it gives up or its reservation expires.
+// A release admits the waiters. A waiting writer keeps new readers out until it gives up or dies.
 #include "shared_mutex/shared_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
+
+// Puts a ticket at the front of the queue.
+void add_dead_writer(raw_client& raw, std::int64_t expiry) {
+    const auto owner = std::string(token::size, 'f') + "|w|dead";
+    raw.must({"HSET", helper_key("lock:thing", "permit-tickets"), owner, std::to_string(expiry) + " 1 1000 "});
+    raw.must({"LPUSH", helper_key("lock:thing", "permit-queue"), owner});
+}
 
 class WaitingWriter : public shared_fixture {};
 
@@ -18,10 +25,10 @@ TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
     EXPECT_FALSE(reader.is_done());
     EXPECT_EQ(writer.result().release(), release_result::released);
     EXPECT_TRUE(reader.is_done(soon));
-    EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's reservation
+    EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's ticket
 }
 
-TEST_F(WaitingWriter, ThatGivesUpLeavesTheReservationOfAnother) {
+TEST_F(WaitingWriter, ThatGivesUpLeavesTheTicketOfAnother) {
     auto held = readers.acquire();
     auto first = wait_for(another());
     ASSERT_TRUE(asleep(1));
@@ -34,14 +41,14 @@ TEST_F(WaitingWriter, ThatGivesUpLeavesTheReservationOfAnother) {
     EXPECT_TRUE(second.is_done(soon));
 }
 
-// A reservation would keep readers out for 5 seconds.
-class Reservation : public shared_fixture {
+// A ticket that stayed would keep readers out for 10 seconds.
+class WritersTicket : public shared_fixture {
 protected:
     tcp_proxy proxy{server.tcp()};
     const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
 };
 
-TEST_F(Reservation, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
+TEST_F(WritersTicket, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
     auto held = far.shared().acquire();
     const auto other = readers.acquire();
     EXPECT_TRUE(far.try_acquire().busy());
@@ -54,7 +61,7 @@ TEST_F(Reservation, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
     }
 }
 
-TEST_F(Reservation, IsWithdrawnAfterLostConnections) {
+TEST_F(WritersTicket, IsWithdrawnAfterLostConnections) {
     auto held = far.shared().acquire();
     const auto other = readers.acquire();
     for (const bool upgrades : {false, true}) {
@@ -77,7 +84,7 @@ TEST_F(Reservation, IsWithdrawnAfterLostConnections) {
     }
 }
 
-TEST_F(Reservation, OfAProcessThatDiedEndsAfterFiveSeconds) {
+TEST_F(WritersTicket, OfAProcessThatDiedKeepsNobodyOut) {
     const auto held = readers.acquire();
     const auto upgrading = shared_mutex{redis, "upgrading"};
     const auto beside = upgrading.shared().acquire();
@@ -91,19 +98,14 @@ TEST_F(Reservation, OfAProcessThatDiedEndsAfterFiveSeconds) {
     ASSERT_TRUE(asleep(2));
     writer.kill_hard();
     upgrader.kill_hard();
-    const stopwatch since_then;
-    for (const auto& one : {readers, upgrading.shared()}) {
-        EXPECT_TRUE(one.try_acquire_for(long_wait));
-        EXPECT_LT(since_then.elapsed(), 8s);
-    }
-    EXPECT_GE(since_then.elapsed(), 1s);
+    ASSERT_TRUE(eventually(long_wait, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+    EXPECT_TRUE(readers.try_acquire());
+    EXPECT_TRUE(upgrading.shared().try_acquire());
 }
 
-// Their ends lie an hour ahead, and nobody renews them.
-TEST_F(Reservation, IsIgnoredAfterTheClockIsSetBack) {
-    const auto now = std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
-    const auto in_an_hour = std::to_string((now + 1h).count());
-    raw.must({"ZADD", "{lock:thing}:writers", in_an_hour, "a dead writer", in_an_hour, "u of a dead reader"});
+// It ends an hour from now, and nobody renews it.
+TEST_F(WritersTicket, IsIgnoredAfterTheClockIsSetBack) {
+    add_dead_writer(raw, wall_time() + 3'600'000);
     auto reading = readers.try_acquire();
     ASSERT_TRUE(reading);
     EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
@@ -139,7 +141,7 @@ TEST_F(SharedWaiting, OneReleaseWakesAllReaders) {
 }
 
 // Dead clients release nothing, so the last living holder must wake the next waiter.
-TEST_F(SharedWaiting, IgnoresExpiredHoldersAndReservations) {
+TEST_F(SharedWaiting, IgnoresExpiredHoldersAndTickets) {
     readers.acquire().abandon();
     const auto dead = holders().front();
     auto held = readers.acquire();
@@ -152,7 +154,7 @@ TEST_F(SharedWaiting, IgnoresExpiredHoldersAndReservations) {
 
     auto reader = wait_for(another().shared());
     ASSERT_TRUE(asleep(1));
-    raw.must({"ZADD", "{lock:thing}:writers", "1", "a dead writer"});
+    add_dead_writer(raw, 1);
     held.release();
     EXPECT_TRUE(reader.is_done(soon));
 }

@@ -36,7 +36,7 @@ TEST_F(Tool, BreaksALockForTheNextOne) {
                                                : "-v",
                            name.substr(name.find(':') + 1), "--", "echo", "mine"});
         if (kind != "semaphore") {
-            EXPECT_TRUE(eventually(10s, [&] { return raw.info("blocked_clients") == "1"; })) << kind;
+            EXPECT_TRUE(queued(1)) << kind;
         }
         EXPECT_EQ(run({"break", "--yes", name}), ended_with(0));
         EXPECT_EQ(next.wait(5s), ended_with(0)) << kind;
@@ -150,7 +150,7 @@ TEST_F(Tool, FailsIfItsOutputCannotBeWritten) {
 }
 
 TEST_F(Tool, WorksWithinThePrefixOfALimitedAccount) {
-    raw.must({"ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "~{shop:*", "+@all"});
+    raw.must({"ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all"});
     raw.set("lock:other", "theirs");
     const auto account = "export TRANCA_URL=" + server.url_as("shop", "secret") + " TRANCA_PREFIX=shop:; ";
     EXPECT_EQ(run_script(account + "tranca run a -- tranca run -n 2 b -- tranca list"), ended_with(0));

@@ -37,7 +37,7 @@ TEST_F(Tool, PassesArgumentsOnAsTheyAreAndNamesTheLock) {
 TEST_F(Tool, ASignalEndsTheWaitAndReachesTheCommand) {
     raw.must({"SET", "lock:job", "theirs", "PX", "60000"});
     auto waiting = start({"run", "job", "--", "true"});
-    ASSERT_TRUE(eventually(10s, [&] { return raw.info("blocked_clients") == "1"; }));
+    ASSERT_TRUE(queued(1));
     waiting.signal(SIGTERM);
     EXPECT_EQ(waiting.wait(5s), killed_by(SIGTERM));
 
