@@ -7,52 +7,41 @@ namespace tranca::async {
 
 namespace {
 
-// Reports the result to the user. Made when the operation begins: there may be no memory left when it ends.
-class receiver {
-public:
-    receiver(executor where, completion done)
-        : where_(std::move(where)),
-          result_(std::make_shared<result>(result{std::move(done)})),
-          report_([to = result_] { to->done(to->failure, std::move(to->held)); }) {}
-
-    void complete(std::exception_ptr failure, tranca::guard held) noexcept {
-        result_->failure = std::move(failure);
-        result_->held = guard{std::move(held)};
-        try {
-            where_(std::move(report_));
-        } catch (const std::exception&) {
-            // The event loop is gone: the guard releases.
-        }
-    }
-
-private:
-    struct result {
-        completion done;
-        std::exception_ptr failure{};
-        guard held{};
-    };
-
-    executor where_;
-    std::shared_ptr<result> result_;
-    std::function<void()> report_;
+// One acquisition. Made when it begins: there may be no memory left when it ends.
+struct operation {
+    std::shared_ptr<const detail::lock> primitive;
+    executor where;
+    completion done;
+    std::exception_ptr failure{};
+    guard held{};
+    std::function<void()> report{};  // for `where`; it owns this
 };
 
-detail::detached acquire_and_report(std::shared_ptr<detail::caller> requester,
-                                    std::shared_ptr<const detail::lock> primitive, clock::time_point deadline,
-                                    receiver user) {
-    std::exception_ptr failure;
+void complete(operation& ended) noexcept try {
+    const auto where = std::move(ended.where);  // the event loop may destroy the operation during the call
+    where(std::exchange(ended.report, nullptr));
+} catch (const std::exception&) {
+    // The event loop is gone: the guard releases.
+}
+
+// A lock that was granted together with a stop request is released before the completion runs.
+void finish(detail::io_caller& requester, operation& ended, tranca::guard held) noexcept {
+    requester.ignore_stop();
+    if (!held.busy() && requester.is_cancelled())
+        return held.lease()->release_in_background([&ended](release_result) { complete(ended); });
+    ended.held = guard{std::move(held)};
+    complete(ended);
+}
+
+detail::detached acquire_and_report(std::shared_ptr<detail::io_caller> requester, operation& running,
+                                    clock::time_point deadline) {
     tranca::guard held;
-    std::function<void(release_result)> after_release;
     try {
-        held = co_await detail::acquire(*requester, *primitive, deadline);
-        if (!held.busy() && requester->is_cancelled())
-            after_release = [user](release_result) mutable { user.complete(nullptr, {}); };
+        held = co_await detail::acquire(*requester, *running.primitive, deadline);
     } catch (const std::exception&) {
-        failure = std::current_exception();
+        running.failure = std::current_exception();
     }
-    requester->ignore_stop();
-    if (after_release) held.lease()->release_in_background(std::move(after_release));
-    else user.complete(failure, std::move(held));
+    finish(*requester, running, std::move(held));
 }
 
 }  // namespace
@@ -87,11 +76,13 @@ void guard::release(executor where, std::function<void(release_result)> done) {
 void acquire(const acquirable& primitive, milliseconds wait, executor where, completion done, std::stop_token stop) {
     detail::require_not_negative(wait, "the wait");
     const auto deadline = wait == milliseconds::zero() ? clock::time_point::min() : deadline_after(wait);
-    const auto& impl = primitive.impl();
-    receiver user{std::move(where), std::move(done)};
-    const auto& client = impl->context().client();
+    const auto& client = primitive.impl()->context().client();
     const auto requester = std::make_shared<detail::io_caller>(client, std::move(stop), client.closing());
-    requester->start(acquire_and_report(requester, impl, deadline, std::move(user)));
+    const auto running = std::make_shared<operation>(operation{primitive.impl(), std::move(where), std::move(done)});
+    std::function<void()> report = [running] { running->done(running->failure, std::move(running->held)); };
+    const auto coroutine = acquire_and_report(requester, *running, deadline);
+    running->report = std::move(report);
+    requester->start_when_uncongested(coroutine);
 }
 
 struct event_queue::state {

@@ -139,9 +139,9 @@ private:
     task<bool> wait_for_next(clock::time_point until) {
         const kept_keys renewed{lock_, kept_};
         driver one_key{requester_, lock_, next(), token::generate(), {until}};
-        const auto result = co_await one_key.run();
-        if (result) keep(one_key.owner(), result->fence, result->lease_start);
-        co_return result.has_value();
+        const bool is_granted = co_await one_key.run();
+        if (is_granted) keep(one_key.owner(), one_key.result().fence, one_key.result().lease_start);
+        co_return is_granted;
     }
 
     // Starts all leases anew. False: a name was lost while it was kept.

@@ -180,18 +180,17 @@ private:
     }
 
     // Throws unless the account may release and renew on a majority of the masters. It includes connecting.
-    task<bool> require_majority_rights() {
+    task<void> require_majority_rights() {
         broadcast checks;
         for (const auto& client : lock_.clients) {
             checks.push_back(client->rights().find_or_start(*client, commands()));
             if (checks.back()) checks.back()->add_waker(requester_.get_waker());
         }
-        if (std::cmp_greater_equal(std::ranges::count(checks, nullptr), lock_.keys_needed())) co_return true;
+        if (std::cmp_greater_equal(std::ranges::count(checks, nullptr), lock_.keys_needed())) co_return;
         const auto limits = limits_for(lock_, deadline_, begun_);
         const auto until = std::min({limits.reply, limits.connect, deadline_after(lock_.command_timeout())});
         const auto outcome = co_await await_broadcast(requester_, lock_, checks, until, read_rights);
         if (outcome.failure) throw not_in_doubt(*outcome.failure);
-        co_return true;
     }
 
     // Asks all masters at once, without a ticket. Empty: no majority has granted it.
@@ -283,7 +282,7 @@ private:
 
     // Keeps the masters before the first one that has not granted the lock, gives the later ones back, and waits in
     // the queue of that one. Returns when it has that master, or when it is time to try all again.
-    task<bool> wait_at_first_refusal() {
+    task<void> wait_at_first_refusal() {
         is_first_request_ = false;
         const auto order = co_await rank_masters();
         const auto queue_at = std::ranges::find_if(
@@ -295,9 +294,9 @@ private:
         auto pause = retry_delay(errc::try_again) * (1 + token::generate().jitter());
         if (queue_at != order.end()) {
             const bool has_waited = co_await wait_at(*queue_at);
-            if (has_waited) co_return true;
+            if (has_waited) co_return;
         }
-        co_return co_await sleep_until(requester_, std::min(deadline_, deadline_after(ceil_milliseconds(pause))));
+        co_await sleep_until(requester_, std::min(deadline_, deadline_after(ceil_milliseconds(pause))));
     }
 
     // False: the master has failed.
@@ -310,8 +309,8 @@ private:
         const driver_options options{.deadline = std::min(deadline_, until), .is_step_of_quorum = true};
         driver one_master{requester_, lock_, index, masters_[index].owner, options};
         try {
-            const auto result = co_await one_master.run();
-            was_handed_over_ = result && one_master.was_refused();
+            const bool is_granted = co_await one_master.run();
+            was_handed_over_ = is_granted && one_master.was_refused();
             co_return true;
         } catch (const error&) {
             co_return false;

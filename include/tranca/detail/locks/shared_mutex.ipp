@@ -91,11 +91,12 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
         if (upgrade.is_release_in_doubt()) holder->forbid_upgrade();  // that release is a downgrade
     }};
     try {
-        const auto result = upgrade.run().get();
-        if (!result) require_open(lock);
-        if (!result) return holder->held() ? upgrade_result::busy : upgrade_result::lost;
-        if (result->fence == 0) return upgrade_result::refused;
-        holder->set_fence(result->fence);
+        if (!upgrade.run().get()) {
+            require_open(lock);
+            return holder->held() ? upgrade_result::busy : upgrade_result::lost;
+        }
+        if (upgrade.result().fence == 0) return upgrade_result::refused;
+        holder->set_fence(upgrade.result().fence);
     } catch (const error& failure) {
         if (failure.reason() != errc::lease_lost) throw lock.cannot("upgrade", failure);
         holder->report_lost("the lease had ended on the server");

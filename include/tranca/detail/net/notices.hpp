@@ -29,22 +29,23 @@ public:
     /// Receives the notices for one token while it exists.
     class listener {
     public:
+        /// `owner` and `to_wake` must outlive it.
         listener(notices& source, const token& owner, waker& to_wake);
         listener(const listener&) = delete;
         ~listener();
 
         [[nodiscard]] bool has_notice() const noexcept { return has_notice_; }
-        void forget_notice() noexcept { has_notice_ = false; }
 
-        /// Returns the latest notice, and forgets it. One with the stamp 0 only means: ask again.
-        [[nodiscard]] notice take();
+        /// Returns the latest notice, and forgets it. Null: the subscription has changed, so ask again.
+        std::unique_ptr<notice> take() noexcept;
 
     private:
         friend class notices;
 
         notices& source_;
+        const token& owner_;
         waker& to_wake_;
-        notice latest_;
+        std::unique_ptr<notice> latest_;
         std::atomic<bool> has_notice_ = false;
     };
 
@@ -82,6 +83,7 @@ private:
     void start_test(const endpoint::address& server, subscription& state, clock::time_point now, call_list& to_send);
     void read(subscription& state);
     void deliver(std::string_view message);
+    static void notify(listener& target, std::unique_ptr<notice> received) noexcept;
     void end(subscription& state) noexcept;
     void make_all_ask_again() noexcept;
 

@@ -18,22 +18,22 @@ connection open_subscription(const endpoint& server, const std::string& channel)
 }  // namespace
 
 notices::listener::listener(notices& source, const token& owner, waker& to_wake)
-    : source_(source), to_wake_(to_wake), latest_{owner, 0, {}} {
+    : source_(source), owner_(owner), to_wake_(to_wake) {
     const std::lock_guard lock{source_.mutex_};
-    source_.listeners_.emplace(latest_.owner.text(), this);
+    source_.listeners_.emplace(owner_.text(), this);
     source_.listener_count_ = source_.listeners_.size();
 }
 
 notices::listener::~listener() {
     const std::lock_guard lock{source_.mutex_};
-    source_.listeners_.erase(latest_.owner.text());
+    source_.listeners_.erase(owner_.text());
     source_.listener_count_ = source_.listeners_.size();
 }
 
-notice notices::listener::take() {
+std::unique_ptr<notice> notices::listener::take() noexcept {
     const std::lock_guard lock{source_.mutex_};
     has_notice_ = false;
-    return latest_;
+    return std::move(latest_);
 }
 
 std::string notices::channel_of(const endpoint::address& server) const {
@@ -115,10 +115,11 @@ void notices::read(subscription& state) {
 void notices::deliver(std::string_view message) {
     auto received = parse_notice(message);
     const auto found = received ? listeners_.find(received->owner.text()) : listeners_.end();
-    if (found == listeners_.end()) return;
-    auto& target = *found->second;
-    target.latest_.stamp = received->stamp;
-    target.latest_.fence = std::move(received->fence);
+    if (found != listeners_.end()) notify(*found->second, std::make_unique<notice>(std::move(*received)));
+}
+
+void notices::notify(listener& target, std::unique_ptr<notice> received) noexcept {
+    target.latest_ = std::move(received);
     target.has_notice_ = true;
     target.to_wake_.wake();
 }
@@ -130,11 +131,8 @@ void notices::end(subscription& state) noexcept {
 }
 
 void notices::make_all_ask_again() noexcept {
-    for (const auto& [owner, target] : listeners_) {
-        target->latest_.stamp = 0;
-        target->has_notice_ = true;
-        target->to_wake_.wake();
-    }
+    for (const auto& [owner, target] : listeners_)
+        notify(*target, nullptr);
 }
 
 void notices::unsubscribe_all() noexcept {

@@ -52,6 +52,9 @@ public:
     /// Does a call wait for a connection, or for the search for its server?
     [[nodiscard]] bool is_connecting() const noexcept { return is_connecting_; }
 
+    /// Does the server reply, but more slowly than calls are sent?
+    [[nodiscard]] bool is_congested(clock::time_point now) const noexcept;
+
     /// Repeats the delayed calls now, and closes each connection from now on as soon as it is idle.
     void close() noexcept;
 
@@ -114,6 +117,7 @@ private:
 
     std::atomic<clock::time_point> replied_at_{}, failed_at_{}, connect_failed_at_{};  // time_point{}: never
     std::atomic<bool> is_connecting_ = false;
+    std::atomic<bool> has_backlog_ = false;  // a pipeline has more calls than it may write
     std::atomic<bool> is_closed_ = false;
     std::atomic<bool> must_repeat_now_ = false;
 

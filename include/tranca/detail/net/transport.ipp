@@ -40,6 +40,10 @@ void transport::remember_silence(clock::time_point waiting_since) noexcept {
     if (replied_at_.load() < waiting_since) failed_at_ = clock::now();
 }
 
+bool transport::is_congested(clock::time_point now) const noexcept {
+    return has_backlog_ && now - replied_at_.load() < 250ms;
+}
+
 void transport::close() noexcept {
     is_closed_ = must_repeat_now_ = true;
     interrupt_->raise();
@@ -144,6 +148,7 @@ clock::time_point transport::prepare(std::vector<pollfd>& entries) {
         is_connecting = is_connecting || target.is_connecting();
     }
     is_connecting_ = is_connecting;
+    has_backlog_ = std::ranges::any_of(pipelines_, &pipeline::has_backlog);
     return std::min(next_for_notices, next_time());
 }
 

@@ -20,6 +20,7 @@ struct ask_again {
     clock::time_point when;
     bool is_refused = false;            ///< The server has just refused the lock.
     bool is_subscription_seen = false;  ///< See refusal.
+    bool is_routine = false;            ///< It has a ticket, and asks only to renew that or to look again.
 };
 
 /// It is held.

@@ -48,7 +48,7 @@ step acquisition::on_refusal(const refusal& reason, clock::time_point now) {
     if (is_over(now)) return busy{};
     if (!has_ticket_) return ask_again{now, true};
     const auto next_ask = now + time_until_next_ask(reason, times_.ttl(), now - begun_);
-    return ask_again{std::min(next_ask, deadline()), true, reason.is_subscription_seen};
+    return ask_again{std::min(next_ask, deadline()), true, reason.is_subscription_seen, true};
 }
 
 step acquisition::on_failure(const error& failure, bool may_have_run, bool was_reached, clock::time_point now) {

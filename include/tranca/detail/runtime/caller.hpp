@@ -45,26 +45,22 @@ public:
     /// For co_await: returns at `when`, or earlier if it is woken or stopped, or without a reason.
     /// A caller that expects replies or notices names their clients, so that somebody polls their transports.
     [[nodiscard]] wait wait_until(clock::time_point when, client_list clients = {}) {
-        if (!listener_) listener_.emplace(stop_, closing_, wake_function{get_waker().get()});
         begin_wait(when, clients);
         return {*this};
     }
 
-    /// Stop requests no longer wake this caller. Call this before the waker is destroyed.
-    void ignore_stop() noexcept { listener_.reset(); }
-
-private:
+protected:
     struct wake_function {
         waker* target;
         void operator()() const noexcept { target->wake(); }
     };
 
-    virtual void begin_wait(clock::time_point when, client_list clients) = 0;  // a thread waits in here
-    virtual void suspend(std::coroutine_handle<>) noexcept {}
-
     std::stop_token stop_;
     std::stop_token closing_;
-    std::optional<stop_listener<wake_function>> listener_;
+
+private:
+    virtual void begin_wait(clock::time_point when, client_list clients) = 0;  // a thread waits in here
+    virtual void suspend(std::coroutine_handle<>) noexcept {}
 };
 
 /// How a thread waits, and how it is woken: asleep, or in poll() as the poller of some transports.
@@ -90,7 +86,6 @@ private:
 class thread_caller final : public caller {
 public:
     using caller::caller;
-    ~thread_caller() override { ignore_stop(); }
 
     bool is_thread() const noexcept override { return true; }
     std::shared_ptr<waker> get_waker() override { return sleeper_ ? sleeper_ : sleeper_ = std::make_shared<sleeper>(); }
@@ -99,6 +94,7 @@ private:
     void begin_wait(clock::time_point when, client_list clients) override;
 
     std::shared_ptr<sleeper> sleeper_;  // made when it is first needed
+    std::optional<stop_listener<wake_function>> listener_;
 };
 
 }  // namespace tranca::detail

@@ -36,6 +36,7 @@ void sleeper::poll_once(std::span<transport* const> transports, clock::time_poin
 
 // Polls the transports that have no poller, and follows the others.
 void thread_caller::begin_wait(clock::time_point when, client_list clients) {
+    if (!listener_) listener_.emplace(stop_, closing_, wake_function{get_waker().get()});
     std::vector<transport*> transports;
     transports.reserve(clients.size());
     for (const auto& client : clients)

@@ -25,6 +25,9 @@ public:
     [[nodiscard]] queue_registry& queues() const;
     [[nodiscard]] rights_checks& rights() const;
 
+    /// How many requests are in flight by which waiters only renew their tickets.
+    [[nodiscard]] std::atomic<int>& routine_asks() const;
+
     /// Requested when the client is destroyed: waits end.
     [[nodiscard]] const std::stop_token& closing() const;
 

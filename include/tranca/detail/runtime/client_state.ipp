@@ -13,6 +13,7 @@ struct client_state::of_process {
     const std::stop_token closing_token = closing.get_token();
     queue_registry queues{};
     rights_checks rights{};
+    std::atomic<int> routine_asks{0};
     const std::shared_ptr<io_loop> io = std::make_shared<io_loop>();
 };
 
@@ -32,6 +33,7 @@ transport& client_state::transport() const { return io().start(where_, options_)
 io_loop& client_state::io() const { return *current().io; }
 queue_registry& client_state::queues() const { return current().queues; }
 rights_checks& client_state::rights() const { return current().rights; }
+std::atomic<int>& client_state::routine_asks() const { return current().routine_asks; }
 const std::stop_token& client_state::closing() const { return current().closing_token; }
 
 bool client_state::was_reached() const noexcept { return io().is_running() && transport().was_reached(); }
@@ -45,6 +47,7 @@ endpoint::address client_state::address_for(std::string_view slot_key) const {
 void client_state::close() noexcept {
     current().closing.request_stop();
     if (!io().is_running()) return;
+    io().wake_all();
     transport().close();
     drain();
 }

@@ -3,9 +3,9 @@
 // Acquires one key of a lock: does the I/O that protocol/acquisition.hpp asks for.
 //
 //     driver one_key{requester, lock, 0, token::generate(), {.deadline = deadline}};
-//     std::optional<granted> result = co_await one_key.run();       // empty: taken until the deadline, or stopped
+//     if (co_await one_key.run()) use(one_key.result());
 //
-// Unless it returns a grant, it releases the token, which also withdraws its ticket.
+// Unless it gets a grant, it releases the token, which also withdraws its ticket.
 
 #include <tranca/detail/protocol/acquisition.hpp>
 #include <tranca/detail/runtime/exchange.hpp>
@@ -24,8 +24,11 @@ public:
     /// The commands of the key must be a `protocol`.
     driver(caller& requester, const lock_context& lock, std::size_t index, const token& owner, driver_options options);
 
-    /// Call it once. Throws error.
-    [[nodiscard]] task<std::optional<granted>> run();
+    /// Call it once. False: taken until the deadline, or stopped. Throws error.
+    [[nodiscard]] task<bool> run();
+
+    /// After run() has returned true.
+    [[nodiscard]] granted& result() { return std::get<granted>(next_); }
 
     [[nodiscard]] const token& owner() const noexcept { return machine_.owner(); }
 
@@ -36,7 +39,12 @@ public:
     [[nodiscard]] bool is_release_in_doubt() const noexcept { return is_release_in_doubt_; }
 
 private:
-    [[nodiscard]] task<step> ask();
+    [[nodiscard]] bool is_waiting() const noexcept { return std::holds_alternative<ask_again>(next_); }
+    [[nodiscard]] bool is_ask_due();
+    [[nodiscard]] caller::wait sleep();
+    [[nodiscard]] task<void> ask();
+    [[nodiscard]] task<void> withdraw();
+    void read_notice();
     [[nodiscard]] step on_replies(call& answered, std::string_view channel);
     [[nodiscard]] step on_failure(const error& failure, bool may_have_run);
     [[nodiscard]] std::string listen_for_notices();
@@ -46,6 +54,7 @@ private:
     const lock_context& lock_;
     const std::size_t index_;
     acquisition machine_;
+    step next_ = ask_again{clock::time_point::min()};
     std::optional<notices::listener> listener_;
     const bool is_step_of_quorum_;
     bool was_refused_ = false;
@@ -59,7 +68,7 @@ public:
     wait_retries(const lock_context& lock, clock::time_point deadline) : lock_(lock), policy_{deadline} {}
 
     /// Returns when it is time for the next attempt, or the requester is stopped. Throws the failure if there is none.
-    [[nodiscard]] task<bool> pause_after(caller& requester, const error& failure);
+    [[nodiscard]] task<void> pause_after(caller& requester, const error& failure);
 
     void on_success() noexcept {
         policy_.on_success();
@@ -73,7 +82,7 @@ private:
     bool has_reported_outage_ = false;
 };
 
-/// False: the requester was stopped before that time.
-task<bool> sleep_until(caller& requester, clock::time_point when);
+/// Returns earlier if the requester is stopped.
+[[nodiscard]] task<void> sleep_until(caller& requester, clock::time_point when);
 
 }  // namespace tranca::detail

@@ -4,6 +4,10 @@
 
 namespace tranca::detail {
 
+using namespace std::chrono_literals;
+
+constexpr int max_routine_asks = 512;  // in flight, for each client
+
 // Reports once that a wait without a deadline goes on although its server fails.
 static void report_outage(const lock_context& lock, const error& failure, clock::time_point deadline,
                           bool& has_reported) {
@@ -20,39 +24,59 @@ driver::driver(caller& requester, const lock_context& lock, std::size_t index, c
                options.deadline, clock::now()),
       is_step_of_quorum_(options.is_step_of_quorum) {}
 
-task<std::optional<granted>> driver::run() {
+// The frame of this function exists for as long as a wait lasts. So all that needs memory happens in other functions.
+task<bool> driver::run() {
     std::exception_ptr failure;
     try {
-        step next = ask_again{clock::time_point::min()};
-        while (std::holds_alternative<ask_again>(next) && !requester_.is_stopped()) {
-            const auto when = std::get<ask_again>(next).when;
-            if (clock::now() >= when) next = co_await ask();
-            else if (listener_ && listener_->has_notice()) next = machine_.on_notice(listener_->take(), clock::now());
-            else co_await requester_.wait_until(when, lock_.clients_of(index_));
+        while (is_waiting() && !requester_.is_stopped()) {
+            if (is_ask_due()) co_await ask();
+            else if (listener_ && listener_->has_notice()) read_notice();
+            else co_await sleep();
         }
-        if (std::holds_alternative<granted>(next)) co_return std::get<granted>(std::move(next));
     } catch (const std::exception&) {
         failure = std::current_exception();
     }
     listener_.reset();
-    if (machine_.needs_release() && !is_step_of_quorum_) {
-        is_release_in_doubt_ = true;
-        const std::array release{release_in_background(lock_, index_, owner())};
-        const auto until = limits_for(lock_, machine_.deadline(), machine_.begun()).reply;
-        const bool is_confirmed = co_await await_releases(requester_, lock_.clients_of(index_), release, until);
-        is_release_in_doubt_ = !is_confirmed;
-    }
+    if (std::holds_alternative<granted>(next_)) co_return true;
+    is_release_in_doubt_ = machine_.needs_release() && !is_step_of_quorum_;
+    if (is_release_in_doubt_) co_await withdraw();
     if (failure && !requester_.is_stopped()) rethrow(failure);
-    co_return std::nullopt;
+    co_return false;
+}
+
+// Postpones a routine request while many are in flight. So 100,000 waiters cannot crowd out all other requests.
+bool driver::is_ask_due() {
+    auto& ask = std::get<ask_again>(next_);
+    const auto now = clock::now();
+    if (now < ask.when) return false;
+    if (!ask.is_routine || now >= machine_.deadline() || lock_.client(index_).routine_asks() < max_routine_asks)
+        return true;
+    ask.when = std::min(machine_.deadline(), deadline_after(ceil_milliseconds(150ms + 300ms * owner().jitter()), now));
+    return false;
+}
+
+caller::wait driver::sleep() {
+    return requester_.wait_until(std::get<ask_again>(next_).when, lock_.clients_of(index_));
+}
+
+void driver::read_notice() {
+    const auto received = listener_->take();
+    if (received) next_ = machine_.on_notice(*received, clock::now());
+    else std::get<ask_again>(next_).when = clock::now();
 }
 
 // Sends one request, and waits for its replies.
-task<step> driver::ask() {
+task<void> driver::ask() {
+    auto& routine_asks = lock_.client(index_).routine_asks();
+    const int weight = std::get<ask_again>(next_).is_routine ? 1 : 0;
+    routine_asks += weight;
+    const scope_exit uncount{[&routine_asks, weight] { routine_asks -= weight; }};
     const auto limits = limits_for(lock_, machine_.deadline(), machine_.begun());
     try {
         if (!has_rights(lock_, index_)) co_await require_rights(requester_, lock_, index_, limits);
     } catch (const error& failure) {
-        co_return on_failure(failure, false);
+        next_ = on_failure(failure, false);
+        co_return;
     }
     const auto now = clock::now();
     const auto channel = machine_.wants_ticket(now) ? listen_for_notices() : std::string{};
@@ -62,7 +86,7 @@ task<step> driver::ask() {
     const bool is_done = co_await await_call(requester_, lock_.clients_of(index_), *sent, limits);
     const auto silent_since = requester_.is_stopped() ? clock::time_point::min() : now;
     const auto failure = is_done ? sent->failure() : give_up(lock_.client(index_), *sent, silent_since);
-    co_return failure ? on_failure(*failure, may_have_run(*sent)) : on_replies(*sent, channel);
+    next_ = failure ? on_failure(*failure, may_have_run(*sent)) : on_replies(*sent, channel);
 }
 
 // Returns the channel for the ticket.
@@ -70,7 +94,7 @@ std::string driver::listen_for_notices() {
     auto& client = lock_.client(index_);
     auto& subscriptions = client.transport().subscriptions();
     if (!listener_) listener_.emplace(subscriptions, owner(), *requester_.get_waker());
-    listener_->forget_notice();  // the reply to the next request says more
+    listener_->take();  // drops an earlier notice: the reply to the next request says more
     return subscriptions.channel_of(client.address_for(lock_.name(index_).bytes()));
 }
 
@@ -96,26 +120,33 @@ step driver::on_failure(const error& failure, bool may_have_run) {
     return next;
 }
 
+// Releases the token, which also withdraws its ticket.
+task<void> driver::withdraw() {
+    const std::array release{release_in_background(lock_, index_, owner())};
+    const auto until = limits_for(lock_, machine_.deadline(), machine_.begun()).reply;
+    const bool is_confirmed = co_await await_releases(requester_, lock_.clients_of(index_), release, until);
+    is_release_in_doubt_ = !is_confirmed;
+}
+
 void driver::rethrow(const std::exception_ptr& failure) const try {
     std::rethrow_exception(failure);
 } catch (const error& thrown) {
     throw thrown.in_doubt_if(machine_.is_in_doubt() || is_release_in_doubt_);
 }
 
-task<bool> wait_retries::pause_after(caller& requester, const error& failure) {
-    if (requester.is_stopped()) co_return false;
+task<void> wait_retries::pause_after(caller& requester, const error& failure) {
+    if (requester.is_stopped()) co_return;
     is_in_doubt_ = is_in_doubt_ || failure.in_doubt();
     const auto now = clock::now();
     const auto retry_at = policy_.on_failure(failure.reason(), lock_.was_reached(), now);
     if (!retry_at) throw failure.in_doubt_if(is_in_doubt_);
     if (*retry_at > now) report_outage(lock_, failure, policy_.deadline, has_reported_outage_);
-    co_return co_await sleep_until(requester, *retry_at);
+    co_await sleep_until(requester, *retry_at);
 }
 
-task<bool> sleep_until(caller& requester, clock::time_point when) {
+task<void> sleep_until(caller& requester, clock::time_point when) {
     while (!requester.is_stopped() && clock::now() < when)
         co_await requester.wait_until(when);
-    co_return !requester.is_stopped();
 }
 
 }  // namespace tranca::detail

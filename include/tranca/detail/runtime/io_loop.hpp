@@ -61,6 +61,12 @@ public:
     /// Schedules this caller's coroutine on the I/O thread. The coroutine must own the caller.
     void start(detached coroutine) noexcept;
 
+    /// The same for a new acquisition. It waits while the transport has a backlog, since a request takes more memory.
+    void start_when_uncongested(detached coroutine) noexcept;
+
+    /// Stop requests no longer wake it. Call this before the last owner ends.
+    void ignore_stop() noexcept { listener_.reset(); }
+
     bool is_thread() const noexcept override { return false; }
     std::shared_ptr<waker> get_waker() override { return shared_from_this(); }
     void wake() noexcept override;
@@ -76,7 +82,8 @@ private:
     void resume();
 
     std::shared_ptr<io_loop> loop_;
-    std::coroutine_handle<> waiting_{};  // null: it runs, or has not begun
+    std::unique_ptr<stop_listener<wake_function>> listener_;  // of the user's token; for the client's see wake_all()
+    std::coroutine_handle<> waiting_{};                       // null: it runs, or has not begun
     clock::time_point until_{};
     client_list followed_{};   // while it is suspended
     timers::node_type timer_;  // allocated in advance, since suspending must not fail
@@ -94,6 +101,9 @@ public:
 
     /// Ends the threads. Unfinished calls get up to a second, unless the server is silent.
     void stop() noexcept;
+
+    /// Wakes all suspended coroutines, so that they find their client closed.
+    void wake_all() noexcept;
 
     /// Has any coroutine not ended? Always false on the I/O thread, which cannot wait for them.
     [[nodiscard]] bool has_coroutines() const noexcept {
@@ -118,6 +128,7 @@ private:
     void start_thread_once(const endpoint& where, const client_options& options);
     void run();
     void check_leases(time_point now);
+    [[nodiscard]] std::shared_ptr<io_caller> next_to_resume(time_point now);
     void resume_callers(time_point now);
     void wait_for_work() noexcept;
     [[nodiscard]] time_point plan_wait(time_point poller_needed_at) noexcept;
@@ -132,11 +143,16 @@ private:
     std::atomic<std::size_t> coroutines_ = 0;
     std::thread thread_;
     sleeper sleeper_;
-    io_caller::timers suspended_;  // only the I/O thread uses it
+
+    // Only the I/O thread uses these.
+    io_caller::timers suspended_;
+    bool may_start_ = true;  // the transport is not congested
 
     std::mutex mutex_;  // guards all below
     std::optional<time_point> stopped_at_;
     shared_list<io_caller> woken_;
+    shared_list<io_caller> not_started_;
+    bool must_wake_all_ = false;
     std::set<std::pair<time_point, lease*>> watched_;
     time_point wait_ends_at_ = time_point::min();  // min(): awake, or already woken
     time_point wakes_at_ = time_point::max();      // the earliest requested wake-up; forget() does not reset it

@@ -23,6 +23,15 @@ void io_caller::start(detached coroutine) noexcept {
     wake();
 }
 
+void io_caller::start_when_uncongested(detached coroutine) noexcept {
+    waiting_ = coroutine.frame;
+    const auto self = shared_from_this();
+    std::unique_lock lock{loop_->mutex_};
+    const bool is_first = loop_->not_started_.empty();
+    loop_->not_started_.push(self);
+    if (is_first) loop_->unlock_and_wake(lock, clock::time_point::min());
+}
+
 void io_caller::wake() noexcept {
     const auto self = shared_from_this();  // owns the loop, which is used after the unlock
     std::unique_lock lock{loop_->mutex_};
@@ -32,6 +41,8 @@ void io_caller::wake() noexcept {
 }
 
 void io_caller::begin_wait(clock::time_point when, client_list clients) {
+    if (!listener_ && stop_.stop_possible())
+        listener_ = std::make_unique<stop_listener<wake_function>>(stop_, std::stop_token{}, wake_function{this});
     until_ = when;
     followed_ = clients;
 }
@@ -149,19 +160,33 @@ void io_loop::run() {
     }
 }
 
+// Only so many at a time, so that renewals and replies do not wait for all of them.
 void io_loop::resume_callers(time_point now) {
-    const auto take_woken = [&] {
-        const std::lock_guard lock{mutex_};
-        return woken_.pop();
-    };
-    // Only so many at a time, so that renewals and replies do not wait for all of them.
+    std::unique_lock lock{mutex_};
+    const bool must_wake_all = std::exchange(must_wake_all_, false);
+    lock.unlock();
+    if (must_wake_all)
+        for (const auto& [when, requester] : suspended_)
+            requester->wake();
+    may_start_ = !transport_->is_congested(now);
     for (int count = 0; count < max_resumed_in_a_row; ++count) {
-        auto requester = take_woken();
-        const bool is_timer_due = !suspended_.empty() && suspended_.begin()->first <= now;
-        if (!requester && is_timer_due) requester = suspended_.begin()->second->shared_from_this();
+        const auto requester = next_to_resume(now);
         if (!requester) return;
         requester->resume();
     }
+}
+
+std::shared_ptr<io_caller> io_loop::next_to_resume(time_point now) {
+    const std::lock_guard lock{mutex_};
+    if (!woken_.empty()) return woken_.pop();
+    if (!suspended_.empty() && suspended_.begin()->first <= now) return suspended_.begin()->second->shared_from_this();
+    return may_start_ ? not_started_.pop() : nullptr;
+}
+
+void io_loop::wake_all() noexcept {
+    std::unique_lock lock{mutex_};
+    must_wake_all_ = true;
+    unlock_and_wake(lock, time_point::min());
 }
 
 bool io_loop::may_end() noexcept {
@@ -207,12 +232,12 @@ void io_loop::wait_for_work() noexcept {
 // Decides when the next wait ends, and publishes that for other threads.
 clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     const std::lock_guard lock{mutex_};
-    if (!woken_.empty()) return time_point::min();
+    if (!woken_.empty() || must_wake_all_ || (may_start_ && !not_started_.empty())) return time_point::min();
     // It also wakes at `wakes_at_` for a lease that has ended since, so that the next lease need not wake it.
     auto until = std::min(poller_needed_at, wakes_at_);
     if (!suspended_.empty()) until = std::min(until, suspended_.begin()->first);
     if (!watched_.empty()) until = std::min(until, watched_.begin()->first);
-    if (stopped_at_) until = std::min(until, deadline_after(1ms));
+    if (stopped_at_ || !not_started_.empty()) until = std::min(until, deadline_after(1ms));
     return wait_ends_at_ = until;
 }
 

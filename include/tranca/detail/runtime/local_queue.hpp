@@ -23,7 +23,7 @@ public:
     /// How a wait in the queue has ended.
     enum class entry {
         turn,          ///< Ask the server, then call end_turn().
-        ask_once,      ///< The deadline has passed. Ask the server once, beside the thread that has the turn.
+        ask_directly,  ///< Ask the server without a turn: the deadline has passed, or there is no queue.
         passed_lease,  ///< Another thread of this process has passed its lease on.
         busy,          ///< Another thread of this process held it until the deadline, or the caller was stopped.
     };
@@ -88,7 +88,8 @@ public:
 
 private:
     std::mutex mutex_;
-    std::map<std::pair<std::string, std::string>, std::weak_ptr<per_process<local_queue>>> queues_;
+    // By name and by a hash of the options, which saves memory.
+    std::map<std::pair<std::string, std::size_t>, std::weak_ptr<per_process<local_queue>>> queues_;
     std::size_t created_since_cleanup_ = 0;  // since unused queues were last erased
 };
 

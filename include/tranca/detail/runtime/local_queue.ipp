@@ -6,7 +6,7 @@ namespace tranca::detail {
 
 std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, std::string_view options) {
     const std::lock_guard lock{mutex_};
-    auto& known = queues_[{std::string{name.bytes()}, std::string{options}}];
+    auto& known = queues_[{std::string{name.bytes()}, std::hash<std::string_view>{}(options)}];
     if (auto queue = known.lock()) return queue;
     auto queue = std::make_shared<per_process<local_queue>>();
     known = queue;
@@ -20,7 +20,7 @@ std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, 
 std::vector<std::shared_ptr<lease>> queue_registry::holders(std::string_view name) {
     std::vector<std::shared_ptr<lease>> leases;
     const std::lock_guard lock{mutex_};
-    for (auto entry = queues_.lower_bound({std::string{name}, ""}); entry != queues_.end(); ++entry) {
+    for (auto entry = queues_.lower_bound({std::string{name}, 0}); entry != queues_.end(); ++entry) {
         if (entry->first.first != name) break;
         if (const auto queue = entry->second.lock()) leases.push_back(queue->get().holder());
     }
@@ -65,7 +65,7 @@ task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& s
         if (self.result) co_return *self.result;
         if (requester.is_stopped() || clock::now() >= self.deadline) {
             waiters_.erase(place);
-            const auto result = requester.is_stopped() || is_held() ? entry::busy : entry::ask_once;
+            const auto result = requester.is_stopped() || is_held() ? entry::busy : entry::ask_directly;
             assign_turn(std::move(lock));
             co_return result;
         }

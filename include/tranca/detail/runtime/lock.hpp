@@ -9,6 +9,8 @@
 
 namespace tranca::detail {
 
+class driver;
+
 /// Null: taken until the deadline, or stopped. Throws error.
 using acquired_lease = task<std::shared_ptr<lease>>;
 
@@ -42,6 +44,10 @@ public:
     using lock::lock;
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override;
+
+private:
+    [[nodiscard]] driver make_driver(caller& requester, clock::time_point deadline) const;
+    [[nodiscard]] acquired_lease start_lease_of(caller& requester, driver& one_key) const;
 };
 
 /// Lets the threads of a process pass this lock on among themselves. `options` describes what the context does not

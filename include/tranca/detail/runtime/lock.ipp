@@ -8,38 +8,6 @@ namespace tranca::detail {
 
 namespace {
 
-// Ends a turn of the local queue on scope exit.
-struct queue_turn {
-    explicit queue_turn(local_queue& taken_from) noexcept : queue(taken_from) {}
-    ~queue_turn() { queue.end_turn(acquired); }
-
-    local_queue& queue;
-    std::shared_ptr<lease> acquired{};
-};
-
-// Lets one thread of the process at a time wait on the server. Throws error, also one that another thread got.
-acquired_lease acquire_in_turn(caller& requester, const lock& primitive, clock::time_point deadline) {
-    auto& queue = primitive.context().queue();
-    auto entry = local_queue::entry::turn;
-    if (!queue.try_take_turn()) {
-        std::shared_ptr<lease> passed_lease;
-        entry = co_await queue.enter(requester, deadline, passed_lease);
-        if (entry == local_queue::entry::passed_lease) co_return passed_lease;
-        if (entry == local_queue::entry::busy) co_return nullptr;
-    }
-    std::optional<queue_turn> turn;
-    if (entry == local_queue::entry::turn) turn.emplace(queue);
-    try {
-        auto held = co_await primitive.acquire(requester, deadline);
-        if (turn) turn->acquired = held;
-        co_return held;
-    } catch (const error& failure) {
-        const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
-        if (is_out_of_reach && deadline == clock::time_point::max()) queue.fail_endless_waits(failure);
-        throw;
-    }
-}
-
 void release_all_in_background(const lock_context& lock, const holding& acquired) noexcept {
     for (std::size_t index = 0; index < acquired.keys.size(); ++index)
         release_in_background(lock, index, acquired.keys[index].owner);
@@ -99,56 +67,90 @@ void report_if_held_here(const lock_context& lock) {
         lock.client().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
-// Reports the events of one acquire. Without a sink it does not even read the clock.
-struct acquire_reporter {
-    void operator()(event::kind what, std::string_view reason = {}, clock::time_point since = {}) const noexcept {
-        if (has_sink()) lock.client().report(what, lock.name(), reason, clock::now() - start, since);
-    }
-    [[nodiscard]] bool has_sink() const noexcept { return lock.client().options().sink != nullptr; }
+// The steps of acquire() that do not wait. Without a sink it does not even read the clock.
+class acquire_scope {
+public:
+    explicit acquire_scope(const lock_context& lock) noexcept : lock_(lock) { report(event::kind::asked); }
+    acquire_scope(const acquire_scope&) = delete;
 
-    const lock_context& lock;
-    clock::time_point start = has_sink() ? clock::now() : clock::time_point{};
-};
+    local_queue::entry entry = local_queue::entry::ask_directly;
+    std::shared_ptr<lease> held{};
 
-task<guard> acquire(caller& requester, const lock& primitive, clock::time_point deadline) {
-    const auto& lock = primitive.context();
-    const acquire_reporter report{lock};
-    report(event::kind::asked);
-    try {
-        std::shared_ptr<lease> held;
-        if (!requester.is_stopped()) {
-            auto work =
-                lock.queues ? acquire_in_turn(requester, primitive, deadline) : primitive.acquire(requester, deadline);
-            held = co_await work;
-        }
-        if (!held && !requester.is_cancelled()) require_open(lock);
+    [[nodiscard]] guard finish(const caller& requester) {
+        end_turn();
+        if (!held && !requester.is_cancelled()) require_open(lock_);
         if (held && requester.is_thread()) held->set_thread();
         if (held) report(event::kind::acquired, {}, held->begun());
         else report(event::kind::busy);
-        co_return guard{std::move(held)};
-    } catch (const error& failure) {
+        return guard{std::move(held)};
+    }
+
+    // Call it while an exception is handled. Throws that again, with the key in its text.
+    [[noreturn]] void fail(clock::time_point deadline) try { throw; } catch (const error& failure) {
+        const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
+        if (entry == local_queue::entry::turn && is_out_of_reach && deadline == clock::time_point::max())
+            lock_.queue().fail_endless_waits(failure);
+        end_turn();
         report(failure.in_doubt() ? event::kind::in_doubt : event::kind::failed, failure.text());
-        throw lock.cannot("acquire", failure);
+        throw lock_.cannot("acquire", failure);
     } catch (...) {
+        end_turn();
         report(event::kind::failed);
         throw;
     }
+
+private:
+    void end_turn() noexcept {
+        if (std::exchange(entry, local_queue::entry::busy) == local_queue::entry::turn) lock_.queue().end_turn(held);
+    }
+
+    void report(event::kind what, std::string_view reason = {}, clock::time_point since = {}) const noexcept {
+        if (has_sink()) lock_.client().report(what, lock_.name(), reason, clock::now() - start_, since);
+    }
+    [[nodiscard]] bool has_sink() const noexcept { return lock_.client().options().sink != nullptr; }
+
+    const lock_context& lock_;
+    clock::time_point start_ = has_sink() ? clock::now() : clock::time_point{};
+};
+
+task<guard> acquire(caller& requester, const lock& primitive, clock::time_point deadline) {
+    using entry = local_queue::entry;
+    acquire_scope scope{primitive.context()};
+    try {
+        if (requester.is_stopped()) scope.entry = entry::busy;
+        else if (!primitive.context().queues) scope.entry = entry::ask_directly;
+        else if (primitive.context().queue().try_take_turn()) scope.entry = entry::turn;
+        else scope.entry = co_await primitive.context().queue().enter(requester, deadline, scope.held);
+        if (scope.entry == entry::turn || scope.entry == entry::ask_directly)
+            scope.held = co_await primitive.acquire(requester, deadline);
+        co_return scope.finish(requester);
+    } catch (...) {
+        scope.fail(deadline);
+    }
+}
+
+// Under contention a plain attempt would only be refused. Without a local queue, fairness::on forbids it.
+driver remote_lock::make_driver(caller& requester, clock::time_point deadline) const {
+    const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
+    return {requester, context(), 0, token::generate(), {deadline, starts_plainly}};
 }
 
 acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
-    // Under contention a plain attempt would only be refused. Without a local queue, fairness::on forbids it.
-    const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
-    driver one_key{requester, context(), 0, token::generate(), {deadline, starts_plainly}};
-    holding acquired{.keys{{one_key.owner()}}};  // now, so that a grant is not lost for want of memory
-    auto result = co_await one_key.run();
+    auto one_key = make_driver(requester, deadline);
+    const bool is_granted = co_await one_key.run();
     if (context().queues && deadline != clock::time_point::min())
         context().queue().set_contended(one_key.was_refused());
-    if (!result) co_return nullptr;
-    acquired.keys.front().fence = result->fence;
-    acquired.permits = std::move(result->permits);
-    acquired.lease_start = result->lease_start;
-    if (!context().replicas.wanted()) co_return start_lease(std::move(acquired));  // saves a coroutine frame
-    co_return co_await start_replicated_lease(requester, std::move(acquired));
+    if (!is_granted) co_return nullptr;
+    co_return co_await start_lease_of(requester, one_key);
+}
+
+acquired_lease remote_lock::start_lease_of(caller& requester, driver& one_key) const try {
+    auto& result = one_key.result();
+    return start_replicated_lease(requester,
+                                  {{{one_key.owner(), result.fence}}, std::move(result.permits), result.lease_start});
+} catch (const std::bad_alloc&) {
+    release_in_background(context(), 0, one_key.owner());
+    throw;
 }
 
 std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {

@@ -33,7 +33,7 @@ std::int64_t read_rights(const lock_context& lock, call& probe);
 [[nodiscard]] bool has_rights(const lock_context& lock, std::size_t index);
 
 /// Waits for that check. Throws error, never in doubt.
-[[nodiscard]] task<bool> require_rights(caller& requester, const lock_context& lock, std::size_t index,
+[[nodiscard]] task<void> require_rights(caller& requester, const lock_context& lock, std::size_t index,
                                         time_limits limits);
 
 }  // namespace tranca::detail

@@ -42,7 +42,7 @@ bool has_rights(const lock_context& lock, std::size_t index) {
     return lock.client(index).rights().find_or_start(lock.client(index), lock.commands_of(index)) == nullptr;
 }
 
-task<bool> require_rights(caller& requester, const lock_context& lock, std::size_t index, time_limits limits) {
+task<void> require_rights(caller& requester, const lock_context& lock, std::size_t index, time_limits limits) {
     auto& client = lock.client(index);
     const auto begun = clock::now();
     // The second round is for a server that was found only by the first.
@@ -58,7 +58,6 @@ task<bool> require_rights(caller& requester, const lock_context& lock, std::size
             throw not_in_doubt(failure);
         }
     }
-    co_return true;
 }
 
 }  // namespace tranca::detail

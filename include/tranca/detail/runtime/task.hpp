@@ -10,6 +10,21 @@
 
 namespace tranca::detail {
 
+/// Where a coroutine stores what it returns.
+template <class T>
+struct task_result {
+    void return_value(T returned) { value.emplace(std::move(returned)); }
+    T take() { return std::move(*value); }
+
+    std::optional<T> value{};
+};
+
+template <>
+struct task_result<void> {
+    void return_void() const noexcept {}
+    void take() const noexcept {}
+};
+
 /// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended.
 ///
 ///     task<int> answer(caller& requester) { co_await requester.wait_until(noon); co_return 42; }
@@ -34,12 +49,11 @@ public:
     void await_suspend(std::coroutine_handle<> caller) noexcept { frame_.promise().caller = caller; }
     T await_resume() {
         if (frame_.promise().failure) std::rethrow_exception(frame_.promise().failure);
-        return std::move(*frame_.promise().result);
+        return frame_.promise().take();
     }
 
-    struct promise_type {
+    struct promise_type : task_result<T> {
         std::coroutine_handle<> caller{};  // suspended until this one ends
-        std::optional<T> result{};
         std::exception_ptr failure{};
 
         struct end : std::suspend_always {
@@ -51,7 +65,6 @@ public:
         [[nodiscard]] task get_return_object() noexcept { return task{frame::from_promise(*this)}; }
         [[nodiscard]] std::suspend_never initial_suspend() const noexcept { return {}; }
         [[nodiscard]] end final_suspend() const noexcept { return {}; }
-        void return_value(T value) { result.emplace(std::move(value)); }
         void unhandled_exception() noexcept { failure = std::current_exception(); }
     };
 
