@@ -1,2 +1,9 @@
-# First come, first served: the mutex and the semaphore with fairness::on.
-tranca_add_test(fairness_test fairness_test.cpp LABELS integration threaded TIMEOUT 120)
+# The queue on the server, for every primitive: its order, its notices and its keys.
+tranca_add_test(
+  fairness_test
+  keys_test.cpp
+  notices_test.cpp
+  order_test.cpp
+  LABELS integration threaded
+  SHARDS 4
+  TIMEOUT 300)
