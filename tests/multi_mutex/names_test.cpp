@@ -129,7 +129,7 @@ TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
 TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     for (const auto& key : {"lock:b"s, helper_key("lock:b", "fences")}) {
         make_wrong_type(server, key);
-        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(20ms); })) << key;
+        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(patience); })) << key;
         EXPECT_EQ(raw.exists("lock:a"), 0);
         EXPECT_EQ(raw.must({"LLEN", key}).integer, 1);
         raw.del(key);

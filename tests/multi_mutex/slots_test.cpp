@@ -1,5 +1,6 @@
 // Names in several hash slots of a Cluster: one at each of its nodes.
 
+#include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/fence.hpp>
 
 #include "cluster/cluster_fixture.hpp"
