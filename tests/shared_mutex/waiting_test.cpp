@@ -76,8 +76,8 @@ TEST_F(WritersTicket, IsWithdrawnAfterLostConnections) {
             proxy.cut();
             ASSERT_TRUE(eventually(long_wait, [&] { return proxy.connections_seen() > seen; }));
         }
-        ASSERT_TRUE(asleep(1));
-        EXPECT_TRUE(readers.try_acquire().busy());
+        // A ticket whose subscription is gone does not count until its waiter has asked again.
+        EXPECT_TRUE(eventually(long_wait, [&] { return readers.try_acquire().busy(); }));
         stop.request_stop();
         waiting.join();
         EXPECT_TRUE(readers.try_acquire());
