@@ -17,15 +17,8 @@ using testing::tcp_proxy;
 
 arena::arena(const arena_settings& settings, std::uint64_t seed)
     : settings_{settings}, random_{seed}, log_{home_ / "nemesis.jsonl"} {
+    start_servers();
     auto& load = settings_.load;
-    if (settings.has_replica) load.urls = {pair_.emplace().url()};
-    std::vector<std::string> arguments;
-    if (settings.on_disk) arguments = {"--appendonly", "yes", "--appendfsync", "always"};
-    for (std::size_t i = 0; !pair_ && i < settings.servers; ++i) {
-        servers_.push_back(std::make_unique<redis_server>(redis_server::options{.arguments = arguments}));
-        proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
-        load.urls.push_back(proxies_.back()->url());
-    }
     load.resource = home_ / "register.sock";
     resource_.emplace(load.resource, home_ / "register.jsonl", settings.checks);
     begun_ = now();
@@ -33,6 +26,47 @@ arena::arena(const arena_settings& settings, std::uint64_t seed)
     for (std::size_t number = 0; number < settings.clients; ++number)
         start_client(number);
     watcher_ = std::jthread{[this](const std::stop_token& stop) { record_stalls(stop); }};
+}
+
+void arena::start_servers() {
+    auto& urls = settings_.load.urls;
+    // As an argument, so that the account survives a restart.
+    std::vector<std::string> user{"--user", account, "on", std::string{">"} + account, "~*", "+@all"};
+    user.emplace_back(settings_.has_channels ? "allchannels" : "resetchannels");
+    const auto add_account = [&](redis_server& target) {
+        testing::command_text command{"ACL", "SETUSER"};
+        command.insert(command.end(), user.begin() + 1, user.end());
+        target.must(command);
+    };
+    switch (settings_.kind) {
+    case deployment::separate:
+        if (settings_.on_disk) user.insert(user.end(), {"--appendonly", "yes", "--appendfsync", "always"});
+        for (std::size_t i = 0; i < settings_.servers; ++i) {
+            servers_.push_back(std::make_unique<redis_server>(redis_server::options{.arguments = user}));
+            proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
+            urls.push_back(proxies_.back()->url());
+        }
+        break;
+    case deployment::replica_pair:
+        urls = {pair_.emplace().url()};
+        add_account(pair_->master());
+        add_account(pair_->replica());
+        break;
+    case deployment::sentinel:
+        urls = {sentinels_.emplace(testing::sentinel_set_options{.through_proxies = true}).url()};
+        for (std::size_t i = 0; i < testing::sentinel_set::size; ++i) {
+            add_account(sentinels_->server(i));
+            // A busy machine must not cause a failover, which may lose a lock.
+            sentinels_->ask(i, {"SENTINEL", "SET", std::string{sentinels_->name}, "down-after-milliseconds", "60000"});
+        }
+        break;
+    case deployment::cluster:
+        urls = {cluster_.emplace(60s).url()};
+        for (std::size_t i = 0; i < testing::cluster_set::size; ++i)
+            add_account(cluster_->server(i));
+    }
+    for (auto& url : urls)
+        url.insert(url.find("//") + 2, std::string{account} + ":" + account + "@");
 }
 
 arena::~arena() {
@@ -44,12 +78,25 @@ milliseconds arena::between(milliseconds least, milliseconds most) {
     return least + milliseconds{below(static_cast<std::size_t>((most - least).count()) + 1)};
 }
 
-redis_server& arena::server() {
-    if (!pair_) return *servers_[below(servers_.size())];
-    return pair_->master().running() ? pair_->master() : pair_->replica();
+std::vector<redis_server*> arena::masters() {
+    if (pair_) return {pair_->master().running() ? &pair_->master() : &pair_->replica()};
+    if (sentinels_) return {&sentinels_->master()};
+    if (cluster_) return {&cluster_->server(0), &cluster_->server(1), &cluster_->server(2)};
+    std::vector<redis_server*> result;
+    for (const auto& master : servers_)
+        result.push_back(master.get());
+    return result;
 }
 
-tcp_proxy& arena::proxy() { return pair_ ? pair_->proxy() : *proxies_[below(proxies_.size())]; }
+redis_server& arena::server() {
+    const auto candidates = masters();
+    return *candidates[below(candidates.size())];
+}
+
+tcp_proxy& arena::proxy() {
+    if (sentinels_) return sentinels_->proxy_at(sentinels_->master_port());
+    return pair_ ? pair_->proxy() : *proxies_.at(below(proxies_.size()));
+}
 
 void arena::start_client(std::size_t number) {
     auto load = settings_.load;
@@ -103,19 +150,19 @@ void arena::end_clients() {
     }
 }
 
-// Fences, limits and the traces of waiters may stay for a while, locks may not.
+// Helper keys, such as fences and queues, may stay for a while. Locks may not.
 std::vector<std::string> arena::leftovers() {
-    std::vector<std::string> found;
-    for (std::size_t i = 0; i < std::max<std::size_t>(servers_.size(), 1); ++i) {
-        auto raw = (pair_ ? server() : *servers_[i]).raw();
-        if (raw.info("blocked_clients") != "0") found.push_back(raw.info("blocked_clients") + " blocked clients");
+    std::vector<std::string> result;
+    for (auto* const master : masters()) {
+        auto raw = master->raw();
         for (const auto& key : raw.keys()) {
             const auto ttl = raw.pttl(key);
-            if (ttl == -1) found.push_back(key + " without a ttl");
-            if (ttl >= 0 && key.starts_with("lock:")) found.push_back(key + " for " + std::to_string(ttl) + " ms more");
+            const bool is_lock = key.starts_with("lock:") && key.find(":{") == std::string::npos;
+            if (ttl == -1) result.push_back(key + " without a ttl");
+            if (ttl >= 0 && is_lock) result.push_back(key + " for " + std::to_string(ttl) + " ms more");
         }
     }
-    return found;
+    return result;
 }
 
 history arena::end() {

@@ -16,25 +16,33 @@
 
 #include "faults/fenced_register.hpp"
 #include "faults/workload.hpp"
+#include "support/cluster_set.hpp"
 #include "support/process.hpp"
 #include "support/redis_server.hpp"
 #include "support/replica_pair.hpp"
+#include "support/sentinel_set.hpp"
 #include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 
 namespace tranca::faults_test {
 
+/// separate: one server, or the masters of a quorum. A Cluster has no proxies, since its nodes announce their own ports.
+enum class deployment { separate, replica_pair, sentinel, cluster };
+
 struct arena_settings {
+    deployment kind{deployment::separate};
     std::size_t servers{1};
     std::size_t clients{6};
     bool on_disk{false};      // appendonly, fsync always
-    bool has_replica{false};  // of the only server
+    bool has_channels{true};  // false: the clients' account may use none, so waiters poll
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
 };
 
 class arena {
 public:
+    static constexpr const char* account = "worker";  // of the clients; also its password
+
     arena(const arena_settings& settings, std::uint64_t seed);
     ~arena();
     arena(const arena&) = delete;
@@ -52,13 +60,16 @@ public:
     // For the nemesis.
     [[nodiscard]] std::size_t below(std::size_t bound) { return random_() % bound; }
     [[nodiscard]] const workload_settings& load() const { return settings_.load; }
-    [[nodiscard]] testing::redis_server& server();  // one of them
+    [[nodiscard]] std::vector<testing::redis_server*> masters();
+    [[nodiscard]] testing::redis_server& server();  // one of the masters
+    [[nodiscard]] testing::cluster_set& cluster() { return *cluster_; }
     [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
     void kill_client();  // by kill -9; another one takes its place
     void stop_client(milliseconds time);
 
 private:
+    void start_servers();
     void start_client(std::size_t number);
     void end_clients();
     [[nodiscard]] std::vector<std::string> leftovers();
@@ -71,6 +82,8 @@ private:
     std::vector<std::unique_ptr<testing::redis_server>> servers_;
     std::vector<std::unique_ptr<testing::tcp_proxy>> proxies_;
     std::optional<testing::replica_pair> pair_;
+    std::optional<testing::sentinel_set> sentinels_;
+    std::optional<testing::cluster_set> cluster_;
     std::optional<fenced_register> resource_;
     std::vector<testing::process> clients_;
     std::size_t started_{0};

@@ -14,6 +14,7 @@ const names connection_faults{"cut_links",    "delay_links",   "lose_requests",
                               "lose_replies", "swallow_reply", "hold_request"};
 const names server_faults{"flush_scripts", "fill_memory",       "pause_server", "demote_server",
                           "busy_server",   "close_connections", "freeze_server"};
+const names notice_faults{"lose_notices", "delay_notices", "repeat_notices", "end_subscriptions"};
 
 // A client that is stopped may be granted what is free, and keep it for its lease. Where connections or servers fail, one or two time
 // limits of a command come on top.
@@ -39,7 +40,17 @@ cell make_faulty(const std::string& kind, const std::string& what, names faults,
     return made;
 }
 
-// All clients come at once, get the lock one after another, and go. No lease ends, so a lost wake-up costs seconds.
+// All primitives but the quorum in one run, since these servers take long to start.
+cell make_mixed(const std::string& title, deployment servers, names faults) {
+    auto result = make_faulty("mixed", title, std::move(faults), for_servers);
+    result.arena.kind = servers;
+    result.arena.clients = 4;
+    result.arena.load.threads = 4;
+    result.time = 1'500ms;
+    return result;
+}
+
+// All clients come at once, get the lock one after another, and go. No lease ends, so a lost notice costs seconds.
 cell make_sparse(const std::string& kind) {
     auto made = make(kind, "sparse", {}, {.idle = 400ms});
     made.time = 1'800ms;
@@ -83,7 +94,7 @@ cell make_mistaken(mistake which, const std::string& what, names breaks, names f
 std::vector<cell> make_cells() {
     std::vector<cell> all;
     const auto add = [&](cell made) -> cell& { return all.emplace_back(std::move(made)); };
-    const names kinds{"mutex", "fair", "semaphore", "numbered", "fair_semaphore", "shared", "multi"};
+    const names kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
 
     for (const auto& kind : kinds) {
         add(make_faulty(kind, "clients", client_faults, for_clients));
@@ -94,7 +105,14 @@ std::vector<cell> make_cells() {
         add(make_brief(kind, "brief", {"kill_client", "flush_scripts"}, false));
         add(make_brief(kind, "brief_links", {"swallow_reply", "cut_links"}, true));
     }
-    add(make_faulty("mutex", "paused", {"pause_waiter"}, for_servers));
+    for (const std::string kind : {"mutex", "semaphore", "shared", "quorum"})
+        add(make_faulty(kind, "notices", notice_faults, for_servers));
+    add(make_faulty("quorum", "polling", client_faults, for_clients)).arena.has_channels = false;
+    add(make_mixed("polling", deployment::separate, {"kill_client", "swallow_reply", "cut_links"})).arena.has_channels = false;
+    add(make_mixed("sentinel_notices", deployment::sentinel, notice_faults));
+    add(make_mixed("sentinel_polling", deployment::sentinel, {"kill_client", "close_connections"})).arena.has_channels = false;
+    add(make_mixed("cluster_notices", deployment::cluster, {"lose_notices", "repeat_notices", "end_subscriptions", "move_slot"}));
+    add(make_mixed("cluster_polling", deployment::cluster, {"kill_client", "move_slot"})).arena.has_channels = false;
     // Threads of one process queue inside it, and pass the lock on without asking the server.
     add(make_faulty("mutex", "threads", client_faults, for_clients)).arena.load.threads = 3;
     auto& mixed = add(make_faulty("mixed", "threads", server_faults, for_servers));
@@ -121,7 +139,7 @@ std::vector<cell> make_cells() {
     add(make_taken("mutex", "evict", "evict_all", exclusion));
     add(make_taken("mutex", "delete", "delete_locks", exclusion));
     auto& failed_over = add(make_taken("mutex", "fail_over", "fail_over", exclusion));
-    failed_over.arena.has_replica = true;
+    failed_over.arena.kind = deployment::replica_pair;
     failed_over.arena.load.hold = 300ms;
     auto& without_power = add(make_taken("mutex", "power_cut", "cut_power", exclusion));
     without_power.arena.on_disk = true;

@@ -4,9 +4,11 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <set>
 #include <thread>
 
 #include "faults/arena.hpp"
+#include "support/deadline.hpp"
 #include "support/faults.hpp"
 
 namespace tranca::faults_test {
@@ -42,15 +44,48 @@ void cut_power(arena& in) {
     victim.start_again();
 }
 
-// Longer than the wait of a client that sleeps on the server: it must not end that sleep from outside (redis#14164).
-void pause_waiter(arena& in) {
+// The scripts may not publish for a while. The subscriptions stay, so locks are handed over in silence.
+void lose_notices(arena& in) {
+    for (auto* const master : in.masters())
+        master->must({"ACL", "SETUSER", arena::account, "-publish"});
+    sleep_for(in.between(20ms, 150ms));
+    for (auto* const master : in.masters())
+        master->must({"ACL", "SETUSER", arena::account, "+publish"});
+}
+
+// Some arrive after the lease that they announce has ended.
+void delay_notices(arena& in) {
     auto& proxy = in.proxy();
-    const auto sleeping = proxy.hold(named("BLPOP"));
-    static_cast<void>(proxy.wait_until_held(300ms));
-    const auto longer = in.load().wait + 100ms;
-    const auto paused = testing::paused(in.server(), 2 * longer, testing::paused_commands::writes);
-    proxy.let_go(sleeping);
-    sleep_for(longer);
+    const testing::command_match is_notice{[](const testing::seen_command& cause) { return cause.arguments.empty(); }};
+    proxy.delay_replies({0ms, in.below(2) == 0 ? 30ms : in.load().ttl * 3 / 2}, is_notice);
+    sleep_for(100ms);
+    proxy.pass();
+}
+
+// Publishes each notice again at once, and all of them once more later. NUMSUB does not count a pattern's subscriber.
+void repeat_notices(arena& in) {
+    auto& master = in.server();
+    auto subscriber = master.raw();
+    subscriber.must({"PSUBSCRIBE", "tranca:*"});
+    std::set<testing::command_text> copies;
+    for (const testing::deadline end{100ms}; !end.expired(); sleep_for(1ms)) {
+        for (auto message = subscriber.command({"PING"}); message[0] == "pmessage"; message = subscriber.receive()) {
+            const auto [copy, is_new] = copies.insert({"PUBLISH", message[2].text, message[3].text});
+            if (is_new) master.must(*copy);
+        }
+    }
+    sleep_for(in.between(0ms, 100ms));
+    for (const auto& copy : copies)
+        master.must(copy);
+}
+
+// With the locks and the queues that are in it.
+void move_slot(arena& in) {
+    auto& owner = in.server();
+    const auto key = owner.must({"RANDOMKEY"});
+    if (key.is_nil()) return;
+    const auto slot = static_cast<unsigned>(owner.must({"CLUSTER", "KEYSLOT", key.text}).integer);
+    in.cluster().move_slot(slot, in.below(testing::cluster_set::masters));
 }
 
 // To a replica that lags; only the first call does something. It must not know the lock: so those it knows end first.
@@ -87,7 +122,7 @@ const std::map<std::string, std::function<void(arena&)>> faults{
     {"busy_server", for_100ms<testing::busy_script>},
     {"fill_memory", for_100ms<testing::out_of_memory>},
     {"demote_server", for_100ms<testing::demoted>},
-    {"pause_waiter", pause_waiter},
+    {"move_slot", move_slot},
     {"flush_scripts", [](arena& in) { testing::flush_scripts(in.server()); }},
     {"close_connections", [](arena& in) { testing::kill_connections(in.server()); }},
     // What takes the lock from its holder.
@@ -99,6 +134,11 @@ const std::map<std::string, std::function<void(arena&)>> faults{
     {"evict_all", [](arena& in) { testing::evict_keys_with_ttl(in.server()); }},
     {"cut_power", cut_power},
     {"fail_over", fail_over},
+    // Notices.
+    {"lose_notices", lose_notices},
+    {"delay_notices", delay_notices},
+    {"repeat_notices", repeat_notices},
+    {"end_subscriptions", [](arena& in) { in.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", arena::account}); }},
     // Connections.
     {"cut_links", [](arena& in) { in.proxy().cut(); }},
     {"delay_links",

@@ -173,7 +173,7 @@ private:
 }  // namespace
 }  // namespace tranca::faults_test
 
-int main(int count, char** words) {
+int main(int argc, char** argv) {
     using namespace tranca::faults_test;
     options chosen;
     CLI::App app{"Locks and semaphores under faults"};
@@ -183,7 +183,7 @@ int main(int count, char** words) {
     app.add_option("--jobs", chosen.jobs, "Cells at a time: they wait more than they work")->check(CLI::PositiveNumber);
     app.add_option("--keep", chosen.keep, "Folder for the histories of runs that came out wrong");
     app.add_flag("--list", chosen.list, "Prints the names of the cells");
-    CLI11_PARSE(app, count, words);
+    CLI11_PARSE(app, argc, argv);
     try {
         if (!chosen.list) return programme{chosen}.run_all();
         for (const auto& each : cells())

@@ -53,14 +53,16 @@ private:
     }
 
     // For each name; the attempts of a turn have the same number.
-    void write(record what) const {
-        what.shared = turn_->shared;
-        what.lease = settings_.ttl.count();
-        for (const auto& name : turn_->names) {
-            what.lock = name;
-            what.attempt = attempt_on(name);
-            log_.write(what);
-        }
+    void write(const record& entry) const {
+        for (const auto& name : turn_->names)
+            write_for(name, entry);
+    }
+    void write_for(const std::string& name, record entry) const {
+        entry.shared = turn_->shared;
+        entry.lease = settings_.ttl.count();
+        entry.lock = name;
+        entry.attempt = attempt_on(name);
+        log_.write(entry);
     }
     [[nodiscard]] std::string attempt_on(const std::string& name) const {
         return prefix_ + std::to_string(count_) + "/" + name;
@@ -68,7 +70,7 @@ private:
 
     [[nodiscard]] milliseconds next_wait() {
         if (settings_.pace == pace::brief) return 0ms;
-        // Some give up about when they might be woken.
+        // Some give up about when they might be notified.
         return below(4) == 0 ? milliseconds{below(60)} : settings_.wait;
     }
 
@@ -90,17 +92,20 @@ private:
     }
 
     void write_grant(const guard& held) {
-        fence_ = held.fence().value_or(0);
+        fence_ = held.fence(turn_->names.front()).value_or(0);
         if (makes(mistake::exchanges_fences)) fence_ = 1'000'000'000'000U - count_;
         permits_.assign(held.permits().begin(), held.permits().end());
         if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
         const auto wall = std::chrono::system_clock::now().time_since_epoch();
-        write({.operation = op::acquire,
-               .phase = phase::ok,
-               .fence = fence_,
-               .permits = permits_,
-               .valid_until = end_of(held),
-               .wall = std::chrono::duration_cast<microseconds>(wall).count()});
+        record grant{.operation = op::acquire,
+                     .phase = phase::ok,
+                     .permits = permits_,
+                     .valid_until = end_of(held),
+                     .wall = std::chrono::duration_cast<microseconds>(wall).count()};
+        for (const auto& name : turn_->names) {
+            grant.fence = name == turn_->names.front() ? fence_ : held.fence(name).value_or(0);
+            write_for(name, grant);
+        }
     }
 
     [[nodiscard]] instant end_of(const guard& held) const {
@@ -238,12 +243,12 @@ void run(const workload_settings& settings) {
 }  // namespace
 }  // namespace tranca::faults_test
 
-int main(int count, char** words) {
+int main(int argc, char** argv) {
     using namespace tranca::faults_test;
     try {
-        if (count != 2) throw std::runtime_error{"the settings are missing"};
+        if (argc != 2) throw std::runtime_error{"the settings are missing"};
         std::signal(SIGTERM, [](int) { is_to_end = true; });
-        const auto settings = nlohmann::json::parse(words[1]).get<workload_settings>();
+        const auto settings = nlohmann::json::parse(argv[1]).get<workload_settings>();
         const auto descriptors = tranca::testing::open_descriptors(), threads = tranca::testing::thread_count();
         run(settings);
         const bool is_clean = tranca::testing::eventually(2s, [&] {

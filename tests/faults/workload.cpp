@@ -30,18 +30,12 @@ turn workload::next(std::mt19937_64& random) const {
         constexpr std::array kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
         name = kind = kinds[random() % kinds.size()];
     }
-    // Long where no waiter dies, so that a wake-up that is lost is noticed.
-    const milliseconds waiter_lease = settings_.pace == pace::sparse ? 4s : 300ms;
-    const auto fair = kind.starts_with("fair") ? fairness::on : fairness::off;
-
-    if (kind == "mutex" || kind == "fair")
-        return {{name}, mutex{redis(), name, {.lease = lease_, .fairness = fair, .waiter_lease = waiter_lease}}};
-    if (kind == "semaphore" || kind == "numbered" || kind == "fair_semaphore") {
-        const semaphore calls{
-            redis(),
-            name,
-            settings_.limit,
-            {.lease = lease_, .numbered = kind == "numbered", .fairness = fair, .waiter_lease = waiter_lease}};
+    if (kind == "mutex" || kind == "fair") {
+        const auto order = kind == "fair" ? fairness::on : fairness::off;
+        return {{name}, mutex{redis(), name, {.lease = lease_, .fairness = order}}};
+    }
+    if (kind == "semaphore" || kind == "numbered") {
+        const semaphore calls{redis(), name, settings_.limit, {.lease = lease_, .numbered = kind == "numbered"}};
         const std::int64_t permits = settings_.pace == pace::dense && settings_.limit > 2 && random() % 8 == 0 ? 2 : 1;
         return {{name}, calls.weighted(permits), permits};
     }

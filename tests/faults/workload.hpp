@@ -3,7 +3,7 @@
 //     const workload load{{.kind = "numbered", .urls = {url}, .limit = 3}};
 //     tranca::guard held = load.next(random).from.try_acquire_for(20ms);
 //
-// Kinds: mutex, fair (a mutex with fairness), semaphore, numbered (a semaphore with numbers and fences), fair_semaphore, shared, multi,
+// Kinds: mutex, fair (a mutex with fairness), semaphore, numbered (a semaphore with numbers and fences), shared, multi,
 // quorum, mixed (all but the quorum, each with a name of its own); of the ladder px and guarded_semaphore, and naive and clock_semaphore, whose flaws must be found.
 #pragma once
 
@@ -27,7 +27,7 @@ struct nlohmann::adl_serializer<std::chrono::milliseconds> {
 
 namespace tranca::faults_test {
 
-/// dense: somebody always wants the lock. sparse: all clients at once, then nobody for a while, so that a lost wake-up is not made up
+/// dense: somebody always wants the lock. sparse: all clients at once, then nobody for a while, so that a lost notice is not made up
 /// for by the next client. brief: another name every 25 ms and one attempt each, so that C9 has few attempts to search through.
 enum class pace { dense, sparse, brief };
 
