@@ -79,6 +79,7 @@ cell make_taken(const std::string& kind, const std::string& what, const std::str
     made.breaks = std::move(breaks);
     made.by.exclusion_may_break = true;
     made.arena.load.hold = 100ms;
+    made.arena.load.wait = 20ms;  // a waiter would notice the fault only when it asks again
     made.pause = 250ms;
     return made;
 }

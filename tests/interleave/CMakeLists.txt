@@ -3,6 +3,7 @@ tranca_add_test(
   interleave_test
   diagram.cpp
   explorer_test.cpp
+  gate.cpp
   ladder_test.cpp
   lease_test.cpp
   multi_mutex_test.cpp

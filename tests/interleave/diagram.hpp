@@ -1,7 +1,7 @@
 // Draws a schedule: one column a client, one line a step.
 //
 //     diagram steps{2};
-//     steps.add_request(0, bytes);                     // "SET lock:thing <A> NX PX 60000", "acquire_mutex lock:thing"
+//     steps.add_request(0, bytes);                     // "SET lock:thing <A> NX PX 60000", "acquire lock:thing"
 //     steps.add(0, "CRASHES");  steps.add_remark("TIME PASSES");
 //     std::cout << steps.text();
 #pragma once
@@ -20,15 +20,15 @@ class diagram {
 public:
     explicit diagram(std::size_t clients) : clients_(clients) {}
 
-    void add(std::size_t client, std::string what) { lines_.push_back({client, std::move(what)}); }
-    void add_remark(std::string what) { add(clients_, std::move(what)); }
+    void add(std::size_t client, std::string text) { lines_.push_back({client, std::move(text)}); }
+    void add_remark(std::string text) { add(clients_, std::move(text)); }
     void add_request(std::size_t client, std::string_view bytes, std::string_view remark = {});
     [[nodiscard]] std::string text() const;
 
 private:
     struct line {
         std::size_t column;
-        std::string what;
+        std::string text;
     };
 
     [[nodiscard]] std::string describe(const std::vector<std::string>& command) const;

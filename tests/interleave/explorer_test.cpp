@@ -6,49 +6,49 @@ namespace {
 
 using Explorer = Interleaved;
 
-ladder::px_lock px_lock_of(worker& me) { return {me.redis(), "thing", {.lease = {.ttl = long_ttl}}}; }
+ladder::px_lock px_lock_of(worker& self) { return {self.redis(), "thing", {.lease = {.ttl = long_ttl}}}; }
 
-void ask_twice(worker& me) {
-    me.redis().command("PING");
-    me.redis().command("PING");
+void ask_twice(worker& self) {
+    self.redis().command("PING");
+    self.redis().command("PING");
 }
 
 TEST_F(Explorer, RunsEveryOrderOnce) {
     const auto count = [&](std::size_t clients, bool alike, fault_budget faults = {}) {
-        auto what = of_a_lock("counts", times(clients, ask_twice), faults);
-        what.alike = alike;
-        return explore(server(), what).schedules;
+        auto setup = of_a_lock("counts", times(clients, ask_twice), faults);
+        setup.alike = alike;
+        return explore(server(), setup).schedules;
     };
     EXPECT_EQ(count(2, false), 6u);   // 4! / (2! 2!)
     EXPECT_EQ(count(3, false), 90u);  // 6! / (2! 2! 2!)
     EXPECT_EQ(count(3, true), 15u);
-    EXPECT_EQ(count(1, false, {.crashes = 1}), 2u);         // never, or after the first of two steps
-    EXPECT_EQ(count(1, false, {.script_flushes = 1}), 2u);  // never, or between the two
-    EXPECT_EQ(count(1, false, {.script_flushes = 1, .together = 0}), 1u);
+    EXPECT_EQ(count(1, false, {{action::crash}}), 2u);         // never, or after the first of two steps
+    EXPECT_EQ(count(1, false, {{action::script_flush}}), 2u);  // never, or between the two
+    EXPECT_EQ(count(1, false, {{action::script_flush}, 0}), 1u);
 }
 
-TEST_F(Explorer, FindsAReleaseThatWakesNobody) {
-    const auto hold = [](worker& me) {
-        auto held = mutex{me.redis(), "thing", {.lease = long_lease}}.try_acquire_for(long_ttl, me.stop());
+TEST_F(Explorer, FindsAReleaseThatNotifiesNobody) {
+    const auto hold = [](worker& self) {
+        auto held = mutex{self.redis(), "thing", {.lease = self.lease()}}.try_acquire_for(long_wait, self.stop());
         if (!held) return;
-        me.holds_until_next_request({{"it"}});
-        me.redis().command("DEL", "lock:thing");
+        self.holds_until_next_request(held, {{"it"}});
+        self.redis().command("DEL", "lock:thing");
         held.abandon();
     };
-    expect_flaw(of_a_lock("a release that wakes nobody", times(2, hold)), "sleeps while it is free");
+    expect_flaw(of_a_lock("a release that notifies nobody", times(2, hold)), "sleeps while it is free");
 }
 
 TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
-    const auto hold = [](worker& me) {
-        const auto number = me.redis().command("INCR", "number").integer();
-        auto held = px_lock_of(me).try_acquire();
+    const auto hold = [](worker& self) {
+        const auto number = self.redis().command("INCR", "number").integer();
+        auto held = px_lock_of(self).try_acquire();
         if (!held) return;
-        me.holds_until_next_request({{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});
+        self.holds_until_next_request(held, {{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});
         held.release();
     };
-    auto what = of_a_lock("a fence taken before the lock", times(2, hold));
-    what.has_no_ttl = {"number"};
-    expect_flaw(what, "is not above 2");
+    auto setup = of_a_lock("a fence taken before the lock", times(2, hold));
+    setup.has_no_ttl = {"number"};
+    expect_flaw(setup, "is not above 2");
 }
 
 TEST(Holders, DuplicatePermitOrStaleFenceIsAFlaw) {

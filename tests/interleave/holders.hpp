@@ -16,7 +16,8 @@ struct hold {
     std::vector<std::string> names;
     mode how = mode::exclusive;
     std::optional<std::uint64_t> fence{};
-    std::vector<std::int64_t> permits{};
+    std::vector<std::int64_t> permits{};  // their numbers
+    std::int64_t weight = 1;
 };
 
 class holders {
@@ -26,27 +27,27 @@ public:
     // What this client acquires from now on began after everything that was held so far.
     void begin_acquire(std::size_t client) { clients_[client].fences_before = fences_; }
 
-    void enter(std::size_t client, const hold& what) {
-        for (const auto& name : what.names) {
-            auto used = permits_of(what);
+    void enter(std::size_t client, const hold& claim) {
+        for (const auto& name : claim.names) {
+            auto used = claim.weight;
             for (std::size_t i = 0; i < clients_.size(); ++i) {
                 const auto& other = clients_[i].held;
                 if (i == client || !other || std::ranges::find(other->names, name) == other->names.end()) continue;
-                used += permits_of(*other);
-                if (what.how == mode::exclusive || other->how == mode::exclusive)
+                used += other->weight;
+                if (claim.how == mode::exclusive || other->how == mode::exclusive)
                     report("two hold " + name + ", and one of them should be alone");
-                if (std::ranges::find_first_of(what.permits, other->permits) != what.permits.end())
+                if (std::ranges::find_first_of(claim.permits, other->permits) != claim.permits.end())
                     report("two have the same permit of " + name);
             }
-            if (what.how == mode::counted && used > limit_)
+            if (claim.how == mode::counted && used > limit_)
                 report(std::to_string(used) + " hold " + name + ", and the limit is " + std::to_string(limit_));
-            if (!what.fence) continue;
+            if (!claim.fence) continue;
             const auto before = clients_[client].fences_before[name];
-            if (*what.fence < before || (*what.fence == before && what.how != mode::shared))
-                report("the fence " + std::to_string(*what.fence) + " is not above " + std::to_string(before));
-            fences_[name] = std::max(fences_[name], *what.fence);
+            if (*claim.fence < before || (*claim.fence == before && claim.how != mode::shared))
+                report("the fence " + std::to_string(*claim.fence) + " is not above " + std::to_string(before));
+            fences_[name] = std::max(fences_[name], *claim.fence);
         }
-        clients_[client].held = what;
+        clients_[client].held = claim;
     }
 
     void leave(std::size_t client) { clients_[client].held.reset(); }
@@ -58,8 +59,6 @@ public:
     [[nodiscard]] const std::optional<std::string>& flaw() const { return flaw_; }
 
 private:
-    static std::int64_t permits_of(const hold& what) { return std::max<std::int64_t>(1, std::ssize(what.permits)); }
-
     using fences = std::map<std::string, std::uint64_t>;  // the largest of each name
     struct state {
         std::optional<hold> held;

@@ -8,46 +8,47 @@ using InterleavedLadder = Interleaved;
 
 template <class Lock>
 body try_lock(std::chrono::milliseconds ttl = long_ttl) {
-    return [ttl](worker& me) { hold_if_free(me, Lock{me.redis(), "thing", {.lease = {.ttl = ttl}}}); };
+    return [ttl](worker& self) { hold_if_free(self, Lock{self.redis(), "thing", {.lease = {.ttl = ttl}}}); };
 }
 
-void try_naive_lock(worker& me) { hold_if_free(me, ladder::naive_lock{me.redis(), "thing"}); }
+void try_naive_lock(worker& self) { hold_if_free(self, ladder::naive_lock{self.redis(), "thing"}); }
 
-// All clients read one clock, which goes on with every call.
+// Each client has read the clock a second after the one before it.
 template <class Semaphore, class Options>
-void try_semaphore(worker& me, Options options) {
+void try_semaphore(worker& self, Options options) {
     options.lease.ttl = 1h;
-    options.now = [&me] { return me.wall_time(); };
-    hold_if_free(me, Semaphore{me.redis(), "thing", 1, options}, mode::counted);
+    options.now = [&self] { return std::chrono::system_clock::time_point{100'000s + std::chrono::seconds{self.number()}}; };
+    hold_if_free(self, Semaphore{self.redis(), "thing", 1, options}, mode::counted);
 }
-void try_clock_semaphore(worker& me) { try_semaphore<ladder::clock_semaphore>(me, ladder::semaphore_options{}); }
-void try_fair_semaphore(worker& me) { try_semaphore<ladder::fair_semaphore>(me, ladder::semaphore_options{}); }
-void try_guarded_semaphore(worker& me) {
+void try_clock_semaphore(worker& self) { try_semaphore<ladder::clock_semaphore>(self, ladder::semaphore_options{}); }
+void try_fair_semaphore(worker& self) { try_semaphore<ladder::fair_semaphore>(self, ladder::semaphore_options{}); }
+void try_guarded_semaphore(worker& self) {
     try_semaphore<ladder::guarded_semaphore>(
-        me, ladder::guarded_semaphore_options{.helper_ttl = long_ttl, .helper_wait = 0ms});
+        self, ladder::guarded_semaphore_options{.helper_ttl = long_ttl, .helper_wait = 0ms});
 }
 
 scenario of_locks(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    auto made = of_a_lock(name, std::move(clients), faults);
-    made.alike = true;
-    return made;
+    auto result = of_a_lock(name, std::move(clients), faults);
+    result.alike = true;
+    result.has_notices = false;
+    return result;
 }
 
 // No permit ends in time; the lock at the entrance may.
 scenario of_semaphores(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    auto made = of_locks(name, std::move(clients), faults);
-    made.has_no_ttl = {"thing", "thing:owner", "thing:counter"};
-    made.is_free = no_key("thing");
-    return made;
+    auto result = of_locks(name, std::move(clients), faults);
+    result.has_no_ttl = {"thing", "thing:owner", "thing:counter"};
+    result.is_free = no_key("thing");
+    return result;
 }
 
 TEST_F(InterleavedLadder, NaiveLockIsHeldForEverAfterACrash) {
     expect_no_flaw(of_locks("naive_lock", times(3, try_naive_lock)));
-    expect_flaw(of_locks("naive_lock, a crash", times(2, try_naive_lock), {.crashes = 1}), "lock:thing has no ttl");
+    expect_flaw(of_locks("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}), "lock:thing has no ttl");
 }
 
 TEST_F(InterleavedLadder, TimeoutLockIsHeldForEverAfterACrashBeforeItsExpire) {
-    expect_flaw(of_locks("timeout_lock, a crash", {try_lock<ladder::timeout_lock>()}, {.crashes = 1}),
+    expect_flaw(of_locks("timeout_lock, a crash", {try_lock<ladder::timeout_lock>()}, {{action::crash}}),
                 "lock:thing has no ttl");
 }
 
@@ -55,12 +56,10 @@ TEST_F(InterleavedLadder, TimeoutLockIsHeldForEverAfterACrashBeforeItsExpire) {
 // meets the lock of the next one, while the owner still counts on its 60 seconds.
 TEST_F(InterleavedLadder, TimeoutLockIsHeldByTwoAfterALateExpire) {
     const auto briefly = try_lock<ladder::timeout_lock>(10s);
-    auto what =
-        of_locks("timeout_lock, two ttls", {try_lock<ladder::timeout_lock>(60s), briefly, briefly}, {.expiries = 1});
-    what.alike = what.checks_releases = false;
-    what.span = 10s;
-    what.ttls = {60s, 10s, 10s};
-    expect_flaw(what, "two hold it");
+    auto setup =
+        of_locks("timeout_lock, two ttls", {try_lock<ladder::timeout_lock>(60s), briefly, briefly}, {{action::expiry}});
+    setup.alike = false;
+    expect_flaw(setup, "two hold it");
 }
 
 TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderAsksItsGuard) {
@@ -71,16 +70,16 @@ TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderAsksItsGuard) {
 }
 
 TEST_F(InterleavedLadder, PxLockIsHeldByTwoIfItsHolderDoesNotAskItsGuard) {
-    auto what = of_locks("px_lock, a holder that does not ask its guard", times(2, try_lock<ladder::px_lock>()),
-                         {.expiries = 1});
-    what.ignores_its_end = true;
-    expect_flaw(what, "two hold it");
+    auto setup = of_locks("px_lock, a holder that does not ask its guard", times(2, try_lock<ladder::px_lock>()),
+                         {{action::expiry}});
+    setup.ignores_its_end = true;
+    expect_flaw(setup, "two hold it");
 }
 
 TEST_F(InterleavedLadder, ClockSemaphoreAdmitsTooManyIfAnEarlierTimeArrivesLater) {
-    auto what = of_semaphores("clock_semaphore", times(2, try_clock_semaphore));
-    what.alike = false;  // A reads the clock before B does
-    expect_flaw(what, "2 hold it, and the limit is 1");
+    auto setup = of_semaphores("clock_semaphore", times(2, try_clock_semaphore));
+    setup.alike = false;  // A reads the clock before B does
+    expect_flaw(setup, "2 hold it, and the limit is 1");
 }
 
 TEST_F(InterleavedLadder, FairSemaphoreAdmitsTooManyBetweenNumberAndRank) {
@@ -89,9 +88,9 @@ TEST_F(InterleavedLadder, FairSemaphoreAdmitsTooManyBetweenNumberAndRank) {
 
 TEST_F(InterleavedLadder, GuardedSemaphoreKeepsItsLimitUnlessAClientPausesInItsEntrance) {
     expect_no_flaw(of_semaphores("guarded_semaphore", times(3, try_guarded_semaphore)));
-    const fault_budget no_pauses{.crashes = 1, .lost_replies = 1, .script_flushes = 1};
+    const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
     expect_no_flaw(of_semaphores("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
-    expect_flaw(of_semaphores("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {.expiries = 1}),
+    expect_flaw(of_semaphores("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
                 "2 hold it, and the limit is 1");
 }
 

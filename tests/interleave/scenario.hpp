@@ -1,7 +1,7 @@
 // What a few clients do, which faults there may be, and what must hold.
 //
 //     scenario two{.name = "mutex, tried", .clients = {try_mutex, try_mutex}, .alike = true, .locks = {"lock:thing"}};
-//     const auto found = explore(server, two);
+//     const auto result = explore(server, two);
 #pragma once
 
 #include "support/raw_client.hpp"
@@ -11,19 +11,34 @@ namespace tranca::interleave {
 class worker;
 using body = std::function<void(worker&)>;  // ordinary code that uses the library
 
-// How many of each kind there may be in one schedule, and of all kinds together.
+// What happens next. Each has a short name, by which a schedule can be written down and repeated: "A B A~ x".
+enum class action {
+    // No faults. A notice is late if other steps are chosen before it.
+    step,         // A    the server executes the client's request, and the client runs until it waits again
+    notice,       // A+   the client receives its next notice
+    old_request,  // A@   the server executes the request of an earlier late_request
+
+    lost_reply,         // A~   the server executes the request, and then the connection breaks
+    lost_request,       // A^   the connection breaks before that
+    late_request,       // A<   the connection breaks, but the request is still under way
+    late_reply,         // A>   the server executes the request; the client receives the reply with its next step
+    lost_notice,        // A-
+    repeated_notice,    // A=   the client receives the notice, and will receive it again
+    lost_subscription,  // A/   the client polls from now on
+    stop,               // A?   a waiter gets a stop request
+    crash,              // A!
+    freeze,             // A*   the client never runs again, and its subscription stays
+
+    timer,         // t    time passes until the first waiter wants to ask again
+    pause,         // p    1.5 seconds pass
+    expiry,        // x    time passes until the first lease ends
+    script_flush,  // f    SCRIPT FLUSH
+};
+
+// Which faults there may be in one schedule, and how many of them together.
 struct fault_budget {
-    int crashes = 0;        // of a client
-    int lost_replies = 0;   // the server executes the request
-    int lost_requests = 0;  // it does not
-    int late_replies = 0;   // the lease ends before the reply comes
-    int expiries = 0;       // a lease ends
-    int script_flushes = 0;
-    int timers = 0;   // a sleep ends without a wake-up
-    int stops = 0;    // a sleeping client gets a stop request
-    int freezes = 0;  // a sleeping client never runs again, and its connection stays
-    int pairs = 0;    // no fault: the server finds two requests at once, or a request and the end of a connection
-    int together = 1;
+    std::vector<action> kinds{};
+    int count = 1;
 };
 
 struct scenario {
@@ -36,22 +51,15 @@ struct scenario {
     fault_budget faults{};
     std::int64_t limit = 1;
 
-    // Where leases are on the server: keys with a ttl, and sorted sets of tokens by the end of each lease. Reservations are keys by which
-    // waiters keep others out.
+    // Where leases are on the server: keys with a ttl, and a sorted set of holders by the end of their leases.
     std::vector<std::string> locks{};
-    std::vector<std::string> permits{};
-    std::vector<std::string> reservations{};
+    std::string permits{};
     std::vector<std::string> has_no_ttl{};  // by design
 
     free_check is_free{};
     bool refuses_only_if_held = false;  // "busy" is a flaw while it is free
-
-    std::chrono::milliseconds span{std::chrono::hours{1}};  // how much time an expiry or a late reply takes
-    std::vector<std::chrono::milliseconds> ttls{};          // of each client; empty: all are within the span
-    bool ignores_its_end = false;                           // holders do not ask their guards
-    bool checks_releases = true;                            // a release must say "released" if nothing ended the lease
-    bool cannot_kill = false;                               // accounts may not use CLIENT
-    bool stops_when_woken = false;                          // a stop request may come together with a wake-up
+    bool has_notices = true;            // false: no client may subscribe
+    bool ignores_its_end = false;       // holders do not ask their guards
     std::function<void()> prepare{};
     std::function<std::string(testing::raw_client&)> flaw_at_end{};  // empty: none
 };

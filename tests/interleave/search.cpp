@@ -22,7 +22,7 @@ public:
     explicit random_walks(std::uint64_t seed) : random_(seed) {}
     // A fault in one of eight steps, so that not all of them come at the start.
     std::size_t choose(const choices& possible) override {
-        const auto steps = static_cast<std::size_t>(std::ranges::count(possible, choice::kind::step, &choice::what));
+        const auto steps = static_cast<std::size_t>(std::ranges::count(possible, false, &choice::is_fault));
         return random_() % (random_() % 8 == 0 ? possible.size() : steps);
     }
 
@@ -75,70 +75,70 @@ private:
     bool is_whole_ = false;
 };
 
-outcome replayed(scheduler& all, const std::string& schedule) {
+outcome replayed(scheduler& runner, const std::string& schedule) {
     std::istringstream words{schedule};
-    return all.run(
+    return runner.run(
         [&](const choices& possible) -> std::size_t {
             std::string word;
             words >> word;
-            const auto found = std::ranges::find(possible, word, [](const choice& one) { return text(one); });
-            return found == possible.end() ? 0 : static_cast<std::size_t>(found - possible.begin());
+            const auto match = std::ranges::find(possible, word, [](const choice& next) { return text(next); });
+            return match == possible.end() ? 0 : static_cast<std::size_t>(match - possible.begin());
         },
         true);
 }
 
-search_result report(const scenario& what, search_result found, const testing::stopwatch& since_start) {
+search_result report(const scenario& setup, search_result result, const testing::stopwatch& since_start) {
     const auto seconds = std::chrono::duration<double>{since_start.elapsed()}.count();
-    std::cout << what.name << ", " << what.clients.size() << " clients: " << found.schedules << " schedules, "
-              << (found.exhausted ? "all" : "a sample") << ", flaw: " << found.flaw.value_or("none") << " ("
-              << static_cast<long>(static_cast<double>(found.schedules) / seconds) << "/s)\n";
-    if (found.flaw) std::cout << "  " << found.schedule << "\n" << found.picture;
+    std::cout << setup.name << ", " << setup.clients.size() << " clients: " << result.schedules << " schedules, "
+              << (result.exhausted ? "all" : "a sample") << ", flaw: " << result.flaw.value_or("none") << " ("
+              << static_cast<long>(static_cast<double>(result.schedules) / seconds) << "/s)\n";
+    if (result.flaw) std::cout << "  " << result.schedule << "\n" << result.picture;
     std::cout << std::flush;
-    return found;
+    return result;
 }
 
-search_result search(testing::redis_server& server, const scenario& what, std::uint64_t most, walks&& paths) {
+search_result search(testing::redis_server& server, const scenario& setup, std::uint64_t most, walks&& paths) {
     const testing::stopwatch since_start;
-    scheduler all{server, what};
-    search_result found;
+    scheduler runner{server, setup};
+    search_result result;
     if (const char* const schedule = std::getenv("TRANCA_INTERLEAVE_REPLAY")) {
-        const auto one = replayed(all, schedule);
-        if (!one.flaw) std::cout << one.picture;
-        return report(what, {1, false, one.flaw, text(one.made), one.picture}, since_start);
+        const auto walk = replayed(runner, schedule);
+        if (!walk.flaw) std::cout << walk.picture;
+        return report(setup, {1, false, walk.flaw, text(walk.schedule), walk.picture}, since_start);
     }
     if (const char* const factor = std::getenv("TRANCA_INTERLEAVE_FACTOR")) most *= std::strtoull(factor, nullptr, 10);
     std::size_t shortest = 1'000;
-    for (bool goes_on = true; goes_on && found.schedules < most;) {
-        const auto one = all.run([&](const choices& possible) { return paths.choose(possible); });
-        if (!one.is_void && !paths.is_repeating()) ++found.schedules;
+    for (bool goes_on = true; goes_on && result.schedules < most;) {
+        const auto walk = runner.run([&](const choices& possible) { return paths.choose(possible); });
+        if (!walk.is_void && !paths.is_repeating()) ++result.schedules;
         goes_on = paths.advance();
-        if (!one.flaw || one.made.size() >= shortest) continue;
+        if (!walk.flaw || walk.schedule.size() >= shortest) continue;
         // One that does not come again is none: the machine stood still for seconds, in which something ended.
-        const auto again = replayed(all, text(one.made));
+        const auto again = replayed(runner, text(walk.schedule));
         if (!again.flaw) continue;
-        if (!found.flaw) most = std::min(most, 2 * found.schedules);
-        found.flaw = again.flaw;
-        found.schedule = text(one.made);
-        found.picture = again.picture;
-        shortest = one.made.size();
+        if (!result.flaw) most = std::min(most, 2 * result.schedules);
+        result.flaw = again.flaw;
+        result.schedule = text(walk.schedule);
+        result.picture = again.picture;
+        shortest = walk.schedule.size();
     }
-    found.exhausted = paths.is_whole();
-    return report(what, std::move(found), since_start);
+    result.exhausted = paths.is_whole();
+    return report(setup, std::move(result), since_start);
 }
 
 }  // namespace
 
-search_result explore(testing::redis_server& server, const scenario& what, std::uint64_t most) {
-    return search(server, what, most, all_walks{});
+search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most) {
+    return search(server, setup, most, all_walks{});
 }
 
-search_result sample(testing::redis_server& server, const scenario& what, std::uint64_t count) {
-    return search(server, what, count, random_walks{testing::seed(what.name)});
+search_result sample(testing::redis_server& server, const scenario& setup, std::uint64_t count) {
+    return search(server, setup, count, random_walks{testing::seed(setup.name)});
 }
 
-outcome replay(testing::redis_server& server, const scenario& what, const std::string& schedule) {
-    scheduler all{server, what};
-    return replayed(all, schedule);
+outcome replay(testing::redis_server& server, const scenario& setup, const std::string& schedule) {
+    scheduler runner{server, setup};
+    return replayed(runner, schedule);
 }
 
 }  // namespace tranca::interleave

@@ -1,6 +1,6 @@
 // Runs a scenario in all orders of its steps, or in some that are drawn at random.
 //
-//     const auto all = explore(server, two);           // all.exhausted, all.schedules, all.flaw
+//     const auto result = explore(server, two);           // exhausted, schedules, flaw
 //     const auto some = sample(server, big, 1'000);    // TRANCA_TEST_SEED draws the same ones again
 //
 // Prints a line about each search, and the shortest schedule that has a flaw.
@@ -21,10 +21,10 @@ struct search_result {
 };
 
 // At most `most` schedules. After a flaw it searches as far again for a shorter schedule.
-[[nodiscard]] search_result explore(testing::redis_server& server, const scenario& what, std::uint64_t most = 100'000);
-[[nodiscard]] search_result sample(testing::redis_server& server, const scenario& what, std::uint64_t count);
+[[nodiscard]] search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most = 100'000);
+[[nodiscard]] search_result sample(testing::redis_server& server, const scenario& setup, std::uint64_t count);
 
 // One schedule as it was written, as far as its choices are possible; then the first choice until it ends.
-[[nodiscard]] outcome replay(testing::redis_server& server, const scenario& what, const std::string& schedule);
+[[nodiscard]] outcome replay(testing::redis_server& server, const scenario& setup, const std::string& schedule);
 
 }  // namespace tranca::interleave

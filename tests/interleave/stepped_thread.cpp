@@ -1,16 +1,42 @@
 #include "interleave/stepped_thread.hpp"
 
-#include <sys/socket.h>
+#include <poll.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 namespace tranca::interleave {
 
 namespace {
 
-thread_local stepped_thread* this_one = nullptr;
+constinit thread_local stepped_thread* current_thread = nullptr;
+constinit std::atomic<std::int64_t> virtual_nanoseconds{std::chrono::nanoseconds{std::chrono::hours{1}}.count()};
 
 }  // namespace
 
-stepped_thread* stepped_thread::current() noexcept { return this_one; }
+clock::time_point virtual_now() noexcept { return clock::time_point{std::chrono::nanoseconds{++virtual_nanoseconds}}; }
+void advance_virtual_clock(clock::duration time) noexcept { virtual_nanoseconds += std::chrono::nanoseconds{time}.count(); }
+
+// By their symbols, since the headers of the C library may define these names inline.
+[[gnu::visibility("default")]] int stepped_clock_gettime(clockid_t which, timespec* result) __asm__("clock_gettime");
+[[gnu::visibility("default")]] int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit, const sigset_t* mask) __asm__("ppoll");
+
+int stepped_clock_gettime(clockid_t which, timespec* result) {
+    if (current_thread == nullptr || which != CLOCK_MONOTONIC)
+        return static_cast<int>(::syscall(SYS_clock_gettime, which, result));
+    const auto now = std::chrono::nanoseconds{virtual_now().time_since_epoch()}.count();
+    *result = {now / std::nano::den, now % std::nano::den};
+    return 0;
+}
+
+int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit, const sigset_t* mask) {
+    constexpr timespec one_day{86'400, 0};
+    auto time_left = limit != nullptr ? *limit : one_day;
+    if (current_thread == nullptr)
+        return static_cast<int>(::syscall(SYS_ppoll, entries, count, &time_left, mask, sizeof(std::uint64_t)));
+    const auto until = virtual_now() + std::chrono::seconds{time_left.tv_sec} + std::chrono::nanoseconds{time_left.tv_nsec};
+    for (;; current_thread->stop(until))
+        if (const int ready = ::poll(entries, count, 0); ready != 0 || virtual_now() >= until) return ready;
+}
 
 stepped_thread::~stepped_thread() {
     {
@@ -22,79 +48,45 @@ stepped_thread::~stepped_thread() {
 }
 
 void stepped_thread::run() {
-    this_one = this;
+    current_thread = this;
     std::unique_lock lock{mutex_};
     for (;;) {
         has_changed_.wait(lock, [&] { return turn_ != turn::caller; });
         if (turn_ == turn::nobody) return;
         lock.unlock();
-        std::exchange(body_, nullptr)();
+        std::exchange(work_, nullptr)();
         lock.lock();
-        where_ = stop::ended;
+        has_ended_ = true;
         turn_ = turn::caller;
         has_changed_.notify_all();
     }
 }
 
-void stepped_thread::go_on() {
+void stepped_thread::start(std::function<void()> work) {
+    work_ = std::move(work);
+    has_ended_ = false;
+    resume();
+}
+
+void stepped_thread::resume() {
+    if (has_ended_) return;
     std::unique_lock lock{mutex_};
     turn_ = turn::client;
+    lock.unlock();
     has_changed_.notify_all();
+    lock.lock();
     if (!has_changed_.wait_for(lock, std::chrono::seconds{20}, [&] { return turn_ == turn::caller; }))
-        throw std::runtime_error("a client neither ends nor sends");
+        throw std::runtime_error("a client neither ends nor waits");
 }
 
-void stepped_thread::stop_at(stop where) {
+void stepped_thread::stop(clock::time_point wakes_at) {
     std::unique_lock lock{mutex_};
-    where_ = where;
+    wakes_at_ = wakes_at;
     turn_ = turn::caller;
+    lock.unlock();
     has_changed_.notify_all();
+    lock.lock();
     has_changed_.wait(lock, [&] { return turn_ == turn::client; });
-}
-
-void stepped_thread::start(std::function<void()> what) {
-    body_ = std::move(what);
-    is_aborted_ = false;
-    go_on();
-}
-
-void stepped_thread::only_send() {
-    only_sends_ = true;
-    go_on();
-    only_sends_ = false;  // it may not have been able to
-}
-
-void stepped_thread::break_connection() noexcept {
-    try {
-        while (connection_->try_receive(clock::now())) {
-        }
-    } catch (const error&) {
-        // There is nothing more.
-    }
-    ::shutdown(connection_->descriptor(), SHUT_RDWR);
-}
-
-void stepped_thread::abort() {
-    is_aborted_ = true;
-    if (where_ == stop::asleep) break_connection();
-    if (where_ != stop::ended) go_on();
-}
-
-void stepped_thread::stop_before_send(detail::connection& redis, std::string_view bytes) {
-    connection_ = &redis;
-    bytes_ = bytes;
-    if (!is_aborted_) stop_at(stop::before_send);
-    if (is_aborted_) throw error(errc::forked, "a test ended this client");
-}
-
-void stepped_thread::stop_after_send() {
-    if (std::exchange(only_sends_, false)) stop_at(stop::before_reply);
-}
-
-void stepped_thread::stop_asleep(detail::connection& redis) noexcept {
-    connection_ = &redis;
-    if (is_aborted_) break_connection();
-    else stop_at(stop::asleep);
 }
 
 }  // namespace tranca::interleave

@@ -1,64 +1,49 @@
-// A thread that runs one client, and stops before each request that the client sends and wherever it sleeps on the server.
+// A thread that runs one client, and stops wherever the client would block. Its steady clock is virtual.
 //
-//     one.start([&] { lock.try_acquire(); });          // returns when the client is about to send, or has ended
-//     one.go_on();                                     // sends, receives the reply, and returns at its next stop
+//     thread.start([&] { lock.try_acquire(); });       // returns when the client waits for its reply, or has ended
+//     thread.resume();                                 // the client reads what has arrived, and runs to its next stop
 //
-// Either the caller runs or the client, never both. Throws std::runtime_error if a client does not stop within 20 seconds.
+// The library has no hook for this. The test program replaces two functions of the C library: ppoll(), in which a
+// client waits, and clock_gettime(). Other threads get the real ones.
+//
+// Either the caller runs or the client, never both. Throws std::runtime_error if a client runs for 20 seconds.
 #pragma once
-
-#include <tranca/detail/net/connection.hpp>
 
 namespace tranca::interleave {
 
+/// The clock of all stepped threads. It stands still, but for a nanosecond with each reading.
+[[nodiscard]] clock::time_point virtual_now() noexcept;
+void advance_virtual_clock(clock::duration time) noexcept;
+
 class stepped_thread {
 public:
-    enum class stop { ended, before_send, before_reply, asleep };
-
     stepped_thread() : thread_([this] { run(); }) {}
     ~stepped_thread();
     stepped_thread(const stepped_thread&) = delete;
     stepped_thread& operator=(const stepped_thread&) = delete;
 
-    void start(std::function<void()> what);
-    void go_on();
-    void only_send();  // stops before the reply
+    void start(std::function<void()> work);
+    void resume();
 
-    // Its connection is lost, with the replies that are there.
-    void break_connection() noexcept;
+    [[nodiscard]] bool has_ended() const { return has_ended_; }
 
-    // It sends nothing from now on. Returns when it has ended.
-    void abort();
+    /// When its wait times out.
+    [[nodiscard]] clock::time_point wakes_at() const { return wakes_at_; }
 
-    [[nodiscard]] stop where() const { return where_; }
-    [[nodiscard]] bool is_aborted() const { return is_aborted_; }
-
-    // The request that it is about to send or has sent last.
-    [[nodiscard]] const std::string& bytes() const { return bytes_; }
-
-    // The connection of the last stop.
-    [[nodiscard]] detail::connection& connection() const { return *connection_; }
-
-    // For the hook, on the client's thread. current(): null on any other thread.
-    [[nodiscard]] static stepped_thread* current() noexcept;
-    void stop_before_send(detail::connection& redis, std::string_view bytes);
-    void stop_after_send();
-    void stop_asleep(detail::connection& redis) noexcept;
+    /// For ppoll(), on the client's thread. Returns at the next resume().
+    void stop(clock::time_point wakes_at);
 
 private:
     enum class turn { caller, client, nobody };
 
     void run();
-    void stop_at(stop where);
 
     std::mutex mutex_;
     std::condition_variable has_changed_;
     turn turn_ = turn::caller;
-    std::function<void()> body_;
-    stop where_ = stop::ended;
-    bool only_sends_ = false;
-    bool is_aborted_ = false;
-    std::string bytes_;
-    detail::connection* connection_ = nullptr;
+    std::function<void()> work_;
+    bool has_ended_ = true;
+    clock::time_point wakes_at_{};
     std::thread thread_;
 };
 
