@@ -108,6 +108,9 @@ std::vector<cell> make_cells() {
     }
     for (const std::string kind : {"mutex", "semaphore", "shared", "quorum"})
         add(make_faulty(kind, "notices", notice_faults, for_servers));
+    auto& polling = add(make_sparse("mutex"));
+    polling.name += "_polling";
+    polling.arena.has_channels = false;
     add(make_faulty("quorum", "polling", client_faults, for_clients)).arena.has_channels = false;
     add(make_mixed("polling", deployment::separate, {"kill_client", "swallow_reply", "cut_links"})).arena.has_channels = false;
     add(make_mixed("sentinel_notices", deployment::sentinel, notice_faults));

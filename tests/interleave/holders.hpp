@@ -48,10 +48,13 @@ public:
             fences_[name] = std::max(fences_[name], *claim.fence);
         }
         clients_[client].held = claim;
+        letters_ += static_cast<char>('A' + client);
     }
 
     void leave(std::size_t client) { clients_[client].held.reset(); }
     [[nodiscard]] bool is_holder(std::size_t client) const { return clients_[client].held.has_value(); }
+
+    [[nodiscard]] const std::string& letters() const { return letters_; }  // of all who have entered
 
     void report(const std::string& flaw) {
         if (!flaw_) flaw_ = flaw;
@@ -68,6 +71,7 @@ private:
     std::int64_t limit_;
     std::vector<state> clients_;
     fences fences_;
+    std::string letters_;
     std::optional<std::string> flaw_;
 };
 

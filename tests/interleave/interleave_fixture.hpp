@@ -116,6 +116,14 @@ protected:
         EXPECT_EQ(replay(server(), setup, result.schedule).flaw, result.flaw);
     }
 
+    // In this schedule the clients hold it in this order: "ACB".
+    void expect_holders(const scenario& setup, const std::string& schedule, const std::string& letters) {
+        const auto result = replay(server(), setup, schedule);
+        EXPECT_THAT(text(result.schedule), ::testing::StartsWith(schedule));
+        EXPECT_EQ(result.flaw, std::nullopt) << result.picture;
+        EXPECT_EQ(result.holders, letters) << result.picture;
+    }
+
     static testing::redis_server& server() {
         static auto& instance = (stay_on_one_core(), testing::fresh());
         return instance;

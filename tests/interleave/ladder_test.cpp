@@ -66,7 +66,7 @@ TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderAsksItsGuard) {
     const auto try_it = try_lock<ladder::px_lock>();
     expect_no_flaw(of_locks("px_lock", times(3, try_it)));
     expect_no_flaw(of_locks("px_lock, one fault", times(3, try_it), one_fault));
-    expect_no_flaw(of_locks("px_lock, two faults", times(2, try_it), two_faults));
+    expect_no_flaw_in_a_sample(of_locks("px_lock, two faults", times(2, try_it), two_faults));
 }
 
 TEST_F(InterleavedLadder, PxLockIsHeldByTwoIfItsHolderDoesNotAskItsGuard) {

@@ -38,6 +38,12 @@ TEST_F(InterleavedLease, CountsFromBeforeTheTicket) {
     expect_no_flaw(of_a_lock("lease, handed over late", {twice(try_once), wait_for_it}, faults));
 }
 
+// The holder's lease ends before the waiter's next regular request.
+TEST_F(InterleavedLease, WaiterAsksWhenTheLeaseEnds) {
+    const auto try_briefly = [](worker& self) { hold_if_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}}}); };
+    expect_no_flaw(of_a_lock("lease, a short one ends", {try_briefly, wait_for_it}, {{action::expiry}}));
+}
+
 // The reply to the acquire is lost, and so are the requests that follow.
 TEST_F(InterleavedLease, UnconfirmedGrantIsReportedAsInDoubt) {
     const fault_budget faults{{action::lost_reply, action::lost_request}, 4};

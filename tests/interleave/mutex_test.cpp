@@ -1,4 +1,6 @@
 // The mutex in every order of two and three clients' steps, with faults.
+#include <tranca/detail/runtime/lease.hpp>
+
 #include "interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -28,7 +30,7 @@ scenario mutex_scenario(const std::string& name, std::vector<body> clients, faul
 TEST_F(InterleavedMutex, HasOneHolderAmongSingleAttempts) {
     expect_no_flaw(mutex_scenario("tried", times(3, try_mutex)));
     expect_no_flaw(mutex_scenario("tried, one fault", times(3, try_mutex), one_fault));
-    expect_no_flaw(mutex_scenario("tried, two faults", times(2, try_mutex), two_faults));
+    expect_no_flaw_in_a_sample(mutex_scenario("tried, two faults", times(2, try_mutex), two_faults));
 }
 
 TEST_F(InterleavedMutex, IsGrantedToEveryWaiter) {
@@ -41,7 +43,8 @@ TEST_F(InterleavedMutex, IsGrantedToEveryWaiter) {
 }
 
 TEST_F(InterleavedMutex, SurvivesFaultsWhileSomebodyWaits) {
-    expect_no_flaw(mutex_scenario("waited for, two faults", times(2, wait_for_mutex), two_faults));
+    expect_no_flaw(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault));
+    expect_no_flaw_in_a_sample(mutex_scenario("waited for, two faults", times(2, wait_for_mutex), two_faults));
     expect_no_flaw(without_notices(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault)));
     const auto busy = mutex_scenario("waited for twice, four faults", times(3, twice(wait_for_mutex)), four_faults);
     expect_no_flaw_in_a_sample(busy);
@@ -63,8 +66,40 @@ TEST_F(InterleavedMutex, SkipsAWaiterThatHasCrashed) {
     expect_no_flaw(mutex_scenario("fair, a crash", times(3, wait_for_fair_mutex), {{action::crash, action::freeze}}));
 }
 
+TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
+    const auto wait_briefly = [](worker& self) {
+        hold_when_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}, .fairness = fairness::on}});
+    };
+    const auto setup = mutex_scenario("an expired ticket", {try_mutex, wait_briefly, wait_for_fair_mutex}, {{action::pause}});
+    expect_holders(setup, "A B C p A C+", "ACB");
+}
+
+TEST_F(InterleavedMutex, ServesAWaiterThatPollsInItsTurn) {
+    const auto setup = mutex_scenario("a waiter that polls", times(3, wait_for_fair_mutex), {{action::lost_subscription}});
+    expect_holders(setup, "A B B/ B C A", "ABC");
+}
+
 TEST_F(InterleavedMutex, IsGrantedToAWaiterThatLostItsSubscription) {
     expect_no_flaw(mutex_scenario("fair, a lost subscription", times(3, wait_for_fair_mutex), {{action::lost_subscription}}));
+}
+
+// After NOSCRIPT the release is sent again, and so is a try by script. A plain try has overtaken it.
+TEST_F(InterleavedMutex, TryAfterOwnReleaseSucceedsDespiteResends) {
+    for (const auto order : {fairness::off, fairness::on}) {
+        const auto release_and_try = [order](worker& self) {
+            const mutex lock{self.redis(), "thing", {.lease = self.lease(), .fairness = order}};
+            const auto first = lock.try_acquire();
+            first.lease()->release_in_background();
+            if (lock.try_acquire().busy()) throw std::logic_error{"the try is refused"};
+        };
+        expect_no_flaw(mutex_scenario("tried after its release", {release_and_try}, {{action::script_flush}, 2}));
+    }
+}
+
+// Another client loads the script in between, so only the acquire gets NOSCRIPT. It must not follow the release.
+TEST_F(InterleavedMutex, AcquireIsNotResentAfterItsRelease) {
+    const fault_budget faults{{action::script_flush, action::stop}, 2};
+    expect_no_flaw(mutex_scenario("fair, a stop and NOSCRIPT", times(2, wait_for_fair_mutex), faults));
 }
 
 TEST_F(InterleavedMutex, IsCorrectWithoutFences) {

@@ -76,6 +76,7 @@ outcome scheduler::run(const chooser& choose, bool draws) {
     if (goes_on()) let_waiters_finish();
     if (goes_on()) check_what_is_left();
     outcome_.flaw = shared_.holders.flaw();
+    outcome_.holders = shared_.holders.letters();
     if (shared_.picture) outcome_.picture = std::exchange(shared_.picture, std::nullopt)->text();
     for (const auto& client : workers_)
         client->run_to_end();
@@ -150,7 +151,6 @@ void scheduler::perform(const choice& next) {
         break;
     case action::late_request: shared_.in_doubt = true; break;
     case action::lost_notice:
-    case action::lost_subscription:
     case action::freeze: may_miss_notice_ = true; break;
     default: break;
     }
@@ -195,10 +195,12 @@ void scheduler::check_sleepers() {
         return chosen.kind == action::lost_reply || chosen.kind == action::lost_request;
     };
     const bool may_pause_before_retry = std::ranges::count_if(outcome_.schedule, is_broken_connection) > 1;
-    if (may_miss_notice_ || may_pause_before_retry || shared_.in_doubt || !setup_.is_free) return;
+    const bool has_old_refusal = shared_.has_time_passed && has_occurred({action::late_reply});
+    if (may_miss_notice_ || may_pause_before_retry || has_old_refusal || shared_.in_doubt || !setup_.is_free) return;
     std::vector<std::size_t> sleepers;
     for (const auto& client : workers_) {
-        if (client->is_asleep()) sleepers.push_back(client->number());
+        const bool polls = client->wakes_at() < virtual_now() + 250ms;
+        if (client->is_asleep() && !polls) sleepers.push_back(client->number());
         else if (client->lives() && !client->is_about_to_release()) return;
     }
     if (sleepers.empty()) return;

@@ -37,6 +37,7 @@ struct outcome {
     std::optional<std::string> flaw;
     bool is_void = false;  // a choice had no effect: another schedule is the same
     choices schedule;
+    std::string holders;  // their letters, in the order of the grants
     std::string picture;  // if it was asked for
 };
 

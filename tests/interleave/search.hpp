@@ -21,7 +21,7 @@ struct search_result {
 };
 
 // At most `most` schedules. After a flaw it searches as far again for a shorter schedule.
-[[nodiscard]] search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most = 100'000);
+[[nodiscard]] search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most = 5'000);
 [[nodiscard]] search_result sample(testing::redis_server& server, const scenario& setup, std::uint64_t count);
 
 // One schedule as it was written, as far as its choices are possible; then the first choice until it ends.

@@ -40,6 +40,7 @@ void worker::reset() {
     if (shared_.setup.has_notices && !gate_.is_subscribed()) subscribe();
     stop_ = std::stop_source{};
     tokens_.clear();
+    fence_.reset();
     late_request_.reset();
     has_begun_ = leaves_with_next_request_ = has_met_fault_ = false;
 }
@@ -104,7 +105,7 @@ void worker::gives_up() {
 void worker::holds(const guard& held, hold claim) {
     if (!held) return shared_.holders.report("a guard is returned that holds nothing any more");
     note("HOLDS IT");
-    if (!claim.fence) claim.fence = held.fence();
+    if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
     claim.permits.assign(held.permits().begin(), held.permits().end());
     valid_until_ = held.safe_until();
     // No other client was granted it since this grant.
@@ -121,6 +122,7 @@ void worker::holds_until_next_request(const guard& held, hold claim) {
 void worker::holds_and_releases(guard& held, hold claim) {
     holds_until_next_request(held, std::move(claim));
     const auto result = held.release();
+    fence_.reset();
     note(std::string{"release: "} + name_of(result));
     shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;
     if (result != release_result::released && !has_met_fault_ && !shared_.has_time_passed)

@@ -83,6 +83,7 @@ private:
     std::optional<std::pair<gate::client_request, std::string>> late_reply_;
     std::optional<gate::client_request> late_request_;
     clock::time_point valid_until_{};
+    std::optional<std::uint64_t> fence_;  // of its guard
     bool leaves_with_next_request_ = false;
     bool has_met_fault_ = false;  // of a request or a reply
     bool has_begun_ = false;      // its body starts with its first step
