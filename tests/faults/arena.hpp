@@ -1,10 +1,12 @@
-// Where a run of the fault programme takes place: servers behind proxies, client processes, a fenced register, and their history.
+// Where a run of the fault programme takes place: servers behind proxies, client processes, a fenced register, and
+// their history.
 //
 //     arena running{{.clients = 6, .load = {.kind = "mutex"}}, seed};
 //     running.inject("kill_client");
 //     const history all = running.end();                 // ends the clients, looks for leftovers, and collects
 //
-// The nemesis records a fault before it begins, and the end of a stop after it is over, so that no client is blamed for it.
+// The nemesis records a fault before it begins, and the end of a stop after it is over, so that no client is blamed for
+// it.
 #pragma once
 
 #include <memory>
@@ -26,7 +28,8 @@
 
 namespace tranca::faults_test {
 
-/// separate: one server, or the masters of a quorum. A Cluster has no proxies, since its nodes announce their own ports.
+/// separate: one server, or the masters of a quorum. A Cluster has no proxies, since its nodes announce their own
+/// ports.
 enum class deployment { separate, replica_pair, sentinel, cluster };
 
 struct arena_settings {
@@ -51,7 +54,8 @@ public:
     /// One fault, by its name in nemesis.cpp. All is well again when it returns.
     void inject(const std::string& fault);
 
-    /// Ends the clients by SIGTERM, waits for leases to end, and looks for leftovers. Throws if a client ends in another way.
+    /// Ends the clients by SIGTERM, waits for leases to end, and looks for leftovers. Throws if a client ends in
+    /// another way.
     history end();
 
     [[nodiscard]] instant begun() const { return begun_; }

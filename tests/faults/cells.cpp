@@ -16,8 +16,8 @@ const names server_faults{"flush_scripts", "fill_memory",       "pause_server", 
                           "busy_server",   "close_connections", "freeze_server"};
 const names notice_faults{"lose_notices", "delay_notices", "repeat_notices", "end_subscriptions"};
 
-// A client that is stopped may be granted what is free, and keep it for its lease. Where connections or servers fail, one or two time
-// limits of a command come on top.
+// A client that is stopped may be granted what is free, and keep it for its lease. Where connections or servers fail,
+// one or two time limits of a command come on top.
 const rules for_clients{.lateness = 1'000ms, .idle = 800ms};
 const rules for_servers{.lateness = 2'000ms, .idle = 1'200ms};
 
@@ -112,10 +112,13 @@ std::vector<cell> make_cells() {
     polling.name += "_polling";
     polling.arena.has_channels = false;
     add(make_faulty("quorum", "polling", client_faults, for_clients)).arena.has_channels = false;
-    add(make_mixed("polling", deployment::separate, {"kill_client", "swallow_reply", "cut_links"})).arena.has_channels = false;
+    add(make_mixed("polling", deployment::separate, {"kill_client", "swallow_reply", "cut_links"})).arena.has_channels =
+        false;
     add(make_mixed("sentinel_notices", deployment::sentinel, notice_faults));
-    add(make_mixed("sentinel_polling", deployment::sentinel, {"kill_client", "close_connections"})).arena.has_channels = false;
-    add(make_mixed("cluster_notices", deployment::cluster, {"lose_notices", "repeat_notices", "end_subscriptions", "move_slot"}));
+    add(make_mixed("sentinel_polling", deployment::sentinel, {"kill_client", "close_connections"})).arena.has_channels =
+        false;
+    add(make_mixed("cluster_notices", deployment::cluster,
+                   {"lose_notices", "repeat_notices", "end_subscriptions", "move_slot"}));
     add(make_mixed("cluster_polling", deployment::cluster, {"kill_client", "move_slot"})).arena.has_channels = false;
     // Threads of one process queue inside it, and pass the lock on without asking the server.
     add(make_faulty("mutex", "threads", client_faults, for_clients)).arena.load.threads = 3;

@@ -1,7 +1,8 @@
 // What the fault programme runs: each cell is a workload, the faults that it meets, and what the checkers must find.
 //
-// Some cells must produce a violation, to show that the checkers work. Either the clients make a mistake, or the fault takes the lock
-// from its holder. No lock with a ttl survives that; then nothing but exclusion may break, and the fences must hold.
+// Some cells must produce a violation, to show that the checkers work. Either the clients make a mistake, or the fault
+// takes the lock from its holder. No lock with a ttl survives that; then nothing but exclusion may break, and the
+// fences must hold.
 #pragma once
 
 #include <string>

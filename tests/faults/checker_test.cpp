@@ -114,7 +114,8 @@ TEST_P(Checker, FindsWhatIsWrongAndNothingElse) {
     EXPECT_EQ(!found.empty(), one.is_wrong) << ::testing::PrintToString(found);
 }
 
-// Two take turns, write a register, extend, and ask their guards; one is killed, one is stopped and comes back too late.
+// Two take turns, write a register, extend, and ask their guards; one is killed, one is stopped and comes back too
+// late.
 const auto clean = joined(acquire("a", 0, 1, {.fence = 10, .until = 360}), access("a", 2, reads, 10, 0),
                           extend("a", 10, 11, 370), valid("a", 30), access("a", 31, writes, 10, 1),
                           release("a", 50, 51), acquire("b", 1, 52, {.fence = 20, .until = 410}),

@@ -37,7 +37,8 @@ struct attempt {
     phase release_outcome{phase::unknown};
     instant died{never};
 
-    /// A hold lasts from the reply to the first of: the release's invocation, the death of the process, the end of the lease.
+    /// A hold lasts from the reply to the first of: the release's invocation, the death of the process, the end of the
+    /// lease.
     instant held_until{0};
     instant free_by{never};  // when nothing of it can be left on the server
 

@@ -4,8 +4,8 @@
 //     register_client mine{"/tmp/run/register.sock"};          // in another process
 //     mine.access({.operation = op::access, .lock = "a", .attempt = "17.1", .fence = 5});
 //
-// It keeps a value and the largest fence for each lock, and for each permit of a semaphore. It refuses smaller fences as far as it
-// is configured to check them, and writes each access and what it decided to a history.
+// It keeps a value and the largest fence for each lock, and for each permit of a semaphore. It refuses smaller fences
+// as far as it is configured to check them, and writes each access and what it decided to a history.
 #pragma once
 
 #include <filesystem>

@@ -1,4 +1,5 @@
-// What clients and the nemesis did: one JSON object a line, with the time of the steady clock, which all processes share.
+// What clients and the nemesis did: one JSON object a line, with the time of the steady clock, which all processes
+// share.
 //
 //     history_writer mine{"/tmp/run/3.jsonl"};                    // O_APPEND, one write a record: kill -9 loses nothing
 //     mine.write({.operation = op::acquire, .phase = phase::invoked, .lock = "a", .attempt = "17.1"});

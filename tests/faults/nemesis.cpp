@@ -138,7 +138,10 @@ const std::map<std::string, std::function<void(arena&)>> faults{
     {"lose_notices", lose_notices},
     {"delay_notices", delay_notices},
     {"repeat_notices", repeat_notices},
-    {"end_subscriptions", [](arena& in) { in.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", arena::account}); }},
+    {"end_subscriptions",
+     [](arena& in) {
+         in.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", arena::account});
+     }},
     // Connections.
     {"cut_links", [](arena& in) { in.proxy().cut(); }},
     {"delay_links",

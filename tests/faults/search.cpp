@@ -1,7 +1,7 @@
 // C9: is there an order of all operations, each between its invocation and its reply, in which every reply is right?
 // This is Wing and Gong's linearizability check with Lowe's memoization, for a lock or permits with owners and fences.
-// An operation whose reply was lost may have been executed at any time after it was sent, or never. Where requests are sent again, an
-// attempt may also have been granted and taken back before the reply that counts.
+// An operation whose reply was lost may have been executed at any time after it was sent, or never. Where requests are
+// sent again, an attempt may also have been granted and taken back before the reply that counts.
 #include <algorithm>
 #include <map>
 #include <set>

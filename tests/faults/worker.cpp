@@ -1,4 +1,5 @@
-// One client process of the fault programme: acquires, works, extends, releases, and records all of it, until SIGTERM or SIGKILL.
+// One client process of the fault programme: acquires, works, extends, releases, and records all of it, until SIGTERM
+// or SIGKILL.
 #include <csignal>
 
 #include <atomic>
@@ -143,7 +144,8 @@ private:
         }
     }
 
-    // A reader becomes the writer or the other way round: recorded as a release, and another attempt that takes its place.
+    // A reader becomes the writer or the other way round: recorded as a release, and another attempt that takes its
+    // place.
     void change_side(guard& held) {
         const auto wait = next_wait();
         write({.operation = op::release, .phase = phase::invoked});

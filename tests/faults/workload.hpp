@@ -4,7 +4,8 @@
 //     tranca::guard held = load.next(random).from.try_acquire_for(20ms);
 //
 // Kinds: mutex, fair (a mutex with fairness), semaphore, numbered (a semaphore with numbers and fences), shared, multi,
-// quorum, mixed (all but the quorum, each with a name of its own); of the ladder px and guarded_semaphore, and naive and clock_semaphore, whose flaws must be found.
+// quorum, mixed (all but the quorum, each with a name of its own); of the ladder px and guarded_semaphore, and naive
+// and clock_semaphore, whose flaws must be found.
 #pragma once
 
 #include <cstdint>
@@ -27,8 +28,9 @@ struct nlohmann::adl_serializer<std::chrono::milliseconds> {
 
 namespace tranca::faults_test {
 
-/// dense: somebody always wants the lock. sparse: all clients at once, then nobody for a while, so that a lost notice is not made up
-/// for by the next client. brief: another name every 25 ms and one attempt each, so that C9 has few attempts to search through.
+/// dense: somebody always wants the lock. sparse: all clients at once, then nobody for a while, so that a lost notice
+/// is not made up for by the next client. brief: another name every 25 ms and one attempt each, so that C9 has few
+/// attempts to search through.
 enum class pace { dense, sparse, brief };
 
 /// What a client does wrong on purpose, for the checkers to find.

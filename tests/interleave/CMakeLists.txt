@@ -17,5 +17,6 @@ tranca_add_test(
   LABELS interleave
   TIMEOUT 900
   SHARDS 4)
+target_link_libraries(interleave_test PRIVATE ${CMAKE_DL_LIBS})
 # They compute all the time: tests that wait run beside each other, not beside these.
 set_tests_properties(interleave_test_0 interleave_test_1 interleave_test_2 interleave_test_3 PROPERTIES PROCESSORS 4)

@@ -17,8 +17,16 @@ struct named_script {
 
 #define NAMED(name) \
     named_script { #name, detail::scripts::name }
-const named_script all_scripts[]{NAMED(release_lock), NAMED(check_lock), NAMED(release_permit), NAMED(refresh_permit), NAMED(fenced_read), NAMED(fenced_write), NAMED(extend_mutex), NAMED(extend_permits),
-{nullptr, detail::scripts::mutex()}, {nullptr, detail::scripts::permits()}};
+const named_script all_scripts[]{NAMED(release_lock),
+                                 NAMED(check_lock),
+                                 NAMED(release_permit),
+                                 NAMED(refresh_permit),
+                                 NAMED(fenced_read),
+                                 NAMED(fenced_write),
+                                 NAMED(extend_mutex),
+                                 NAMED(extend_permits),
+                                 {nullptr, detail::scripts::mutex()},
+                                 {nullptr, detail::scripts::permits()}};
 #undef NAMED
 
 constexpr std::size_t token_size = 32;

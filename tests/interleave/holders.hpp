@@ -4,8 +4,8 @@
 //     all.enter(0, {{"thing"}, mode::exclusive, guard.fence()});
 //     if (all.flaw()) ...                              // in words
 //
-// Rules: an exclusive holder is alone; there are no more permits than the limit, and no two have the same number; a fence is larger
-// than those of all who held before its own acquire began (readers may share one).
+// Rules: an exclusive holder is alone; there are no more permits than the limit, and no two have the same number; a
+// fence is larger than those of all who held before its own acquire began (readers may share one).
 #pragma once
 
 namespace tranca::interleave {

@@ -81,7 +81,8 @@ inline const fault_budget notice_faults{
     return setup;
 }
 
-// Threads that run one after another are faster on one core: none has to be woken. The same for a server that is started after this.
+// Threads that run one after another are faster on one core: none has to be woken. The same for a server that is
+// started after this.
 inline void stay_on_one_core() {
     cpu_set_t allowed, only;
     if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return;

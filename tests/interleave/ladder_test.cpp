@@ -17,7 +17,9 @@ void try_naive_lock(worker& self) { hold_if_free(self, ladder::naive_lock{self.r
 template <class Semaphore, class Options>
 void try_semaphore(worker& self, Options options) {
     options.lease.ttl = 1h;
-    options.now = [&self] { return std::chrono::system_clock::time_point{100'000s + std::chrono::seconds{self.number()}}; };
+    options.now = [&self] {
+        return std::chrono::system_clock::time_point{100'000s + std::chrono::seconds{self.number()}};
+    };
     hold_if_free(self, Semaphore{self.redis(), "thing", 1, options}, mode::counted);
 }
 void try_clock_semaphore(worker& self) { try_semaphore<ladder::clock_semaphore>(self, ladder::semaphore_options{}); }
@@ -52,8 +54,8 @@ TEST_F(InterleavedLadder, TimeoutLockIsHeldForEverAfterACrashBeforeItsExpire) {
                 "lock:thing has no ttl");
 }
 
-// A waiter gives a lock whose owner has not yet set its ttl the waiter's own, which is shorter. It ends, and the owner's late EXPIRE
-// meets the lock of the next one, while the owner still counts on its 60 seconds.
+// A waiter gives a lock whose owner has not yet set its ttl the waiter's own, which is shorter. It ends, and the
+// owner's late EXPIRE meets the lock of the next one, while the owner still counts on its 60 seconds.
 TEST_F(InterleavedLadder, TimeoutLockIsHeldByTwoAfterALateExpire) {
     const auto briefly = try_lock<ladder::timeout_lock>(10s);
     auto setup =
@@ -71,7 +73,7 @@ TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderAsksItsGuard) {
 
 TEST_F(InterleavedLadder, PxLockIsHeldByTwoIfItsHolderDoesNotAskItsGuard) {
     auto setup = of_locks("px_lock, a holder that does not ask its guard", times(2, try_lock<ladder::px_lock>()),
-                         {{action::expiry}});
+                          {{action::expiry}});
     setup.ignores_its_end = true;
     expect_flaw(setup, "two hold it");
 }

@@ -40,7 +40,9 @@ TEST_F(InterleavedLease, CountsFromBeforeTheTicket) {
 
 // The holder's lease ends before the waiter's next regular request.
 TEST_F(InterleavedLease, WaiterAsksWhenTheLeaseEnds) {
-    const auto try_briefly = [](worker& self) { hold_if_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}}}); };
+    const auto try_briefly = [](worker& self) {
+        hold_if_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}}});
+    };
     expect_no_flaw(of_a_lock("lease, a short one ends", {try_briefly, wait_for_it}, {{action::expiry}}));
 }
 

@@ -14,7 +14,8 @@ scenario clients_for(const std::string& name, const std::vector<names>& wanted, 
     for (const auto& its_names : wanted)
         result.clients.push_back([its_names, waits](worker& self) {
             const auto hold = [&](const auto& lock) {
-                waits ? hold_when_free(self, lock, mode::exclusive, its_names) : hold_if_free(self, lock, mode::exclusive, its_names);
+                waits ? hold_when_free(self, lock, mode::exclusive, its_names)
+                      : hold_if_free(self, lock, mode::exclusive, its_names);
             };
             if (its_names.size() > 1) hold(multi_mutex{self.redis(), its_names, {.lease = self.lease()}});
             else hold(mutex{self.redis(), its_names[0], {.lease = self.lease()}});

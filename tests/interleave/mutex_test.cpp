@@ -17,8 +17,7 @@ void wait_for_unfenced_mutex(worker& self) {
 }
 
 void wait_for_fair_mutex(worker& self) {
-    hold_when_free(
-        self, mutex{self.redis(), "thing", {.lease = self.lease(), .fairness = fairness::on}});
+    hold_when_free(self, mutex{self.redis(), "thing", {.lease = self.lease(), .fairness = fairness::on}});
 }
 
 scenario mutex_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
@@ -52,7 +51,8 @@ TEST_F(InterleavedMutex, SurvivesFaultsWhileSomebodyWaits) {
 }
 
 TEST_F(InterleavedMutex, SurvivesLostLateAndRepeatedNotices) {
-    auto setup = mutex_scenario("fair, faults of notices", {twice(wait_for_fair_mutex), wait_for_fair_mutex}, notice_faults);
+    auto setup =
+        mutex_scenario("fair, faults of notices", {twice(wait_for_fair_mutex), wait_for_fair_mutex}, notice_faults);
     setup.alike = false;
     expect_no_flaw(setup);
 }
@@ -70,17 +70,19 @@ TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
     const auto wait_briefly = [](worker& self) {
         hold_when_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}, .fairness = fairness::on}});
     };
-    const auto setup = mutex_scenario("an expired ticket", {try_mutex, wait_briefly, wait_for_fair_mutex}, {{action::pause}});
+    const auto setup =
+        mutex_scenario("an expired ticket", {try_mutex, wait_briefly, wait_for_fair_mutex}, {{action::pause}});
     expect_holders(setup, "A B C p A C+", "ACB");
 }
 
 TEST_F(InterleavedMutex, ServesAWaiterThatPollsInItsTurn) {
-    const auto setup = mutex_scenario("a waiter that polls", times(3, wait_for_fair_mutex), {{action::lost_subscription}});
-    expect_holders(setup, "A B B/ B C A", "ABC");
+    const auto setup = mutex_scenario("a waiter that polls", times(3, wait_for_fair_mutex), two_faults);
+    expect_holders(setup, "A B B/ B C t A", "ABC");
 }
 
 TEST_F(InterleavedMutex, IsGrantedToAWaiterThatLostItsSubscription) {
-    expect_no_flaw(mutex_scenario("fair, a lost subscription", times(3, wait_for_fair_mutex), {{action::lost_subscription}}));
+    expect_no_flaw(
+        mutex_scenario("fair, a lost subscription", times(3, wait_for_fair_mutex), {{action::lost_subscription}}));
 }
 
 // After NOSCRIPT the release is sent again, and so is a try by script. A plain try has overtaken it.

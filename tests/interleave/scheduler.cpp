@@ -126,9 +126,11 @@ choices scheduler::steps_and_faults() const {
         }
         for (const auto& client : workers_) {
             const auto number = client->number();
-            const bool is_like_another = !client->has_begun() && std::ranges::count(plain, number, &choice::client) == 0;
+            const bool is_like_another =
+                !client->has_begun() && std::ranges::count(plain, number, &choice::client) == 0;
             // Unless a client sleeps, it makes no difference when it has crashed since its last step.
-            const bool has_just_run = !schedule.empty() && schedule.back().is_of_client() && schedule.back().client == number;
+            const bool has_just_run =
+                !schedule.empty() && schedule.back().is_of_client() && schedule.back().client == number;
             const bool is_like_earlier_crash = kind == action::crash && !has_just_run && client->can(action::step);
             if (client->can(kind) && !is_like_another && !is_like_earlier_crash) result.push_back({kind, number});
         }
@@ -217,7 +219,8 @@ void scheduler::check_sleepers() {
 void scheduler::let_waiters_finish() {
     for (std::size_t count = 0; count < longest_schedule && !shared_.holders.flaw(); ++count) {
         if (const auto possible = steps(); !possible.empty()) perform(possible.front());
-        else if (const auto time = time_until_first_timer()) pass_time(std::max<clock::duration>(*time, 2s), "timers fire");
+        else if (const auto time = time_until_first_timer())
+            pass_time(std::max<clock::duration>(*time, 2s), "timers fire");
         else return;
     }
     shared_.holders.report("a waiter never gets it, whatever time passes");

@@ -43,7 +43,8 @@ public:
     bool advance() override {
         depth_ = 0;
         if (const auto where = std::exchange(differs_at_, std::nullopt)) {
-            // The machine stood still, and a timer fired: in this walk or, if it differs again, in the first one that came here.
+            // The machine stood still, and a timer fired: in this walk or, if it differs again, in the first one that
+            // came here.
             path_.resize(++repeated_ % 3 == 0 ? *where : planned_);
             planned_ = path_.size();
             return repeated_ < most_repetitions;

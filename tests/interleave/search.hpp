@@ -4,8 +4,8 @@
 //     const auto some = sample(server, big, 1'000);    // TRANCA_TEST_SEED draws the same ones again
 //
 // Prints a line about each search, and the shortest schedule that has a flaw.
-// TRANCA_INTERLEAVE_FACTOR=10 searches ten times as far. TRANCA_INTERLEAVE_REPLAY="A B A~" runs that one schedule instead and draws it,
-// together with --gtest_filter.
+// TRANCA_INTERLEAVE_FACTOR=10 searches ten times as far. TRANCA_INTERLEAVE_REPLAY="A B A~" runs that one schedule
+// instead and draws it, together with --gtest_filter.
 #pragma once
 
 #include "interleave/scheduler.hpp"

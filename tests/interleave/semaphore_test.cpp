@@ -47,7 +47,8 @@ TEST_F(InterleavedSemaphore, GrantsItsPermitsToEveryWaiter) {
 
 TEST_F(InterleavedSemaphore, SurvivesFaultsWhileSomebodyWaits) {
     expect_no_flaw(semaphore_scenario(1, "waited for, one fault", times(2, wait_for_permits(1)), one_fault));
-    expect_no_flaw_in_a_sample(semaphore_scenario(2, "waited for, one fault", times(3, wait_for_permits(2)), one_fault));
+    expect_no_flaw_in_a_sample(
+        semaphore_scenario(2, "waited for, one fault", times(3, wait_for_permits(2)), one_fault));
     const auto busy = semaphore_scenario(2, "waited for, four faults", times(4, wait_for_permits(2)), four_faults);
     expect_no_flaw_in_a_sample(busy);
     expect_no_flaw_in_a_sample(without_notices(busy));

@@ -32,7 +32,8 @@ void write_then_read(worker& self) {
     self.holds_and_releases(held, {{"it"}, mode::shared});
 }
 
-// One letter a client: R and W try to read or write, r and w wait for it, u reads and then writes, d writes and then reads.
+// One letter a client: R and W try to read or write, r and w wait for it, u reads and then writes, d writes and then
+// reads.
 scenario clients(const std::string& letters, const std::string& faults = {}, fault_budget budget = {}) {
     static const std::map<char, body> bodies{{'R', try_to_read}, {'W', try_to_write},    {'r', read},
                                              {'w', write},       {'u', read_then_write}, {'d', write_then_read}};
@@ -70,7 +71,7 @@ TEST_F(InterleavedSharedMutex, ChangesItsModeWithNobodyInBetween) {
 // The readers behind a writer that gives up are admitted at once.
 TEST_F(InterleavedSharedMutex, IsNotKeptByAWaiterThatIsStopped) {
     expect_no_flaw(clients("rwr", ", a stop", {{action::stop}}));
-    expect_no_flaw(clients("urr", ", a stop", {{action::stop}}));
+    expect_no_flaw(clients("urw", ", a stop", {{action::stop}}));
 }
 
 // An upgrade has the token of its reader, so it may receive the reader's notice.

@@ -3,10 +3,10 @@
 //     thread.start([&] { lock.try_acquire(); });       // returns when the client waits for its reply, or has ended
 //     thread.resume();                                 // the client reads what has arrived, and runs to its next stop
 //
-// The library has no hook for this. The test program replaces two functions of the C library: ppoll(), in which a
-// client waits, and clock_gettime(). Other threads get the real ones.
+// The library has no hook for this. The test program replaces three functions of the C library: clock_gettime(), and
+// ppoll() and syscall(), in which a client waits. Other threads get the real ones.
 //
-// Either the caller runs or the client, never both. Throws std::runtime_error if a client runs for 20 seconds.
+// Either the caller runs or the client, never both. The program aborts if a client runs for a minute.
 #pragma once
 
 namespace tranca::interleave {
@@ -30,7 +30,7 @@ public:
     /// When its wait times out.
     [[nodiscard]] clock::time_point wakes_at() const { return wakes_at_; }
 
-    /// For ppoll(), on the client's thread. Returns at the next resume().
+    /// On the client's thread. Returns at the next resume().
     void stop(clock::time_point wakes_at);
 
 private:

@@ -18,7 +18,8 @@ const char* name_of(release_result result) {
     }
 }
 
-detached occupy([[maybe_unused]] std::shared_ptr<io_caller> requester, std::promise<void> begun, std::future<void> end) {
+detached occupy([[maybe_unused]] std::shared_ptr<io_caller> requester, std::promise<void> begun,
+                std::future<void> end) {
     begun.set_value();
     end.wait();
     co_return;
@@ -27,7 +28,10 @@ detached occupy([[maybe_unused]] std::shared_ptr<io_caller> requester, std::prom
 }  // namespace
 
 worker::worker(shared_state& shared, std::size_t number, const testing::address& server)
-    : shared_(shared), number_(number), gate_(server), redis_(gate_.url() + "?command_timeout=3600s", {.max_idle_time = 24h}) {
+    : shared_(shared),
+      number_(number),
+      gate_(server),
+      redis_(gate_.url() + "?command_timeout=3600s", {.max_idle_time = 24h}) {
     const auto requester = std::make_shared<io_caller>(*redis_.state());
     std::promise<void> begun;
     const auto is_occupied = begun.get_future();
@@ -50,7 +54,7 @@ void worker::subscribe() {
     thread_.start([this] {
         auto& subscriptions = redis_.state()->transport().subscriptions();
         const auto server = address_of(redis_.where());
-        for (; !gate_.is_subscribed() || subscriptions.channel_of(server).empty(); poll_once())
+        for (; !gate_.is_subscribed() || subscriptions.channel_of(server).empty(); poll_once(30s))
             subscriptions.on_refusal(server, {}, false);
         subscriptions.on_refusal(server, subscriptions.channel_of(server), true);
         await_background_calls();
@@ -73,16 +77,16 @@ void worker::run(const body& work) {
     await_background_calls();
 }
 
-void worker::poll_once() {
+void worker::poll_once(clock::duration limit) {
     const auto& state = redis_.state();
     thread_caller this_thread;
-    static_cast<void>(this_thread.wait_until(clock::now() + 30s, {&state, 1}));
+    static_cast<void>(this_thread.wait_until(clock::now() + limit, {&state, 1}));
 }
 
-// In place of the I/O thread.
+// In place of the I/O thread. Every other round does not wait, since it may only drop a cancelled call.
 void worker::await_background_calls() {
-    while (redis_.state()->transport().has_calls_to_deliver(clock::time_point::max()))
-        poll_once();
+    for (bool waits = false; redis_.state()->transport().has_calls_to_deliver(clock::time_point::max()); waits = !waits)
+        poll_once(waits ? 30s : 0s);
 }
 
 void worker::note(const std::string& text) {
@@ -172,8 +176,14 @@ void worker::perform(action next) {
         gate_.deliver_notice();
         if (next == action::notice) gate_.drop_notice();
         break;
-    case action::lost_subscription: note("(loses its subscription)"); gate_.end_subscription(); break;
-    case action::stop: note("(gets a stop request)"); stop_.request_stop(); break;
+    case action::lost_subscription:
+        note("(loses its subscription)");
+        gate_.end_subscription();
+        break;
+    case action::stop:
+        note("(gets a stop request)");
+        stop_.request_stop();
+        break;
     default:
         if (const auto late = std::exchange(late_reply_, std::nullopt)) {
             note("(gets the reply)");
@@ -219,8 +229,8 @@ void worker::run_to_end() {
     has_begun_ = true;
     has_crashed_ = false;
     stop_.request_stop();
-    for (const testing::deadline limit{20s}; lives(); read_notices()) {
-        if (limit.expired()) throw std::runtime_error{"a client does not end"};
+    for (const testing::deadline limit{60s}; lives(); read_notices()) {
+        if (limit.expired()) GTEST_LOG_(FATAL) << "a client does not end";
         if (can(action::notice)) {
             perform(action::notice);
             continue;

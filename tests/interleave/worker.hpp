@@ -35,9 +35,9 @@ public:
     // For its body.
     client& redis() { return redis_; }
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
-    void note(const std::string& text);                               // in the diagram
+    void note(const std::string& text);  // in the diagram
     void is_refused();
-    void gives_up();                           // which is a flaw without a stop request
+    void gives_up();                            // which is a flaw without a stop request
     void holds(const guard& held, hold claim);  // until it says otherwise, or the guard turns false
     void holds_until_next_request(const guard& held, hold claim);
     void holds_and_releases(guard& held, hold claim);
@@ -64,7 +64,7 @@ public:
 private:
     void subscribe();
     void run(const body& work);
-    void poll_once();
+    void poll_once(clock::duration limit);
     void await_background_calls();
     void run_until_blocked();
     void send_request(action next);
