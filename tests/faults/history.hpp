@@ -1,8 +1,8 @@
 // What clients and the nemesis did: one JSON object a line, with the time of the steady clock, which all processes
 // share.
 //
-//     history_writer mine{"/tmp/run/3.jsonl"};                    // O_APPEND, one write a record: kill -9 loses nothing
-//     mine.write({.operation = op::acquire, .phase = phase::invoked, .lock = "a", .attempt = "17.1"});
+//     history_writer log{"3.jsonl"};       // O_APPEND, one write a record: kill -9 loses nothing
+//     log.write({.operation = op::acquire, .phase = phase::invoked, .lock = "a", .attempt = "17.1"});
 //     const history all = read_histories("/tmp/run");             // of all processes, in the order of time
 //
 // An invocation is written before anything is sent, also that of a release; an outcome after the reply was read.
