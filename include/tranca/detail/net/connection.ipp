@@ -21,8 +21,10 @@ request handshake(const endpoint& where) {
 error error_of(const reply_view& received, const request& commands, std::size_t index, const endpoint& where) {
     // The server repeats arguments in some error texts, and one of them may be a password or a token.
     const auto text = received.text().substr(0, received.text().find(", with args beginning with"));
+    const bool has_run_in_part = text.find(script_aborted_by_migration) != std::string_view::npos;
     return {classify_error_reply(text),
-            fmt::format("{} on {}: {}", commands.describe(index), where.printable(), printable(text, 500))};
+            fmt::format("{} on {}: {}", commands.describe(index), where.printable(), printable(text, 500)),
+            has_run_in_part ? effect::in_doubt : effect::none};
 }
 
 }  // namespace

@@ -88,6 +88,7 @@ constexpr std::array phrases{
     std::pair{"invalid password"sv, errc::authentication},
     std::pair{"without any password configured"sv, errc::authentication},
     std::pair{"no password is set"sv, errc::authentication},
+    std::pair{detail::script_aborted_by_migration, errc::try_again},
     // A command refused inside a script: "The user executing the script can't run this command or subcommand" up to
     // Redis 7.0, "ACL failure in script: No permissions to access a key" from 7.2 on and of Valkey.
     std::pair{"user executing the script can't"sv, errc::no_permission},

@@ -26,6 +26,9 @@ inline constexpr unsigned max_redirects = 5;
 /// The pause before a retry. It doubles with each earlier failure in a row, up to 640 ms.
 [[nodiscard]] milliseconds retry_delay(errc reason, unsigned earlier_failures = 0) noexcept;
 
+/// While a hash slot moves, a Cluster node aborts a script with this text if it uses a key that it has just deleted.
+inline constexpr std::string_view script_aborted_by_migration = "attempted to access a non local key";
+
 /// The kind of a Redis error reply, by its first word ("NOPERM this user ..." is no_permission).
 [[nodiscard]] errc classify_error_reply(std::string_view reply_text) noexcept;
 

@@ -29,12 +29,12 @@ return released
 
 // KEYS holders   ARGV token, its new time, '1' if that may shorten the lease
 // Reply: 1 done, 0 it is not among the holders
-// ZREM comes first: a server without memory accepts ZADD only in a script that has written before.
+// The ZREM removes nothing: a server without memory accepts ZADD only in a script that has written before.
 inline constexpr script refresh_permit{R"lua(
 local time = redis.call('ZSCORE', KEYS[1], ARGV[1])
 if not time then return 0 end
 if ARGV[3] ~= '1' and tonumber(time) > tonumber(ARGV[2]) then return 1 end  -- a later extension arrived first
-redis.call('ZREM', KEYS[1], ARGV[1])
+redis.call('ZREM', KEYS[1], '')
 redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
 return 1
 )lua"};

@@ -33,7 +33,7 @@ inline constexpr script expire_mutex{R"lua(
 local value = redis.call('GET', KEYS[1])
 if not value then return 0 end
 if value ~= ARGV[2] and value ~= ARGV[3] then return -1 end
-redis.call('DEL', KEYS[1])  -- a server without memory accepts SET only in a script that has written before
+redis.call('PEXPIRE', KEYS[1], ARGV[1])  -- a server without memory accepts SET only after another write
 redis.call('SET', KEYS[1], ARGV[3], 'PX', ARGV[1])
 return 1
 )lua"};

@@ -20,10 +20,13 @@ if operation == 'release' then
     if redis.call('HDEL', tickets, owner) == 1 then redis.call('LREM', queue, '1', owner) end
     if holder then return -1 end
   end
-  released, holder = redis.call('DEL', lock), false
+  holder = false
 end
 local waiter = not holder and redis.call('LINDEX', queue, '0')
-if released and not waiter then return released end
+if operation == 'release' then
+  if not waiter then return redis.call('DEL', lock) end
+  released = redis.call('PEXPIRE', lock, '10')  -- the key must stay for the hand-over; see queue_script.hpp
+end
 
 local ttl, fence_life, stamp, channel = ARGV[3], ARGV[4], ARGV[5], ARGV[6]
 local time = redis.call('TIME')
@@ -52,6 +55,8 @@ if ticket then
     notify(ticket, has_fence and fence or '')  -- if the fence failed, the waiter asks and gets the error
   end
   remove_first_waiter()
+elseif released then
+  redis.call('DEL', lock)
 end
 if released then return released end
 

@@ -31,9 +31,12 @@ for i = 4, #ARGV do
 end
 if #members == 0 then return 0 end
 local key_life = math.max(redis.call('PTTL', KEYS[1]), ARGV[1])
-redis.call('ZREM', KEYS[1], unpack(members))  -- a server without memory accepts ZADD only after another write
-for _, member in ipairs(members) do redis.call('ZADD', KEYS[1], now + ARGV[1], ARGV[3] .. string.sub(member, 33)) end
-redis.call('PEXPIRE', KEYS[1], string.format('%.0f', key_life))
+redis.call('PEXPIRE', KEYS[1], string.format('%.0f', key_life))  -- lets a server without memory accept ZADD
+for _, member in ipairs(members) do
+  local new_member = ARGV[3] .. string.sub(member, 33)
+  redis.call('ZADD', KEYS[1], now + ARGV[1], new_member)
+  if new_member ~= member then redis.call('ZREM', KEYS[1], member) end
+end
 for i = 2, #KEYS do
   if redis.call('PTTL', KEYS[i]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[i], ARGV[2]) end
 end

@@ -7,6 +7,9 @@
 //
 // Times are the server's, in milliseconds. Both keys expire 10 s after the last waiter has asked. If either is lost,
 // the next request of each waiter restores its ticket.
+//
+// While a hash slot moves, a Cluster aborts a script that uses a key which it has just deleted or emptied.
+// So the scripts write a holder's new entry before they remove the old one.
 
 #include <string>
 
@@ -21,9 +24,9 @@ inline constexpr std::string_view queue_functions = R"lua(
 local function is_subscribed(name) return redis.pcall('PUBSUB', 'NUMSUB', name)[2] ~= 0 end
 
 local function remove_first_waiter()
-  redis.call('LPOP', queue)
   redis.call('HDEL', tickets, waiter)
-  waiter = redis.call('LINDEX', queue, '0')
+  waiter = redis.call('LINDEX', queue, '1')
+  redis.call('LPOP', queue)
 end
 
 -- Removes dead waiters from the front. Returns the ticket of `waiter`, or nil if the queue is empty.
