@@ -22,6 +22,9 @@ struct call_options {
     unsigned slot = 0;                        ///< The hash slot of its keys. Only a Cluster uses it.
     std::optional<endpoint::address> node{};  ///< Sends it to this server, whatever the slot.
 
+    /// If its slot has another server by now, it ends unwritten with errc::moved. Redirects are still followed.
+    std::optional<endpoint::address> expected_server{};
+
     /// May it be executed twice? Then it is repeated after any temporary failure, until `repeat_until`.
     /// Otherwise it is repeated only while a Cluster refuses it with TRYAGAIN or CLUSTERDOWN.
     bool is_idempotent = false;

@@ -58,8 +58,10 @@ bool call::prepare_resend(bool follows_redirects) {
 
 // When to repeat it after a failure. Empty: never.
 std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_point now) noexcept {
-    const bool was_not_executed = reason == errc::try_again || reason == errc::cluster_down;
-    if (is_cancelled_ || is_final(reason) || !(options_.is_idempotent || was_not_executed)) return std::nullopt;
+    const bool has_bad_redirect = !replies_.empty() && is_redirect(reason_in(replies_.front()));
+    const bool was_refused_by_cluster =
+        (reason == errc::try_again || reason == errc::cluster_down) && !has_bad_redirect && !is_in_doubt();
+    if (is_cancelled_ || is_final(reason) || !(options_.is_idempotent || was_refused_by_cluster)) return std::nullopt;
     redirects_ = 0;
     if (failures_++ == 0 && may_be_stale(reason)) return now;
     repeat_at_ = now + retry_delay(reason, failures_ / 4);  // the delay doubles after every four failures

@@ -102,6 +102,7 @@ private:
 
     void serve(pipeline& target, clock::time_point now, const auto& work) noexcept;
     void settle_first_answered(pipeline& target, clock::time_point now) noexcept;
+    [[nodiscard]] bool overtakes_delayed_call(const call& later) const noexcept;
     void on_error_reply(pipeline& target, call& answered, const error& failure);
     void suspect(const endpoint::address& server, clock::time_point now) noexcept;
     void on_pipeline_failure(pipeline& target, const error& failure, clock::time_point now) noexcept;
@@ -134,6 +135,7 @@ private:
     call_list returned_;  // to be routed again, before all others
     call_list delayed_;   // to be repeated later
     call_list finished_;
+    bool is_slot_moving_ = false;  // a delayed call got TRYAGAIN
     clock::time_point next_repeat_ = clock::time_point::max();
     clock::time_point next_idle_check_ = clock::time_point::max();
     std::optional<background_task<std::monostate>> search_;

@@ -1,5 +1,7 @@
 #include <tranca/detail/net/transport.hpp>
 
+#include <tranca/detail/protocol/script.hpp>
+
 namespace tranca::detail {
 
 using namespace std::chrono_literals;
@@ -162,6 +164,7 @@ void transport::take_due_repeats(clock::time_point now) noexcept {
         move_first(all, is_due ? returned_ : delayed_);
         if (!is_due) next_repeat_ = std::min(next_repeat_, when);
     }
+    is_slot_moving_ = is_slot_moving_ && !delayed_.empty();
 }
 
 // With Sentinel and in a Cluster, another thread searches for the servers when the router asks for that.
@@ -198,7 +201,7 @@ void transport::route_all(clock::time_point now) {
         } catch (const error& failure) {
             outgoing.set_failure(failure);
             if (failure.temporary()) replied_at_ = now;  // only a server reports these
-            connect_failed_at_ = failed_at_ = clock::now();
+            if (!is_redirect(failure.reason())) connect_failed_at_ = failed_at_ = clock::now();
         } catch (const std::exception&) {
             outgoing.set_failure(no_memory());
         }
@@ -218,6 +221,9 @@ pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
         if (search_ && (outgoing.awaits_search_ || now < holds_calls_until_ || !router_->has_usable_map()))
             return nullptr;
         outgoing.server_ = router_->find(options.slot);
+        if (options.expected_server && *options.expected_server != outgoing.server_)
+            throw error(errc::moved, "its server has been replaced");
+        outgoing.has_overtaken_ = overtakes_delayed_call(outgoing);
     }
     return pipeline_to(outgoing.server_, options.needs_own_connection);
 }
@@ -285,7 +291,7 @@ void transport::serve(pipeline& target, clock::time_point now, const auto& work)
 void transport::settle_first_answered(pipeline& target, clock::time_point now) noexcept {
     auto& answered = *target.answered().front();
     replied_at_.store(now, std::memory_order_relaxed);
-    answered.has_overtaken_ = target.has_resends();
+    answered.has_overtaken_ = answered.has_overtaken_ || target.has_resends() || overtakes_delayed_call(answered);
     try {
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
@@ -298,6 +304,14 @@ void transport::settle_first_answered(pipeline& target, clock::time_point now) n
     }
     answered.redirect_.reset();
     repeat_or_finish_first(target.answered(), now);
+}
+
+// While a hash slot moves, a Cluster may refuse a release with TRYAGAIN, but execute a plain SET of the same key.
+bool transport::overtakes_delayed_call(const call& later) const noexcept {
+    return is_slot_moving_ && std::ranges::any_of(delayed_, [&](const auto& earlier) {
+               return earlier->options_.slot == later.options_.slot && earlier->options_.is_idempotent &&
+                      first_key(earlier->commands_) == first_key(later.commands_);
+           });
 }
 
 void transport::on_error_reply(pipeline& target, call& answered, const error& failure) {
@@ -341,10 +355,12 @@ void transport::suspect(const endpoint::address& server, clock::time_point now) 
 
 void transport::repeat_or_finish_first(call_list& failed, clock::time_point now) noexcept {
     auto& first = *failed.front();
-    const auto when = first.next_attempt(first.failure()->reason(), now);
+    const auto reason = first.failure()->reason();
+    const auto when = first.next_attempt(reason, now);
     if (when == now) return move_first(failed, returned_);
     if (!when || delayed_.size() >= max_delayed_calls) return move_first(failed, finished_);
     next_repeat_ = std::min(next_repeat_, *when);
+    is_slot_moving_ = is_slot_moving_ || reason == errc::try_again;
     move_first(failed, delayed_);
 }
 

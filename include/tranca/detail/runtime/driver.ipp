@@ -15,6 +15,13 @@ static void report_outage(const lock_context& lock, const error& failure, clock:
         lock.client().report(event::kind::server_unavailable, lock.name(), failure.what());
 }
 
+// With Sentinel and in a Cluster, a request must not go to another server than that whose rights were checked.
+static std::optional<endpoint::address> server_if_replaceable(const lock_context& lock, std::size_t index) {
+    const auto& client = lock.client(index);
+    if (client.where().servers == endpoint::deployment::single) return std::nullopt;
+    return client.address_for(lock.name(index).bytes());
+}
+
 driver::driver(caller& requester, const lock_context& lock, std::size_t index, const token& owner,
                driver_options options)
     : requester_(requester),
@@ -80,13 +87,16 @@ task<void> driver::ask() {
     }
     const auto now = clock::now();
     const auto channel = machine_.wants_ticket(now) ? listen_for_notices() : std::string{};
-    const call_options options{.is_retry = machine_.failures() > 1};
+    const call_options options{.expected_server = server_if_replaceable(lock_, index_),
+                               .is_retry = machine_.failures() > 1};
     const auto sent = start_call(requester_, lock_, index_, machine_.next_request(channel, now), options);
     const scope_exit cancel{[&] { sent->cancel(); }};  // only the release may be sent for a token that has ended
     const bool is_done = co_await await_call(requester_, lock_.clients_of(index_), *sent, limits);
     const auto silent_since = requester_.is_stopped() ? clock::time_point::min() : now;
     const auto failure = is_done ? sent->failure() : give_up(lock_.client(index_), *sent, silent_since);
-    next_ = failure ? on_failure(*failure, may_have_run(*sent)) : on_replies(*sent, channel);
+    if (!failure) next_ = on_replies(*sent, channel);
+    else if (is_redirect(failure->reason()) && !sent->was_written()) next_ = ask_again{now};  // checks the rights there
+    else next_ = on_failure(*failure, may_have_run(*sent));
 }
 
 // Returns the channel for the ticket.
