@@ -1,533 +1,246 @@
-// What an acquisition does after each reply and each failure, without a server, a thread or a clock.
+// The rules of an acquisition, without a server, a thread or a clock. Rule numbers are those of detail/README.md.
 #include <tranca/detail/protocol/acquisition.hpp>
+#include <tranca/detail/protocol/mutex_protocol.hpp>
 
 #include "support/resp.hpp"
 
-namespace tranca::detail {
+namespace tranca::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 const clock::time_point start{1'000h};
 
-/// Speaks a language of its own: ACQUIRE and RELEASE. The replies to ACQUIRE are
-///   +OK          granted
-///   :500         taken; the holder's lease ends in 500 ms
-///   *1 :500      the same, and another waiter may be able to use what is free
-///   $-1          taken by nobody knows whom
-///   +INCOMPLETE  see protocol.hpp
-class test_protocol final : public protocol {
-public:
-    test_protocol() : protocol(kinds::mutex, key{"lock:a"}) {}
+// Replies of the mutex script.
+const std::string fence_text = "1766213671000-0";
+const std::string grant_reply = "+" + fence_text + "\r\n";
+const std::string refusal_reply = "*1\r\n:60000\r\n";                // to a request without a ticket
+const std::string notified_reply = "*3\r\n:60000\r\n:1\r\n:-1\r\n";  // a notice will come
 
-    bool has_plain = false;
-    bool has_queue = false;
-    bool waits_for_blpop = false;
+class Acquisition : public ::testing::Test {
+protected:
+    Acquisition() { begin(1h); }
 
-    [[nodiscard]] request acquire(const token&, attempt how) const override {
-        constexpr std::string_view names[]{"first", "waiting", "after-sleep"};
-        return command("ACQUIRE", names[static_cast<int>(how)]);
+    void begin(clock::duration wait, bool starts_plainly = false, const lease_options& lease = {.ttl = 6s}) {
+        now = start;
+        times = lease_times{lease};
+        machine.emplace(commands, times, owner, starts_plainly, start + wait, start);
     }
-    [[nodiscard]] request release(const token&, const grant&) const override { return command("RELEASE", {}); }
-    [[nodiscard]] request extend(const token&, const grant&, milliseconds) const override {
-        return command("EXTEND", {});
-    }
-    [[nodiscard]] acquire_result read(std::span<const reply> replies) const override {
-        const auto& received = replies.front();
-        if (received.is_nil()) return refusal{};
-        if (received.is_ok()) return grant{.fence = 7};
-        if (received.what() == reply_view::kind::integer)
-            return refusal{.retry_after = milliseconds{received.integer()}};
-        if (received.what() == reply_view::kind::array)
-            return refusal{.retry_after = milliseconds{received[0].integer()}, .wake_another = true};
-        if (received.text() == "INCOMPLETE") return incomplete{};
-        throw error(errc::protocol, "nonsense");
-    }
-    [[nodiscard]] std::string wake_list(const token&, const refusal&) const override { return "wake"; }
-    [[nodiscard]] bool has_plain_attempt() const noexcept override { return has_plain; }
-    [[nodiscard]] bool queues_on_server() const noexcept override { return has_queue; }
-    [[nodiscard]] bool waits_for_blpop_reply() const noexcept override { return waits_for_blpop; }
 
-private:
-    static constexpr script any_script{"return 1"};
-    static request command(std::string_view name, std::string_view how) { return any_script.call({name, how}); }
+    /// The words of the first command of the next request.
+    std::vector<std::string> ask() {
+        sent = now;
+        const auto next = machine->next_request("channel", now);
+        return command_words(next.bytes().substr(0, frame_length(next.bytes())));
+    }
+
+    /// Sends the next request. The replies come after `round_trip`.
+    step exchange(const std::vector<std::string>& replies, clock::duration round_trip = 1ms) {
+        ask();
+        now += round_trip;
+        std::vector<reply> parsed;
+        for (const auto& bytes : replies)
+            parsed.push_back(reply::parse(bytes));
+        return machine->on_replies(parsed, sent, now);
+    }
+
+    /// Sends the next request, which fails.
+    step fail(errc reason, effect outcome = effect::none) {
+        ask();
+        return machine->on_failure(error{reason, "", outcome}, outcome == effect::in_doubt, true, now);
+    }
+
+    [[nodiscard]] step notify(clock::time_point asked_at, const std::string& fence = fence_text) const {
+        return machine->on_notice({owner, stamp_of(asked_at), fence}, now);
+    }
+
+    /// In milliseconds; -1: it does not ask again.
+    [[nodiscard]] std::int64_t pause_of(const step& next) const {
+        const auto* const waiting = std::get_if<ask_again>(&next);
+        return waiting == nullptr ? -1 : (waiting->when - now) / 1ms;
+    }
+
+    const mutex_protocol commands{key{"lock:a"}, 6s, "label", 30s};
+    const token owner = token::generate();
+    lease_times times{lease_options{}};
+    std::optional<acquisition> machine;
+    clock::time_point now, sent;
 };
 
-/// One whose waits are not spread, so that their times are known.
-token plain_token() {
-    for (;;)
-        if (const auto made = token::generate(); jitter_of(made) < 0.1) return made;
+TEST_F(Acquisition, LeaseCountsFromWhenTheRequestWasSent) {
+    const auto result = std::get<granted>(exchange({grant_reply}, 500ms));
+    EXPECT_EQ(result.lease_start, start);
+    EXPECT_EQ(result.fence, fence_of(fence_text));
 }
 
-std::string words_of(const request& commands) {
-    std::string all;
-    for (auto rest = commands.bytes(); !rest.empty();) {
-        const auto length = testing::frame_length(rest);
-        std::string one;
-        auto words = testing::command_words(rest.substr(0, length));
-        if (words[0] == "EVAL") words.emplace_back("text");
-        if (words[0].starts_with("EVAL")) words.erase(words.begin(), words.begin() + 3);
-        for (const auto& word : words)
-            one += (one.empty() ? "" : " ") + word;
-        all += (all.empty() ? "" : ", ") + one;
-        rest.remove_prefix(length);
-    }
-    return all;
+TEST_F(Acquisition, SingleAttemptLeavesNoTicket) {
+    begin(0ms);
+    EXPECT_THAT(ask(), Not(::testing::Contains("channel")));
+    EXPECT_TRUE(std::holds_alternative<busy>(exchange({refusal_reply})));
+    EXPECT_FALSE(machine->needs_release());
 }
 
-std::string reason_of(const error& failure) {
-    return failure.code().message() + (failure.in_doubt() ? " (in doubt)" : "");
+// Rule 1.
+
+TEST_F(Acquisition, GivingUpNeedsAReleaseOnceTheServerMayKnowTheToken) {
+    EXPECT_FALSE(machine->needs_release());
+    ask();
+    EXPECT_TRUE(machine->needs_release()) << "a request is under way";
+    begin(1h);
+    fail(errc::connect_failed);
+    EXPECT_FALSE(machine->needs_release());
+    exchange({notified_reply});
+    EXPECT_TRUE(machine->needs_release()) << "it has a ticket";
 }
 
-/// "ACQUIRE first", "elsewhere: RELEASE, ACQUIRE first", "pause 20", "granted 0": the time from which its lease counts,
-/// "ended" or "ended: why".
-std::string text_of(const action& what) {
-    const auto since_start = [](clock::time_point when) {
-        return std::to_string(std::chrono::duration_cast<milliseconds>(when - start).count());
-    };
-    if (const auto* const sent = std::get_if<exchange>(&what))
-        return (sent->over == connection_choice::other ? "elsewhere: " : "") + words_of(sent->commands);
-    if (const auto* const rest = std::get_if<pause>(&what)) return "pause until " + since_start(rest->until);
-    if (const auto* const held = std::get_if<granted>(&what)) return "granted " + since_start(held->sent);
-    const auto& failure = std::get<ended>(what).failure;
-    return failure ? "ended: " + reason_of(*failure) : "ended";
+TEST_F(Acquisition, TicketNeedsAReleaseEvenAfterALastRefusal) {
+    begin(1s);
+    exchange({notified_reply});
+    now = start + 1s;
+    EXPECT_TRUE(std::holds_alternative<busy>(exchange({refusal_reply})));
+    EXPECT_TRUE(machine->needs_release());
 }
 
-std::string ended_by(errc reason, bool in_doubt = false) {
-    return "ended: " + make_error_code(reason).message() + (in_doubt ? " (in doubt)" : "");
+TEST_F(Acquisition, UnreadableReplyIsAnErrorThatNeedsARelease) {
+    begin(0ms);
+    EXPECT_TRUE(fails_with(errc::protocol, [&] { return exchange({"+PONG\r\n"}); }));
+    EXPECT_TRUE(machine->needs_release());
 }
 
-/// At this time, in ms, this happens; the acquisition continues with this.
-struct step {
-    int at;
-    std::string what;  // replies, divided by blanks: "$-1 :500"; or "lost", "silent", "unreachable", "timer", "cancel"
-    std::string then;
-};
+// Rule 2.
 
-struct conversation {
-    std::string title;
-    milliseconds wait;  // 0: one attempt, -1: no deadline
-    std::vector<step> steps;
-    bool has_plain = false;
-    bool has_queue = false;
-    replicas copies{};
-    bool was_reached = true;
-    bool waits_for_blpop = false;
-    bool is_contended = false;
-
-    friend std::ostream& operator<<(std::ostream& out, const conversation& of) { return out << of.title; }
-};
-
-std::vector<reply> replies_in(const std::string& text) {
-    std::vector<reply> all;
-    std::istringstream words{text};
-    for (std::string word; words >> word;) {
-        if (word.starts_with("-")) word += " said the server";         // an error
-        if (word.starts_with("*:")) word = "*1\r\n" + word.substr(1);  // "*0" is what a BLPOP that was woken replies
-        all.push_back(reply::parse(word + "\r\n"));
-    }
-    return all;
+TEST_F(Acquisition, PlainSetIsOnlyTheFirstRequest) {
+    begin(1h, true);
+    EXPECT_EQ(ask().front(), "SET");
+    begin(1h, true);
+    EXPECT_EQ(pause_of(exchange({"$-1\r\n", grant_reply, ":1\r\n"})), 0);
+    EXPECT_THAT(ask(), ::testing::IsSupersetOf({"EVALSHA", "channel"}));
 }
 
-action happens(acquisition& one, const step& what) {
-    const auto now = start + milliseconds{what.at};
-    if (what.what == "lost") return one.on_failure({errc::connection_lost, "", effect::in_doubt}, now);
-    if (what.what == "silent") return one.on_failure({errc::timeout, "", effect::in_doubt}, now);
-    if (what.what == "unreachable") return one.on_failure({errc::connect_failed, ""}, now);
-    if (what.what == "timer") return one.on_timer(now);
-    if (what.what == "cancel") return one.on_cancel(now);
-    return one.on_replies(replies_in(what.what), now);
+TEST_F(Acquisition, LostReplyIsCuredByTheScriptWithTheSameToken) {
+    begin(0ms, true);
+    EXPECT_EQ(pause_of(fail(errc::connection_lost, effect::in_doubt)), 0) << "even after the deadline";
+    EXPECT_TRUE(machine->is_in_doubt());
+    EXPECT_THAT(ask(), ::testing::IsSupersetOf({"EVALSHA"s, std::string{owner.text()} + "-label"}));
+    EXPECT_TRUE(std::holds_alternative<granted>(exchange({grant_reply})));
 }
 
-class Acquisition : public ::testing::TestWithParam<conversation> {};
-
-TEST_P(Acquisition, ChoosesTheNextAction) {
-    const auto& script = GetParam();
-    test_protocol lock;
-    lock.has_plain = script.has_plain;
-    lock.has_queue = script.has_queue;
-    lock.waits_for_blpop = script.waits_for_blpop;
-    const acquisition_rules rules{.lease = lease_times{{.ttl = 10s}},
-                                  .command_timeout = 1s,
-                                  .replicas = script.copies,
-                                  .was_reached = script.was_reached,
-                                  .is_contended = script.is_contended};
-    const auto deadline = script.wait < 0ms ? clock::time_point::max() : start + script.wait;
-    acquisition one{lock, plain_token(), rules, deadline};
-    for (const auto& each : script.steps)
-        ASSERT_EQ(text_of(each.what == "start" ? one.start(start) : happens(one, each)), each.then)
-            << "at " << each.at << " ms, after \"" << each.what << "\"";
+TEST_F(Acquisition, PlainGrantWithoutAFenceAsksTheScriptForOne) {
+    begin(0ms, true);
+    EXPECT_EQ(pause_of(exchange({"+OK\r\n", "+1766213671000-64\r\n", ":1\r\n"})), 0);
+    EXPECT_TRUE(machine->needs_release());
+    EXPECT_TRUE(std::holds_alternative<granted>(exchange({grant_reply})));
 }
 
-const std::string asleep = "BLPOP wake 3.000, ACQUIRE after-sleep";
-const std::string retry = "elsewhere: RELEASE, ACQUIRE first";
+// Rule 3.
 
-const std::vector<conversation> attempts{
-    {"Granted", 0ms, {{0, "start", "ACQUIRE first"}, {5, "+OK", "granted 0"}}},
-    {"Taken", 0ms, {{0, "start", "ACQUIRE first"}, {5, ":500", "ended"}}},
-    {"OfAnUnknownScriptSendsItsText",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {5, "-NOSCRIPT", "ACQUIRE first text"}, {9, "+OK", "granted 5"}}},
-    {"OfAScriptThatIsNeverKnownEnds",
-     0ms,
-     {{0, "start", "ACQUIRE first"},
-      {5, "-NOSCRIPT", "ACQUIRE first text"},
-      {9, "-NOSCRIPT", ended_by(errc::no_script)}}},
-    {"AsksAgainAfterALostReply", 0ms, {{0, "start", "ACQUIRE first"}, {5, "lost", retry}, {9, ":1 +OK", "granted 5"}}},
-    {"IsUndoneAfterASecondLostReply",
-     0ms,
-     {{0, "start", "ACQUIRE first"},
-      {5, "lost", retry},
-      {9, "lost", "elsewhere: RELEASE"},
-      {12, ":1", ended_by(errc::connection_lost, true)}}},
-    {"ThatCannotBeUndoneIsInDoubt",
-     0ms,
-     {{0, "start", "ACQUIRE first"},
-      {5, "lost", retry},
-      {9, "lost", "elsewhere: RELEASE"},
-      {259, "silent", ended_by(errc::connection_lost, true)}}},
-    {"UnreadableReplyWithoutACleanupIsInDoubt",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {1, "+WHAT", "RELEASE"}, {251, "silent", ended_by(errc::protocol, true)}}},
-    {"OfASilentServerEndsAfterOneTimeLimit",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {1'000, "silent", ended_by(errc::timeout, true)}}},
-    {"WithoutAServerEnds", 0ms, {{0, "start", "ACQUIRE first"}, {5, "unreachable", ended_by(errc::connect_failed)}}},
-    {"OfAServerThatLoadsEnds", 0ms, {{0, "start", "ACQUIRE first"}, {5, "-LOADING", ended_by(errc::loading)}}},
-    {"FollowsARedirection",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {5, "-MOVED", "elsewhere: ACQUIRE first"}, {9, "+OK", "granted 5"}}},
-    {"IsNotSentInCirclesForEver",
-     0ms,
-     {{0, "start", "ACQUIRE first"},
-      {1, "-MOVED", "elsewhere: ACQUIRE first"},
-      {2, "-ASK", "elsewhere: ACQUIRE first"},
-      {3, "-MOVED", "elsewhere: ACQUIRE first"},
-      {4, "-MOVED", "elsewhere: ACQUIRE first"},
-      {5, "-MOVED", "elsewhere: ACQUIRE first"},
-      {6, "-MOVED", ended_by(errc::moved)}}},
-    {"ReadsNoNonsense",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {5, "+HELLO", "RELEASE"}, {9, ":1", ended_by(errc::protocol)}}},
-    {"ThatIsIncompleteIsReleasedAndRepeated",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {5, "+INCOMPLETE", "RELEASE, ACQUIRE waiting"}, {9, ":1 +OK", "granted 5"}}},
-    {"GrantedTooLateIsReleased",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {9'000, "+OK", "RELEASE"}, {9'005, ":1", ended_by(errc::timeout)}}},
-    {"WaitsForReplicas",
-     0ms,
-     {{0, "start", "ACQUIRE first"}, {5, "+OK", "WAIT 1 100"}, {9, ":1", "granted 0"}},
-     false,
-     false,
-     {.count = 1}},
-    {"WithTooFewReplicasIsReleased",
-     0ms,
-     {{0, "start", "ACQUIRE first"},
-      {5, "+OK", "WAIT 1 100"},
-      {105, ":0", "RELEASE"},
-      {106, ":1", ended_by(errc::too_few_replicas)}},
-     false,
-     false,
-     {.count = 1}},
-};
-INSTANTIATE_TEST_SUITE_P(OfOneAttempt, Acquisition, ::testing::ValuesIn(attempts),
-                         [](const auto& each) { return each.param.title; });
-
-const std::vector<conversation> waits{
-    {"SleepsOnTheServer", 60s, {{0, "start", "ACQUIRE waiting"}, {5, ":60000", asleep}, {900, "*0 +OK", "granted 5"}}},
-    {"PollsWhileItsWakeListIsOnAnotherNode",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {9, "-ASK :60000", "pause until 14"},
-      {14, "timer", "ACQUIRE after-sleep"},
-      {16, ":60000", asleep}}},
-    {.title = "SkipsThePlainAttemptIfItWasTakenTheLastTime",
-     .wait = 60s,
-     .steps = {{0, "start", "ACQUIRE waiting"}, {9, ":60000", asleep}},
-     .has_plain = true,
-     .is_contended = true},
-    {"TriesThePlainAttemptFirst",
-     60s,
-     {{0, "start", "ACQUIRE first"}, {5, "$-1", "ACQUIRE waiting"}, {9, ":60000", asleep}},
-     true},
-    {"RestartsALeaseThatWasGrantedAfterALongSleep",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {2'900, "*0 +OK", "EXTEND"},
-      {2'905, ":1", "granted 2900"}}},
-    {"AsksAgainIfSuchALeaseHasExpired",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {2'900, "*0 +OK", "EXTEND"},
-      {2'905, ":0", "ACQUIRE after-sleep"}}},
-    {"DoesNotExtendIfAnEarlierAttemptMayRunLate",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {0, "lost", "elsewhere: RELEASE, ACQUIRE waiting"},
-      {5, ":0 :60000", asleep},
-      {2'900, "*0 +OK", "RELEASE, ACQUIRE after-sleep"}}},
-    {"SettlesALostReplyToThat",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {2'900, "*0 +OK", "EXTEND"},
-      {2'905, "lost", "elsewhere: RELEASE, ACQUIRE after-sleep"}}},
-    {"SleepsAgainAndAgain",
-     60s,
-     {{0, "start", "ACQUIRE waiting"}, {5, ":60000", asleep}, {2'505, "$-1 :57500", asleep}}},
-    {"SleepsUntilShortlyBeforeItsDeadline",
-     1s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", "BLPOP wake 0.895, ACQUIRE after-sleep"},
-      {900, "$-1 :60000", "pause until 905"},
-      {905, "timer", "ACQUIRE after-sleep"}}},
-    {"WakesUpWhenTheLeaseInTheWayEnds",
-     60s,
-     {{0, "start", "ACQUIRE waiting"}, {5, ":700", "BLPOP wake 0.701, ACQUIRE after-sleep"}}},
-    {"PausesForALeaseThatEndsSoon",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":3", "pause until 9"},
-      {9, "timer", "ACQUIRE waiting"},
-      {12, "+OK", "granted 9"}}},
-    {"AsksOnceMoreAtItsDeadline",
-     50ms,
-     {{0, "start", "ACQUIRE waiting"},
-      {48, ":60000", "pause until 50"},
-      {50, "timer", "ACQUIRE waiting"},
-      {51, ":60000", "ended"}}},
-    {"LeavesItsQueueAtTheDeadline",
-     50ms,
-     {{0, "start", "ACQUIRE waiting"},
-      {48, ":60000", "pause until 50"},
-      {50, "timer", "ACQUIRE waiting"},
-      {51, ":60000", "RELEASE"},
-      {52, ":0", "ended"}},
-     false,
-     true},
-    // What is granted to one that sleeps is granted to one that may be frozen.
-    {.title = "AsksOnceItIsAwake",
-     .wait = 60s,
-     .steps = {{0, "start", "ACQUIRE waiting"},
-               {5, ":60000", "BLPOP wake 3.000"},
-               {900, "*0", "ACQUIRE after-sleep"},
-               {901, ":60000", "BLPOP wake 3.000"},
-               {3'401, "$-1", "ACQUIRE after-sleep"},
-               {3'402, ":60000", "BLPOP wake 3.000"},
-               {4'000, "lost", "elsewhere: ACQUIRE after-sleep"},  // no release: it would leave the queue
-               {4'001, "+OK", "granted 4000"}},
-     .has_queue = true,
-     .waits_for_blpop = true},
-    // A wake-up that this waiter cannot use goes to the next one; where nobody else sleeps it comes back, once.
-    {"PassesAWakeUpOn",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, "*:60000", asleep},
-      {9, "*0 *:60000", "LPUSH wake 1, PEXPIRE wake 2000, " + asleep},
-      {12, ":1 :1 *0 *:60000", asleep},
-      {2'512, "$-1 *:60000", asleep}}},
-    {"SendsTheTextOfAScriptThatWasForgottenWhileItSlept",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {900, "*0 -NOSCRIPT", "RELEASE text, ACQUIRE after-sleep text"},
-      {903, ":0 +OK", "granted 900"}}},
-    {"EndsIfTheServerNeverKeepsAScript",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, "-NOSCRIPT", "ACQUIRE waiting text"},
-      {9, "-NOSCRIPT", ended_by(errc::no_script)}}},
-    {"SettlesAReplyThatWasLostWhileItSlept",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {900, "lost", "elsewhere: RELEASE, ACQUIRE after-sleep"},
-      {903, ":1 +OK", "granted 900"}}},
-    {"SurvivesFiveLostConnections",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {1, "lost", "elsewhere: RELEASE, ACQUIRE waiting"},
-      {2, "lost", "pause until 42"},
-      {42, "timer", "elsewhere: RELEASE, RELEASE, ACQUIRE waiting"},  // the new token and the old one
-      {43, "lost", "pause until 123"},
-      {123, "timer", "elsewhere: RELEASE, RELEASE, RELEASE, ACQUIRE waiting"},
-      {124, "lost", "pause until 284"},
-      {284, "timer", "elsewhere: RELEASE, RELEASE, RELEASE, RELEASE, ACQUIRE waiting"},
-      {285, "lost", "pause until 605"},
-      {605, "timer", "elsewhere: RELEASE, RELEASE, RELEASE, RELEASE, RELEASE, ACQUIRE waiting"},
-      {606, ":0 :0 :0 :0 :0 +OK", "granted 605"}}},
-    {"OutlastsAServerThatLoads",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {1, "-LOADING", "pause until 21"},
-      {21, "timer", "ACQUIRE waiting"},
-      {22, "-LOADING", "pause until 62"},
-      {62, "timer", "ACQUIRE waiting"},
-      {63, "+OK", "granted 62"}}},
-    {"GoesOnWhenTheServerBecomesAReplica",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {900, "-UNBLOCKED -READONLY", "pause until 920"},
-      {920, "timer", "elsewhere: ACQUIRE after-sleep"}}},
-    {"EndsWithTheFailureAtTheDeadline",
-     50ms,
-     {{0, "start", "ACQUIRE waiting"},
-      {20, "unreachable", "pause until 40"},
-      {40, "timer", "elsewhere: ACQUIRE waiting"},
-      {41, "unreachable", "pause until 50"},
-      {50, "timer", "elsewhere: ACQUIRE waiting"},
-      {51, "unreachable", ended_by(errc::connect_failed)}}},
-    {"EndsWhenThereIsNoRight",
-     60s,
-     {{0, "start", "ACQUIRE waiting"}, {5, "-NOPERM", "RELEASE"}, {6, ":0", ended_by(errc::no_permission)}}},
-    {"RepeatsAGrantThatCameTooLateThreeTimes",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {9'000, "+OK", "RELEASE, ACQUIRE waiting"},
-      {18'000, ":1 +OK", "RELEASE, ACQUIRE waiting"},
-      {27'000, ":1 +OK", "RELEASE"},
-      {27'005, ":1", ended_by(errc::timeout)}}},
-    {"CountsSuchGrantsAnewAfterARefusalInTime",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {9'000, "+OK", "RELEASE, ACQUIRE waiting"},
-      {18'000, ":1 +OK", "RELEASE, ACQUIRE waiting"},
-      {18'005, ":1 :3", "pause until 18009"},
-      {18'009, "timer", "ACQUIRE waiting"},
-      {27'009, "+OK", "RELEASE, ACQUIRE waiting"}}},
-    {"WithoutADeadlineOutlastsASilentServer",
-     -1ms,
-     {{0, "start", "ACQUIRE waiting"}, {1'000, "silent", "pause until 1020"}}},
-    {"WithoutADeadlineOutlastsARestart",
-     -1ms,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, "unreachable", "pause until 25"},
-      {25, "timer", "elsewhere: ACQUIRE waiting"}}},
-    {"WithoutADeadlineOutlastsARestartDuringItsFirstSleep",
-     -1ms,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {900, "lost", "elsewhere: RELEASE, ACQUIRE after-sleep"},
-      {901, "unreachable", "pause until 941"}},
-     false,
-     false,
-     {},
-     false},
-    {"WithoutADeadlineEndsIfTheServerWasNeverReached",
-     -1ms,
-     {{0, "start", "ACQUIRE waiting"}, {5, "unreachable", ended_by(errc::connect_failed)}},
-     false,
-     false,
-     {},
-     false},
-};
-INSTANTIATE_TEST_SUITE_P(ThatWaits, Acquisition, ::testing::ValuesIn(waits),
-                         [](const auto& each) { return each.param.title; });
-
-const std::vector<conversation> cancellations{
-    {"WhileItAsks", 60s, {{0, "start", "ACQUIRE waiting"}, {5, "cancel", "elsewhere: RELEASE"}, {9, ":1", "ended"}}},
-    {"WhileItSleeps",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {900, "cancel", "elsewhere: RELEASE"},
-      {903, ":-1", "ended"}}},
-    {"WhileItPauses",
-     60s,
-     {{0, "start", "ACQUIRE waiting"}, {5, "-LOADING", "pause until 25"}, {9, "cancel", "ended"}}},
-    {"WhileItPausesInAQueue",
-     60s,
-     {{0, "start", "ACQUIRE waiting"}, {5, ":3", "pause until 9"}, {6, "cancel", "RELEASE"}, {7, ":0", "ended"}},
-     false,
-     true},
-    {"WhileItPausesAfterALostReply",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {1, "lost", "elsewhere: RELEASE, ACQUIRE waiting"},
-      {2, "lost", "pause until 42"},
-      {9, "cancel", "elsewhere: RELEASE, RELEASE"},
-      {12, ":1", "ended"}}},
-    {"WhileItWaitsForReplicas",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, "+OK", "WAIT 1 100"},
-      {9, "cancel", "elsewhere: RELEASE"},
-      {12, ":1", "ended"}},
-     false,
-     false,
-     {.count = 1}},
-    {"ThatCannotBeSettledIsInDoubt",
-     60s,
-     {{0, "start", "ACQUIRE waiting"},
-      {5, ":60000", asleep},
-      {900, "cancel", "elsewhere: RELEASE"},
-      {1'150, "silent", ended_by(errc::timeout, true)}}},
-};
-INSTANTIATE_TEST_SUITE_P(Cancelled, Acquisition, ::testing::ValuesIn(cancellations),
-                         [](const auto& each) { return each.param.title; });
-
-TEST(AcquisitionTimes, GiveTheServerTimeToReply) {
-    const test_protocol lock;
-    acquisition one{lock, plain_token(), {.lease = lease_times{{.ttl = 10s}}, .command_timeout = 1s}, start + 60s};
-    const auto until = [](const action& what) { return std::get<exchange>(what).until - start; };
-    EXPECT_EQ(until(one.start(start)), 1s);
-    EXPECT_EQ(until(one.on_replies(replies_in(":60000"), start)), 3'000ms + 100ms + 1s) << "its timers have 100 ms";
-    EXPECT_TRUE(one.is_asleep());
-    EXPECT_EQ(until(one.on_cancel(start)), 250ms);
+TEST_F(Acquisition, WaiterAsksAgainEveryThirdOfTheTtlAndAtLeastEveryThreeSeconds) {
+    EXPECT_EQ(pause_of(exchange({notified_reply})), 2'000);
+    begin(1h, false, {.ttl = 60s});
+    EXPECT_EQ(pause_of(exchange({notified_reply})), 3'000);
 }
 
-TEST(AcquisitionTimes, SpreadWaitersOverTenMilliseconds) {
-    const test_protocol lock;
-    std::vector<clock::duration> pauses;
-    for (int i = 0; i < 200; ++i) {
-        const acquisition_rules rules{.lease = lease_times{{.ttl = 10s}}, .command_timeout = 1s};
-        acquisition one{lock, token::generate(), rules, start + 60s};
-        static_cast<void>(one.start(start));
-        pauses.push_back(std::get<pause>(one.on_replies(replies_in(":3"), start)).until - start);
-    }
-    const auto [shortest, longest] = std::ranges::minmax(pauses);
-    EXPECT_GE(shortest, 4ms) << "the lease in the way is over";
-    EXPECT_GE(longest - shortest, 5ms);
-    EXPECT_LE(longest - shortest, 11ms);
+TEST_F(Acquisition, WaiterAsksAgainWhenTheHoldersLeaseEnds) {
+    EXPECT_EQ(pause_of(exchange({"*3\r\n:500\r\n:1\r\n:-1\r\n"})), 501);
+    EXPECT_EQ(pause_of(exchange({"*3\r\n:-1\r\n:1\r\n:-1\r\n"})), 2'000) << "the key has no ttl";
 }
 
-// Other threads of the process would get it as the result of their own attempts.
-TEST(SharedFailure, IsNotOneThatIsRetriedAtOnce) {
-    const test_protocol lock;
-    acquisition one{lock, plain_token(), {lease_times{lease_options{}}, 1s}, start + 1min};
-    static_cast<void>(one.start(start));
-    for (const auto reason : {errc::connection_lost, errc::moved, errc::loading}) {
-        static_cast<void>(one.on_failure({reason, ""}, start));
-        EXPECT_EQ(one.last_failure().has_value(), reason == errc::loading);
-    }
+TEST_F(Acquisition, WaiterAsksALastTimeAtItsDeadline) {
+    begin(300ms);
+    EXPECT_EQ(pause_of(exchange({notified_reply})), 299);
 }
 
-TEST(UnconfirmedRelease, EndsAnAcquisitionThatMustKeepItsToken) {
-    const test_protocol lock;
-    acquisition one{lock,
-                    plain_token(),
-                    {.lease = lease_times{lease_options{}}, .command_timeout = 1s, .may_change_token = false},
-                    start + 1min};
-    static_cast<void>(one.start(start));
-    EXPECT_EQ(text_of(happens(one, {1, "lost", ""})), "elsewhere: RELEASE, ACQUIRE waiting");
-    EXPECT_EQ(text_of(happens(one, {2, "lost", ""})), ended_by(errc::connection_lost, true));
+// Rule 4.
+
+TEST_F(Acquisition, NoticeGrantsALeaseThatCountsFromTheLastRequest) {
+    exchange({notified_reply});
+    now += 1s;
+    const auto result = std::get<granted>(notify(sent));
+    EXPECT_EQ(result.lease_start, sent);
+    EXPECT_EQ(result.fence, fence_of(fence_text));
 }
 
-TEST(UnconfirmedRelease, IsRepeatedForABoundedNumberOfTokens) {
-    const test_protocol lock;
-    acquisition one{lock, plain_token(), {lease_times{lease_options{}}, 1s}, start + 1min};
-    auto next = one.start(start);
-    for (int i = 0; i < 100; ++i) {
-        next = happens(one, {1, "lost", ""});
-        if (std::holds_alternative<pause>(next)) next = one.on_timer(start);
-    }
-    EXPECT_EQ(std::get<exchange>(next).commands.size(), 16u + 2) << "16 old tokens, one release, one attempt";
+TEST_F(Acquisition, LeaseOfANoticeEndsWithTheTicket) {
+    begin(1h, false, {.ttl = 12s});
+    exchange({notified_reply});
+    EXPECT_EQ(std::get<granted>(notify(sent)).lease_start + 12s, sent + longest_ticket);
+}
+
+TEST_F(Acquisition, NoticeForAnEarlierRequestIsConfirmedByAsking) {
+    exchange({notified_reply});
+    exchange({notified_reply});
+    EXPECT_EQ(pause_of(notify(start)), 0);
+}
+
+TEST_F(Acquisition, NoticeWithLessThanHalfATtlLeftIsConfirmedByAsking) {
+    exchange({notified_reply});
+    now += 3s;
+    EXPECT_EQ(pause_of(notify(sent)), 0);
+    begin(1h, false, {.ttl = 60s});
+    exchange({notified_reply});
+    EXPECT_EQ(pause_of(notify(sent)), 0) << "the ticket lasts a sixth of the ttl";
+}
+
+TEST_F(Acquisition, NoticeForALeaseThatIsNeverRenewedIsConfirmedByAsking) {
+    begin(1h, false, {.ttl = 6s, .renew_every = 0ms});
+    exchange({notified_reply});
+    EXPECT_EQ(pause_of(notify(sent)), 0);
+}
+
+// Rule 5.
+
+TEST_F(Acquisition, NoticeWithoutAValidFenceIsConfirmedByAsking) {
+    exchange({notified_reply});
+    for (const auto* const fence : {"", "x", "1766213671000-64"})
+        EXPECT_EQ(pause_of(notify(sent, fence)), 0) << fence;
+}
+
+TEST(Notice, IsParsedOnlyIfItIsComplete) {
+    const std::string owner{token::generate().text()};
+    const auto parsed = parse_notice(owner + " 7 " + fence_text).value();
+    EXPECT_EQ(parsed.owner.text(), owner);
+    EXPECT_EQ(parsed.stamp, 7);
+    EXPECT_EQ(parsed.fence, fence_text);
+    for (const auto& message : {""s, owner, owner + " x 1", "short 7 1"s, owner + " 7 " + std::string(42, '1')})
+        EXPECT_FALSE(parse_notice(message)) << message;
+}
+
+// Rule 8.
+
+TEST(Polling, IsFrequentAtTheFrontOfTheQueueAndSlowsDownInALongWait) {
+    EXPECT_EQ(time_until_next_ask({.position = 0}, 10s, 0s), 4ms);
+    EXPECT_EQ(time_until_next_ask({.position = 9}, 10s, 0s), 40ms);
+    EXPECT_EQ(time_until_next_ask({.position = 0}, 10s, 5s), 50ms);
+    EXPECT_EQ(time_until_next_ask({.position = 64}, 10s, 1h), 250ms) << "its ticket lasts a second";
+    EXPECT_EQ(time_until_next_ask({.position = 64}, 300ms, 1h), 100ms);
+}
+
+// Late grants and failures.
+
+TEST_F(Acquisition, LateGrantIsRenewedByAskingAgainButNotForEver) {
+    EXPECT_EQ(pause_of(exchange({grant_reply}, 6s)), 0);
+    EXPECT_EQ(pause_of(exchange({grant_reply}, 6s)), 0);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return exchange({grant_reply}, 6s); }));
+    EXPECT_TRUE(machine->needs_release());
+}
+
+TEST_F(Acquisition, LateGrantAfterTheDeadlineIsAnError) {
+    begin(1s);
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return exchange({grant_reply}, 6s); }));
+}
+
+TEST_F(Acquisition, TemporaryFailuresAreRetriedUntilTheDeadline) {
+    begin(1s);
+    const auto first_pause = pause_of(fail(errc::loading));
+    EXPECT_GT(first_pause, 0);
+    EXPECT_GT(pause_of(fail(errc::loading)), first_pause);
+    exchange({notified_reply});
+    EXPECT_EQ(pause_of(fail(errc::loading)), first_pause) << "a reply resets the pauses";
+    now = start + 1s;
+    EXPECT_TRUE(fails_with(errc::loading, [&] { return fail(errc::loading); })) << "a failure is never busy";
+}
+
+TEST_F(Acquisition, FinalErrorEndsItAtOnce) {
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return fail(errc::no_permission); }));
 }
 
 }  // namespace
-}  // namespace tranca::detail
+}  // namespace tranca::testing

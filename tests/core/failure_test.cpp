@@ -1,5 +1,5 @@
 // Which errors are retried, and how a stream id becomes a fencing number.
-#include <tranca/detail/runtime/operation.hpp>
+#include <tranca/detail/runtime/exchange.hpp>
 
 namespace tranca::detail {
 namespace {
@@ -30,33 +30,33 @@ TEST(RetryPolicy, RetriesAtOnceThenAfterGrowingPausesUntilTheDeadline) {
     const clock::time_point now{};
     retry_policy retries{.deadline = now + milliseconds{100}};
     for (const int pause : {0, 40, 80, 100})
-        EXPECT_EQ(retries.on_failure(errc::connection_lost, now), now + milliseconds{pause});
-    EXPECT_FALSE(retries.on_failure(errc::loading, retries.deadline));
-    EXPECT_EQ(retries.on_failure(errc::moved, retries.deadline), retries.deadline);
+        EXPECT_EQ(retries.on_failure(errc::connection_lost, true, now), now + milliseconds{pause});
+    EXPECT_FALSE(retries.on_failure(errc::loading, true, retries.deadline));
     retries.on_success();
-    EXPECT_EQ(retries.on_failure(errc::connection_lost, now), now);
-    EXPECT_FALSE(retries.on_failure(errc::no_permission, now));
+    EXPECT_EQ(retries.on_failure(errc::moved, true, retries.deadline), retries.deadline);
+    EXPECT_FALSE(retries.on_failure(errc::moved, true, retries.deadline)) << "the transport has followed it in vain";
+    retries.on_success();
+    EXPECT_EQ(retries.on_failure(errc::connection_lost, true, now), now);
+    EXPECT_FALSE(retries.on_failure(errc::no_permission, true, now));
 }
 
-TEST(RetryPolicy, EndsAnEndlessWaitIfTheServerIsUnknownOrStaysSilent) {
+TEST(RetryPolicy, EndsAnEndlessWaitOnlyIfTheServerWasNeverReached) {
     const clock::time_point now{};
-    retry_policy retries{clock::time_point::max(), false, milliseconds{500}};
-    EXPECT_FALSE(retries.on_failure(errc::connect_failed, now));
-    retries.on_success();
-    EXPECT_TRUE(retries.on_failure(errc::connect_failed, now));
-    for (const int time : {0, 499, 500})
-        EXPECT_EQ(retries.on_failure(errc::timeout, now + milliseconds{time}).has_value(), time < 500);
+    retry_policy retries{clock::time_point::max()};
+    EXPECT_FALSE(retries.on_failure(errc::connect_failed, false, now));
+    for (const int hours : {0, 1, 1'000})
+        EXPECT_TRUE(retries.on_failure(errc::timeout, true, now + std::chrono::hours{hours}));
 }
 
 // A timeout of one server must not hide that the others refuse for good.
 TEST(Tally, ReportsWhyNoMajorityIsPossible) {
-    tally votes{.servers = 3, .needed = 2};
+    tally votes{.keys = 3, .needed = 2};
     votes.add(error{errc::no_permission, ""});
     votes.add(error{errc::timeout, ""});
     EXPECT_EQ(votes.failure->reason(), errc::timeout);
     votes.add(error{errc::no_permission, ""});
     EXPECT_EQ(votes.failure->reason(), errc::no_permission);
-    tally silent{.servers = 3, .needed = 2};
+    tally silent{.keys = 3, .needed = 2};
     silent.add(1);
     silent.add(error{errc::connection_lost, ""});
     EXPECT_FALSE(silent.is_hopeless());

@@ -45,7 +45,7 @@ void check_text(std::string_view name) {
 
 std::vector<std::string> keys_of(const key& main) {
     std::vector<std::string> all{std::string{main.bytes()}};
-    for (const auto* role : {"fence", "wake", "wait", "queue", "seen", "state", "turn"})
+    for (const auto* role : {"fences", "queue", "tickets", "state", "permit-queue", "numbers", "numbers-in-use"})
         all.push_back(helper_key(main.bytes(), role));
     return all;
 }
@@ -58,9 +58,9 @@ void check_pair(std::string_view one, std::string_view other) {
             return;
     std::vector<std::string> all;
     for (const auto& main : mains) {
-        for (auto& made : keys_of(main)) {
-            require(hash_slot(made) == hash_slot(main.bytes()), "a helper key lies in another slot");
-            all.push_back(std::move(made));
+        for (auto& name : keys_of(main)) {
+            require(hash_slot(name) == hash_slot(main.bytes()), "a helper key lies in another slot");
+            all.push_back(std::move(name));
         }
         if (one == other) break;
     }

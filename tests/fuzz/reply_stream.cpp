@@ -55,21 +55,21 @@ void send_all(int accepted, std::string_view bytes) {
 std::string replies_to(std::string_view bytes, std::size_t cut) {
     static const peer server;
     const auto deadline = clock::now() + 5s;
-    connection redis{server.where(), deadline};
+    connection redis{server.where(), server_role::any, deadline};
     const int accepted = server.accept();
     std::string kinds;
     send_all(accepted, bytes.substr(0, cut));
     const auto read_replies = [&](clock::time_point until) {
-        for (;;) {
-            try {
-                const auto received = redis.try_receive(until);
-                if (!received) return errc::timeout;
-                kinds += std::to_string(static_cast<int>(received->what()));
-            } catch (const error& failure) {
-                if (failure.in_doubt()) return failure.reason();
-                kinds += "r";  // a reply that refuses the connection
+        try {
+            while (wait_for_event(redis.descriptor(), POLLIN, until)) {
+                redis.read_available();
+                while (const auto received = redis.next_reply())
+                    kinds += std::to_string(static_cast<int>(received->what()));
             }
+        } catch (const error& failure) {
+            return failure.reason();
         }
+        return errc::timeout;
     };
     auto end = errc::timeout;
     if (cut < bytes.size()) end = read_replies(clock::now());

@@ -111,7 +111,7 @@ TEST(Counters, EndAHoldOnceWhateverEndsIt) {
         const auto first = clock::now() - 2h, second = first + 1h;
         report(numbers, acquired, {}, first);
         report(numbers, acquired, {}, second);
-        for (const auto other : {renewed, renewal_refused, waits_for_itself, spurious_wakeup})
+        for (const auto other : {renewed, renewal_refused, waits_for_itself, server_unavailable})
             report(numbers, other, {}, first);
         EXPECT_EQ(numbers.held(), 2U);
         for (const auto again : {end, release_expired})

@@ -1,4 +1,5 @@
 // The exception type, its codes, and the mapping from Redis error replies to codes.
+#include <tranca/detail/protocol/failure.hpp>
 
 namespace tranca::testing {
 namespace {

@@ -1,4 +1,5 @@
 // Names in Redis: what is accepted, how they are shown, which part a Cluster hashes, and the names of helper keys.
+#include <tranca/detail/net/slot_map.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -96,9 +97,9 @@ TEST(HashSlot, MatchesTheServer) {
 }
 
 TEST(MainKey, WithBracesThatFormNoTagIsRefused) {
-    for (const auto& each : names) {
-        const auto& name = each.name;
-        if (each.is_proper) {
+    for (const auto& tagged : names) {
+        const auto& name = tagged.name;
+        if (tagged.is_proper) {
             EXPECT_EQ(main_key_for("lock:", name).bytes(), "lock:" + name);
             continue;
         }
@@ -111,16 +112,17 @@ TEST(MainKey, WithBracesThatFormNoTagIsRefused) {
 TEST(HelperKey, IsInTheSlotOfItsMainKeyAndNeverShared) {
     std::set<std::string> seen;
     for (const std::string name :
-         {"a", "a:wake", "{a}", "{a}:wake", "{a}b", "a{b}", "wake:{a}", "{lock:a}:wake", "{a}{b}", "a:b"}) {
+         {"a", "a:queue", "{a}", "{a}:queue", "{a}b", "a{b}", "queue:{a}", "{lock:a}:queue", "{a}{b}", "a:b"}) {
         const auto main = main_key_for("lock:", name);
         EXPECT_TRUE(seen.insert(std::string{main.bytes()}).second) << name;
-        for (const auto* role : {"fence", "wake", "wait"}) {
+        for (const auto* role : {"fences", "queue", "tickets"}) {
             const auto helper = helper_key(main.bytes(), role);
             EXPECT_EQ(hash_tag(helper), hash_tag(main.bytes())) << name;
             EXPECT_TRUE(seen.insert(helper).second) << name << " " << role;
+            EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return main_key_for("", helper); })) << helper;
         }
     }
-    EXPECT_EQ(helper_key("lock:a", "wake"), "{lock:a}:wake");
+    EXPECT_EQ(helper_key("lock:a", "queue"), "lock:a:{lock:a}:queue");
 }
 
 }  // namespace

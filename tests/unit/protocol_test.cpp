@@ -1,5 +1,5 @@
-// Replies that a server should not send: none of them is taken for a grant, and none that may stand for a grant is taken for a refusal.
-// What an acquisition then does: core/acquisition_test.cpp.
+// Replies that a server should not send: none of them is taken for a grant, and none that may stand for a grant is
+// taken for a refusal. What an acquisition then does: core/acquisition_test.cpp.
 #include <tranca/detail/runtime/lock.hpp>
 
 namespace tranca::testing {
@@ -26,51 +26,49 @@ std::span<const model> models() {
     return all;
 }
 
-/// "grant", "refusal", "incomplete" or the error; the server gives the same reply to each command of the attempt.
-std::string result_of_attempt(const model& of, attempt how, const std::string& bytes) {
-    const auto& lock = dynamic_cast<const protocol&>(*of.primitive.impl()->context().commands);
+/// "grant", "refusal", "missing fence" or the error; the server gives the same reply to each command of the attempt.
+std::string result_of_attempt(const model& of, bool is_plain, const std::string& bytes) {
+    const auto& lock = dynamic_cast<const protocol&>(of.primitive.impl()->context().commands_of());
     static const auto owner = token::generate();
     std::vector<reply> replies;
-    for (auto i = lock.acquire(owner, how).size(); i > 0; --i)
+    const auto commands = is_plain ? lock.acquire_plainly(owner) : lock.acquire(owner, ticket{});
+    for (auto i = commands.size(); i > 0; --i)
         replies.push_back(reply::parse(bytes));
     try {
-        constexpr const char* outcomes[]{"grant", "refusal", "incomplete"};
+        constexpr const char* outcomes[]{"grant", "refusal", "missing fence"};
         return outcomes[lock.read(replies).index()];
     } catch (const error& failure) {
         return failure.code().message();
     }
 }
 
-constexpr attempt attempts[]{attempt::first, attempt::waiting, attempt::after_sleep};
-
-// A number, or nothing, is the reply of a mutex that is taken.
 TEST(Protocol, DoesNotMistakeNumbersOrNilForAGrant) {
-    for (const auto& each : models())
-        for (const auto how : attempts)
+    for (const auto& lock : models())
+        for (const bool is_plain : {true, false})
             for (const std::string bytes :
                  {"$-1\r\n", "*-1\r\n", ":2\r\n", ":-9223372036854775808\r\n", "*1\r\n$-1\r\n", "*2\r\n:1\r\n:1\r\n",
                   "*3\r\n:1\r\n:2\r\n:3\r\n", "*4\r\n:1\r\n:2\r\n:3\r\n:4\r\n"})
-                EXPECT_NE(result_of_attempt(each, how, bytes), "grant") << each.title << ": " << bytes;
+                EXPECT_NE(result_of_attempt(lock, is_plain, bytes), "grant") << lock.title << ": " << bytes;
 }
 
 TEST(Protocol, RefusesNonsense) {
-    for (const auto& each : models())
-        for (const auto how : attempts)
+    for (const auto& lock : models())
+        for (const bool is_plain : {true, false})
             for (const std::string bytes :
                  {"+QUEUED\r\n", "+PONG\r\n", "$0\r\n\r\n", "$5\r\nhello\r\n", "$1\r\n0\r\n",
                   "$16\r\n9007199254740992\r\n", "*0\r\n", "*1\r\n*0\r\n", "*2\r\n$4\r\nlist\r\n$1\r\n1\r\n",
                   "*2\r\n$3\r\n0,1\r\n$1\r\n1\r\n", "*2\r\n$1\r\n0\r\n$1\r\n0\r\n", "$5\r\n0,1|1\r\n", "$2\r\n-1\r\n",
                   "$1\r\n|\r\n", "*3\r\n$1\r\n1\r\n:1\r\n$20\r\n18446744073709551615\r\n",
                   "*3\r\n$4\r\nsome\r\n:5\r\n:4\r\n"})
-                EXPECT_THAT(result_of_attempt(each, how, bytes), Not(AnyOf("grant", "refusal")))
-                    << each.title << ": " << bytes;
+                EXPECT_THAT(result_of_attempt(lock, is_plain, bytes), Not(AnyOf("grant", "refusal")))
+                    << lock.title << ": " << bytes;
 }
 
 TEST(Protocol, ReadsTheResultOfAReleaseOrAnExtension) {
     const auto read = [](const std::string& bytes) { return result_of(reply::parse(bytes)); };
     EXPECT_EQ(read(":1\r\n"), 1);
     EXPECT_EQ(read(":-1\r\n"), -1);
-    EXPECT_EQ(read("*2\r\n:1\r\n:0\r\n"), 0);
+    EXPECT_EQ(read("*1\r\n:0\r\n"), 0);
     for (const std::string bytes : {":2\r\n", ":-2\r\n", "+OK\r\n", "$1\r\n1\r\n", "$-1\r\n", "*0\r\n", "*1\r\n*0\r\n"})
         EXPECT_EQ(error_of([&] { return read(bytes); }).code(), errc::protocol) << bytes;
 }

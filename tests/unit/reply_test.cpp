@@ -8,7 +8,8 @@ using kind = reply_view::kind;
 static_assert(!std::is_copy_constructible_v<reply> && std::is_nothrow_move_constructible_v<reply>);
 static_assert(std::is_trivially_copyable_v<reply_view>);
 
-/// "nil", "7", "'text'", "+status", "-error" or "[element element ]". Asking for any other kind must be a protocol error.
+/// "nil", "7", "'text'", "+status", "-error" or "[element element ]". Asking for any other kind must be a protocol
+/// error.
 std::string text_of(const reply_view& parsed) {
     const auto what = parsed.what();
     const bool is_text = what == kind::text || what == kind::status || what == kind::error;

@@ -1,4 +1,6 @@
 // How commands are encoded in RESP, and how error texts describe them.
+#include <tranca/detail/protocol/script.hpp>
+
 #include "support/resp.hpp"
 
 namespace tranca::testing {
@@ -32,7 +34,7 @@ TEST(Request, CountsItsArgumentsAndTheirBytes) {
 }
 
 TEST(Request, WritesNumbersKeysTokensAndDurations) {
-    const auto mine = token::generate();
+    const auto owner = token::generate();
     const request all{"N",
                       0,
                       std::int8_t{-128},
@@ -40,10 +42,10 @@ TEST(Request, WritesNumbersKeysTokensAndDurations) {
                       std::numeric_limits<std::int64_t>::min(),
                       std::numeric_limits<std::uint64_t>::max(),
                       key{"lock:\0a"s},
-                      mine,
+                      owner,
                       milliseconds{10s}};
     EXPECT_THAT(command_words(all.bytes()), ElementsAre("N", "0", "-128", "255", "-9223372036854775808",
-                                                        "18446744073709551615", "lock:\0a"s, mine.text(), "10000"));
+                                                        "18446744073709551615", "lock:\0a"s, owner.text(), "10000"));
 }
 
 TEST(Request, BecomesAPipelineByAdding) {

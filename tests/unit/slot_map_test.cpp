@@ -1,4 +1,5 @@
 // Which node of a Cluster has a slot: what CLUSTER SLOTS, MOVED and ASK contain, and what makes no sense.
+#include <tranca/detail/net/slot_map.hpp>
 
 namespace tranca::testing {
 namespace {

@@ -10,28 +10,28 @@ static_assert(!std::is_constructible_v<token, key> && !std::is_convertible_v<tok
 
 TEST(Token, ContainsItsCreationTime) {
     const auto before = std::chrono::system_clock::now();
-    const auto mine = token::generate();
-    EXPECT_GT(mine.made_at(), before - 2s);
-    EXPECT_LE(mine.made_at(), std::chrono::system_clock::now());
-    EXPECT_EQ(token::of_text(mine.text()), mine);
+    const auto owner = token::generate();
+    EXPECT_GT(owner.made_at(), before - 2s);
+    EXPECT_LE(owner.made_at(), std::chrono::system_clock::now());
+    EXPECT_EQ(token::of_text(owner.text()), owner);
     EXPECT_THROW(static_cast<void>(token::of_text("short")), error);
 }
 
-// 96 bits vary, and none depends on another: over 4,000 tokens each digit takes each value, and each two digits agree, about
-// 250 times. The bounds are 8 standard deviations away.
+// 96 bits vary, and none depends on another: over 4,000 tokens each digit takes each value, and each two digits agree,
+// about 250 times. The bounds are 8 standard deviations away.
 TEST(Token, HasTwentyFourRandomHexadecimalDigits) {
     constexpr std::size_t first = 8;  // those before are the time
     constexpr std::string_view digits = "0123456789abcdef";
     std::array<std::array<int, 16>, 32> seen{};
     std::array<std::array<int, 32>, 32> alike{};
     for (int i = 0; i < 4'000; ++i) {
-        const auto mine = token::generate();
-        ASSERT_EQ(mine.text().size(), 32U);
-        ASSERT_EQ(mine.text().find_first_not_of(digits), std::string_view::npos) << mine.text();
+        const auto owner = token::generate();
+        ASSERT_EQ(owner.text().size(), 32U);
+        ASSERT_EQ(owner.text().find_first_not_of(digits), std::string_view::npos) << owner.text();
         for (std::size_t position = first; position < 32; ++position) {
-            ++seen[position][digits.find(mine.text()[position])];
+            ++seen[position][digits.find(owner.text()[position])];
             for (std::size_t other = first; other < position; ++other)
-                alike[position][other] += mine.text()[position] == mine.text()[other] ? 1 : 0;
+                alike[position][other] += owner.text()[position] == owner.text()[other] ? 1 : 0;
         }
     }
     const auto expect_usual = [](int count) {
@@ -47,15 +47,15 @@ TEST(Token, HasTwentyFourRandomHexadecimalDigits) {
 
 // Processes that start together, forked from one that has made tokens already.
 TEST(Token, IsUniqueOverProcessesAndThreads) {
-    constexpr std::size_t processes = 16, threads = 8, each = 2'000;
-    using store = std::array<std::array<char, 32>, processes * threads * each>;
+    constexpr std::size_t processes = 16, threads = 8, per_thread = 2'000;
+    using store = std::array<std::array<char, 32>, processes * threads * per_thread>;
     static_cast<void>(token::generate());  // so that children inherit whatever state there may be
     const shared_memory<store> tokens;
     const shared_memory<std::atomic<std::size_t>> arrived{0U};
     const auto generate = [&](std::size_t first) {
         ++*arrived;
         EXPECT_TRUE(eventually(30s, [&] { return *arrived == processes * threads; }));
-        for (std::size_t i = first; i < first + each; ++i)
+        for (std::size_t i = first; i < first + per_thread; ++i)
             token::generate().text().copy((*tokens)[i].data(), 32);
     };
     std::vector<std::unique_ptr<child_process>> children;
@@ -63,7 +63,7 @@ TEST(Token, IsUniqueOverProcessesAndThreads) {
         children.push_back(std::make_unique<child_process>([&, process] {
             std::vector<std::jthread> all;
             for (std::size_t thread = 0; thread < threads; ++thread)
-                all.emplace_back(generate, (process * threads + thread) * each);
+                all.emplace_back(generate, (process * threads + thread) * per_thread);
         }));
     for (const auto& child : children)
         ASSERT_EQ(child->wait(60s), exited(0));
