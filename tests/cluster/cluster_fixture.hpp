@@ -1,8 +1,11 @@
-// cluster_fixture: the base of tests with a real Cluster: one set a test binary, whole, empty and running at the start of each.
+// cluster_fixture: the base of tests with a real Cluster: one set a test binary, whole, empty and running at the start
+// of each.
 //
 //     using ClusterSlots = cluster_fixture;
-//     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... set.move_slot(hash_slot(name), 2); ... }
+//     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... }
 #pragma once
+
+#include <tranca/detail/net/slot_map.hpp>
 
 #include "support/cluster_set.hpp"
 
@@ -42,7 +45,8 @@ protected:
     }
 
     [[nodiscard]] static bool has_a_waiter(const redis_server& server) {
-        return server.raw().info("blocked_clients") == "1";
+        auto raw = server.raw();
+        return raw.keys("*}:*tickets").size() == 1;
     }
 
     cluster_set& set;

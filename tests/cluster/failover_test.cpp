@@ -10,8 +10,8 @@ struct loss {
     void (*begin)(redis_server& master);
 };
 
-/// An operator has a replica take over, and the old master goes on as a replica, its connections too. The servers give up
-/// silently when they need more than five seconds: the operator asks again.
+/// An operator has a replica take over, and the old master goes on as a replica, its connections too. The servers give
+/// up silently when they need more than five seconds: the operator asks again.
 void replace(redis_server& master) {
     const auto replica = master.must({"ROLE"})[2][0][1].text;
     raw_client redis{address::tcp(static_cast<std::uint16_t>(std::stoi(replica)))};
@@ -50,10 +50,10 @@ TEST_P(ClusterFailover, HoldersAndWaitersSurvive) {
     GetParam().begin(master);
     EXPECT_TRUE(late.try_acquire_for(120s));  // a client that starts during the failover
     set.wait_for_failover(master, hash_slot(name));
-    for (auto* const each : {&held, &permit, &reader, &apart}) {
-        const auto until = each->safe_until();
-        EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));
-        EXPECT_TRUE(*each);
+    for (auto* const lease : {&held, &permit, &reader, &apart}) {
+        const auto until = lease->safe_until();
+        EXPECT_TRUE(eventually(30s, [&] { return lease->safe_until() > until; }));
+        EXPECT_TRUE(*lease);
     }
     EXPECT_TRUE(permits.try_acquire().busy());
     EXPECT_FALSE(next);
@@ -61,8 +61,8 @@ TEST_P(ClusterFailover, HoldersAndWaitersSurvive) {
     waiter.join();
     EXPECT_FALSE(failure) << failure->what();
     EXPECT_EQ(next.release(), release_result::released);
-    for (auto* const each : {&permit, &reader, &apart})
-        EXPECT_EQ(each->release(), release_result::released);
+    for (auto* const lease : {&permit, &reader, &apart})
+        EXPECT_EQ(lease->release(), release_result::released);
 }
 
 INSTANTIATE_TEST_SUITE_P(OfAMaster, ClusterFailover,

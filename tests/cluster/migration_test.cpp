@@ -47,6 +47,27 @@ TEST_F(ClusterMigration, HoldersSurvive) {
     EXPECT_EQ(to->raw().exists("lock:" + name), 0);
 }
 
+// The old node aborts a script that uses a key after deleting it. That must not cost a holder its lock.
+TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
+    const lease_options lease{.ttl = 60s};
+    const std::vector<acquirable> locks{mutex{redis, name, {.lease = lease}},
+                                        semaphore{redis, name + "permits", 1, {.lease = lease}},
+                                        shared_mutex{redis, name + "sides", {.lease = lease}},
+                                        ladder::clock_semaphore{redis, name + "ladder", 1, {.lease = lease}}};
+    std::vector<guard> held;
+    for (const auto& lock : locks)
+        held.push_back(lock.acquire());
+    set.begin_move(slot, *from, *to);
+    for (auto& holder : held) {
+        EXPECT_TRUE(holder.extend());
+        holder.release_after(30s);
+    }
+    set.move_keys(slot, *from, *to);
+    set.end_move(slot, *from, *to);
+    for (const auto& lock : locks)
+        EXPECT_TRUE(lock.try_acquire().busy()) << lock.main_key().bytes();
+}
+
 TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
     auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
     guard next;
@@ -61,8 +82,8 @@ TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
     EXPECT_GT(next.fence(), held.fence());
 }
 
-// By ASK, and stopped there.
-TEST_F(ClusterMigration, WaiterAtTheNewNodeCanBeStopped) {
+// The new node refuses its script, since the keys of the queue exist on neither node yet.
+TEST_F(ClusterMigration, WaiterCanBeStoppedMidway) {
     auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
@@ -71,7 +92,7 @@ TEST_F(ClusterMigration, WaiterAtTheNewNodeCanBeStopped) {
     std::jthread waiter{[&] {
         failure = thrown_by([&] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s, stop.get_token()).busy()); });
     }};
-    EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(*to); }));
+    EXPECT_TRUE(eventually(10s, [&] { return set.error_count("TRYAGAIN") > 0; }));
     EXPECT_EQ(set.error_count("MOVED"), 0);
     const stopwatch since_request;
     stop.request_stop();
@@ -118,9 +139,9 @@ TEST_F(ClusterMigration, RepeatedMovesKeepExclusion) {
     }
 }
 
-// The script also uses wake lists that do not exist, which Redis 7 refuses during a migration.
+// The old node aborts a script that uses a key after deleting it.
 TEST_F(ClusterMigration, FairLockWithAWaiterCanBeReleased) {
-    const mutex lock{redis, name, {.fairness = fairness::on, .waiter_lease = 60s}};
+    const mutex lock{redis, name, {.fairness = fairness::on}};
     auto held = lock.acquire();
     const std::jthread waiter{[&](const std::stop_token& stop) { const auto next = lock.try_acquire_for(60s, stop); }};
     ASSERT_TRUE(eventually(10s, [&] { return has_a_waiter(*from); }));
@@ -128,6 +149,48 @@ TEST_F(ClusterMigration, FairLockWithAWaiterCanBeReleased) {
     EXPECT_EQ(held.release(), release_result::released);
     set.move_keys(slot, *from, *to);
     set.end_move(slot, *from, *to);
+}
+
+// The release gets MOVED or ASK. The try is written behind it, and must stay there.
+TEST_F(ClusterMigration, TryAfterOwnReleaseSucceedsDespiteARedirect) {
+    for (const bool is_moved : {true, false}) {
+        const mutex lock{redis, name, {.lease = {.ttl = 60s, .renew_every = 0ms}}};
+        auto held = lock.acquire();
+        auto& source = owner_of(name);
+        auto& target = another_than(source);
+        set.begin_move(slot, source, target);
+        set.move_keys(slot, source, target);
+        if (is_moved) set.end_move(slot, source, target);
+        { const async::guard released_in_background{std::move(held)}; }
+        guard next;
+        const auto failure = thrown_by([&] { next = lock.try_acquire(); });
+        // In the middle of a migration Redis may refuse both, but the try must not find the lock busy.
+        EXPECT_TRUE(next || (failure && failure->reason() == errc::try_again && !is_moved)) << is_moved;
+        if (!is_moved) set.end_move(slot, source, target);
+    }
+}
+
+// The redirect arrives after the waiter has given up.
+TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectForAnEndedToken) {
+    const client patient{set.url() + "?command_timeout=30s"};
+    const semaphore permits{patient, name, 1, {.lease = {.ttl = 60s}}};
+    permits.acquire().release();
+    set.move_slot(slot, set.index_of(*to));
+    monitor_reader monitor{*to};
+    {
+        const fault silence = frozen(*from);
+        std::stop_source stop;
+        const auto stopper = call_after(100ms, [&] { stop.request_stop(); });
+        EXPECT_TRUE(permits.try_acquire_for(60s, stop.get_token()).busy());
+    }
+    std::vector<std::string> arguments;
+    EXPECT_TRUE(eventually(patience, [&] {
+        for (const auto& command : monitor.take())
+            arguments.insert(arguments.end(), command.arguments.begin(), command.arguments.end());
+        return std::ranges::count(arguments, "release") > 0 || set.error_count("MOVED") == 0;
+    }));
+    EXPECT_EQ(std::ranges::count(arguments, "acquire"), 0);
+    EXPECT_TRUE(permits.try_acquire());
 }
 
 }  // namespace

@@ -1,4 +1,6 @@
 // Every primitive, with names that live at every node.
+#include <tranca/detail/runtime/client_state.hpp>
+
 #include "cluster/cluster_fixture.hpp"
 #include "contract/models.hpp"
 
@@ -13,18 +15,18 @@ protected:
 
 TEST_F(ClusterPrimitives, WorkAtEveryNode) {
     for (std::size_t node = 0; node < cluster_set::masters; ++node)
-        for (const auto& each : models()) {
-            if (each.title.ends_with("quorum")) continue;
-            const auto name = name_at(node) + each.title;
+        for (const auto& primitive : models()) {
+            if (primitive.title.ends_with("quorum")) continue;
+            const auto name = name_at(node) + primitive.title;
             SCOPED_TRACE(name);
-            auto held = each.make(redis, {.name = name, .ttl = 60s}).try_acquire();
+            auto held = primitive.make(redis, {.name = name, .ttl = 60s}).try_acquire();
             ASSERT_TRUE(held);
-            const auto rival = each.make_rival(other, {.name = name, .ttl = 60s});
+            const auto rival = primitive.make_rival(other, {.name = name, .ttl = 60s});
             EXPECT_TRUE(rival.try_acquire().busy());
             EXPECT_TRUE(held.extend());
             guard next;
             std::jthread waiter{[&] { next = rival.try_acquire_for(60s); }};
-            EXPECT_TRUE(each.polls || eventually(10s, [&] { return has_a_waiter(owner_of(name)); }));
+            EXPECT_TRUE(primitive.polls || eventually(10s, [&] { return has_a_waiter(owner_of(name)); }));
             EXPECT_EQ(held.release(), release_result::released);
             waiter.join();
             EXPECT_TRUE(next);
@@ -44,10 +46,10 @@ TEST_F(ClusterPrimitives, AreFoundAtEveryNode) {
         EXPECT_FALSE(fenced_write(redis, name_at(node), 4, "four"));
         EXPECT_EQ(fenced_read(redis, name_at(node), 6).value, "five");
     }
-    std::vector<std::string> found;
-    for (const auto& each : find_locks(redis))
-        found.push_back(each.name);
-    EXPECT_THAT(found, ::testing::UnorderedElementsAreArray(keys));
+    std::vector<std::string> names;
+    for (const auto& state : find_locks(redis))
+        names.push_back(state.name);
+    EXPECT_THAT(names, ::testing::UnorderedElementsAreArray(keys));
     EXPECT_TRUE(mutex(redis, name_at(0)).force_release());
     EXPECT_EQ(held.front().release(), release_result::expired);
 }
@@ -85,7 +87,7 @@ TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
     EXPECT_TRUE(lock.try_acquire_for(20s));
 }
 
-// One of the parent's threads is hardly ever outside the router's lock, one asks for the map, one takes connections and gives them back.
+// The parent's threads lock the router, make it search, and use the transport.
 TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
     std::vector<std::string> names;
     std::vector<guard> held;
@@ -101,8 +103,8 @@ TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
                     what();
             });
         };
-        busy_with([&] { redis.pool()->suspect(redis.server("lock:" + names[0])); });
-        busy_with([&] { static_cast<void>(redis.pool()->masters()); });
+        busy_with([&] { redis.state()->transport().servers().suspect(); });
+        busy_with([&] { static_cast<void>(redis.state()->transport().servers().masters()); });
         busy_with([&] { static_cast<void>(mutex(redis, names[0] + "parent").try_acquire()); });
         for (int i = 0; i < 10; ++i) {
             child_process child{[&] {
@@ -116,10 +118,30 @@ TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
             ASSERT_EQ(child.wait(20s), exited(0));
         }
     }
-    for (auto& each : held) {
-        EXPECT_TRUE(is_renewed(each));
-        EXPECT_EQ(each.release(), release_result::released);
+    for (auto& lease : held) {
+        EXPECT_TRUE(is_renewed(lease));
+        EXPECT_EQ(lease.release(), release_result::released);
     }
+}
+
+// PUBLISH reaches all nodes, but NUMSUB counts on one. With one channel each notice would arrive several times.
+TEST_F(ClusterPrimitives, ClientSubscribesAtEachNodeWithAnotherChannel) {
+    std::vector<std::jthread> waiters;
+    std::vector<guard> held;
+    std::set<std::string> channels;
+    for (std::size_t node = 0; node < cluster_set::masters; ++node) {
+        const auto name = name_at(node);
+        auto raw = owner_of(name).raw();
+        EXPECT_TRUE(eventually(patience, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+        held.push_back(mutex{redis, name}.acquire());
+        waiters.emplace_back([this, name] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s)); });
+        ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 1; }));
+        const auto subscribed = raw.must({"PUBSUB", "CHANNELS"});
+        ASSERT_EQ(subscribed.size(), 1U);
+        EXPECT_THAT(tickets_on(raw), ElementsAre(::testing::EndsWith(subscribed[0].text)));
+        channels.insert(subscribed[0].text);
+    }
+    EXPECT_EQ(channels.size(), cluster_set::masters);
 }
 
 }  // namespace

@@ -36,21 +36,24 @@ TEST_F(ClusterRouting, StartsFromAnySeed) {
     }
 }
 
-TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByAFewRedirections) {
+TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByOneRedirect) {
     std::vector<std::string> names;
     for (int salt = 0; salt < 20; ++salt)
         names.push_back(name_at(0, salt));
     redis.command("SET", names[0], "1");
-    for (const auto& each : names)
-        set.move_slot(hash_slot(each), set.index_of(*to));
+    for (const auto& moved : names)
+        set.move_slot(hash_slot(moved), set.index_of(*to));
     std::this_thread::sleep_for(50ms);  // a client reads the slot map at most so often
-    for (int i = 0; i < 3; ++i)
-        for (const auto& each : names)
-            redis.command("SET", each, "1");
-    EXPECT_GE(set.error_count("MOVED"), 1);
-    EXPECT_LE(set.error_count("MOVED"), 3);  // the first one has the whole map asked for anew
-    for (const auto& each : names)
-        set.move_slot(hash_slot(each), set.index_of(*from));
+    // The first redirect starts a search for the whole map, in the background.
+    EXPECT_TRUE(eventually(patience, [&] {
+        redis.command("SET", names.front(), "1");
+        return redis.server(names.back()).port == to->port();
+    }));
+    for (const auto& moved : names)
+        redis.command("SET", moved, "1");
+    EXPECT_EQ(set.error_count("MOVED"), 1);
+    for (const auto& moved : names)
+        set.move_slot(hash_slot(moved), set.index_of(*from));
 }
 
 TEST_F(ClusterRouting, FollowsAMigratingSlot) {
@@ -85,8 +88,7 @@ TEST_F(ClusterRouting, FollowsAMigratingSlot) {
 TEST_F(ClusterRouting, ChecksRightsAtEachNode) {
     set.set_account(
         "worker", "secret",
-        "+cluster|slots +asking +eval +evalsha +script|load +set +setrange +xadd +get +mget +del +time +pttl +pexpire "
-        "+exists +llen +lpush +blpop +client|info +client|kill");
+        "+cluster|slots +asking +eval +evalsha +set +xadd +get +mget +del +time +pttl +pexpire +lindex +hdel");
     const client narrow{set.url("worker:secret@")};
     const mutex lock{narrow, name, {.lease = renewed_often}};
     EXPECT_TRUE(mutex(narrow, name_at(1)).try_acquire());

@@ -5,8 +5,8 @@ namespace tranca::testing {
 namespace {
 
 cluster_set& set_with_tls() {
-    static cluster_set made{6s, &certificates()};
-    return made;
+    static cluster_set set{6s, &certificates()};
+    return set;
 }
 
 class ClusterTls : public cluster_fixture {

@@ -10,8 +10,6 @@ if(Hiredis_VERSION VERSION_GREATER_EQUAL 1.0)
   target_compile_definitions(connection_test PRIVATE TRANCA_TEST_RESP3=1)
 endif()
 
-tranca_add_test(upgrade_test upgrade_test.cpp LABELS integration)
-
 # These measure time.
 tranca_add_test(
   connection_time_test
@@ -24,6 +22,6 @@ tranca_add_test(
 # By itself: it replaces getaddrinfo().
 tranca_add_test(connection_addresses_test connection_addresses_test.cpp LABELS integration)
 
-tranca_add_test(client_test client_pool_test.cpp LABELS integration wire)
+tranca_add_test(client_test client_connections_test.cpp transport_test.cpp LABELS integration wire threaded)
 
 tranca_add_test(client_fork_test client_fork_test.cpp LABELS integration wire threaded)

@@ -2,6 +2,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/runtime/client_state.hpp>
+
 namespace tranca::testing {
 namespace {
 
@@ -19,13 +22,14 @@ protected:
 
 TEST_F(ClientFork, ClosesTheParentsSocketsInTheChild) {
     auto redis = std::optional<client>{std::in_place, server.url()};
-    auto borrowed = std::optional{redis->pool()->borrow()};
+    EXPECT_TRUE(mutex(*redis, "a").try_acquire());
     redis->command("PING");
     const auto before = open_sockets();
     in_child([&] { EXPECT_EQ(open_sockets(), before - 2); });
-    EXPECT_EQ((*borrowed)->command(request{"PING"}).text(), "PONG");
+    const auto connections = raw.connections_received();
+    EXPECT_TRUE(mutex(*redis, "a").try_acquire());
+    EXPECT_EQ(raw.connections_received(), connections);
     child_process child{[] { ::pause(); }};
-    borrowed.reset();
     redis.reset();
     EXPECT_TRUE(eventually(5s, [&] { return server.foreign_connections() == 0; })) << "the child keeps one alive";
     EXPECT_TRUE(child.running());
@@ -33,19 +37,15 @@ TEST_F(ClientFork, ClosesTheParentsSocketsInTheChild) {
 
 TEST_F(ClientFork, LetsNobodyUseAnInheritedConnection) {
     connection redis{endpoint::parse(server.url())};
-    redis.send(request{"ECHO", "of the parent"});
     in_child([&] {
-        EXPECT_FALSE(redis.usable());
-        EXPECT_TRUE(redis.stale());
+        EXPECT_TRUE(redis.is_stale());
         EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::forked);
-        EXPECT_EQ(error_of([&] { return redis.pipeline(request{"PING"}); }).code(), errc::forked);
-        EXPECT_EQ(error_of([&] { redis.send(request{"PING"}); }).code(), errc::forked);
-        EXPECT_EQ(error_of([&] { return redis.receive(); }).code(), errc::forked);
     });
-    EXPECT_EQ(redis.receive().text(), "of the parent");
+    EXPECT_EQ(redis.command(request{"ECHO", "of the parent"}).text(), "of the parent");
 }
 
-// The number of the closed socket is used again: by a connection of the child, and by a socket that is not the library's.
+// The number of the closed socket is used again: by a connection of the child, and by a socket that is not the
+// library's.
 TEST_F(ClientFork, ClosesNoDescriptorThatCameLater) {
     auto inherited = std::optional<connection>{endpoint::parse(server.url())};
     in_child([&] {
@@ -62,8 +62,8 @@ TEST_F(ClientFork, ClosesNoDescriptorThatCameLater) {
     EXPECT_EQ(inherited->command(request{"PING"}).text(), "PONG");
 }
 
-// Forked by one thread while others are in the middle of everything, also while connections are killed: no deadlock, and no reply of
-// somebody else's.
+// Forked by one thread while others are in the middle of everything, also while connections are killed: no deadlock,
+// and no reply of somebody else's.
 TEST_F(ClientFork, WorksWhileOtherThreadsUseTheClient) {
     client redis{server.url(), {.max_idle_connections = 2}};
     for (const bool kills : {false, true}) {
@@ -83,7 +83,7 @@ TEST_F(ClientFork, WorksWhileOtherThreadsUseTheClient) {
         threads.emplace_back([&](const std::stop_token& stop) {
             while (!stop.stop_requested()) {
                 if (kills) kill_connections(server);
-                else redis.pool()->drop_idle();  // hardly ever outside the pool's own lock
+                else static_cast<void>(redis.state()->transport().poller_needed_at());  // locks the transport
             }
         });
         for (int i = 0; i < 20; ++i)
@@ -121,15 +121,14 @@ TEST_F(ClientFork, StopRequestInTheChildDoesNotAffectTheParent) {
 TEST_F(ClientFork, DisturbsNoTlsSessionOfTheParent) {
     redis_server secure{{.tls = &certificates()}};
     auto redis = std::optional<client>{std::in_place, secure.tls_url() + "?ca_file=" + certificates().ca().native()};
-    auto borrowed = std::optional{redis->pool()->borrow()};
+    EXPECT_TRUE(mutex(*redis, "a").try_acquire());
     const auto id = id_of(*redis);
     in_child([&] {
         EXPECT_NE(id_of(*redis), id);
-        borrowed.reset();
         redis.reset();
     });
     EXPECT_EQ(id_of(*redis), id);
-    EXPECT_EQ((*borrowed)->command(request{"PING"}).text(), "PONG");
+    EXPECT_TRUE(mutex(*redis, "a").try_acquire());
 }
 
 TEST_F(ClientFork, DefaultLabelNamesTheChild) {

@@ -1,6 +1,8 @@
 // Peers that send invalid or incomplete RESP. Each causes an error, within bounded time and memory.
 #include <sys/socket.h>
 
+#include <tranca/detail/net/connection.hpp>
+
 namespace tranca::testing {
 namespace {
 
@@ -15,12 +17,17 @@ std::string repeated(std::string_view piece, std::size_t count) {
 void expect_error(const responder& respond, errc reason) {
     const fake_server server{respond};
     const auto* const limit = reason == errc::timeout ? "150ms" : "20s";
-    connection redis{endpoint::parse(server.url() + "?command_timeout=" + limit)};
-    const auto failure = error_of([&] { return redis.exchange(request{"GET", "lock:a"}); });
-    EXPECT_EQ(failure.code(), make_error_code(reason)) << failure.what();
-    EXPECT_TRUE(failure.in_doubt());
-    EXPECT_FALSE(redis.usable());
-    EXPECT_THAT(failure.text(), HasSubstr("GET \"lock:a\" on redis://" + server.where().text()));
+    client redis{server.url() + "?command_timeout=" + limit};
+    connection direct{redis.where()};
+    for (const auto& failure : {error_of([&] {
+                                    return direct.exchange(request{"GET", "lock:a"});
+                                }),
+                                error_of([&] { return redis.command("GET", "lock:a"); })}) {
+        EXPECT_EQ(failure.code(), make_error_code(reason)) << failure.what();
+        EXPECT_TRUE(failure.in_doubt());
+        EXPECT_THAT(failure.text(), HasSubstr("GET \"lock:a\" on redis://" + server.where().text()));
+    }
+    EXPECT_TRUE(direct.is_stale());
 }
 
 TEST(BadServer, InvalidRespIsAProtocolError) {
@@ -68,10 +75,11 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
             }
         }};
         const auto before = resident_bytes();
-        connection redis{endpoint::parse(where.url() + "?command_timeout=" + (may_be_long ? "200ms" : "20s"))};
-        redis.mode.allows_long_replies = may_be_long;
+        client redis{where.url() + "?connect_timeout=500ms&command_timeout=" + (may_be_long ? "200ms" : "20s")};
         const stopwatch since_start;
-        const auto failure = error_of([&] { return redis.exchange(request{"GET", "a"}); });
+        const auto failure = may_be_long ? error_of([&] { return redis.command("GET", "a"); }) : error_of([&] {
+            return mutex{redis, "a"}.try_acquire();
+        });
         EXPECT_EQ(failure.code(), may_be_long ? errc::timeout : errc::protocol);
         EXPECT_LT(since_start.elapsed(), 5s);
         EXPECT_LT(resident_bytes(), before + (std::size_t{400} << 20U));
@@ -116,17 +124,17 @@ TEST(BadServer, ThatSendsTwoRepliesLosesItsConnection) {
         EXPECT_EQ(redis.command("PING").text(), "mine");
 }
 
-// Error texts that contain what a server said. What else they contain: unit/request_test.cpp and unit/endpoint_test.cpp.
-// The server repeats the arguments of a command it does not know.
+// Error texts that contain what a server said. What else they contain: unit/request_test.cpp and
+// unit/endpoint_test.cpp. The server repeats the arguments of a command it does not know.
 TEST(ErrorText, ContainsNoSecretThatTheServerRepeats) {
-    const auto mine = token::generate();
+    const auto owner = token::generate();
     const std::string password = "pass-that-nobody-may-see";
     client redis{fresh().url()};
-    for (const auto& command : {request{"NONSENSE", "lock:a", mine, password},
-                                request{"CLIENT", "NONSENSE", password, mine}, request{"EVAL", "no Lua", 0, mine}}) {
+    for (const auto& command : {request{"NONSENSE", "lock:a", owner, password},
+                                request{"CLIENT", "NONSENSE", password, owner}, request{"EVAL", "no Lua", 0, owner}}) {
         const std::string message = error_of([&] { return redis.run(command); }).what();
         EXPECT_THAT(message, Not(HasSubstr(password)));
-        EXPECT_THAT(message, Not(HasSubstr(std::string{mine.text()})));
+        EXPECT_THAT(message, Not(HasSubstr(std::string{owner.text()})));
     }
 }
 
@@ -160,7 +168,36 @@ TEST(HostileServer, InvalidRepliesAreProtocolErrors) {
     EXPECT_EQ(held.release(), release_result::unknown);
     const auto scripts = server.commands("EVALSHA");
     EXPECT_EQ(error_of([&] { return lock.try_acquire(); }).code(), errc::protocol);
-    EXPECT_GT(server.commands("EVALSHA"), scripts) << "what may have been granted was not released";
+    EXPECT_TRUE(eventually(patience, [&] { return server.commands("EVALSHA") > scripts; }))
+        << "what may have been granted was not released";
+}
+
+// "Busy" would make a waiter wait for ever for a lock that nobody holds.
+TEST(HostileServer, ReplyOfTheWrongTypeIsNeverBusy) {
+    for (const std::string bytes :
+         {"$5\r\nhello\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*1\r\n$1\r\nx\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n"}) {
+        const fake_server server{always(bytes)};
+        const client redis{server.url()};
+        const std::vector<acquirable> primitives{mutex{redis, "a"},
+                                                 mutex{redis, "b", {.fencing = fencing::off}},
+                                                 mutex{redis, "c", {.fairness = fairness::on}},
+                                                 semaphore{redis, "d", 2},
+                                                 semaphore{redis, "e", 2, {.numbered = true}},
+                                                 shared_mutex{redis, "f"},
+                                                 shared_mutex{redis, "g"}.shared(),
+                                                 multi_mutex{redis, {"h", "i"}},
+                                                 quorum_mutex{{redis}, "j", {.time_limit = 5s}},
+                                                 ladder::naive_lock{redis, "k"},
+                                                 ladder::timeout_lock{redis, "l"},
+                                                 ladder::px_lock{redis, "m"},
+                                                 ladder::clock_semaphore{redis, "n", 1},
+                                                 ladder::fair_semaphore{redis, "o", 1},
+                                                 ladder::guarded_semaphore{redis, "p", 1}};
+        for (const auto& lock : primitives)
+            for (const auto wait : {0s, 60s})
+                EXPECT_TRUE(fails_with(errc::protocol, [&] { return lock.try_acquire_for(wait); }))
+                    << lock.main_key().bytes() << ", " << wait.count() << " s: " << bytes;
+    }
 }
 
 }  // namespace

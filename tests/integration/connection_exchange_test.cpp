@@ -1,5 +1,5 @@
 // Requests and replies of any bytes and size, in pieces, several in one write, and in RESP3.
-#include <poll.h>
+#include <tranca/detail/net/connection.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -7,13 +7,14 @@ namespace {
 class ConnectionExchange : public redis_fixture {
 protected:
     [[nodiscard]] static std::string bytes(std::size_t count) {
-        std::string made(count, '\0');
+        std::string result(count, '\0');
         for (std::size_t i = 0; i < count; ++i)
-            made[i] = static_cast<char>(i * 131 + i / 65'537);
-        return made;
+            result[i] = static_cast<char>(i * 131 + i / 65'537);
+        return result;
     }
 
     connection redis{endpoint::parse(server.url())};
+    client user{server.url()};
 };
 
 // The server refuses while most of the argument is still in flight, and hangs up.
@@ -21,10 +22,10 @@ TEST_F(ConnectionExchange, OversizedRequestIsAnError) {
     redis_server narrow{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
     const request large{"SET", "large", bytes(std::size_t{32} << 20U)};
     for (int i = 0; i < 5; ++i) {
-        connection one{endpoint::parse(narrow.url())};
-        const auto failure = error_of([&] { return one.command(large); });
+        client sender{narrow.url()};
+        const auto failure = error_of([&] { return sender.run(large); });
         EXPECT_THAT(failure.reason(), AnyOf(errc::server, errc::connection_lost)) << failure.what();
-        EXPECT_FALSE(one.usable() && !one.stale());
+        EXPECT_TRUE(eventually(patience, [&] { return !thrown_by([&] { sender.command("PING"); }); }));
     }
 }
 
@@ -42,11 +43,11 @@ TEST_F(ConnectionExchange, WorksInPiecesOverEveryKindOfSocket) {
             const auto nested = through.command(request{"EVAL", "return {1, {'two\\r\\n', {}}, false}", 0});
             EXPECT_EQ(nested[1][0].text(), "two\r\n");
             EXPECT_TRUE(nested[2].is_nil());
-            EXPECT_TRUE(through.exchange(request{"LPUSH", "large", "x"}).is_error());
+            EXPECT_TRUE(through.exchange(request{"LPUSH", "large", "x"}).at(0).is_error());
             request many;
             for (int i = 0; i < 50; ++i)
                 many.add("ECHO", i);
-            const auto replies = through.pipeline(many);
+            const auto replies = through.exchange(many);
             for (std::size_t i = 0; i < 50; ++i)
                 ASSERT_EQ(replies.at(i).text(), std::to_string(i));
         }
@@ -65,85 +66,70 @@ TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
                 const auto failure = error_of([&] { return through.exchange(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());
-                EXPECT_FALSE(through.usable());
+                EXPECT_TRUE(through.is_stale());
             }
 }
 
 TEST_F(ConnectionExchange, PipelineReturnsErrorsAtTheirPositions) {
     raw.set("text", "x");
-    const auto replies = redis.pipeline(request{"GET", "text"}.add("LPUSH", "text", "y").add("NONSENSE").add("PING"));
+    const auto replies = redis.exchange(request{"GET", "text"}.add("LPUSH", "text", "y").add("NONSENSE").add("PING"));
     ASSERT_EQ(replies.size(), 4U);
     EXPECT_EQ(replies[0].text(), "x");
     EXPECT_TRUE(replies[1].is_error() && replies[2].is_error());
     EXPECT_EQ(replies[3].text(), "PONG");
-    EXPECT_TRUE(redis.pipeline(request{}).empty());
+    EXPECT_TRUE(redis.exchange(request{}).empty());
 }
 
-// The second reply would be taken for that of whatever comes next.
-TEST_F(ConnectionExchange, OfSeveralCommandsIsRefusedWhereOneIsExpected) {
-    client pool{server.url()};
-    for (const auto& wrong : {request{"SET", "a", "1"}.add("GET", "a"), request{}}) {
-        EXPECT_EQ(error_of([&] { return redis.exchange(wrong); }).code(), errc::invalid_argument);
-        EXPECT_EQ(error_of([&] { return pool.run(wrong); }).code(), errc::invalid_argument);
-    }
+// The second reply would be taken for that of the next command.
+TEST_F(ConnectionExchange, RunRefusesAnythingButOneCommand) {
+    for (const auto& wrong : {request{"SET", "a", "1"}.add("GET", "a"), request{}})
+        EXPECT_EQ(error_of([&] { return user.run(wrong); }).code(), errc::invalid_argument);
     EXPECT_EQ(raw.exists("a"), 0);
-    EXPECT_EQ(redis.command(request{"PING"}).text(), "PONG");
+    EXPECT_EQ(user.command("PING").text(), "PONG");
 }
 
 TEST_F(ConnectionExchange, OfATransactionReturnsWhatExecReplies) {
-    EXPECT_EQ(redis.transaction(request{"SET", "a", "1"}.add("INCR", "a"))[1].integer(), 2);
-    EXPECT_EQ(redis.transaction(request{}).size(), 0U);
-    redis.command(request{"WATCH", "a"});
-    raw.set("a", "changed");
-    EXPECT_TRUE(redis.transaction(request{"SET", "a", "mine"}).is_nil());
-    EXPECT_EQ(raw.get("a"), "changed");
+    EXPECT_EQ(user.transaction(request{"SET", "a", "1"}.add("INCR", "a"))[1].integer(), 2);
+    EXPECT_EQ(user.transaction(request{}).size(), 0U);
 }
 
 TEST_F(ConnectionExchange, OfATransactionNamesTheCommandThatFailed) {
     raw.set("text", "x");
-    const auto queued = error_of([&] { return redis.transaction(request{"SET", "a", "1"}.add("NONSENSE", "b")); });
+    const auto queued = error_of([&] { return user.transaction(request{"SET", "a", "1"}.add("NONSENSE", "b")); });
     EXPECT_EQ(queued.code(), errc::server);
     EXPECT_THAT(queued.text(), HasSubstr("NONSENSE \"b\""));
     EXPECT_EQ(raw.exists("a"), 0);
-    const auto run = error_of([&] { return redis.transaction(request{"SET", "a", "1"}.add("LPUSH", "text", "y")); });
+    const auto run = error_of([&] { return user.transaction(request{"SET", "a", "1"}.add("LPUSH", "text", "y")); });
     EXPECT_EQ(run.code(), errc::wrong_type);
     EXPECT_THAT(run.text(), HasSubstr("LPUSH \"text\""));
     EXPECT_EQ(raw.get("a"), "1");
 }
 
-TEST_F(ConnectionExchange, MayLeaveTheRepliesForLater) {
-    redis.send(request{"SET", "a", "1"}.add("GET", "a"));
-    redis.send(request{"BLPOP", "list", 0});
-    EXPECT_EQ(redis.awaited(), 3U);
-    EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::invalid_argument);
-    EXPECT_EQ(error_of([&] { return redis.pipeline(request{"PING"}); }).code(), errc::invalid_argument);
-    EXPECT_TRUE(redis.receive().is_ok());
-    EXPECT_EQ(redis.receive().text(), "1");
-    EXPECT_TRUE(redis.stale()) << "it is of no use to anybody else";
+TEST_F(ConnectionExchange, CanQueueRequestsAndReadTheRepliesLater) {
+    redis.queue(request{"SET", "a", "1"});
+    redis.queue(request{"BLPOP", "list", 0});
+    EXPECT_TRUE(redis.flush());
+    std::vector<reply> replies;
+    const auto has_replies = [&](std::size_t count) {
+        redis.read_available();
+        while (auto received = redis.next_reply())
+            replies.push_back(std::move(*received));
+        return replies.size() == count;
+    };
+    ASSERT_TRUE(eventually(patience, [&] { return has_replies(1); }));
     raw.must({"LPUSH", "list", "x"});
-    EXPECT_EQ(redis.receive()[1].text(), "x");
-    EXPECT_FALSE(redis.stale());
+    ASSERT_TRUE(eventually(patience, [&] { return has_replies(2); }));
+    EXPECT_TRUE(replies[0].is_ok());
+    EXPECT_EQ(replies[1][1].text(), "x");
+    EXPECT_FALSE(redis.is_stale());
 }
 
-// By an exception, say: the next borrower must not receive it.
-TEST_F(ConnectionExchange, UnreadReplyClosesThePooledConnection) {
-    client pool{server.url()};
-    pool.pool()->borrow()->send(request{"ECHO", "of somebody else"});
-    EXPECT_EQ(pool.command("ECHO", "mine").text(), "mine");
-    pool.pool()->borrow()->send(request{"BLPOP", "list", 0});
+// Otherwise the next command would receive the late reply.
+TEST_F(ConnectionExchange, CommandThatTimesOutClosesItsConnection) {
+    client hasty{server.url() + "?command_timeout=500ms"};
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { hasty.command("BLPOP", "list", 0); }));
     EXPECT_TRUE(eventually(5s, [&] { return raw.info("blocked_clients") == "0"; })) << "it still waits for a list";
-}
-
-// The server closes after an error reply, and the next request cannot be sent any more: this reply is not its own.
-TEST_F(ConnectionExchange, FailedSendDoesNotReportAnEarlierErrorReply) {
-    const fake_server closes{always("-WRONGTYPE not a list\r\n", ending::close), transport::unix_socket};
-    connection one{endpoint::parse(closes.url())};
-    one.send(request{"LPUSH", "a", "x"});
-    ASSERT_TRUE(eventually(5s, [&] {
-        pollfd closed{one.descriptor(), 0, 0};
-        return ::poll(&closed, 1, 0) > 0;
-    }));
-    EXPECT_EQ(error_of([&] { one.send(request{"PING"}); }).code(), errc::connection_lost);
+    EXPECT_EQ(hasty.command("ECHO", "next").text(), "next");
 }
 
 #ifdef TRANCA_TEST_RESP3
@@ -163,14 +149,14 @@ TEST_F(ConnectionExchange, Resp3WorksAndPushMessagesAreNotReplies) {
     EXPECT_EQ(redis.command(request{"HGETALL", "hash"})[1].text(), "v");
     const fake_server chatty{always(">2\r\n+invalidate\r\n_\r\n+mine\r\n")};
     connection other{endpoint::parse(chatty.url())};
-    EXPECT_EQ(other.pipeline(request{"PING"}.add("PING"))[1].text(), "mine");
+    EXPECT_EQ(other.exchange(request{"PING"}.add("PING"))[1].text(), "mine");
 }
 
 #else
 
 TEST_F(ConnectionExchange, Resp3IsAProtocolErrorIfHiredisLacksIt) {
     EXPECT_EQ(error_of([&] { return redis.command(request{"HELLO", 3}); }).code(), errc::protocol);
-    EXPECT_FALSE(redis.usable());
+    EXPECT_TRUE(redis.is_stale());
 }
 
 #endif

@@ -1,4 +1,5 @@
 // What every new connection says first: account, database, name.
+#include <tranca/detail/net/connection.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -43,7 +44,7 @@ TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
 
 TEST_F(ConnectionHandshake, ToleratesARefusedSetnameButNotARefusedSelect) {
     const auto no_client = without(server, {"client"});
-    EXPECT_TRUE(connection{endpoint::parse(no_client.url() + "?client_name=worker")}.usable());
+    EXPECT_FALSE(connection{endpoint::parse(no_client.url() + "?client_name=worker")}.is_stale());
     const auto no_select = without(server, {"select"});
     const auto forbidden = refusal(endpoint::parse(no_select.url() + "/5?client_name=worker"));
     EXPECT_EQ(forbidden.code(), errc::no_permission);
@@ -74,7 +75,7 @@ TEST(ConnectionHandshakeTimeout, IsNotInDoubt) {
     client redis{where};
     for (const auto& failure : {error_of([&] { return redis.command("INCR", "x"); }), error_of([&] {
                                     where.database = 0;
-                                    return connection{where, clock::time_point::max(), server_role::master};
+                                    return connection{where, server_role::master};
                                 })}) {
         EXPECT_EQ(failure.code(), errc::timeout);
         EXPECT_FALSE(failure.in_doubt());

@@ -1,6 +1,8 @@
 // Writing to a connection that the server has closed is an error, never a SIGPIPE.
 #include <signal.h>
 
+#include <tranca/detail/net/connection.hpp>
+
 namespace tranca::testing {
 namespace {
 
@@ -16,11 +18,12 @@ protected:
         for (int i = 0; i < 10; ++i) {
             connection redis{endpoint::parse(url + (url.find('?') == url.npos ? "?" : "&") + "client_name=victim")};
             kill_connections(to, "victim");
-            EXPECT_TRUE(eventually(5s, [&] { return redis.stale(); }));
+            EXPECT_TRUE(eventually(5s, [&] { return redis.is_stale(); }));
             const auto failure = error_of([&] {
-                redis.send(request{"PING"});
-                redis.send(large);
-                redis.send(large);
+                for (const auto& commands : {request{"PING"}, large, large}) {
+                    redis.queue(commands);
+                    EXPECT_TRUE(eventually(5s, [&] { return redis.flush(); }));
+                }
             });
             EXPECT_EQ(failure.code(), errc::connection_lost);
         }

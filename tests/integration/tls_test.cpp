@@ -1,6 +1,8 @@
 // TLS against a real server, with certificates made on the spot.
 #include <sys/socket.h>
 
+#include <tranca/detail/net/connection.hpp>
+
 #include "support/signals.hpp"
 
 namespace tranca::testing {
@@ -133,7 +135,7 @@ TEST_F(Tls, KeepsItsTimeLimits) {
         const stopwatch since_start;
         EXPECT_EQ(error_of([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
         EXPECT_GE(since_start.elapsed(), 100ms);
-        EXPECT_FALSE(redis.usable());
+        EXPECT_TRUE(redis.is_stale());
         return since_start.elapsed();
     }));
 }
@@ -145,12 +147,15 @@ TEST_F(Tls, CarriesLargeArgumentsAndRepliesInPiecesAlsoUnderSignals) {
     tcp_proxy proxy{server.tls()};
     const signal_storm storm;
     connection redis{endpoint::parse(proxy.tls_url() + trusting + "&command_timeout=20s&connect_timeout=20s")};
-    redis.mode.allows_long_replies = true;
     proxy.throttle_requests(256U << 10U, 1ms);
     EXPECT_TRUE(redis.command(request{"SET", "large", large}).is_ok());
     EXPECT_TRUE(redis.command(request{"GET", "large"}).text() == large);
     proxy.fragment_replies(3, 10us);
-    EXPECT_EQ(redis.pipeline(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
+    EXPECT_EQ(redis.exchange(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
+    proxy.pass();
+    client pipelined{redis.where()};
+    EXPECT_TRUE(pipelined.command("SET", "large", large).is_ok());
+    EXPECT_TRUE(pipelined.command("GET", "large").text() == large);
 }
 
 TEST_F(Tls, ConnectionsAreReusedReplacedAndClosed) {

@@ -1,5 +1,5 @@
-// The flaw of each rung of the ladder, and that the next rung does not have it. interleave/ladder_test.cpp searches for the same flaws in
-// every order of the clients' commands.
+// The flaw of each rung of the ladder, and that the next rung does not have it. interleave/ladder_test.cpp searches for
+// the same flaws in every order of the clients' commands.
 #include "ladder/ladder_fixture.hpp"
 
 namespace tranca::testing {
@@ -32,19 +32,13 @@ TEST_F(Flaw, NaiveLockStaysHeldAfterACrash) {
     EXPECT_TRUE(is_free_after_a_crash(timeout_lock{redis, "second"}));
 }
 
-TEST_F(Flaw, WaiterReleasesTheFirstOfSeveralLateAttempts) {
+// The lock has no ttl, so only that release can free it.
+TEST_F(Flaw, NaiveWaiterReleasesAnAttemptWhoseReplyIsLost) {
     const client impatient{proxy.url() + "?command_timeout=500ms"};
-    raw.set("lock:thing", "another owner");
-    const auto first = proxy.hold("SETNX");
-    auto waiter = std::async(std::launch::async, [&] { return naive_lock{impatient, "thing"}.try_acquire_for(10s); });
-    ASSERT_TRUE(proxy.wait_until_held(patience, first));
-    const auto sent = proxy.commands();
-    const auto late = std::ranges::find_if(sent, [](const auto& each) { return each.arguments[0] == "SETNX"; });
-    proxy.hold("SETNX");
-    ASSERT_TRUE(eventually(patience, [&] { return proxy.commands("SETNX") > 2; }));
-    raw.set("lock:thing", late->arguments[2]);  // the owner releases, and the first attempt arrives
-    const auto held = waiter.get();
-    EXPECT_TRUE(held);
+    proxy.hold_reply("SETNX");
+    auto held = naive_lock{impatient, "thing"}.try_acquire_for(patience);
+    EXPECT_GE(proxy.commands("SETNX"), 2U);
+    EXPECT_EQ(held.release(), release_result::released);
 }
 
 // The release of a lock without a ttl could be repeated for ever, and would keep the client's thread and connections.
@@ -107,7 +101,8 @@ TEST_F(Flaw, ClockSemaphoreGivesAHeldPermitToASlowClock) {
 
 class Entering : public Flaw {
 protected:
-    /// A client is held by the proxy between its number and its rank, and another one comes. How many get the only permit?
+    /// A client is held by the proxy between its number and its rank, and another one comes. How many get the only
+    /// permit?
     template <class Semaphore, class Options>
     [[nodiscard]] int holders(const Options& options, bool entrance_expires = false) {
         raw.flush();

@@ -23,7 +23,8 @@ TEST_F(Interop, LadderRespectsHoldersThatUseTheBooksCode) {
     EXPECT_TRUE(semaphore.try_acquire());
 }
 
-// The Lock of redis-py. Arguments: port, lock, "try" (one attempt) or "hold" (until something is pushed to the list "let go").
+// The Lock of redis-py. Arguments: port, lock, "try" (one attempt) or "hold" (until something is pushed to the list
+// "let go").
 constexpr const char* script = R"(
 import sys
 import redis

@@ -18,7 +18,8 @@ Semaphore make(const client& redis, std::int64_t limit, ladder::wall_clock now =
 
 using Counter = ladder_fixture;
 
-// Scores are doubles: beyond 2^53 two numbers can be one. The server refuses to count beyond 2^63, and what is no number.
+// Scores are doubles: beyond 2^53 two numbers can be one. The server refuses to count beyond 2^63, and what is no
+// number.
 TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
     const auto is_held_by_one_at_most = [&](const std::string& start) {
         raw.flush();
@@ -31,7 +32,7 @@ TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
                 EXPECT_EQ(failure.reason(), errc::server) << failure.what();
                 EXPECT_EQ(raw.exists("thing"), held.empty() ? 0 : 1) << start;
             }
-        return std::ranges::count_if(held, [](const guard& one) { return bool{one}; }) <= 1;
+        return std::ranges::count_if(held, [](const guard& permit) { return bool{permit}; }) <= 1;
     };
     constexpr std::int64_t last = std::int64_t{1} << 53;
     for (std::int64_t start = last - 3; start < last + 5; ++start)
@@ -75,7 +76,8 @@ TYPED_TEST(Permit, IsNotShortenedByALateExtension) {
     EXPECT_TRUE(this->of(1).try_acquire().busy());
 }
 
-// A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the ttls.
+// A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the
+// ttls.
 TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     tcp_proxy counting{this->server.tcp()};
     { const auto held = make<TypeParam>(client{counting.url()}, 1).acquire(); }
@@ -148,17 +150,17 @@ TEST_F(HelperLock, WaitEndsByTimeoutDeadlineOrStopRequest) {
     EXPECT_LT(since_start.elapsed(), 15s);
 }
 
-// Releasing the entrance takes time off the lease of the permit. A guard with no time left is never handed out.
-TEST_F(HelperLock, SlowReleaseFailsTheAcquire) {
+// The wait for that release takes time off the lease of the permit, so it is bounded.
+TEST_F(HelperLock, SlowReleaseDoesNotFailTheAcquire) {
     tcp_proxy proxy{server.tcp()};
-    const client slow{proxy.url()};
-    { const auto connected = guarded_semaphore{slow, "thing", 1}.acquire(); }
-    proxy.delay_replies(200ms, text_like("EVALSHA .* lock:thing"));
-    const guarded_semaphore brief{slow, "thing", 1, {.lease = {.ttl = 100ms}}};
-    const auto failure = error_of([&] { return brief.try_acquire(); });
-    EXPECT_EQ(failure.reason(), errc::timeout);
-    EXPECT_FALSE(failure.in_doubt());
-    EXPECT_EQ(raw.keys(), std::vector<std::string>{"thing:counter"});
+    const client slow{proxy.url() + "?command_timeout=60s"};
+    const guarded_semaphore permits{slow, "thing", 1};
+    permits.acquire().release();
+    proxy.hold_reply(text_like("EVALSHA .* lock:thing"));
+    const auto held = permits.try_acquire();
+    EXPECT_TRUE(held);
+    EXPECT_TRUE(proxy.wait_until_held(patience));
+    proxy.let_go();
 }
 
 }  // namespace

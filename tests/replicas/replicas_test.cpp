@@ -92,18 +92,18 @@ TEST_F(Replicas, AreAskedAfterAWaitToo) {
     const mutex same{other, "thing"};
     for (const bool is_replicated : {true, false}) {
         auto first = same.acquire();
-        guard got;
+        guard next;
         std::optional<error> failure;
         {
             const std::jthread waiter{[&] {
-                failure =
-                    thrown_by([&] { got = lock_with(is_replicated ? one_replica : one_at_once).try_acquire_for(30s); });
+                failure = thrown_by(
+                    [&] { next = lock_with(is_replicated ? one_replica : one_at_once).try_acquire_for(30s); });
             }};
-            EXPECT_TRUE(is_one_blocked());
+            EXPECT_TRUE(eventually(10s, [raw = pair.master().raw()]() mutable { return sleepers_on(raw) == 1; }));
             if (!is_replicated) pair.stop_replication();
             first.release();
         }
-        EXPECT_EQ(got.replicas(), is_replicated ? 1 : 0);
+        EXPECT_EQ(next.replicas(), is_replicated ? 1 : 0);
         EXPECT_EQ(failure ? failure->reason() : errc{}, is_replicated ? errc{} : errc::too_few_replicas);
     }
     EXPECT_TRUE(same.try_acquire());
@@ -114,7 +114,7 @@ TEST_F(Replicas, LeaveNothingWhenTheirReplyIsLost) {
     lock.acquire().release();
     for (const auto wait : {0s, 10s}) {
         pair.proxy().swallow_reply(named("WAIT"));
-        const auto held = lock.try_acquire_for(wait);  // undone, and asked for once more
+        const auto held = lock.try_acquire_for(wait);  // WAIT is sent once more
         EXPECT_EQ(held.replicas(), 1);
     }
     EXPECT_EQ(pair.master().raw().exists("lock:thing"), 0);
@@ -156,6 +156,29 @@ TEST_F(Replicas, InvalidOptionsAreRefused) {
         for (const auto& bad : nonsense) {
             EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { make(title, redis, bad); })) << title << bad.count;
         }
+}
+
+// WAIT counts only the writes of its own connection.
+TEST_F(Replicas, WaitFollowsARenewalOnAConnectionOfItsOwn) {
+    const auto held = lock_with(one_replica).acquire();
+    const auto commands = pair.proxy().commands();
+    const auto grant = std::ranges::find_if(commands, named("SET"));
+    const auto wait = std::ranges::find_if(commands, named("WAIT"));
+    ASSERT_TRUE(grant < wait && wait != commands.end());
+    const auto& renewal = *std::prev(wait);
+    EXPECT_NE(wait->connection, grant->connection);
+    EXPECT_EQ(renewal.connection, wait->connection);
+    EXPECT_THAT(renewal.text(), AllOf(HasSubstr("PEXPIRE"), HasSubstr("lock:thing")));
+}
+
+TEST_F(Replicas, WaitDoesNotDelayOtherLocks) {
+    pair.wait_in_sync();
+    pair.replica().freeze();
+    const std::jthread waiter{[&] { EXPECT_TRUE(lock_with({.count = 1, .within = 20s}).try_acquire()); }};
+    EXPECT_TRUE(is_one_blocked());
+    EXPECT_EQ(mutex(redis, "other").try_acquire().release(), release_result::released);
+    EXPECT_TRUE(is_one_blocked());
+    pair.replica().resume();
 }
 
 }  // namespace

@@ -15,7 +15,8 @@ class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInt
 protected:
     void lose_the_master() {
         old = set.master_port();
-        // Only one replica may be promoted. Otherwise another sentinel may promote the second, and there are two masters.
+        // Only one replica may be promoted. Otherwise another sentinel may promote the second, and there are two
+        // masters.
         const auto successor = set.port(set.port(0) == old ? 1 : 0);
         for (std::size_t i = 0; i < sentinel_set::size; ++i)
             if (set.port(i) != successor) set.server(i).must({"CONFIG", "SET", "replica-priority", "0"});
@@ -33,7 +34,8 @@ protected:
 };
 
 TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
-    // A lease outlasts a failover that takes its time: sentinels of a machine that stood still for two seconds wait for half a minute.
+    // A lease outlasts a failover that takes its time: sentinels of a machine that stood still for two seconds wait for
+    // half a minute.
     const lease_options lasting{.ttl = 90s, .renew_every = 1s};
     client redis{url};
     const client other{url};
@@ -46,7 +48,7 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     std::jthread waiter{[&] {
         failure = thrown_by([&] { next = mutex{other, "thing", {.lease = {.ttl = 20s}}}.try_acquire_for(120s); });
     }};
-    EXPECT_TRUE(eventually(10s, [&] { return set.master().raw().info("blocked_clients") == "1"; }));
+    EXPECT_TRUE(gets_a_waiter(set.master()));
     set.wait_in_sync();
     lose_the_master();
     const client late{url};  // starts during the failover
@@ -59,10 +61,10 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
         return forgotten.lost().stop_requested();
     }));
     EXPECT_LT(clock::now(), end);  // the server's reply caused the loss, not the timer
-    for (auto* const each : {&held, &permit}) {
-        const auto until = each->safe_until();
-        EXPECT_TRUE(eventually(30s, [&] { return each->safe_until() > until; }));
-        EXPECT_TRUE(*each);
+    for (auto* const lease : {&held, &permit}) {
+        const auto until = lease->safe_until();
+        EXPECT_TRUE(eventually(30s, [&] { return lease->safe_until() > until; }));
+        EXPECT_TRUE(*lease);
     }
     EXPECT_TRUE(permits.try_acquire().busy());
     EXPECT_FALSE(next);
@@ -71,7 +73,8 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     waiter.join();
     EXPECT_FALSE(failure) << failure->what();
     EXPECT_EQ(next.release(), release_result::released);
-    // On a busy machine the sentinels may replace the master once more, and a client learns that only from its next command.
+    // On a busy machine the sentinels may replace the master once more, and a client learns that only from its next
+    // command.
     EXPECT_TRUE(eventually(30s, [&] {
         static_cast<void>(thrown_by([&] { redis.command("PING"); }));
         return redis.server().port == set.master_port();

@@ -10,14 +10,15 @@ using SentinelSearch = sentinel_fixture;
 TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     client redis{url + "&client_name=mine"};
     EXPECT_TRUE(redis.server().host.empty());
-    for (const auto& each : models()) {
-        if (each.title.ends_with("quorum")) continue;
-        const auto lock = each.make(redis, {.name = each.title, .ttl = 60s});
+    for (const auto& primitive : models()) {
+        if (primitive.title.ends_with("quorum")) continue;
+        const auto lock = primitive.make(redis, {.name = primitive.title, .ttl = 60s});
         auto held = lock.try_acquire();
-        ASSERT_TRUE(held) << each.title;
-        EXPECT_TRUE(each.make_rival(redis, {.name = each.title, .ttl = 60s}).try_acquire().busy()) << each.title;
-        EXPECT_TRUE(held.extend()) << each.title;
-        EXPECT_EQ(held.release(), release_result::released) << each.title;
+        ASSERT_TRUE(held) << primitive.title;
+        EXPECT_TRUE(primitive.make_rival(redis, {.name = primitive.title, .ttl = 60s}).try_acquire().busy())
+            << primitive.title;
+        EXPECT_TRUE(held.extend()) << primitive.title;
+        EXPECT_EQ(held.release(), release_result::released) << primitive.title;
     }
     EXPECT_EQ(redis.server().port, set.master_port());
     client elsewhere{set.url() + "/3"};
@@ -128,7 +129,8 @@ TEST_F(SentinelSearch, IsRepeatedUntilTheDeadline) {
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(60s));
 }
 
-// Whatever the threads of its parent were doing at that moment: one of them asks all the time, one waits for a silent sentinel.
+// Whatever the threads of its parent were doing at that moment: one of them asks all the time, one waits for a silent
+// sentinel.
 TEST_F(SentinelSearch, IsDoneAnewByAChild) {
     auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
     where.check_every = 1ms;

@@ -27,15 +27,16 @@ protected:
     }
 
     [[nodiscard]] static sentinel_set& set_behind_proxies() {
-        static sentinel_set made{{.through_proxies = true}};
-        return made;
+        static sentinel_set servers{{.through_proxies = true}};
+        return servers;
     }
 
     sentinel_set& set{set_behind_proxies()};
     std::uint16_t old = 0;  // the port of the master to be cut off
 };
 
-// A grant that a replica has acknowledged is known to the next master, so its holder is alone for as long as its guard says yes.
+// A grant that a replica has acknowledged is known to the next master, so its holder is alone for as long as its guard
+// says yes.
 TEST_F(SentinelPartition, IsolatedMasterKeepsExclusion) {
     mutex_options options;
     options.lease.ttl = 6s;
@@ -51,8 +52,10 @@ TEST_F(SentinelPartition, IsolatedMasterKeepsExclusion) {
     proxy().black_hole(direction::to_server);
     proxy().black_hole(direction::to_client);
     auto& next = set.wait_for_another_master(old);
-    EXPECT_TRUE(
-        eventually(30s, [&] { return next.raw().info("blocked_clients") != "0"; }));  // the waits have come there
+    auto at_next = next.raw();
+    EXPECT_TRUE(eventually(30s, [&] {
+        return at_next.must({"PUBSUB", "CHANNELS", "tranca:*"}).size() > 0;
+    })) << "no waiter has come there";
     all.stay(false);
     EXPECT_TRUE(all.all_progress());
     heal();
@@ -61,8 +64,8 @@ TEST_F(SentinelPartition, IsolatedMasterKeepsExclusion) {
     EXPECT_EQ(all.overlaps(), 0u);
 }
 
-// Servers and sentinels no longer reach the master, but clients do, and half of them have no reason to ask anybody: each side has a
-// holder of its own. A client that asks for replicas gets nothing from a master without any.
+// Servers and sentinels no longer reach the master, but clients do, and half of them have no reason to ask anybody:
+// each side has a holder of its own. A client that asks for replicas gets nothing from a master without any.
 TEST_F(SentinelPartition, FencesOrderTheHoldersOfASplitBrain) {
     const mutex_options lasting{.lease = {.ttl = 30s, .renew_every = 500ms}};
     auto careful = lasting;

@@ -1,4 +1,5 @@
-// sentinel_fixture: the base of tests with a set of servers and sentinels: one set a test binary, whole at the start of each.
+// sentinel_fixture: the base of tests with a set of servers and sentinels: one set a test binary, whole at the start of
+// each.
 //
 //     using Failover = sentinel_fixture;
 //     TEST_F(Failover, IsFollowed) { mutex lock{redis, "thing"}; ... set.master().kill_hard(); ... }
@@ -15,11 +16,17 @@ namespace tranca::testing {
 }
 
 [[nodiscard]] inline endpoint asking(const std::vector<std::uint16_t>& ports) {
-    endpoint made{.servers = endpoint::deployment::sentinel};
+    endpoint where{.servers = endpoint::deployment::sentinel};
     for (const auto port : ports)
-        made.seeds.push_back({"127.0.0.1", port});
-    made.master_name = sentinel_set::name;
-    return made;
+        where.seeds.push_back({"127.0.0.1", port});
+    where.master_name = sentinel_set::name;
+    return where;
+}
+
+/// Waits until a waiter has a ticket on this server.
+[[nodiscard]] inline bool gets_a_waiter(const redis_server& server) {
+    auto raw = server.raw();
+    return eventually(30s, [&] { return !tickets_on(raw).empty(); });
 }
 
 [[nodiscard]] inline sentinel_set& shared_set() {

@@ -1,6 +1,4 @@
 // The client must notice a new master even if no connection fails. Each test has one sentinel and two servers.
-#include <tranca/detail/runtime/lock.hpp>
-
 #include "sentinel/sentinel_fixture.hpp"
 
 namespace tranca::testing {
@@ -27,17 +25,17 @@ TEST_F(SentinelSwitch, IsNoticedByAWaitWithoutAnyFailure) {
     client redis = checking_every(50ms);
     const client of_master{pair.master().url()};
     const auto foreign = mutex{of_master, "thing", {.lease = {.ttl = 60s}}}.acquire();
-    guard got;
-    std::jthread waiter{[&] { got = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
-    EXPECT_TRUE(eventually(10s, [&] { return pair.master().raw().info("blocked_clients") == "1"; }));
+    guard next;
+    std::jthread waiter{[&] { next = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
+    EXPECT_TRUE(gets_a_waiter(pair.master()));
     name_master(another);
     waiter.join();
-    ASSERT_TRUE(got);
+    ASSERT_TRUE(next);
     EXPECT_EQ(another.raw().exists(lock_key), 1);
     name_master(pair.master());
     EXPECT_TRUE(eventually(
         10s, [&] { return redis.command("PING").text() == "PONG" && redis.server().port == pair.master().port(); }));
-    EXPECT_FALSE(got.extend());  // what it holds is looked for there, too
+    EXPECT_FALSE(next.extend());  // what it holds is looked for there, too
 }
 
 // The old master lives on behind a network that carries nothing any more, and takes itself for the master all the time.
@@ -70,7 +68,7 @@ TEST_F(SentinelSwitch, IsFollowedOverAPartition) {
 TEST_F(SentinelSwitch, IsNoticedByTheFirstReadonly) {
     client redis = checking_every(0ms);
     {
-        std::vector<std::jthread> threads;  // so many connections in the pool
+        std::vector<std::jthread> threads;  // so many idle connections
         for (int i = 0; i < 4; ++i)
             threads.emplace_back([&] { redis.command("BLPOP", "nothing", "0.2"); });
     }
@@ -125,7 +123,7 @@ TEST_F(SentinelSwitch, RightsAreCheckedAgainAtTheNewMaster) {
     const client of_master{pair.master().url()};
     const auto foreign = mutex{of_master, "thing", {.lease = {.ttl = 60s}}}.acquire();
     const std::jthread switching{[&] {
-        EXPECT_TRUE(eventually(10s, [&] { return pair.master().raw().info("blocked_clients") == "1"; }));
+        EXPECT_TRUE(gets_a_waiter(pair.master()));
         name_master(next);
     }};
     EXPECT_EQ(refusal_after([&] { static_cast<void>(lock.try_acquire_for(60s)); }), errc::no_permission);
@@ -135,17 +133,25 @@ TEST_F(SentinelSwitch, RightsAreCheckedAgainAtTheNewMaster) {
 TEST_F(SentinelSwitch, RightsAtTheOldMasterDoNotCountForTheNewOne) {
     redis_server next;
     next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
-    client redis = checking_every(1ms);
-    const mutex lock{redis, "thing"};
-    auto old = redis.pool()->borrow();
+    tcp_proxy proxy{pair.master().tcp()};
+    sentinel.reply_with(always(naming(proxy.where().port)));
+    auto where = asking({sentinel.where().port});
+    where.check_every = 1ms;
+    where.command_timeout = 30s;
+    client redis{where};
+    redis.command("PING");
+    proxy.hold_reply("EVAL");
+    auto failure = std::async(std::launch::async, [&] {
+        return error_of([&] { return mutex{redis, "thing"}.try_acquire(); });
+    });
+    EXPECT_TRUE(proxy.wait_until_held(patience));
     name_master(next);
     EXPECT_TRUE(eventually(10s, [&] {
         redis.command("PING");
         return redis.server().port == next.port();
     }));
-    require_rights(*old, *redis.pool(), *lock.impl()->context().commands, clock::now() + 10s);
-    const auto failure = thrown_by([&] { return lock.try_acquire(); });
-    EXPECT_EQ(failure.value().reason(), errc::no_permission);
+    proxy.let_go();
+    EXPECT_EQ(failure.get().reason(), errc::no_permission);
     EXPECT_EQ(next.must({"EXISTS", std::string{lock_key}}).integer, 0);
 }
 

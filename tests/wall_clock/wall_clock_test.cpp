@@ -1,4 +1,5 @@
-// The process's wall clock jumps by five minutes, while it holds and while it waits: nothing is lost, no wait is cut short.
+// The process's wall clock jumps by five minutes, while it holds and while it waits: nothing is lost, no wait is cut
+// short.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -34,8 +35,8 @@ protected:
     }
     [[nodiscard]] static std::vector<guard> acquire_all(const client& redis) {
         std::vector<guard> held;
-        for (const auto& each : locks(redis))
-            held.push_back(each.acquire());
+        for (const auto& lock : locks(redis))
+            held.push_back(lock.acquire());
         return held;
     }
 
@@ -55,13 +56,13 @@ TEST_F(WallClock, ReplacedClockJumps) {
 TEST_F(WallClock, DoesNotMoveALease) {
     for (const int jump : {300, -300}) {
         auto held = acquire_all(redis);
-        const auto is_held = [](const guard& each) { return each && !each.lost().stop_requested(); };
+        const auto is_held = [](const guard& lease) { return lease && !lease.lost().stop_requested(); };
         seconds_ahead += jump;
         EXPECT_TRUE(throughout(2'100ms, [&] { return std::ranges::all_of(held, is_held); })) << jump;
-        for (const auto& each : locks(other))
-            EXPECT_TRUE(each.try_acquire().busy()) << each.main_key().bytes();
-        for (auto& each : held)
-            EXPECT_EQ(each.release(), release_result::released);
+        for (const auto& lock : locks(other))
+            EXPECT_TRUE(lock.try_acquire().busy()) << lock.main_key().bytes();
+        for (auto& lease : held)
+            EXPECT_EQ(lease.release(), release_result::released);
     }
 }
 
@@ -69,14 +70,14 @@ TEST_F(WallClock, DoesNotMoveTheEndOfAWait) {
     for (const int jump : {300, -300}) {
         const auto held = acquire_all(redis);
         std::vector<std::jthread> waiters;
-        for (const auto& each : locks(other))
-            waiters.emplace_back([each, jump] {
+        for (const auto& lock : locks(other))
+            waiters.emplace_back([lock, jump] {
                 const stopwatch since_start;
-                EXPECT_TRUE(each.try_acquire_for(1'500ms).busy());
+                EXPECT_TRUE(lock.try_acquire_for(1'500ms).busy());
                 EXPECT_GE(since_start.elapsed(), 1'500ms) << jump;
                 EXPECT_LT(since_start.elapsed(), 3s) << jump;
             });
-        EXPECT_TRUE(eventually(10s, [&] { return raw.info("blocked_clients") == std::to_string(waiters.size()); }));
+        EXPECT_TRUE(queued(waiters.size()));
         seconds_ahead += jump;
     }
 }

@@ -1,27 +1,32 @@
-// The connections of a client: made when needed, used by one at a time, kept for a while, and nothing dead is handed out.
+// A client opens connections when it needs them, keeps them for a while, and replaces dead ones.
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/runtime/client_state.hpp>
 
 namespace tranca::testing {
 namespace {
 
-class ClientPool : public redis_fixture {
+class ClientConnections : public redis_fixture {
 protected:
     [[nodiscard]] static std::int64_t id_of(client& redis) { return redis.command("CLIENT", "ID").integer(); }
 
-    /// Leaves so many idle connections behind.
-    static void open_connections(const client& redis, int count) {
-        std::vector<connection_pool::borrowed> all;
-        for (int i = 0; i < count; ++i) {
-            all.push_back(redis.pool()->borrow());
-            all.back()->command(request{"PING"});
-        }
+    /// Leaves so many idle connections for command() behind. `admin` is connected to the same server.
+    static void open_connections(client& redis, int count, raw_client& admin) {
+        std::vector<std::jthread> threads;
+        for (int i = 0; i < count; ++i)
+            threads.emplace_back([&] { EXPECT_FALSE(thrown_by([&] { redis.command("BLPOP", "gate", 0); })); });
+        EXPECT_TRUE(eventually(patience, [&] { return admin.info("blocked_clients") == std::to_string(count); }));
+        for (int i = 0; i < count; ++i)
+            admin.must({"LPUSH", "gate", "open"});
     }
+    void open_connections(client& redis, int count) { open_connections(redis, count, raw); }
 
     tcp_proxy proxy{server.tcp()};
 };
 
-TEST_F(ClientPool, ConnectsWhenFirstAskedAndOnlyOnce) {
+TEST_F(ClientConnections, ConnectsWhenFirstAskedAndOnlyOnce) {
     const auto before = raw.connections_received();
     client redis{server.url()};
     EXPECT_EQ(raw.connections_received(), before);
@@ -31,19 +36,7 @@ TEST_F(ClientPool, ConnectsWhenFirstAskedAndOnlyOnce) {
     EXPECT_NO_THROW(client{address::tcp(1).url()}) << "it needs no server to be made";
 }
 
-TEST_F(ClientPool, GivesEachBorrowerAConnectionOfItsOwn) {
-    client redis{server.url()};
-    {
-        auto first = redis.pool()->borrow();
-        auto second = redis.pool()->borrow();
-        EXPECT_FALSE(first.was_idle());
-        EXPECT_NE(first->command(request{"CLIENT", "ID"}).integer(),
-                  second->command(request{"CLIENT", "ID"}).integer());
-    }
-    EXPECT_TRUE(redis.pool()->borrow().was_idle());
-}
-
-TEST_F(ClientPool, KeepsNoMoreIdleConnectionsThanAskedFor) {
+TEST_F(ClientConnections, KeepsNoMoreIdleConnectionsThanAskedFor) {
     for (const std::size_t limit : {0U, 3U}) {
         client redis{server.url(), {.max_idle_connections = limit}};
         open_connections(redis, 5);
@@ -52,7 +45,7 @@ TEST_F(ClientPool, KeepsNoMoreIdleConnectionsThanAskedFor) {
     }
 }
 
-TEST_F(ClientPool, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
+TEST_F(ClientConnections, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
     constexpr int threads = 40;
     client redis{server.url(), {.max_idle_connections = 2}};
     const auto before = raw.connections_received();
@@ -71,24 +64,23 @@ TEST_F(ClientPool, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
     EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; }));
 }
 
-TEST_F(ClientPool, ClosesConnectionsWithItsClientAndStaysUsable) {
+TEST_F(ClientConnections, ClosesConnectionsWithItsClientAndStaysUsable) {
     const auto before = open_sockets();
     auto redis = std::optional<client>{std::in_place, server.url()};
-    const auto pool = redis->pool();
+    auto held = mutex{*redis, "a"}.acquire();
     open_connections(*redis, 2);
-    EXPECT_EQ(open_sockets(), before + 2);
+    EXPECT_EQ(open_sockets(), before + 3);
     redis.reset();
-    EXPECT_TRUE(pool->closing().stop_requested());
-    EXPECT_EQ(open_sockets(), before);
-    EXPECT_EQ(pool->borrow()->command(request{"PING"}).text(), "PONG");
-    EXPECT_EQ(open_sockets(), before);
+    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
 }
 
-TEST_F(ClientPool, MovesWithItsClient) {
+TEST_F(ClientConnections, MovesWithItsClient) {
     client first{server.url()};
     const auto id = id_of(first);
     client second{server.url(3)};
-    const auto closed = second.pool();
+    const auto closed = second.state();
     second.command("PING");
     second = std::move(first);
     EXPECT_TRUE(closed->closing().stop_requested());
@@ -98,7 +90,7 @@ TEST_F(ClientPool, MovesWithItsClient) {
     EXPECT_EQ(second.where().database, 0);
 }
 
-TEST_F(ClientPool, ReplacesConnectionsThatTheServerHasClosed) {
+TEST_F(ClientConnections, ReplacesConnectionsThatTheServerHasClosed) {
     client redis{server.url()};
     for (const auto& close : std::vector<std::function<void()>>{
              [&] { close_idle_connections(server); }, [&] { server.restart(); }, [&] { kill_connections(server); }}) {
@@ -110,42 +102,20 @@ TEST_F(ClientPool, ReplacesConnectionsThatTheServerHasClosed) {
     }
 }
 
-// A command that may have been run is sent again only if that is safe, once, and only if its connection had been idle.
-TEST_F(ClientPool, RepeatsOnceWhatIsSafeToRepeat) {
-    struct repetition {
-        resend again;
-        bool was_idle;
-        int lost_replies;
-        std::size_t sent;
-    };
-    for (const auto& [again, was_idle, lost_replies, sent] : {repetition{resend::safe, true, 1, 2},
-                                                              {resend::safe, true, 2, 2},
-                                                              {resend::safe, false, 1, 1},
-                                                              {resend::unsafe, true, 1, 1}}) {
+TEST_F(ClientConnections, NeverRepeatsACommandWhoseReplyIsLost) {
+    for (const bool was_idle : {false, true}) {
         client redis{proxy.url()};
         if (was_idle) redis.command("PING");
-        proxy.forget_commands();
-        for (int i = 0; i < lost_replies; ++i)
-            proxy.swallow_reply("INCR");
-        const auto increment = [&, again = again] {
-            return redis.pool()->with_connection(again, {}, [](connection& one) {
-                return one.command(request{"INCR", "counter"}).integer();
-            });
-        };
-        if (sent > static_cast<std::size_t>(lost_replies)) {
-            EXPECT_EQ(increment(), 2);
-        } else {
-            const auto failure = error_of(increment);
-            EXPECT_EQ(failure.code(), errc::connection_lost);
-            EXPECT_TRUE(failure.in_doubt());
-        }
-        EXPECT_EQ(proxy.commands("INCR"), sent);
-        raw.del("counter");
+        proxy.swallow_reply("INCR");
+        const auto failure = error_of([&] { return redis.command("INCR", "counter"); });
+        EXPECT_EQ(failure.code(), errc::connection_lost);
+        EXPECT_TRUE(failure.in_doubt());
+        EXPECT_EQ(redis.command("GETDEL", "counter").text(), "1");
     }
 }
 
 // Nobody who comes later may find a connection in another database, or in a transaction.
-TEST_F(ClientPool, LeavesNoStateOfACommandBehind) {
+TEST_F(ClientConnections, LeavesNoStateOfACommandBehind) {
     client redis{server.url() + "?client_name=mine"};
     for (const auto& command : {request{"SELECT", 5}, request{"select", 5}, request{"MULTI"}, request{"WATCH", "a"},
                                 request{"CLIENT", "SETNAME", "other"}, request{"CLIENT", "NO-EVICT", "ON"},
@@ -153,7 +123,7 @@ TEST_F(ClientPool, LeavesNoStateOfACommandBehind) {
         static_cast<void>(redis.run(command));
         EXPECT_EQ(redis.command("CLIENT", "GETNAME").text(), "mine") << command.describe();
         raw.set("a", "changed");
-        EXPECT_FALSE(redis.pool()->borrow()->transaction(request{"SET", "b", "1"}).is_nil()) << command.describe();
+        EXPECT_FALSE(redis.transaction(request{"SET", "b", "1"}).is_nil()) << command.describe();
         EXPECT_EQ(raw.del("b"), 1) << command.describe() << ": it went into another database";
     }
     const auto id = id_of(redis);
@@ -163,7 +133,7 @@ TEST_F(ClientPool, LeavesNoStateOfACommandBehind) {
     EXPECT_EQ(id_of(redis), id) << "none of these leaves a state";
 }
 
-TEST_F(ClientPool, SaysThatTheServerHasTooManyClientsAndRecovers) {
+TEST_F(ClientConnections, SaysThatTheServerHasTooManyClientsAndRecovers) {
     const auto before = open_sockets();
     {
         const fault full = too_many_clients(server);
@@ -175,14 +145,14 @@ TEST_F(ClientPool, SaysThatTheServerHasTooManyClientsAndRecovers) {
         }
         // The reason lies in the socket although nothing can be sent on it any more.
         connection redis{endpoint::parse(server.unix_url())};
-        ASSERT_TRUE(eventually(5s, [&] { return redis.stale(); }));
-        EXPECT_EQ(error_of([&] { redis.send(request{"PING"}); }).code(), errc::max_clients);
+        ASSERT_TRUE(eventually(5s, [&] { return redis.is_stale(); }));
+        EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::max_clients);
     }
     EXPECT_EQ(open_sockets(), before);
     EXPECT_EQ(client{server.url()}.command("PING").text(), "PONG");
 }
 
-TEST_F(ClientPool, DropsAConnectionToADemotedServer) {
+TEST_F(ClientConnections, DropsAConnectionToADemotedServer) {
     client redis{server.url()};
     for (const auto& write : {request{"SET", "a", "1"}, request{"EVAL", "return redis.call('SET', 'a', 1)", 0}}) {
         const auto id = id_of(redis);
@@ -195,12 +165,13 @@ TEST_F(ClientPool, DropsAConnectionToADemotedServer) {
 }
 
 // Behind one name there is another server after a failover; the old one refuses to write.
-TEST_F(ClientPool, IdleConnectionsToADemotedServerCauseNoError) {
+TEST_F(ClientConnections, IdleConnectionsToADemotedServerCauseNoError) {
     replica_pair pair;
-    const client redis{pair.url()};
+    client redis{pair.url()};
+    auto admin = pair.master().raw();
     const mutex lock{redis, "a"};
     lock.acquire().release();
-    open_connections(redis, 8);
+    open_connections(redis, 8, admin);
     pair.wait_in_sync();
     pair.switch_over();
     for (int i = 0; i < 8; ++i)
@@ -208,12 +179,11 @@ TEST_F(ClientPool, IdleConnectionsToADemotedServerCauseNoError) {
 }
 
 // A firewall has forgotten them: they lead nowhere, and nobody says so. One caller at most pays for that.
-TEST_F(ClientPool, SilentlyDeadConnectionsFailAtMostOneCall) {
+TEST_F(ClientConnections, SilentlyDeadConnectionsFailAtMostOneCall) {
     const client redis{proxy.url() + "?command_timeout=500ms"};
     const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
     lock.acquire().release();
     const auto forget_connections = [&] {
-        open_connections(redis, 8);
         for (std::size_t i = 1; i <= proxy.connections_seen(); ++i) {
             proxy.black_hole(direction::to_server, i);
             proxy.black_hole(direction::to_client, i);
@@ -231,14 +201,14 @@ TEST_F(ClientPool, SilentlyDeadConnectionsFailAtMostOneCall) {
     EXPECT_TRUE(eventually(10s, [&] { return raw.exists("lock:a") == 0; }));
 }
 
-TEST_F(ClientPool, UsesNoConnectionThatWasIdleForTooLong) {
+TEST_F(ClientConnections, UsesNoConnectionThatWasIdleForTooLong) {
     client redis{server.url(), {.max_idle_time = 50ms}};
     const auto id = id_of(redis);
     std::this_thread::sleep_for(60ms);
     EXPECT_NE(id_of(redis), id);
 }
 
-TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
+TEST_F(ClientConnections, NeedsNoFreeDescriptorForAWait) {
     raw.set("lock:a", "foreign", 60s);
     child_process hungry{[&] {
         const rlimit few{.rlim_cur = 64, .rlim_max = 64};
@@ -253,7 +223,6 @@ TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
         std::stop_source stop;
         const auto stopper = call_after(100ms, [&] { stop.request_stop(); });
         EXPECT_EQ(error_of([&] { return lock.acquire(stop.get_token()); }).code(), errc::stopped);
-        const auto borrowed = redis.pool()->borrow();
         const auto failure = error_of([&] { return redis.command("PING"); });
         EXPECT_EQ(failure.code(), errc::no_resources);
         EXPECT_THAT(failure.text(), HasSubstr("Too many open files"));
@@ -263,7 +232,7 @@ TEST_F(ClientPool, NeedsNoFreeDescriptorForAWait) {
     EXPECT_EQ(hungry.wait(30s), exited(0));
 }
 
-TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
+TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
     client redis{proxy.url() + "?command_timeout=50ms&connect_timeout=200ms"};
     const auto is_open = [&](std::size_t count) {
         return eventually(5s, [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
@@ -286,7 +255,7 @@ TEST_F(ClientPool, LeaksNoDescriptorOverManyFailures) {
     EXPECT_TRUE(eventually(5s, [&] { return open_sockets() == before; }));
 }
 
-TEST_F(ClientPool, WaitersForManyNamesShareTheirAttemptsToConnect) {
+TEST_F(ClientConnections, WaitersForManyNamesShareTheirAttemptsToConnect) {
     constexpr std::size_t waiters = 50;
     const auto down = fake_server::greeting({.then = ending::close});
     const client redis{down.url() + "?client_name=me"};
@@ -296,7 +265,6 @@ TEST_F(ClientPool, WaitersForManyNamesShareTheirAttemptsToConnect) {
             EXPECT_TRUE(thrown_by([&] { return mutex{redis, std::to_string(i)}.try_acquire_for(3s); }));
         });
     all.clear();
-    // Each makes ten attempts. Only its first two and its last one are its own.
     EXPECT_LT(down.connections_seen(), 5 * waiters);
 }
 
@@ -315,7 +283,7 @@ TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
     }
 }
 
-TEST_F(ClientPool, SelectInATransactionEndsWithIt) {
+TEST_F(ClientConnections, SelectInATransactionEndsWithIt) {
     client redis{server.url()};
     const auto steps = request{"PING"}.add("SELECT", 5);
     redis.transaction(steps);
@@ -325,7 +293,7 @@ TEST_F(ClientPool, SelectInATransactionEndsWithIt) {
     EXPECT_EQ(raw.get("a"), "2");
 }
 
-TEST_F(ClientPool, SingleAttemptBehindAWaiterGetsNoEarlierFailure) {
+TEST_F(ClientConnections, SingleAttemptBehindAWaiterGetsNoEarlierFailure) {
     client redis{proxy.url()};
     const mutex lock{redis, "thing"};
     proxy.refuse_connections();
