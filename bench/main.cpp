@@ -6,9 +6,9 @@
 #include "app/benchmark.hpp"
 #include "app/options.hpp"
 
-int main(int count, char** arguments) {
+int main(int argc, char** argv) {
     try {
-        return tranca::bench::run_benchmark(tranca::bench::read_options(count, arguments));
+        return tranca::bench::run_benchmark(tranca::bench::read_options(argc, argv));
     } catch (const tranca::bench::leave& end) {
         return end.code;
     } catch (const std::exception& failure) {

@@ -4,10 +4,10 @@
 //
 //     const auto found = run_contest({"mutex", 16, worker_kind::process}, redis, {.seconds = 2});
 //
-// A worker is a process with a client of its own, or a thread of one process whose threads share a client. The raw lock is
-// hand-written: SET NX PX every millisecond until it is granted; there each worker has its own connection.
-// Each worker acquires once before timing starts, so connecting and loading scripts are not measured.
-// A grant after timing ends had no contention. It counts for the commands and the waits, but not for the rate.
+// A worker is a process with a client of its own, or a thread of one process whose threads share a client. The raw lock
+// is hand-written: SET NX PX every millisecond until it is granted; there each worker has its own connection. Each
+// worker acquires once before timing starts, so connecting and loading scripts are not measured. A grant after timing
+// ends had no contention. It counts for the commands and the waits, but not for the rate.
 
 #include <cstdint>
 #include <functional>

@@ -54,8 +54,7 @@ public:
             throw lease_lost(fmt::format("a lock was {} at its release", name_of(result)));
     }
 
-    // Also waits in vain, while another client holds all there is: the first wait of a connection asks the server for its
-    // number.
+    // Also waits in vain, while another client holds everything: the first wait of a client subscribes to its channel.
     void warm_up() override {
         const client other(where_);
         auto all = everything(make_(other)).acquire();
@@ -80,9 +79,8 @@ std::unique_ptr<player> make_player(const std::string& primitive, const client& 
     if (primitive == "raw") return std::make_unique<polling_player>(redis.where(), name);
     const auto order = primitive.ends_with(", fair") ? fairness::on : fairness::off;
     if (primitive.starts_with("semaphore"))
-        return std::make_unique<waiting_player<semaphore>>(redis, [=](const client& through) {
-            return semaphore(through, name, contested_permits, {.fairness = order});
-        });
+        return std::make_unique<waiting_player<semaphore>>(
+            redis, [=](const client& through) { return semaphore(through, name, contested_permits); });
     return std::make_unique<waiting_player<mutex>>(
         redis, [=](const client& through) { return mutex(through, name, {.fairness = order}); });
 }

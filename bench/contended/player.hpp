@@ -34,7 +34,7 @@ public:
 /// How many a contested semaphore admits.
 inline constexpr std::int64_t contested_permits = 5;
 
-/// "mutex", "semaphore", and either with ", fair", for fairness: through the client, which must outlive it. "raw": over a
+/// "mutex", "mutex, fair" (with fairness::on) and "semaphore": through the client, which must outlive it. "raw": over a
 /// connection of its own.
 [[nodiscard]] std::unique_ptr<player> make_player(const std::string& primitive, const client& redis,
                                                   const std::string& name);

@@ -2,9 +2,9 @@
 
 // The invariants of the market, checked against the data when all workers have ended.
 //
-// Money is only moved: the funds add up to what the buyers brought. Every item ever made is in exactly one place, on the
-// market or in one inventory, and nothing else is. Nobody is in debt. What the workers counted agrees with the data.
-// Promises to read only; each violation is one sentence.
+// Money is only moved: the funds add up to what the buyers brought. Every item ever made is in exactly one place, on
+// the market or in one inventory, and nothing else is. Nobody is in debt. What the workers counted agrees with the
+// data. Promises to read only; each violation is one sentence.
 
 #include <span>
 #include <string>

@@ -5,7 +5,8 @@
 namespace tranca::bench {
 namespace {
 
-// KEYS: market, the seller's inventory. ARGV: item, market member, price. Reply: 1 listed, 0 it is not in the inventory.
+// KEYS: market, the seller's inventory. ARGV: item, market member, price. Reply: 1 listed, 0 it is not in the
+// inventory.
 constexpr std::string_view list_item = R"lua(if redis.call('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
 redis.call('ZADD', KEYS[1], ARGV[3], ARGV[2])
 return 1)lua";

@@ -2,9 +2,9 @@
 
 // Times two implementations against each other, so that background load affects both equally.
 //
-// Short blocks of one and of the other alternate, and so does who goes first; each pair of blocks gives one ratio, and the
-// median of the ratios is the result. Pairs that another process disturbed, which took half as long again as the faster
-// quarter did, do not count.
+// Short blocks of one and of the other alternate, and so does who goes first; each pair of blocks gives one ratio, and
+// the median of the ratios is the result. Pairs that another process disturbed, which took half as long again as the
+// faster quarter did, do not count.
 
 #include "measure/block.hpp"
 #include "process/run_control.hpp"

@@ -127,8 +127,8 @@ void clear_rung(wire& redis, const std::string& name) {
 }
 
 void clear_key(wire& redis, const std::string& main_key) {
-    const auto roles = {"fence", "fences",  "wake",    "state",        "waiting",      "numbers",     "queue",
-                        "seen",  "writers", "readers", "wake-writers", "wake-readers", "wake-upgrade"};
+    const auto roles = {"fences",         "queue",   "tickets",        "state", "permit-queue",
+                        "permit-tickets", "numbers", "numbers-in-use", "rank"};
     redis.send("UNLINK", main_key);
     for (const auto* const role : roles)
         redis.send("UNLINK", detail::helper_key(main_key, role));

@@ -2,7 +2,8 @@
 
 // The ladder and the mutex as cycles of acquire and release: by the library, and by hand.
 //
-//     for (const auto& what : ladder_rungs()) compare(what.by_hand(hand, key, 5), what.by_library(redis, key, 5), 1, control);
+//     for (const auto& what : ladder_rungs())
+//         compare(what.by_hand(hand, key, 5), what.by_library(redis, key, 5), 1, control);
 
 #include <functional>
 #include <string>
@@ -30,7 +31,8 @@ struct rung {
 /// tranca::mutex with and without its fence; by hand what px_lock sends.
 [[nodiscard]] const std::vector<rung>& mutex_rungs();
 
-/// tranca::shared_mutex from both sides; by hand what px_lock sends. tranca::multi_mutex with two names; by hand two px_locks.
+/// tranca::shared_mutex from both sides; by hand what px_lock sends. tranca::multi_mutex with two names; by hand two
+/// px_locks.
 [[nodiscard]] const std::vector<rung>& shared_rungs();
 
 /// tranca::semaphore; by hand a script that expires, counts and inserts, and ZREM.

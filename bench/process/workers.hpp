@@ -33,8 +33,8 @@ struct worker_failed : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
-/// The machine or the server was too slow: a worker ended by an error of the library, such as a time-out, or was not ready in
-/// time. There are no figures, but nothing is wrong.
+/// The machine or the server was too slow: a worker ended by an error of the library, such as a time-out, or was not
+/// ready in time. There are no figures, but nothing is wrong.
 struct cell_spoilt : worker_failed {
     using worker_failed::worker_failed;
 };

@@ -1,7 +1,7 @@
 #pragma once
 
-// What a section found out, in the four forms a reader may want: rows for a program, tables and claims for a person at a
-// terminal, plots for a person at a page. The reports know nothing of what is measured.
+// What a section found out, in the four forms a reader may want: rows for a program, tables and claims for a person at
+// a terminal, plots for a person at a page. The reports know nothing of what is measured.
 
 #include <string>
 #include <vector>

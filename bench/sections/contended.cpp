@@ -40,7 +40,7 @@ private:
             const bool slow = workers > 64;
             if (!slow || where.speed != pace::quick) all.push_back({"mutex", workers, worker_kind::process});
         }
-        for (const auto* primitive : {"mutex, fair", "semaphore", "semaphore, fair"})
+        for (const auto* primitive : {"mutex, fair", "semaphore"})
             all.push_back({primitive, 64, worker_kind::process});
         return all;
     }
@@ -80,7 +80,7 @@ private:
                         where.redis.is_private() ? "all and the server share one core" : "nothing is pinned"),
             "raw: hand-written SET NX PX, again every millisecond until it is granted, on a connection for each "
             "thread. x raw: acquired a second, as a multiple of raw with as many threads.",
-            fmt::format("semaphore: limit {}. fair: with fairness::on, first come, first served.", contested_permits),
+            fmt::format("semaphore: limit {}. fair: a mutex with fairness::on.", contested_permits),
             fmt::format("requests: read by the server for each acquisition{}. most/least: acquisitions of a worker.",
                         where.redis.is_private() ? "" : " (with those of its other clients)")};
     }

@@ -1,5 +1,5 @@
-// What each operation costs the server, in instructions of redis-server. They do not depend on the machine or its load. Redis runs
-// commands on one core, so they limit how often a lock can be taken by all clients together.
+// What each operation costs the server, in instructions of redis-server. They do not depend on the machine or its load.
+// Redis runs commands on one core, so they limit how often a lock can be taken by all clients together.
 
 #include <sys/types.h>
 

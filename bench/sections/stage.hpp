@@ -20,8 +20,8 @@ struct stage {
     pace speed = pace::usual;
     progress& status;
 
-    /// Measures one cell. False: an error of the library, such as a time-out, spoilt it, which is noted in `found`. Any other
-    /// exception passes.
+    /// Measures one cell. False: an error of the library, such as a time-out, spoilt it, which is noted in `found`. Any
+    /// other exception passes.
     [[nodiscard]] bool measures(section_result& found, const std::function<void()>& cell) const;
 
     /// Picks by pace.

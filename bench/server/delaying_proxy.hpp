@@ -5,8 +5,8 @@
 //     const delaying_proxy network(redis.over_tcp(), 500us);
 //     wire far(network.where());                    // each reply takes 1 ms more than over the loopback
 //
-// What is measured through it has a known distance to the server, whatever the machine's own loopback costs.
-// Promises: bytes keep their order and none is lost; each piece leaves `one_way_delay` after it came, however many follow it; a
+// What is measured through it has a known distance to the server, whatever the machine's own loopback costs. Promises:
+// bytes keep their order and none is lost; each piece leaves `one_way_delay` after it came, however many follow it; a
 // connection that ends is ended on the other side, after the same delay. One process of its own, ended with the object.
 // The delay is never shorter than the time that this process needs to wake up. That time is included both in a bare
 // round trip and in a lock operation.
