@@ -1,4 +1,5 @@
-// An Asio program that ends well on SIGTERM: waits end at once, work that has begun is finished, every lock is released.
+// An Asio program that ends well on SIGTERM: waits end at once, work that has begun is finished, every lock is
+// released.
 //
 //     asio_end_on_sigterm [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 
@@ -26,8 +27,8 @@ int finished = 0;
 
 bool is_stopping = false;
 
-// Works in turns with everybody else who wants the lock, until the program stops. Only the wait has the slot: work goes on.
-// A cancelled wait throws operation_aborted, which ends the coroutine.
+// Works in turns with everybody else who wants the lock, until the program stops. Only the wait has the slot: work goes
+// on. A cancelled wait throws operation_aborted, which ends the coroutine.
 awaitable<void> work_in_turns(tranca::mutex lock, asio::cancellation_slot stop) {
     while (!is_stopping) {
         const tranca::async::guard held =

@@ -1,5 +1,5 @@
-// A server of one thread: many connections buy the same item, one after another, and nobody blocks the others. SIGTERM ends it: waits
-// end at once, a sale that has begun is finished.
+// A server of one thread: many connections buy the same item, one after another, and nobody blocks the others. SIGTERM
+// ends it: waits end at once, a sale that has begun is finished.
 //
 //     asio_server [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 

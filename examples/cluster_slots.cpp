@@ -1,4 +1,4 @@
-// Names on a Redis Cluster: in which hash slot each lies, and how several are locked at once.
+// Several names on a Redis Cluster. They may lie on different nodes, and each has its own fence.
 //
 //     cluster_slots [URL]     or REDIS_URL; redis://localhost:6379 if neither is given
 //
@@ -14,13 +14,14 @@ int main(int argc, char** argv) try {
     const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     const tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
 
-    // One hash tag, one slot, one node: so one step locks both.
-    const tranca::multi_mutex together{redis, {"{example:bank}:7", "{example:bank}:9"}};
+    // No hash tag is needed: each name is locked on the node of its hash slot.
+    const tranca::multi_mutex together{redis, {"example:bank:7", "example:bank:9"}};
     const auto both = together.acquire();
 
     std::cout << "one of them alone: "
-              << (tranca::mutex{redis, "{example:bank}:9"}.try_acquire().busy() ? "busy" : "free") << '\n';
-    std::cout << "one fence for both: " << (both.fence() ? "yes" : "no") << '\n';
+              << (tranca::mutex{redis, "example:bank:9"}.try_acquire().busy() ? "busy" : "free") << '\n';
+    std::cout << "a fence for each: " << (both.fence("example:bank:7") && both.fence("example:bank:9") ? "yes" : "no")
+              << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

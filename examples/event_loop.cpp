@@ -1,5 +1,5 @@
-// Locks in a program with an event loop of its own, here poll(): it never waits for Redis. epoll, libuv, libevent, GLib and Qt watch a
-// descriptor just as well.
+// Locks in a program with an event loop of its own, here poll(): it never waits for Redis. epoll, libuv, libevent, GLib
+// and Qt watch a descriptor just as well.
 //
 //     event_loop [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 

@@ -2,8 +2,8 @@
 
 #include <tranca/tranca.hpp>
 
-int main(int count, char** arguments) try {
-    tranca::client redis{count > 1 ? arguments[1] : "redis://localhost"};
+int main(int argc, char** argv) try {
+    tranca::client redis{argc > 1 ? argv[1] : "redis://localhost"};
     const tranca::mutex invoices{redis, "invoices"};
     const tranca::guard held = invoices.acquire();  // waits while another process or machine has it
     std::cout << "nobody else writes invoices now\n";

@@ -1,4 +1,5 @@
-// A cap: at most five lines in use for one account. A call takes one, a conference three. With too few free, it is refused at once.
+// A cap: at most five lines in use for one account. A call takes one, a conference three. With too few free, it is
+// refused at once.
 //
 //     five_at_a_time [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 

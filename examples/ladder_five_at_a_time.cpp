@@ -1,4 +1,5 @@
-// A cap as the book has it: at most five calls at a time. five_at_a_time does the same in one step, with tranca::semaphore.
+// A cap as the book has it: at most five calls at a time. five_at_a_time does the same in one step, with
+// tranca::semaphore.
 //
 //     ladder_five_at_a_time [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 

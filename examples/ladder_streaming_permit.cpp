@@ -1,4 +1,5 @@
-// A permit kept by hand: the work loop extends it, and stops when it is lost. streaming_permit leaves that to tranca::semaphore.
+// A permit kept by hand: the work loop extends it, and stops when it is lost. streaming_permit leaves that to
+// tranca::semaphore.
 //
 //     ladder_streaming_permit [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 

@@ -2,8 +2,8 @@
 //
 //     nightly_job [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 //
-// The clocks of the machines differ. A short job may be done before the last machine asks. If its lock were released then, the
-// last machine would find it free, and do the job again.
+// The clocks of the machines differ. A short job may be done before the last machine asks. If its lock were released
+// then, the last machine would find it free, and do the job again.
 
 #include <chrono>
 #include <cstdlib>

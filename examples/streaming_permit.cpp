@@ -1,4 +1,5 @@
-// A permit for as long as the work lasts: it is renewed behind the scenes, and the work stops when it is lost all the same.
+// A permit for as long as the work lasts: it is renewed behind the scenes, and the work stops when it is lost all the
+// same.
 //
 //     streaming_permit [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 

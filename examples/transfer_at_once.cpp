@@ -1,4 +1,4 @@
-// A transfer: both accounts are locked in one step, so there is no order to agree on, and no deadlock.
+// A transfer: one call locks both accounts, so there is no order to agree on, and no deadlock.
 //
 //     transfer_at_once [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 //
