@@ -19,25 +19,30 @@ std::uint64_t this_thread_number() noexcept {
 
 // std::lock() takes one lock, tries the others, and releases the first if one is taken. Threads that do so in several
 // orders can refuse one another for ever. So a thread that was refused several times pauses after such a release, when
-// it holds nothing.
+// it holds nothing. The pause must be long enough for the round trips of another thread.
 struct refusals {
     unsigned in_a_row = 0;
     bool last_try_failed = false;
+    clock::duration round_trip{};  // of the last try
 };
 thread_local refusals refused;
 constexpr unsigned usual_refusals = 3;
 
 void pause_after_refusals() {
     if (!std::exchange(refused.last_try_failed, false) || refused.in_a_row <= usual_refusals) return;
-    const auto most = std::chrono::nanoseconds{milliseconds{1U << std::min(refused.in_a_row - usual_refusals, 6U)}};
+    const auto unit = std::clamp<clock::duration>(2 * refused.round_trip, milliseconds{1}, milliseconds{50});
+    const auto most = unit * (1U << std::min(refused.in_a_row - usual_refusals, 6U));
     std::this_thread::sleep_for(clock::now().time_since_epoch() % most);  // as good as random
 }
 
 }  // namespace
 
 bool lockable::try_lock() {
+    const auto begun = clock::now();
     const bool is_locked = keep(exclusive_.try_acquire(), mode::exclusive);
-    refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1, .last_try_failed = !is_locked};
+    refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1,
+               .last_try_failed = !is_locked,
+               .round_trip = clock::now() - begun};
     if (refused.in_a_row == usual_refusals) report_if_held_here(exclusive_.impl()->context());
     return is_locked;
 }
