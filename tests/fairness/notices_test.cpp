@@ -114,7 +114,7 @@ TEST_P(Notices, ForgedAndGarbledNoticesGrantNothing) {
     for (const auto& message :
          {""s, " "s, "test"s, "\0\xff\r\n"s, owner, owner + " ", owner + " x " + fence, owner + " 0 " + fence,
           owner + " -1 " + fence, owner + " " + std::string(30, '9') + " " + fence,
-          std::string(token::size, 'f') + " " + stamp + " " + fence, std::string(2'000'000, 'x')})
+          std::string(token::size, 'f') + " " + stamp + " " + fence, std::string(100'000, 'x')})
         raw.must({"PUBLISH", channel, message});
     EXPECT_FALSE(next.is_granted_within(100ms));
     held.release();

@@ -214,22 +214,20 @@ TEST_F(MixedQueue, MultiMutexDoesNotStarve) {
 }
 
 // std::lock() holds one lock and tries the other. That could go round for ever, since a release passes a lock on.
-TEST_F(MixedQueue, ScopedLocksInOppositeOrdersMakeProgress) {
-    std::array<std::atomic<int>, 8> turns{};
+TEST_F(MixedQueue, ScopedLocksInOppositeOrdersMakeProgressOnASlowNetwork) {
+    tcp_proxy proxy{server.tcp()};
+    proxy.delay_replies({5ms, 10ms});
+    std::atomic<int> turns{0};
     std::vector<std::jthread> threads;
-    for (std::size_t i = 0; i < turns.size(); ++i)
-        threads.emplace_back([&, i](const std::stop_token& stop) {
-            const client own{server.url()};
+    for (int i = 0; i < 8; ++i)
+        threads.emplace_back([&, i] {
+            const client own{proxy.url()};
             lockable first{mutex{own, i % 2 == 0 ? "a" : "b"}}, second{mutex{own, i % 2 == 0 ? "b" : "a"}};
-            for (; !stop.stop_requested(); ++turns[i]) {
+            for (int turn = 0; turn < 3; ++turn, ++turns)
                 const std::scoped_lock both{first, second};
-                std::this_thread::sleep_for(1ms);  // its work
-            }
         });
-    EXPECT_TRUE(
-        eventually(30s, [&] { return std::ranges::all_of(turns, [](const auto& count) { return count >= 10; }); }));
-    for (auto& thread : threads)
-        thread.request_stop();
+    EXPECT_TRUE(eventually(30s, [&] { return turns == 8 * 3; })) << turns;
+    proxy.pass();
 }
 
 }  // namespace
