@@ -1,8 +1,11 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include <tranca/command.hpp>
@@ -16,6 +19,13 @@ namespace tranca {
 namespace detail {
 class client_state;
 }
+
+/// An account on the server.
+struct credentials {
+    std::string user{};  ///< Empty: that of the endpoint.
+    std::string password{};
+    std::optional<std::chrono::system_clock::time_point> expires_at{};  ///< Empty: never.
+};
 
 /// How a client behaves. Time limits are in the URL; see endpoint.
 ///
@@ -36,6 +46,11 @@ struct client_options {
     /// Fences still grow if the server's clock is set back by less than this. The server keeps the last fence of a name
     /// for that long, in about 250 bytes. A quorum_mutex always keeps it for 15 minutes.
     timespan max_clock_setback{milliseconds{30'000}};
+    /// For passwords that change, such as IAM or Entra tokens. It replaces the endpoint's password, but not that of the
+    /// sentinels. It is called for each new connection, on a thread of its own, and never twice at the same time.
+    /// Open connections are replaced without a gap after three quarters of the time until `expires_at`.
+    /// If it is slow or throws, the last credentials are tried. A call may still run after the client is destroyed.
+    std::function<tranca::credentials()> credentials{};
 };
 
 /// The connections to Redis that locks share. Most processes need one client.
@@ -49,7 +64,7 @@ struct client_options {
 /// Guarantees
 /// - Any number of threads may use it, but not while it is moved.
 /// - All locks, threads and waiters share two connections for each server: one for requests, one for notices.
-///   Only command(), transaction() and the `replicas` option open more.
+///   Only command(), transaction(), find_locks() and the `replicas` option open more.
 /// - Destroying it ends all waits with errc::stopped. Guards that are still held can be released afterwards.
 ///   For that reason, a lock that is made from a temporary client does not compile.
 /// - A child made by fork() uses new connections, and leaves those of its parent alone.

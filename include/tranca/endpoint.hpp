@@ -10,7 +10,7 @@
 
 namespace tranca {
 
-/// How a TLS session is made. Certificate files are PEM.
+/// How a TLS session is made. Certificate files are PEM. A new connection reads them again if they have changed.
 struct tls_options {
     std::string ca_file{};       ///< Trusted authorities; empty (with ca_directory empty): those of the system.
     std::string ca_directory{};  ///< The same as a directory of hashed names.
@@ -28,9 +28,10 @@ struct tls_options {
 ///     redis-sentinel://worker:p%40ss@s1.example.com,s2.example.com:26380/mymaster/5
 ///     redis-cluster://worker:p%40ss@n1.example.com,n2.example.com:7000
 ///
-/// Options in the URL: db, client_name, connect_timeout and command_timeout with their unit (`500ms`, `2s`); with TLS
-/// (rediss://, rediss-sentinel://, rediss-cluster://) ca_file, ca_directory, certificate, private_key, server_name and
-/// verify (yes or no); with sentinels sentinel_user, sentinel_password, sentinel_timeout and check_every.
+/// Options in the URL: db, client_name, password_file, connect_timeout and command_timeout with their unit (`500ms`,
+/// `2s`); with TLS (rediss://, rediss-sentinel://, rediss-cluster://) ca_file, ca_directory, certificate, private_key,
+/// server_name and verify (yes or no); with sentinels sentinel_user, sentinel_password, sentinel_timeout and
+/// check_every.
 ///
 /// User and password are percent-encoded, and so is an @ anywhere else; a plus stays a plus. No password appears in any
 /// text. Nothing is looked up here: the first command finds out whether the host exists.
@@ -59,6 +60,7 @@ struct endpoint {
     std::string path{};               ///< Of the socket; only for unix_socket.
     std::string user{};               ///< ACL user; empty: the default user.
     std::string password{};           ///< Verbatim; empty: no AUTH is sent.
+    std::string password_file{};      ///< Its first line replaces `password`. It is read for each new connection.
     int database = 0;                 ///< SELECTed on every connection, also on reconnects. A Cluster has only 0.
     std::string client_name{};        ///< CLIENT SETNAME; empty: not sent. Must be printable ASCII without spaces.
     timespan connect_timeout{milliseconds{1'000}};  ///< For the socket, TLS and the handshake commands together.

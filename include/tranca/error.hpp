@@ -33,7 +33,7 @@ enum class errc {
     no_script,             ///< NOSCRIPT, even after the whole script was sent.
     unblocked,             ///< UNBLOCKED: the server changed its role while a command was waiting. Temporary.
     max_clients,           ///< The server has no room for another connection. Temporary.
-    server,                ///< Any other error reply; its text is in what().
+    server,                ///< An error reply that a retry cannot change; its text is in what().
     stopped,               ///< The caller's stop token ended the wait, or the client was destroyed.
     lease_lost,            ///< The lease ended before the work it protected.
     limit_differs,         ///< Another limit is recorded for this semaphore.
@@ -41,6 +41,7 @@ enum class errc {
     unknown_master,        ///< The sentinels that replied watch no master of this name.
     too_few_replicas,      ///< A grant was undone since fewer replicas (or disks) than asked for acknowledged it.
     no_resources,          ///< This process has no thread, descriptor or memory left.
+    unavailable,           ///< Any other error reply, such as a proxy's "upstream failure". Temporary.
 };
 
 /// The category of `errc`; its name is "tranca".

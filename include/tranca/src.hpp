@@ -28,6 +28,7 @@
 #include <tranca/detail/locks/testing.ipp>
 #include <tranca/detail/net/call.ipp>
 #include <tranca/detail/net/connection.ipp>
+#include <tranca/detail/net/connector.ipp>
 #include <tranca/detail/net/endpoint.ipp>
 #include <tranca/detail/net/notices.ipp>
 #include <tranca/detail/net/pipeline.ipp>
@@ -53,5 +54,6 @@
 #include <tranca/detail/runtime/lease.ipp>
 #include <tranca/detail/runtime/local_queue.ipp>
 #include <tranca/detail/runtime/lock.ipp>
+#include <tranca/detail/runtime/plain_fences.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
 #include <tranca/detail/runtime/rights.ipp>

@@ -28,7 +28,11 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
                                        .needs_own_connection = true};
     const auto until = deadline_after(where.connect_timeout + where.command_timeout);
     const auto answered = detail::run_call(state, commands, options, until);
-    if (const auto failure = answered->failure()) throw *failure;
+    if (const auto failure = answered->failure()) {
+        // Only the errors of the library's own commands are known well enough to call any other one temporary.
+        if (failure->reason() == errc::unavailable) throw error(errc::server, failure->text());
+        throw *failure;
+    }
     return std::move(answered->replies().back());
 }
 

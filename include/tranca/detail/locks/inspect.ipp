@@ -121,17 +121,23 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
     }
 }
 
+// On a connection of its own, which a proxy without SCAN may close.
+reply scan_page(const shared_client& client, const std::optional<endpoint::address>& node, request command) try {
+    const auto until = deadline_after(client->where().connect_timeout + client->where().command_timeout);
+    const call_options options{.node = node, .is_idempotent = true, .needs_own_connection = true};
+    const auto answered = run_call(client, std::move(command), options, until);
+    if (const auto failure = answered->failure()) throw *failure;
+    return std::move(answered->replies().front());
+} catch (const error& failure) {
+    throw with_cure_if_unsupported(failure, "without SCAN, inspect() and `tranca show` still read one lock");
+}
+
 // `node`: empty unless it is a Cluster. A map, since SCAN may return a key twice.
 void scan(const shared_client& client, const std::optional<endpoint::address>& node, std::string_view pattern,
           std::map<std::string, lock_state>& locks) {
-    const auto& where = client->where();
     std::string cursor = "0";
     do {
-        const auto answered = run_call(client, request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_per_request},
-                                       {.node = node, .is_idempotent = true},
-                                       deadline_after(where.connect_timeout + where.command_timeout));
-        if (const auto failure = answered->failure()) throw *failure;
-        const auto& page = answered->replies().front();
+        const auto page = scan_page(client, node, request{"SCAN", cursor, "MATCH", pattern, "COUNT", keys_per_request});
         cursor = page[0].text();
         std::vector<std::string_view> names;
         for (std::size_t i = 0; i < page[1].size(); ++i)

@@ -9,6 +9,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/plain_fences.hpp>
 #include <tranca/detail/runtime/rights.hpp>
 
 namespace tranca {
@@ -102,6 +103,7 @@ private:
     // Tries all remaining names in one write. Keeps those before the first that is not granted, and gives the later
     // ones back. True: that name was refused. Throws its error, unless a retry may help.
     task<bool> try_remaining() {
+        static_cast<void>(allows_plain_fences(lock_, 0));  // starts its check, which is done before that of the rights
         for (std::size_t index = next(); index < lock_.key_count(); ++index)
             if (!has_rights(lock_, index)) co_await require_rights(requester_, lock_, index, limits_);
         const auto begun = clock::now();
@@ -110,8 +112,11 @@ private:
         broadcast calls;
         calls.reserve(lock_.key_count() - first);
         const scope_exit give_back{[&] { give_back_unkept(calls, first, owner); }};
-        for (std::size_t index = first; index < lock_.key_count(); ++index)
-            calls.push_back(start_call(requester_, lock_, index, commands_of(index).acquire_plainly(owner)));
+        const bool is_plain = allows_plain_fences(lock_, 0);
+        for (std::size_t index = first; index < lock_.key_count(); ++index) {
+            auto attempt = is_plain ? commands_of(index).acquire_plainly(owner) : commands_of(index).acquire(owner, {});
+            calls.push_back(start_call(requester_, lock_, index, std::move(attempt)));
+        }
         for (const auto& sent : calls) {
             const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limits_);
             if (requester_.is_stopped()) co_return false;

@@ -11,6 +11,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/plain_fences.hpp>
 #include <tranca/detail/runtime/rights.hpp>
 
 namespace tranca {
@@ -25,6 +26,22 @@ constexpr milliseconds quorum_fence_life = 15min;
 
 // Waiters renew the rank of a master every few seconds.
 constexpr milliseconds rank_life = 30s;
+
+// These two name the lock first, so that a proxy sends them to its server.
+
+// KEYS lock, fences   ARGV a stream id or '*', life of the key   Reply: the id. An error: the stream has a larger one
+constexpr script store_fence{R"lua(
+local id = redis.call('XADD', KEYS[2], 'MAXLEN', '0', ARGV[1], 'f', '1')
+redis.call('PEXPIRE', KEYS[2], ARGV[2])
+return id
+)lua"};
+
+// KEYS lock, rank   ARGV a random rank, life of the key   Reply: the rank that was stored first
+constexpr script read_rank{R"lua(
+local rank = redis.call('GET', KEYS[2]) or ARGV[1]
+redis.call('SET', KEYS[2], rank, 'PX', ARGV[2])
+return rank
+)lua"};
 
 // A fence whose id is larger than `id`.
 std::uint64_t fence_after(std::string_view id) {
@@ -183,6 +200,7 @@ private:
     task<void> require_majority_rights() {
         broadcast checks;
         for (const auto& client : lock_.clients) {
+            if (settings_.has_fences) static_cast<void>(allows_plain_fences(lock_, checks.size()));  // starts its check
             checks.push_back(client->rights().find_or_start(*client, commands()));
             if (checks.back()) checks.back()->add_waker(requester_.get_waker());
         }
@@ -219,29 +237,34 @@ private:
     }
 
     broadcast send_attempts(std::uint64_t fence) {
-        request store_fence;
-        if (fence != 0) {
-            const auto fences = key_for("fences");
-            store_fence.add("XADD", fences, "MAXLEN", 0, id_of(fence), "f", 1)
-                .add("PEXPIRE", fences, quorum_fence_life);
-        }
         const bool is_plain = std::exchange(is_first_request_, false);
         broadcast attempts;
         attempts.reserve(masters_.size());
         for (auto& asked : masters_) {
             end_attempt(asked);
+            const auto index = attempts.size();
             auto attempt = is_plain ? commands().acquire_plainly(asked.owner) : commands().acquire(asked.owner, {});
-            asked.attempt = start_call(requester_, lock_, attempts.size(), std::move(attempt.add_request(store_fence)));
+            if (fence != 0) add_fence(attempt, fence, index);
+            asked.attempt = start_call(requester_, lock_, index, std::move(attempt));
             attempts.push_back(asked.attempt);
         }
         return attempts;
     }
 
+    void add_fence(request& attempt, std::uint64_t fence, std::size_t index) const {
+        const auto fences = key_for("fences");
+        if (!allows_plain_fences(lock_, index)) attempt.add_request(script::with_text(fence_script(id_of(fence))));
+        else attempt.add("XADD", fences, "MAXLEN", 0, id_of(fence), "f", 1).add("PEXPIRE", fences, quorum_fence_life);
+    }
+
+    [[nodiscard]] request fence_script(std::string_view id) const {
+        return store_fence.call({lock_.name().bytes(), key_for("fences")}, id, quorum_fence_life);
+    }
+
     // The masters have had larger fences: asks for the largest, and stores a larger one on a majority.
     task<std::uint64_t> raise_fence() {
         const auto asked = clock::now();
-        const auto fences = key_for("fences");
-        const auto next_ids = send_to_all(request{"XADD", fences, "MAXLEN", 0, "*", "f", 1});
+        const auto next_ids = send_to_all(fence_script("*"));
         const auto outcome = co_await await_majority(next_ids, read_any);
         if (outcome.failure) throw *outcome.failure;
         if (outcome.value != 1) throw error(errc::wrong_type, "the key of the fences");
@@ -251,7 +274,7 @@ private:
                 fence = std::max(fence, fence_after(sent->replies().front().text()));
         // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
         settings_.fences.learn(fence, asked - 2 * (clock::now() - asked));
-        const auto larger_ids = send_to_all(request{"XADD", fences, "MAXLEN", 0, id_of(fence), "f", 1});
+        const auto larger_ids = send_to_all(fence_script(id_of(fence)));
         const auto stored = co_await await_majority(larger_ids, read_any);
         // Another client's attempt may have stored a larger one in between. A retry needs no pause then.
         if (stored.failure || stored.value != 1) throw error(errc::try_again, "no majority has stored the fence");
@@ -263,7 +286,7 @@ private:
     task<std::vector<std::size_t>> rank_masters() {
         const auto rank = key_for("rank");
         const auto calls = start_broadcast(requester_, lock_, {}, [&](std::size_t) {
-            return request{"SET", rank, token::generate(), "NX", "PX", rank_life}.add("GETEX", rank, "PX", rank_life);
+            return read_rank.call({lock_.name().bytes(), rank}, token::generate(), rank_life);
         });
         const auto begun = clock::now();
         const time_limits limits{deadline_after(settings_.time_limit)};
@@ -272,7 +295,7 @@ private:
             auto& sent = *calls[index];
             if (!lock_.client(index).is_silent()) co_await await_call(requester_, lock_.clients, sent, limits);
             if (!sent.is_done()) lock_.client(index).transport().remember_silence(begun);
-            else if (!sent.failure()) by_rank.emplace(sent.replies()[1].text(), index);
+            else if (!sent.failure()) by_rank.emplace(sent.replies().front().text(), index);
         }
         std::vector<std::size_t> order;
         for (const auto& [value, index] : by_rank)

@@ -78,6 +78,7 @@ private:
 
     [[nodiscard]] bool begin_write(clock::time_point now) noexcept;
     void set_failure(const std::optional<error>& failure) noexcept;
+    [[nodiscard]] bool lacks_evalsha() const;
     [[nodiscard]] bool prepare_resend(bool follows_redirects);
     [[nodiscard]] std::optional<clock::time_point> next_attempt(errc reason, clock::time_point now) noexcept;
     void finish() noexcept;

@@ -42,9 +42,15 @@ void call::set_failure(const std::optional<error>& failure) noexcept {
     failure_ = failure;
 }
 
+// Has the server refused EVALSHA itself, for a lack of the command or of the right?
+bool call::lacks_evalsha() const {
+    const auto& first = replies_.front();
+    return script::starts_with_evalsha(commands_) && first.is_error() && contains_in_any_case(first.text(), "evalsha");
+}
+
 // Looks at replies of which some are errors. True: send it again, with the text of its script or to another node.
 bool call::prepare_resend(bool follows_redirects) {
-    if (reason_in(replies_.front()) == errc::no_script && script::starts_with_evalsha(commands_)) {
+    if ((reason_in(replies_.front()) == errc::no_script || lacks_evalsha()) && script::starts_with_evalsha(commands_)) {
         commands_ = script::with_text(commands_);
         return true;
     }

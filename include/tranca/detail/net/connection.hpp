@@ -85,6 +85,9 @@ public:
     [[nodiscard]] int descriptor() const noexcept { return stream_->descriptor(); }
     [[nodiscard]] const endpoint& where() const noexcept { return *where_; }
 
+    /// When to open another one, because its credentials expire.
+    clock::time_point replace_at = clock::time_point::max();
+
 private:
     void read(clock::time_point deadline);
     [[nodiscard]] reply await_reply(clock::time_point deadline);
@@ -97,6 +100,9 @@ private:
 };
 
 [[nodiscard]] inline endpoint::address address_of(const endpoint& where) { return {where.host, where.port}; }
+
+/// What to add to the text of an error if the server has never sent a reply. Pure.
+[[nodiscard]] std::string_view cure_for_no_reply(const endpoint& where, errc reason) noexcept;
 
 /// The first error reply, also one inside the reply to EXEC, with its command and key in the text. No I/O.
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,

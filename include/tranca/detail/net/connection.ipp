@@ -18,13 +18,21 @@ request handshake(const endpoint& where) {
     return commands;
 }
 
+// Redis does not say which command of a script it lacks. The streams of the fences are the only unusual ones.
+std::string_view cure_for(std::string_view error_text) {
+    const bool lacks_command = contains_in_any_case(error_text, "unknown redis command called from");
+    return lacks_command ? "; if the server has no streams, fencing::off avoids them" : "";
+}
+
 error error_of(const reply_view& received, const request& commands, std::size_t index, const endpoint& where) {
     // The server repeats arguments in some error texts, and one of them may be a password or a token.
     const auto text = received.text().substr(0, received.text().find(", with args beginning with"));
-    const bool has_run_in_part = text.find(script_aborted_by_migration) != std::string_view::npos;
-    return {classify_error_reply(text),
-            fmt::format("{} on {}: {}", commands.describe(index), where.printable(), printable(text, 500)),
-            has_run_in_part ? effect::in_doubt : effect::none};
+    const auto reason = classify_error_reply(text);
+    const auto operation = commands.describe(index);
+    // A proxy may have passed the command on before its server failed.
+    const bool may_have_run = reason == errc::unavailable || text.find(script_aborted_by_migration) != text.npos;
+    return {reason, fmt::format("{} on {}: {}{}", operation, where.printable(), printable(text, 500), cure_for(text)),
+            may_have_run ? effect::in_doubt : effect::none};
 }
 
 }  // namespace
@@ -42,11 +50,11 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
     try {
         replies = exchange(commands, deadline);
     } catch (const error& failure) {
-        throw not_in_doubt(failure);
+        throw error(failure.reason(), failure.text() + std::string{cure_for_no_reply(where, failure.reason())});
     }
     for (std::size_t i = 0; i < replies.size(); ++i)
         if (replies[i].is_error() && (i < required || reason_in(replies[i]) != errc::no_permission))
-            throw error_of(replies[i], commands, i, where);
+            throw not_in_doubt(error_of(replies[i], commands, i, where));
     if (expected == server_role::any || replies.back().is_error()) return;
     const auto role = replies.back()[0].text();
     if (role != "master")
@@ -116,6 +124,11 @@ void connection::require_reply_below(std::size_t bytes) const {
 
 bool connection::is_stale() const noexcept {
     return is_broken_ || stream_->inherited() || parser_.has_bytes() || stream_->readable_or_closed();
+}
+
+std::string_view cure_for_no_reply(const endpoint& where, errc reason) noexcept {
+    const bool may_expect_tls = reason == errc::connection_lost || reason == errc::protocol;
+    return may_expect_tls && where.kind == endpoint::transport::tcp ? " (if the port expects TLS, use rediss://)" : "";
 }
 
 // A command that is refused inside MULTI says why. EXEC then only says that it gave up.

@@ -88,6 +88,7 @@ void apply_option(endpoint& target, std::string_view name, const std::string& va
     if (name == "db") target.database = database_number(value);
     else if (name == "connect_timeout") target.connect_timeout = duration_with_unit(value, name);
     else if (name == "command_timeout") target.command_timeout = duration_with_unit(value, name);
+    else if (name == "password_file") target.password_file = value;
     else if (name == "client_name") target.client_name = value;
     else if (name == "ca_file") tls().ca_file = value;
     else if (name == "ca_directory") tls().ca_directory = value;
@@ -117,7 +118,6 @@ void apply_query(endpoint& target, std::string_view query) {
 void apply_account(endpoint& target, std::string_view account) {
     target.user = decoded(take_item(account, ":"), "user");
     target.password = decoded(account, "password");
-    if (!target.user.empty() && target.password.empty()) refuse_url("there is a user but no password");
 }
 
 // With or without a zone, as in fe80::1%eth0.
@@ -245,6 +245,8 @@ endpoint endpoint::parse(std::string_view url) {
         refuse_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
     apply_path(target, take_item(rest, "?"));
     apply_query(target, rest);
+    if (!target.user.empty() && target.password.empty() && target.password_file.empty())
+        refuse_url("there is a user, but no password and no password_file");
     target.validate();
     return target;
 }
@@ -253,7 +255,8 @@ void endpoint::validate() const {
     detail::require_positive(connect_timeout, "connect_timeout");
     detail::require_positive(command_timeout, "command_timeout");
     if (database < 0) refuse_member(fmt::format("the database ({}) must not be negative", database));
-    require_account(user, password);
+    require_account(user, password_file.empty() ? password : password_file);
+    require_no_nul(password_file, "password_file");
     if (has_control_or_blank(client_name)) refuse_member("client_name must be printable ASCII without blanks");
     require_tls(tls);
     if (servers != deployment::single) require_seeds(*this);

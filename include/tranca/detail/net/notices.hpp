@@ -15,7 +15,8 @@
 #include <unordered_map>
 
 #include <tranca/detail/net/call.hpp>
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/net/connector.hpp>
+#include <tranca/detail/net/replacement.hpp>
 #include <tranca/detail/protocol/notice.hpp>
 
 namespace tranca::detail {
@@ -23,8 +24,8 @@ namespace tranca::detail {
 class notices {
 public:
     /// `wake_poller` is raised when prepare() has work.
-    notices(const endpoint& where, std::shared_ptr<interrupt> wake_poller)
-        : where_(where), wake_poller_(std::move(wake_poller)) {}
+    notices(std::shared_ptr<connector> opener, std::shared_ptr<interrupt> wake_poller)
+        : connector_(std::move(opener)), wake_poller_(std::move(wake_poller)) {}
 
     /// Receives the notices for one token while it exists.
     class listener {
@@ -72,6 +73,7 @@ private:
         std::string channel;
         std::optional<background_task<connection>> connecting{};
         std::optional<connection> redis{};
+        replacement successor{};
         bool is_wanted = false;  // a waiter has asked for a new one
         bool works = false;      // the test notice has arrived
         clock::time_point test_ends_at{};
@@ -81,13 +83,14 @@ private:
 
     void subscribe(const endpoint::address& server, subscription& state, clock::time_point now);
     void start_test(const endpoint::address& server, subscription& state, clock::time_point now, call_list& to_send);
+    void replace_if_due(const endpoint::address& server, subscription& state, clock::time_point now);
     void read(subscription& state);
     void deliver(std::string_view message);
     static void notify(listener& target, std::unique_ptr<notice> received) noexcept;
     void end(subscription& state) noexcept;
     void make_all_ask_again() noexcept;
 
-    const endpoint& where_;
+    const std::shared_ptr<connector> connector_;
     const std::shared_ptr<interrupt> wake_poller_;
 
     mutable std::mutex mutex_;  // guards all below, and the notices of the listeners

@@ -9,10 +9,26 @@ namespace {
 constexpr std::string_view test_notice = "test";
 constexpr unsigned max_subscribe_doublings = 9;  // of the pause between attempts: from 50 ms to 25 s
 
-connection open_subscription(const endpoint& server, const std::string& channel) {
-    connection redis{server};
+// A server that refuses subscriptions is asked again after this time.
+constexpr auto pause_after_refusal = 5min;
+
+connection subscribed(connection redis, const std::string& channel) {
     redis.command(request{"SUBSCRIBE", channel});
     return redis;
+}
+
+// twemproxy refuses a command by closing the connection. A restart of the server does that, too, but not twice.
+connection open_subscription(const std::shared_ptr<connector>& opener, const endpoint::address& server,
+                             const std::string& channel) {
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        auto redis = opener->open(server);
+        try {
+            return subscribed(std::move(redis), channel);
+        } catch (const error& failure) {
+            if (failure.reason() != errc::connection_lost) throw;
+        }
+    }
+    throw error(errc::server, "SUBSCRIBE closes the connection");
 }
 
 }  // namespace
@@ -59,7 +75,9 @@ clock::time_point notices::prepare(clock::time_point now, std::vector<pollfd>& e
     for (auto& [server, state] : subscriptions_) {
         if (state.is_wanted) subscribe(server, state, now);
         if (state.connecting && state.connecting->is_done()) start_test(server, state, now, to_send);
+        if (state.redis) replace_if_due(server, state, now);
         if (!state.redis) continue;
+        next = std::min(next, state.successor.next_time(*state.redis));
         entries.push_back({state.redis->descriptor(), POLLIN, 0});
         if (!state.works) next = std::min(next, state.test_ends_at);
     }
@@ -71,7 +89,7 @@ void notices::subscribe(const endpoint::address& server, subscription& state, cl
     state.is_wanted = false;
     state.next_attempt_at = now + 50ms * (1U << std::min(state.attempts++, max_subscribe_doublings));
     if (state.channel.empty()) state.channel = std::string{"tranca:"}.append(token::generate().text());
-    state.connecting.emplace(std::bind_front(open_subscription, where_.at(server), state.channel), wake_poller_);
+    state.connecting.emplace(std::bind_front(open_subscription, connector_, server, state.channel), wake_poller_);
 }
 
 // A script publishes it, as scripts will publish the real ones.
@@ -80,11 +98,26 @@ void notices::start_test(const endpoint::address& server, subscription& state, c
     auto attempt = std::move(*state.connecting);
     state.connecting.reset();
     state.redis = attempt.take();
-    state.test_ends_at = deadline_after(where_.command_timeout, now);
+    state.test_ends_at = deadline_after(connector_->where().command_timeout, now);
     request publish{"EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", 0, state.channel, test_notice};
     to_send.push_back(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
 } catch (const error& failure) {
-    if (is_final(failure.reason())) state.next_attempt_at = now + 50ms * (1U << max_subscribe_doublings);
+    if (is_final(failure.reason())) state.next_attempt_at = now + pause_after_refusal;
+}
+
+// A subscribed connection accepts no AUTH. So its successor subscribes first, and no ticket is skipped in between.
+void notices::replace_if_due(const endpoint::address& server, subscription& state, clock::time_point now) try {
+    if (state.successor.is_due(*state.redis, now)) {
+        const auto open = [opener = connector_, server, channel = state.channel] {
+            return subscribed(opener->open_replacement(server), channel);
+        };
+        state.successor.start(open, wake_poller_);
+    }
+    if (!state.successor.is_done()) return;
+    state.successor.apply(*state.redis, now);
+    make_all_ask_again();  // a notice may have been left in the old connection
+} catch (const std::exception&) {
+    end(state);
 }
 
 std::ptrdiff_t notices::receive(std::span<const pollfd> entries) noexcept {
@@ -127,6 +160,7 @@ void notices::notify(listener& target, std::unique_ptr<notice> received) noexcep
 // A release skips the tickets of a client without a subscription, so its waiters may have lost them.
 void notices::end(subscription& state) noexcept {
     state.redis.reset();
+    state.successor.cancel();
     if (std::exchange(state.works, false)) make_all_ask_again();
 }
 

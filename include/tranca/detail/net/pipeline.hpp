@@ -8,15 +8,20 @@
 // Only the thread that polls the transport uses it.
 
 #include <tranca/detail/net/call.hpp>
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/net/connector.hpp>
+#include <tranca/detail/net/replacement.hpp>
 
 namespace tranca::detail {
 
 class pipeline {
 public:
     /// `is_dedicated`: it serves one call at a time; see call_options::needs_own_connection.
-    pipeline(endpoint server, server_role role, bool is_dedicated)
-        : server_(std::move(server)), address_(address_of(server_)), role_(role), is_dedicated_(is_dedicated) {}
+    pipeline(std::shared_ptr<connector> opener, const endpoint::address& server, server_role role, bool is_dedicated)
+        : connector_(std::move(opener)),
+          server_(connector_->where().at(server)),
+          address_(server),
+          role_(role),
+          is_dedicated_(is_dedicated) {}
 
     /// Queues the first call of `from`.
     void add(call_list& from) noexcept;
@@ -66,14 +71,17 @@ public:
 
 private:
     void connect(clock::time_point now, const std::shared_ptr<interrupt>& connected);
+    void replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected);
     void close_if_stale(clock::time_point now) noexcept;
     void write_queued(clock::time_point now);
     void take_reply(reply received);
     [[nodiscard]] bool can_write() const noexcept;
+    [[nodiscard]] clock::time_point silence_ends_at() const noexcept;
     [[nodiscard]] clock::time_point next_connect() const noexcept;
     [[nodiscard]] milliseconds time_limit() const noexcept;
     [[nodiscard]] error failure_of(const call& failed, const error& failure, bool was_written) const noexcept;
 
+    const std::shared_ptr<connector> connector_;
     const endpoint server_;
     const endpoint::address address_;
     const server_role role_;
@@ -81,7 +89,9 @@ private:
 
     std::optional<connection> connection_;
     std::optional<background_task<connection>> connecting_;
+    replacement replacement_;
     bool is_retired_ = false;
+    bool has_replied_ = false;           // on any connection
     clock::time_point last_reply_at_{};  // time_point{}: none yet on this connection
 
     // While the server is out of reach.

@@ -22,6 +22,7 @@ void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& co
     if (connection_ && in_flight_.empty() && !queued_.empty()) close_if_stale(now);
     if (!connection_) connect(now, connected);
     if (!connection_) return;
+    replace_if_due(now, connected);
     try {
         while (connection_->flush() && can_write())
             write_queued(now);
@@ -38,8 +39,10 @@ void pipeline::close_if_stale(clock::time_point now) noexcept {
 }
 
 void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
+    replacement_.cancel();
     if (!connecting_ && !queued_.empty() && now >= next_connect())
-        connecting_.emplace([server = server_, role = role_] { return connection{server, role}; }, connected);
+        connecting_.emplace(
+            [opener = connector_, server = address_, role = role_] { return opener->open(server, role); }, connected);
     if (!connecting_ || !connecting_->is_done()) return;
     auto attempt = std::move(*connecting_);
     connecting_.reset();
@@ -50,6 +53,15 @@ void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& 
     last_reply_at_ = {};
 }
 
+// The new connection takes over when no call is in flight, so that the order of the calls is kept.
+void pipeline::replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
+    if (replacement_.is_due(*connection_, now))
+        replacement_.start(
+            [opener = connector_, server = address_, role = role_] { return opener->open_replacement(server, role); },
+            connected);
+    if (replacement_.is_done() && in_flight_.empty()) replacement_.apply(*connection_, now);
+}
+
 // The pauses between attempts grow with the length of an outage.
 clock::time_point pipeline::next_connect() const noexcept {
     if (!first_failed_connect_) return clock::time_point::min();
@@ -58,7 +70,8 @@ clock::time_point pipeline::next_connect() const noexcept {
 }
 
 bool pipeline::can_write() const noexcept {
-    return !queued_.empty() && in_flight_.size() < max_in_flight && !has_resends() && !is_retired_;
+    return !queued_.empty() && in_flight_.size() < max_in_flight && !has_resends() && !is_retired_ &&
+           !replacement_.is_done();
 }
 
 void pipeline::write_queued(clock::time_point now) {
@@ -81,6 +94,7 @@ void pipeline::read(clock::time_point now) {
     connection_->read_available();
     while (auto received = connection_->next_reply()) {
         last_reply_at_ = now;
+        has_replied_ = true;
         take_reply(std::move(*received));
     }
     const bool allows_long_reply = !in_flight_.empty() && in_flight_.front()->options_.allows_long_replies;
@@ -109,18 +123,22 @@ milliseconds pipeline::time_limit() const noexcept {
 }
 
 void pipeline::require_progress(clock::time_point now) const {
-    if (in_flight_.empty() || now < next_time()) return;
+    if (in_flight_.empty() || now < silence_ends_at()) return;
     // An impatient call must not make the others time out: they are retried at once after connection_lost.
     if (time_limit() < server_.command_timeout)
         throw error(errc::connection_lost, fmt::format("no reply in {} ms", time_limit().count()), effect::in_doubt);
     throw error(errc::timeout, "no reply in time", effect::in_doubt);
 }
 
+clock::time_point pipeline::silence_ends_at() const noexcept {
+    return deadline_after(time_limit(), std::max(in_flight_.front()->sent_at_, last_reply_at_));
+}
+
 clock::time_point pipeline::next_time() const noexcept {
-    if (!in_flight_.empty())
-        return deadline_after(time_limit(), std::max(in_flight_.front()->sent_at_, last_reply_at_));
-    if (queued_.empty() || connecting_) return clock::time_point::max();
-    return connection_ ? clock::time_point::min() : next_connect();
+    if (!connection_) return queued_.empty() || connecting_ ? clock::time_point::max() : next_connect();
+    const auto next = replacement_.next_time(*connection_);
+    if (!in_flight_.empty()) return std::min(next, silence_ends_at());
+    return queued_.empty() ? next : clock::time_point::min();
 }
 
 call_list pipeline::fail_all(const error& failure) noexcept {
@@ -140,9 +158,10 @@ call_list pipeline::fail_all(const error& failure) noexcept {
 
 error pipeline::failure_of(const call& failed, const error& failure, bool was_written) const noexcept try {
     if (!connection_) return not_in_doubt(failure);  // its text names the server
+    const auto cure = has_replied_ ? "" : cure_for_no_reply(server_, failure.reason());
     const bool was_refused = failure.reason() == errc::max_clients || failure.reason() == errc::authentication;
     return {failure.reason(),
-            fmt::format("{} on {}: {}", failed.commands_.describe(), server_.printable(), failure.text()),
+            fmt::format("{} on {}: {}{}", failed.commands_.describe(), server_.printable(), failure.text(), cure),
             was_written && !was_refused ? effect::in_doubt : effect::none};
 } catch (const std::exception&) {
     return no_memory();

@@ -14,7 +14,7 @@
 
 #include <mutex>
 
-#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/net/connector.hpp>
 #include <tranca/detail/net/slot_map.hpp>
 
 namespace tranca::detail {
@@ -23,7 +23,7 @@ class router {
 public:
     using address = endpoint::address;
 
-    explicit router(endpoint where);
+    explicit router(std::shared_ptr<connector> opener);
 
     /// Is the slot map missing, suspect or due for a check? No I/O, as all below but search().
     [[nodiscard]] bool is_search_due() const noexcept;
@@ -58,7 +58,8 @@ private:
     [[nodiscard]] bool is_map_usable() const noexcept;
     void ask_last(const address& source) noexcept;
 
-    const endpoint where_;
+    const std::shared_ptr<connector> connector_;
+    const endpoint& where_ = connector_->where();
 
     mutable std::mutex mutex_;  // guards all below but source_; never held during I/O
     slot_map map_;

@@ -60,8 +60,9 @@ private:
             std::min(share, deadline_after(std::min(where.connect_timeout, where.command_timeout), now));
         auto& redis = owner_.source_;
         try {
-            if (!redis || redis->is_stale() || address_of(redis->where()) != source)
-                redis.emplace(where, server_role::any, deadline);
+            if (!redis || redis->is_stale() || now >= redis->replace_at || address_of(redis->where()) != source)
+                redis = is_cluster() ? owner_.connector_->open(source, server_role::any, deadline)
+                                     : connection{where, server_role::any, deadline};
             auto map = is_cluster() ? slot_map::read(redis->command(request{"CLUSTER", "SLOTS"}, deadline), source)
                                     : master_named_by(*redis, deadline);
             if (!map.empty()) return map;
@@ -93,7 +94,7 @@ private:
         if (is_in(tried_, named)) return false;
         tried_.push_back(named);
         try {
-            const connection checked{where_.at(named), server_role::master, until_};
+            const auto checked = owner_.connector_->open(named, server_role::master, until_);
             return true;
         } catch (const error& failure) {
             if (!may_differ_elsewhere(failure.reason())) throw;
@@ -144,7 +145,7 @@ private:
     std::string failure_texts_;
 };
 
-router::router(endpoint where) : where_(std::move(where)), sources_(where_.seeds) {
+router::router(std::shared_ptr<connector> opener) : connector_(std::move(opener)), sources_(where_.seeds) {
     if (where_.servers != endpoint::deployment::single) return;
     map_ = slot_map{address_of(where_)};
     is_current_ = true;

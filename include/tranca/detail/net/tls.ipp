@@ -5,9 +5,14 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <sys/stat.h>
 
 #include <array>
+#include <cstdlib>
+#include <map>
+#include <mutex>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -63,13 +68,68 @@ void expect_name(SSL* session, const endpoint& where) {
     if (!is_expected) refuse_tls(where, "the name of the server cannot be checked: " + openssl_reason());
 }
 
-ssl_session session_for(const endpoint& where) {
-    const ssl_context context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
+ssl_context make_context(const endpoint& where) {
+    ssl_context context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
     if (!context) refuse_tls(where, openssl_reason());
     if (::SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION) != 1) refuse_tls(where, openssl_reason());
     trust(context.get(), where);
     identify(context.get(), where);
-    ssl_session session{::SSL_new(context.get()), &::SSL_free};
+    return context;
+}
+
+// Changes when a file is written or replaced.
+std::string version_of(const std::vector<std::string>& paths) {
+    std::string version;
+    for (const auto& path : paths) {
+        struct stat file {};
+        if (::stat(path.c_str(), &file) != 0) file = {};
+        version += fmt::format("{}:{}:{}.{};", file.st_ino, file.st_size, file.st_ctim.tv_sec, file.st_ctim.tv_nsec);
+    }
+    return version;
+}
+
+std::vector<std::string> files_of(const tls_options& tls) {
+    const char* const chosen_file = std::getenv(::X509_get_default_cert_file_env());
+    const auto system_file = chosen_file != nullptr ? chosen_file : ::X509_get_default_cert_file();
+    return {tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key, system_file};
+}
+
+// Reading the authorities of the system takes 60 ms. So all connections with the same files share one context.
+class context_cache {
+public:
+    ssl_session new_session(const endpoint& where) {
+        const auto files = files_of(where.tls);
+        const auto version = version_of(files);
+        const std::lock_guard lock{mutex_};
+        auto& cached = contexts_[{files, where.tls.verify}];
+        try {
+            if (cached.version != version) cached = {make_context(where), version};
+        } catch (const error&) {
+            if (!cached.context) throw;  // otherwise a rotation may have replaced only one of the files so far
+        }
+        return {::SSL_new(cached.context.get()), &::SSL_free};
+    }
+
+private:
+    struct entry {
+        ssl_context context{nullptr, &::SSL_CTX_free};
+        std::string version{};
+    };
+
+    std::mutex mutex_;
+    std::map<std::pair<std::vector<std::string>, bool>, entry> contexts_;
+};
+
+std::string_view cure_for_certificate(long result) {
+    if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)
+        return "; server_name= in the URL sets the name to expect";
+    const bool has_other_dates = result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID;
+    return has_other_dates ? "" : "; ca_file= in the URL names the authority to trust";
+}
+
+ssl_session session_for(const endpoint& where) {
+    static const auto* const cache = new per_process<context_cache>;  // never destroyed: other threads may use it
+    auto session = cache->get().new_session(where);
     if (!session) refuse_tls(where, openssl_reason());
     expect_name(session.get(), where);
     return session;
@@ -96,11 +156,13 @@ public:
             } catch (const error& failure) {
                 if (!is_refused) refuse_tls(where, failure.text(), errc::connect_failed);
             }
-            if (!is_in_time) refuse_tls(where, "no reply in time", errc::connect_failed);
+            if (!is_in_time)
+                refuse_tls(where, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
             if (!is_refused) continue;
             const auto result = ::SSL_get_verify_result(session_.get());
             if (result == X509_V_OK) refuse_tls(where, reason);
-            refuse_tls(where, fmt::format("the server's certificate: {}", ::X509_verify_cert_error_string(result)));
+            refuse_tls(where, fmt::format("the server's certificate: {}{}", ::X509_verify_cert_error_string(result),
+                                          cure_for_certificate(result)));
         }
     }
 

@@ -112,9 +112,10 @@ private:
     const std::size_t max_idle_connections_;
     const milliseconds max_idle_time_;
     const std::function<void(clock::time_point)> request_poller_;
+    const std::shared_ptr<connector> connector_;
     const std::shared_ptr<interrupt> interrupt_ = std::make_shared<interrupt>();
-    const std::shared_ptr<router> router_ = std::make_shared<router>(where_);  // shared with the searching thread
-    notices notices_{where_, interrupt_};
+    const std::shared_ptr<router> router_ = std::make_shared<router>(connector_);  // shared with the searching thread
+    notices notices_{connector_, interrupt_};
 
     std::atomic<clock::time_point> replied_at_{}, failed_at_{}, connect_failed_at_{};  // time_point{}: never
     std::atomic<bool> is_connecting_ = false;
@@ -140,6 +141,7 @@ private:
     clock::time_point next_idle_check_ = clock::time_point::max();
     std::optional<background_task<std::monostate>> search_;
     clock::time_point holds_calls_until_{};  // for a sentinel's answer
+    bool lacks_evalsha_ = false;             // so scripts are sent as text
     std::size_t first_entry_ = 0;            // of ours for poll()
 };
 

@@ -20,7 +20,8 @@ transport::transport(endpoint where, const client_options& options,
     : where_(std::move(where)),
       max_idle_connections_(options.max_idle_connections),
       max_idle_time_(options.max_idle_time),
-      request_poller_(std::move(request_poller)) {
+      request_poller_(std::move(request_poller)),
+      connector_(std::make_shared<connector>(where_, options.credentials)) {
     if (interrupt_->descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for the client");
 }
 
@@ -213,6 +214,8 @@ void transport::route_all(clock::time_point now) {
 // Null: the call must wait, for a search or for a dedicated pipeline.
 pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     const auto& options = outgoing.options_;
+    if (lacks_evalsha_ && script::starts_with_evalsha(outgoing.commands_))
+        outgoing.commands_ = script::with_text(outgoing.commands_);
     auto& named = outgoing.redirect_;
     if (named && named->kind == redirect::kinds::moved) router_->learn(*named);
     if (named || options.node) {
@@ -238,7 +241,7 @@ pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedica
     if (is_dedicated && std::ranges::count_if(pipelines_, &pipeline::is_connecting) >= max_connecting) return nullptr;
     if (unconnected != nullptr) return unconnected;
     const bool has_sentinels = where_.servers == endpoint::deployment::sentinel;
-    return &pipelines_.emplace_back(where_.at(server), has_sentinels ? server_role::master : server_role::any,
+    return &pipelines_.emplace_back(connector_, server, has_sentinels ? server_role::master : server_role::any,
                                     is_dedicated);
 }
 
@@ -296,6 +299,7 @@ void transport::settle_first_answered(pipeline& target, clock::time_point now) n
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
         if (!failure) return move_first(target.answered(), finished_);
+        lacks_evalsha_ = lacks_evalsha_ || answered.lacks_evalsha();
         if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) return target.hold_for_resend();
         on_error_reply(target, answered, *failure);
     } catch (const std::exception&) {
@@ -322,6 +326,13 @@ void transport::on_error_reply(pipeline& target, call& answered, const error& fa
         if (was_followed_in_vain)
             answered.set_failure(
                 error{errc::try_again, failure.text() + "; this redirect is invalid, or one of too many"});
+    }
+    if (is_redirect(reason) && where_.servers != endpoint::deployment::cluster)
+        answered.set_failure(
+            error{errc::server, failure.text() + "; this is a Cluster: use redis-cluster:// in the URL"});
+    if (reason == errc::authentication && connector_->has_changing_credentials()) {  // they have expired
+        answered.set_failure(error{errc::connection_lost, failure.text()});
+        target.retire();
     }
     if (reason == errc::cluster_down) router_->suspect();
     if (ends_connection(reason)) {

@@ -54,6 +54,10 @@ public:
     /// Would the next request carry a ticket? Then the driver must listen for notices first.
     [[nodiscard]] bool wants_ticket(clock::time_point now) const noexcept { return !is_plain_ && !is_over(now); }
 
+    /// Would the next request draw a fence outside the script? Then the driver must check that the server allows it.
+    [[nodiscard]] bool wants_plain_fence() const noexcept { return is_plain_ && commands_.has_plain_fence(); }
+    void use_script() noexcept { is_plain_ = false; }
+
     /// `channel`: where notices reach this client; empty if they do not.
     [[nodiscard]] request next_request(std::string_view channel, clock::time_point now);
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/protocol/text.hpp>
 
 namespace tranca {
 
@@ -54,6 +55,7 @@ constexpr std::array meanings{
     meaning{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect, temporary},
     meaning{errc::max_clients, "", "the server has too many clients", remedy::reconnect, temporary},
     meaning{errc::server, "", "the server replied with an error"},
+    meaning{errc::unavailable, "", "the server or a proxy is unavailable", remedy::ask_again, temporary},
     meaning{errc::stopped, "", "stopped"},
     meaning{errc::lease_lost, "", "the lease was lost"},
     meaning{errc::limit_differs, "", "another limit is recorded"},
@@ -85,6 +87,7 @@ public:
 // These errors all begin with "ERR", so only their text identifies them.
 constexpr std::array phrases{
     std::pair{"max number of clients"sv, errc::max_clients},
+    std::pair{"max concurrent connections"sv, errc::max_clients},
     std::pair{"invalid password"sv, errc::authentication},
     std::pair{"without any password configured"sv, errc::authentication},
     std::pair{"no password is set"sv, errc::authentication},
@@ -94,6 +97,21 @@ constexpr std::array phrases{
     std::pair{"user executing the script can't"sv, errc::no_permission},
     std::pair{"ERR ACL failure in script: "sv, errc::no_permission},
 };
+
+// Error replies that a retry cannot change: about commands, arguments, settings, and a script's own errors.
+// Any other text may be a proxy's way to say that its server is away.
+constexpr std::array final_phrases{
+    "unknown command"sv,  "unknown subcommand"sv, "unsupported"sv,    "not supported"sv,
+    "not allowed"sv,      "disabled"sv,           "syntax"sv,         "wrong number of"sv,
+    "not an integer"sv,   "not a valid"sv,        "out of range"sv,   "err invalid"sv,
+    "invalid request"sv,  "protocol error"sv,     "script"sv,         "crossslot"sv,
+    "equal or smaller"sv, "must be greater"sv,    "cannot be used"sv, "overflow"sv,
+    "execabort"sv,        "exhausted the last"sv};
+
+errc final_or_unavailable(std::string_view text) noexcept {
+    const auto is_in_text = [&](std::string_view phrase) { return detail::contains_in_any_case(text, phrase); };
+    return std::ranges::any_of(final_phrases, is_in_text) ? errc::server : errc::unavailable;
+}
 
 std::optional<errc> code_of_first_word(std::string_view text) noexcept {
     const auto first_word = text.substr(0, text.find(' '));
@@ -148,7 +166,7 @@ errc detail::classify_error_reply(std::string_view reply_text) noexcept {
     if (reply_text.starts_with("ERR unknown")) return errc::server;  // the rest quotes the caller's command
     for (const auto& [phrase, code] : phrases)
         if (reply_text.find(phrase) != std::string_view::npos) return code;
-    if (!wraps_another_reply(reply_text)) return errc::server;
+    if (!wraps_another_reply(reply_text)) return final_or_unavailable(reply_text);
     constexpr auto separator = ": "sv;
     for (auto at = reply_text.find(separator); at != std::string_view::npos; at = reply_text.find(separator, at + 1)) {
         auto inner = reply_text.substr(at + separator.size());

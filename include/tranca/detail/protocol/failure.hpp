@@ -58,6 +58,12 @@ constexpr bool may_be_stale(errc reason) { return reason == errc::connection_los
 /// The same error for a caller whose own request was not sent.
 [[nodiscard]] inline error not_in_doubt(const error& failure) { return {failure.reason(), failure.text()}; }
 
+/// Adds `cure` to the text if the error may mean that a command is missing. twemproxy says that by closing.
+[[nodiscard]] inline error with_cure_if_unsupported(const error& failure, const std::string& cure) {
+    if (failure.reason() != errc::server && failure.reason() != errc::connection_lost) return failure;
+    return error{failure.reason(), failure.text() + "; " + cure}.in_doubt_if(failure.in_doubt());
+}
+
 /// Decides whether and when an acquisition retries.
 ///
 /// - A final error ends it.

@@ -48,6 +48,7 @@ public:
 
     request acquire(const token& owner, const std::optional<ticket>& waiting) const override;
     request acquire_plainly(const token& owner) const override;
+    bool has_plain_fence() const noexcept override { return has_fences(); }
     acquire_result read(std::span<const reply> replies) const override;
     std::optional<grant> read_notice(std::string_view fence) const override;
 

@@ -103,6 +103,9 @@ public:
     /// if a lease has just expired.
     [[nodiscard]] virtual request acquire_plainly(const token& owner) const { return acquire(owner, std::nullopt); }
 
+    /// Does acquire_plainly() draw a fence outside the script? Not every proxy allows that.
+    [[nodiscard]] virtual bool has_plain_fence() const noexcept { return false; }
+
     /// Reads the replies to either, none of them an error. Throws errc::protocol for unexpected ones.
     [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;
 

@@ -33,6 +33,14 @@ template <class... Values>
     return taken;
 }
 
+/// Ignores the case of ASCII letters. `phrase` must be in lower case.
+[[nodiscard]] inline bool contains_in_any_case(std::string_view text, std::string_view phrase) noexcept {
+    const auto to_lower = [](char byte) {
+        return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
+    };
+    return !std::ranges::search(text, phrase, {}, to_lower).empty();
+}
+
 /// Parses an integer. Empty unless the whole text is one.
 template <class Number>
 [[nodiscard]] std::optional<Number> parse_integer(std::string_view text) {

@@ -9,6 +9,7 @@
 namespace tranca::detail {
 
 class io_loop;
+class plain_fence_check;
 class queue_registry;
 class rights_checks;
 
@@ -24,6 +25,7 @@ public:
     [[nodiscard]] io_loop& io() const;
     [[nodiscard]] queue_registry& queues() const;
     [[nodiscard]] rights_checks& rights() const;
+    [[nodiscard]] plain_fence_check& plain_fences() const;
 
     /// How many requests are in flight by which waiters only renew their tickets.
     [[nodiscard]] std::atomic<int>& routine_asks() const;

@@ -2,6 +2,7 @@
 
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/local_queue.hpp>
+#include <tranca/detail/runtime/plain_fences.hpp>
 #include <tranca/detail/runtime/rights.hpp>
 
 namespace tranca::detail {
@@ -13,6 +14,7 @@ struct client_state::of_process {
     const std::stop_token closing_token = closing.get_token();
     queue_registry queues{};
     rights_checks rights{};
+    plain_fence_check plain_fences{};
     std::atomic<int> routine_asks{0};
     const std::shared_ptr<io_loop> io = std::make_shared<io_loop>();
 };
@@ -33,6 +35,7 @@ transport& client_state::transport() const { return io().start(where_, options_)
 io_loop& client_state::io() const { return *current().io; }
 queue_registry& client_state::queues() const { return current().queues; }
 rights_checks& client_state::rights() const { return current().rights; }
+plain_fence_check& client_state::plain_fences() const { return current().plain_fences; }
 std::atomic<int>& client_state::routine_asks() const { return current().routine_asks; }
 const std::stop_token& client_state::closing() const { return current().closing_token; }
 

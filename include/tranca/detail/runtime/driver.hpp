@@ -41,6 +41,7 @@ public:
 private:
     [[nodiscard]] bool is_waiting() const noexcept { return std::holds_alternative<ask_again>(next_); }
     [[nodiscard]] bool is_ask_due();
+    [[nodiscard]] bool must_use_script() const;
     [[nodiscard]] caller::wait sleep();
     [[nodiscard]] task<void> ask();
     [[nodiscard]] task<void> withdraw();

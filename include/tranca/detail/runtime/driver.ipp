@@ -1,5 +1,6 @@
 #include <tranca/detail/runtime/driver.hpp>
 
+#include <tranca/detail/runtime/plain_fences.hpp>
 #include <tranca/detail/runtime/rights.hpp>
 
 namespace tranca::detail {
@@ -79,12 +80,14 @@ task<void> driver::ask() {
     routine_asks += weight;
     const scope_exit uncount{[&routine_asks, weight] { routine_asks -= weight; }};
     const auto limits = limits_for(lock_, machine_.deadline(), machine_.begun());
+    const bool lacks_plain_fences = must_use_script();  // starts its check, which is done before that of the rights
     try {
         if (!has_rights(lock_, index_)) co_await require_rights(requester_, lock_, index_, limits);
     } catch (const error& failure) {
         next_ = on_failure(failure, false);
         co_return;
     }
+    if (lacks_plain_fences && must_use_script()) machine_.use_script();
     const auto now = clock::now();
     const auto channel = machine_.wants_ticket(now) ? listen_for_notices() : std::string{};
     const call_options options{.expected_server = server_if_replaceable(lock_, index_),
@@ -98,6 +101,8 @@ task<void> driver::ask() {
     else if (is_redirect(failure->reason()) && !sent->was_written()) next_ = ask_again{now};  // checks the rights there
     else next_ = on_failure(*failure, may_have_run(*sent));
 }
+
+bool driver::must_use_script() const { return machine_.wants_plain_fence() && !allows_plain_fences(lock_, index_); }
 
 // Returns the channel for the ticket.
 std::string driver::listen_for_notices() {

@@ -15,7 +15,6 @@ void release_all_in_background(const lock_context& lock, const holding& acquired
 
 // Returns how many replicas have acknowledged. Throws errc::too_few_replicas.
 std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
-    if (const auto failure = answered.failure()) throw *failure;
     if (result_of(answered.replies()[0]) != 1)
         throw error(errc::too_few_replicas, "the lock was gone before the replicas had acknowledged it");
     const auto& copies = answered.replies()[1];
@@ -40,6 +39,9 @@ task<std::int64_t> await_replicas(caller& requester, const lock_context& lock, s
         .is_idempotent = true, .repeat_until = limits.reply, .time_limit = time_limit, .needs_own_connection = true};
     const auto sent = start_call(requester, lock, index, std::move(commands), options);
     const bool is_done = co_await await_call(requester, lock.clients, *sent, limits);
+    if (!is_done) sent->cancel();
+    if (const auto failure = sent->failure())
+        throw with_cure_if_unsupported(*failure, "if the server has no WAIT, leave out the option `replicas`");
     if (!is_done) throw give_up(lock.client(), *sent, begun);
     co_return read_acknowledgements(wanted, *sent);
 }

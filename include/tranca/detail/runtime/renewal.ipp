@@ -97,13 +97,15 @@ void apply_single_result(const key_renewal& renewed, call& answered) try {
 // the server of the first key. So such a key is renewed again, alone.
 void apply_batch_results(const batch& keys, call& answered) {
     const auto failure = answered.failure();
+    // A proxy may refuse keys of several servers in its own words.
+    const bool concerns_all_keys = failure && !is_final(failure->reason()) && failure->reason() != errc::unavailable;
     const auto has_succeeded = [&](std::size_t i) {
         const auto& results = answered.replies().front();
         if (results.what() != reply_view::kind::array || results.size() != keys.size()) return false;
         return results[i].what() == reply_view::kind::integer && results[i].integer() == 1;
     };
     for (std::size_t i = 0; i < keys.size(); ++i) {
-        if (failure && !is_final(failure->reason())) keys[i].add_result(*failure);
+        if (concerns_all_keys) keys[i].add_result(*failure);
         else if (!failure && has_succeeded(i)) keys[i].add_result(std::int64_t{1});
         else start_renewal({keys[i]});
     }

@@ -2,16 +2,12 @@
 
 namespace tranca::detail {
 
-// A release and an extension for a token that holds nothing. Each is sent by text and by hash, since EVAL and EVALSHA
-// are separate rights. Afterwards the server knows both scripts.
+// An extension and a release for a token that holds nothing. The release is sent as text, which needs the right to
+// EVAL. Afterwards the server knows both scripts by their hashes.
 static request probe_for(const lease_commands& commands) {
     const auto nobody = token::generate();
-    const auto release = commands.probe(nobody);
-    const auto extension = commands.extend(nobody, milliseconds{1'000});
-    return script::with_text(release)
-        .add_request(script::with_text(extension))
-        .add_request(release)
-        .add_request(extension);
+    auto probe = commands.extend(nobody, milliseconds{1'000});
+    return std::move(probe.add_request(script::with_text(commands.probe(nobody))));
 }
 
 std::shared_ptr<call> rights_checks::find_or_start(client_state& client, const lease_commands& commands) {
@@ -27,12 +23,19 @@ std::shared_ptr<call> rights_checks::find_or_start(client_state& client, const l
     return probe = std::move(fresh);
 }
 
-std::int64_t read_rights(const lock_context&, call& probe) {
+// Before version 7.2, Redis does not say which key it has refused.
+static error lack_of_rights(const lock_context& lock, std::string_view refusal) {
+    auto text = "the account may not release or renew it: " + printable(refusal, 500);
+    if (refusal.find("key") != refusal.npos)
+        text += fmt::format("; it needs all keys that begin with \"{}\"", lock.name().printable());
+    return {errc::no_permission, text};
+}
+
+std::int64_t read_rights(const lock_context& lock, call& probe) {
     if (probe.replies().empty()) throw *probe.failure();
     for (const auto& received : probe.replies()) {
         const auto reason = reason_in(received);
-        if (reason == errc::no_permission)
-            throw error(reason, "the account may not release or renew it: " + printable(received.text(), 500));
+        if (reason == errc::no_permission) throw lack_of_rights(lock, received.text());
         if (is_temporary(reason)) throw error(reason, printable(received.text(), 500));
     }
     return 1;

@@ -1,0 +1,53 @@
+#pragma once
+
+// Opens the connections of a client, each with the credentials that are valid at that time.
+//
+// Credentials may change: by client_options::credentials, or by endpoint::password_file. Both are asked for each new
+// connection, on a thread of their own. If they are slow or fail, the last credentials are tried first. So a broken
+// connection is replaced in time for the renewals of held locks.
+//
+// Thread-safe. open() blocks: neither a caller nor the I/O thread calls it.
+
+#include <condition_variable>
+#include <mutex>
+
+#include <tranca/client.hpp>
+#include <tranca/detail/net/connection.hpp>
+
+namespace tranca::detail {
+
+class connector : public std::enable_shared_from_this<connector> {
+public:
+    connector(endpoint where, std::function<credentials()> source);
+
+    /// Throws as connection's constructor. Sets connection::replace_at if the credentials expire.
+    [[nodiscard]] connection open(const endpoint::address& server, server_role role = server_role::any,
+                                  clock::time_point until = clock::time_point::max());
+
+    /// The same for a connection that replaces an open one. It waits for new credentials, however long that takes.
+    [[nodiscard]] connection open_replacement(const endpoint::address& server, server_role role = server_role::any);
+
+    [[nodiscard]] bool has_changing_credentials() const noexcept { return source_ != nullptr; }
+    [[nodiscard]] const endpoint& where() const noexcept { return where_; }
+
+private:
+    [[nodiscard]] std::uint64_t start_asking();
+    void ask_source() noexcept;
+    [[nodiscard]] std::optional<credentials> last_credentials_unless_answered(std::uint64_t question);
+    [[nodiscard]] credentials await_answer(std::uint64_t question, clock::time_point until);
+    [[nodiscard]] connection open_with(const credentials& account, const endpoint::address& server, server_role role,
+                                       clock::time_point until);
+
+    const endpoint where_;
+    const std::function<credentials()> source_;  // empty: those of the endpoint never change
+    std::atomic<bool> was_accepted_ = false;     // a server has accepted some credentials of the source
+
+    std::mutex mutex_;  // guards all below
+    std::condition_variable answered_;
+    bool is_asking_ = false;
+    std::uint64_t answers_ = 0;
+    std::optional<credentials> latest_;
+    std::optional<error> failure_;  // of the last answer
+};
+
+}  // namespace tranca::detail

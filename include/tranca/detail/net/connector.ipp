@@ -1,0 +1,131 @@
+#include <tranca/detail/net/connector.hpp>
+
+#include <fstream>
+
+#include <tranca/detail/protocol/text.hpp>
+
+namespace tranca::detail {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// After this time a new connection tries the last credentials instead.
+constexpr milliseconds patience_with_source{100};
+
+// A source may return the same credentials until shortly before they expire.
+constexpr milliseconds shortest_connection_life{250};
+
+credentials read_password_file(const endpoint& where) {
+    std::ifstream file{where.password_file};
+    std::string password;
+    std::getline(file, password);
+    if (password.ends_with('\r')) password.pop_back();
+    if (password.empty())
+        throw std::runtime_error{"no password can be read from " + printable(where.password_file, 200)};
+    return {.user = where.user, .password = std::move(password)};
+}
+
+std::function<credentials()> source_for(const endpoint& where, std::function<credentials()> given) {
+    if (given || where.password_file.empty()) return given;
+    return std::bind_front(read_password_file, where);
+}
+
+// After three quarters of the time that is left.
+clock::time_point replacement_time(const credentials& account) {
+    if (!account.expires_at) return clock::time_point::max();
+    using wide_seconds = std::chrono::duration<double>;  // so that no difference can overflow
+    const auto now = std::chrono::system_clock::now();
+    const auto left = wide_seconds{account.expires_at->time_since_epoch()} - wide_seconds{now.time_since_epoch()};
+    return deadline_after(left.count() > 0 ? std::max(ceil_milliseconds(left * 0.75), shortest_connection_life) : 5s);
+}
+
+}  // namespace
+
+connector::connector(endpoint where, std::function<credentials()> source)
+    : where_(std::move(where)), source_(source_for(where_, std::move(source))) {}
+
+connection connector::open(const endpoint::address& server, server_role role, clock::time_point until) {
+    if (!source_) return connection{where_.at(server), role, until};
+    const auto question = start_asking();
+    if (const auto last = last_credentials_unless_answered(question)) {
+        try {
+            return open_with(*last, server, role, until);
+        } catch (const error& failure) {
+            if (failure.reason() != errc::authentication) throw;
+        }
+    }
+    try {
+        return open_with(await_answer(question, until), server, role, until);
+    } catch (const error& failure) {
+        // During a rotation the server and the source may disagree for a moment. That must not end a wait.
+        if (failure.reason() == errc::authentication && was_accepted_)
+            throw error(errc::connect_failed, failure.what());
+        throw;
+    }
+}
+
+connection connector::open_replacement(const endpoint::address& server, server_role role) {
+    return open_with(await_answer(start_asking(), clock::time_point::max()), server, role, clock::time_point::max());
+}
+
+// Returns the number of the answer to wait for. Connections that are opened at the same time share one.
+std::uint64_t connector::start_asking() {
+    const std::lock_guard lock{mutex_};
+    if (!is_asking_) start_thread([self = shared_from_this()] { self->ask_source(); }).detach();
+    is_asking_ = true;
+    return answers_ + 1;
+}
+
+void connector::ask_source() noexcept {
+    std::optional<credentials> account;
+    std::optional<error> failure = no_memory();
+    try {
+        try {
+            account = source_();
+            failure.reset();
+        } catch (const std::exception& thrown) {
+            const auto reason = was_accepted_ ? errc::connect_failed : errc::authentication;
+            failure =
+                error{reason, fmt::format("asking for the credentials of {}: {}", where_.printable(), thrown.what())};
+        }
+    } catch (...) {
+        // No memory for the text, or an exception of another type.
+    }
+    const std::lock_guard lock{mutex_};
+    if (account) latest_ = std::move(account);
+    failure_ = std::move(failure);
+    is_asking_ = false;
+    ++answers_;
+    answered_.notify_all();
+}
+
+// Empty: there are new credentials, or no earlier ones.
+std::optional<credentials> connector::last_credentials_unless_answered(std::uint64_t question) {
+    std::unique_lock lock{mutex_};
+    const bool is_answered = answered_.wait_for(lock, patience_with_source, [&] { return answers_ >= question; });
+    return is_answered && !failure_ ? std::nullopt : latest_;
+}
+
+credentials connector::await_answer(std::uint64_t question, clock::time_point until) {
+    std::unique_lock lock{mutex_};
+    until = std::min(until, deadline_after(24h));  // max() may overflow in a wait
+    if (!answered_.wait_until(lock, until, [&] { return answers_ >= question; }))
+        throw error(errc::connect_failed,
+                    fmt::format("the credentials of {} did not come in time", where_.printable()));
+    if (failure_) throw *failure_;
+    return *latest_;
+}
+
+connection connector::open_with(const credentials& account, const endpoint::address& server, server_role role,
+                                clock::time_point until) {
+    auto where = where_.at(server);
+    if (!account.user.empty()) where.user = account.user;
+    where.password = account.password;
+    connection redis{where, role, until};
+    was_accepted_ = true;
+    redis.replace_at = replacement_time(account);
+    return redis;
+}
+
+}  // namespace tranca::detail
