@@ -22,6 +22,7 @@ set(examples
     end_on_sigterm
     event_loop
     leader
+    expiring_token
     unit_test)
 
 # Debian's libasio-dev; the library itself does not need it.
