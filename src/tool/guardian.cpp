@@ -38,6 +38,12 @@ void die_with_parent(pid_t parent) noexcept {
     if (::getppid() != parent) ::_exit(unavailable);
 }
 
+// Has no effect if this process is not permitted to use real-time priority.
+void use_real_time_priority(bool is_on) noexcept {
+    const sched_param parameters{.sched_priority = is_on ? 1 : 0};
+    ::sched_setscheduler(0, is_on ? SCHED_FIFO : SCHED_OTHER, &parameters);
+}
+
 template <class Number>
 void export_number(const char* variable, const std::optional<Number>& number) {
     if (number) ::setenv(variable, std::to_string(*number).c_str(), 1);
@@ -97,8 +103,7 @@ private:
         start_command(start_permission);
         start_relay();
         ::setsid();
-        const sched_param lowest{.sched_priority = 1};
-        ::sched_setscheduler(0, SCHED_FIFO, &lowest);  // if permitted: a busy machine must not delay the kill
+        use_real_time_priority(true);  // a busy machine must not delay the kill
         control_.send(command_);
         start_permission.send(true);
     }
@@ -143,32 +148,35 @@ private:
 
     // A process may fork between the scan and the kill, so repeat. Slow down for processes that we may not kill.
     void kill_descendants() {
+        for (const pid_t child : {command_, relay_})  // needs no /proc
+            if (child != 0) ::kill(child, SIGKILL);
+        std::this_thread::sleep_for(milliseconds{1});  // lets other guardians kill their commands before our slow scan
         for (milliseconds interval{1}; reap_children(); interval = std::min(2 * interval, milliseconds{1'000})) {
-            if (command_ != 0) ::kill(command_, SIGKILL);  // also without /proc
             for (const auto& process : descendants_of(::getpid()))
                 ::kill(process.pid, SIGKILL);
+            use_real_time_priority(false);  // killed processes need the processor to exit and close their files
             std::this_thread::sleep_for(interval);
         }
     }
 
-    // False if no child is left, and therefore no descendant.
+    // Never blocks. False if no child is left, and therefore no descendant.
     bool reap_children() {
         int status = 0;
         pid_t child = 0;
         while ((child = ::waitpid(-1, &status, WNOHANG)) > 0) {
-            if (child == relay_) relay_ = 0;
-            if (child != command_) continue;
-            command_ = 0;
-            end_relay();
-            control_.send(status);
+            if (child == command_) {
+                command_ = 0;
+                command_status_ = status;
+                if (relay_ != 0) ::kill(relay_, SIGKILL);
+            } else if (child == relay_) {
+                relay_ = 0;
+            } else {
+                continue;
+            }
+            // Not earlier: tranca would mistake the relay for a process that the command left.
+            if (command_ == 0 && relay_ == 0) control_.send(command_status_);
         }
         return child == 0;
-    }
-
-    void end_relay() noexcept {
-        if (relay_ == 0) return;
-        ::kill(relay_, SIGKILL);
-        ::waitpid(std::exchange(relay_, 0), nullptr, 0);
     }
 
     const job_options& options_;
@@ -177,6 +185,7 @@ private:
     socket_pair& relay_source_;
     pid_t command_ = 0;  // 0 once reaped: another process may reuse the pid
     pid_t relay_ = 0;
+    int command_status_ = 0;
 };
 
 bool has_children() noexcept {
