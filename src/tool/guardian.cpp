@@ -66,6 +66,8 @@ void export_number(const char* variable, const std::optional<Number>& number) {
         const auto number = static_cast<int>(signal->ssi_signo);
         const bool was_sent_to_group = take_pending(number);
         if (was_sent_to_group && ::getpgid(command) == ::getpgrp()) continue;
+        // A later SIGCONT for the group has discarded our copy of the stop signal. The command must keep running.
+        if (is_stop_signal(number) && is_pending(SIGCONT)) continue;
         if (signal->ssi_code != SI_QUEUE) ::kill(command, number);
         else ::sigqueue(command, number, sigval{.sival_ptr = reinterpret_cast<void*>(signal->ssi_ptr)});
     }

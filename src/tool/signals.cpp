@@ -58,6 +58,11 @@ bool is_fatal_signal(int signal) noexcept {
     return action.sa_handler != SIG_IGN;
 }
 
+bool is_pending(int signal) noexcept {
+    sigset_t pending;
+    return ::sigpending(&pending) == 0 && sigismember(&pending, signal) == 1;
+}
+
 bool take_pending(int signal) noexcept {
     const auto set = set_of(signal);
     const timespec no_wait{};

@@ -37,6 +37,8 @@ private:
 /// True if the signal would end this process, were it not blocked.
 [[nodiscard]] bool is_fatal_signal(int signal) noexcept;
 
+[[nodiscard]] bool is_pending(int signal) noexcept;
+
 /// Removes one pending instance of a blocked signal. False if there is none.
 [[nodiscard]] bool take_pending(int signal) noexcept;
 

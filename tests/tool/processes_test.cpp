@@ -96,6 +96,22 @@ TEST_F(Tool, CtrlZStopsTheWholeJobUntilItIsContinued) {
     EXPECT_EQ(tool.wait(20s), killed_by(SIGTERM));
 }
 
+// SIGSTOP stands in for a busy machine: the relay reads tranca's SIGTSTP only after the job was continued.
+TEST_F(Tool, LateRelayDoesNotStopAContinuedJob) {
+    std::ofstream{home / "work"} << R"(until grep -ls "(lock-relay) . $PPID " /proc/[0-9]*/stat | cut -d/ -f3 | grep .)"
+                                 << "; do :; done >relay; echo $$ >command; exec sleep 60";
+    auto tool = start_script("exec tranca run job -- sh work");
+    const pid_t command = pid_in(home / "command");
+    const pid_t relay = pid_in(home / "relay");
+    ::kill(relay, SIGSTOP);
+    ASSERT_TRUE(eventually(10s, [&] { return state_of(relay) == 'T'; }));
+    ::kill(-tool.pid(), SIGTSTP);
+    ASSERT_TRUE(eventually(10s, [&] { return state_of(tool.pid()) == 'T' && state_of(command) == 'T'; }));
+    ::kill(-tool.pid(), SIGCONT);
+    ASSERT_TRUE(eventually(10s, [&] { return state_of(relay) == 'S'; }));
+    EXPECT_TRUE(throughout(100ms, [&] { return state_of(command) != 'T'; }));
+}
+
 TEST_F(Tool, HoldsTheLockForACommandUnderSetsid) {
     EXPECT_EQ(run_script("tranca run job -- setsid sh -c 'tranca show job; exit 3'"), ended_with(3));
     EXPECT_THAT(output(), HasSubstr("lock:job  (mutex)"));
