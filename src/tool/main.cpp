@@ -164,8 +164,10 @@ int report_failure(const error& failure) {
 
 int run_program(int argc, char** argv) {
     program tool;
-    // What follows -- belongs to the command that is run.
-    const auto end = std::find(argv, argv + argc, std::string_view{"--"});
+    // For `run`, the command follows "--". For a report, "--" only ends the options, and CLI11 handles that.
+    const auto dashes = std::find(argv, argv + argc, std::string_view{"--"});
+    const bool is_run = std::find(argv, dashes, std::string_view{"run"}) != dashes;
+    const auto end = is_run ? dashes : argv + argc;
     if (end != argv + argc) tool.job.command.assign(end + 1, argv + argc);
     try {
         tool.app.parse(static_cast<int>(end - argv), argv);

@@ -120,6 +120,15 @@ TEST_F(Tool, PatternMatchesNames) {
     }
 }
 
+TEST_F(Tool, ReportsReadTheirNameAfterTwoDashes) {
+    raw.set("lock:-x", "theirs");
+    raw.set("lock:other", "theirs");
+    EXPECT_EQ(run({"list", "--", "-x"}), ended_with(0));
+    EXPECT_THAT(output(), AllOf(HasSubstr("lock:-x"), Not(HasSubstr("lock:other"))));
+    EXPECT_EQ(run({"break", "--yes", "--", "-x"}), ended_with(0));
+    EXPECT_EQ(raw.exists("lock:-x"), 0);
+}
+
 TEST_F(Tool, PrintsNoRawByteOfANameOrLabel) {
     const client redis{server.url()};
     const auto is_safe = [](char byte) { return byte == '\n' || (byte >= ' ' && byte <= '~'); };
