@@ -75,7 +75,7 @@ public:
 
     outcome run() {
         // A wait for a lock that only our ancestors hold would never end.
-        const auto enclosing_holders = count_enclosing_holders(redis_.where(), key_of(options_));
+        const auto enclosing_holders = count_enclosing_holders(redis_, key_of(options_));
         const bool is_nested = enclosing_holders >= std::max<std::int64_t>(options_.limit, 1);
         if (const int signal = acquire(is_nested ? 0ms : options_.wait)) return {.signal = signal};
         if (held_.busy() && is_nested)
@@ -288,7 +288,7 @@ private:
 
 int run_job(const endpoint& server, const job_options& options) {
     ::setenv("TRANCA_LOCK", options.name.c_str(), 1);
-    export_held_lock(server, key_of(options));
+    export_held_lock(key_of(options), options.label);
     const auto result = job{server, options}.run();
     if (result.signal != 0) end_by_signal(result.signal);
     return result.code;

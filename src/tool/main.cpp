@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <climits>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
@@ -37,6 +39,13 @@ std::string default_url() {
     for (const auto* const name : {"TRANCA_URL", "REDIS_URL"})
         if (const char* const given = std::getenv(name); given != nullptr && *given != '\0') return given;
     return "redis://localhost:6379";
+}
+
+// The library has the same default, but does not reveal it. A nested run needs to know the label.
+std::string default_label() {
+    std::array<char, HOST_NAME_MAX + 1> host{};
+    ::gethostname(host.data(), host.size() - 1);
+    return std::string{host.data()} + ":" + std::to_string(::getpid());
 }
 
 struct program {
@@ -94,6 +103,7 @@ struct program {
             const bool is_once = job.at_least > milliseconds{0};
             job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || is_once ? milliseconds{0} : milliseconds::max();
             job.prefix = prefix;
+            if (job.label.empty()) job.label = default_label();
             action = [this](const endpoint& server) { return run_job(server, job); };
         });
     }

@@ -9,6 +9,8 @@
 
 #include <fmt/format.h>
 
+#include <tranca/inspect.hpp>
+
 #include "process_tree.hpp"
 
 namespace tranca::tool {
@@ -22,22 +24,37 @@ std::string held_entries() {
     return entries != nullptr ? entries : "";
 }
 
-// The hash leaves out the host, because one host has many names.
-std::string held_entry(pid_t holder, const endpoint& server, std::string_view key) {
-    const auto lock = fmt::format("{} {} {} {}", server.port, server.master_name, server.database, key);
-    return fmt::format("[{}:{:x}]", holder, std::hash<std::string>{}(lock));
+// An entry is "[pid:key:label]", with hashes for key and label, which may hold any bytes.
+std::string entry_start(pid_t holder, std::string_view key) {
+    return fmt::format("[{}:{:x}:", holder, std::hash<std::string_view>{}(key));
 }
+
+std::string entry(pid_t holder, std::string_view key, std::string_view label) {
+    return fmt::format("{}{:x}]", entry_start(holder, key), std::hash<std::string_view>{}(label));
+}
+
+bool is_listed(const std::string& text) { return held_entries().find(text) != std::string::npos; }
 
 }  // namespace
 
-void export_held_lock(const endpoint& server, std::string_view key) {
-    ::setenv(held_variable, (held_entries() + held_entry(::getpid(), server, key)).c_str(), 1);
+void export_held_lock(std::string_view key, std::string_view label) {
+    ::setenv(held_variable, (held_entries() + entry(::getpid(), key, label)).c_str(), 1);
 }
 
-std::int64_t count_enclosing_holders(const endpoint& server, std::string_view key) {
-    const auto entries = held_entries();
-    return std::ranges::count_if(
-        ancestors(), [&](pid_t ancestor) { return entries.find(held_entry(ancestor, server, key)) != entries.npos; });
+std::int64_t count_enclosing_holders(const client& redis, std::string_view key) {
+    auto runs = ancestors();
+    std::erase_if(runs, [&](pid_t ancestor) { return !is_listed(entry_start(ancestor, key)); });
+    if (runs.empty()) return 0;
+    try {
+        const auto holders = inspect(redis, key).holders;
+        return std::ranges::count_if(runs, [&](pid_t run) {
+            return std::ranges::any_of(holders,
+                                       [&](const auto& holder) { return is_listed(entry(run, key, holder.label)); });
+        });
+    } catch (const error& failure) {
+        if (failure.reason() != errc::no_permission) throw;
+        return std::ssize(runs);  // assume the same server: an error is better than an endless wait
+    }
 }
 
 }  // namespace tranca::tool

@@ -215,5 +215,18 @@ TEST_F(Tool, RefusesToWaitForALockThatAnEnclosingRunHolds) {
     EXPECT_EQ(run_script("tranca run -n2 d -- tranca run -n2 d -- tranca run -n2 d -- true"), ended_with(64));
 }
 
+TEST_F(Tool, RecognizesAnEnclosingRunUnderAnotherAddressOfTheServer) {
+    const auto inner = "tranca --url '" + server.unix_url() + "' run --wait 10s a -- true";
+    EXPECT_EQ(run_script("tranca run --label outer a -- " + inner), ended_with(64));
+}
+
+// The addresses of two Unix sockets differ only in the path, as those of two machines differ only in the host.
+TEST_F(Tool, NestedRunWaitsForTheSameNameOnAnotherServer) {
+    redis_server other;
+    other.must({"SET", "lock:a", "theirs"});
+    const auto inner = "tranca --url '" + other.unix_url() + "' run --wait 100ms a -- true";
+    EXPECT_EQ(run_script("tranca --url '" + server.unix_url() + "' run a -- " + inner), ended_with(75));
+}
+
 }  // namespace
 }  // namespace tranca::testing
