@@ -45,7 +45,7 @@ namespace tranca {
 
 namespace detail {
 
-// The operations of an event loop that wait for a lock. Their handlers are destroyed with the loop, like Asio's own,
+// Owns the operations of an event loop that wait for a lock. It destroys their handlers with the loop, as Asio does,
 // because a coroutine may refer to objects that do not outlive the loop.
 class asio_operations final : public net::execution_context::service {
 public:
@@ -64,7 +64,8 @@ public:
     template <class Executor>
     [[nodiscard]] static std::shared_ptr<state> of(const Executor& executor) {
         auto& loop = loop_of(executor);
-        // Asio shuts the newest service down first. Our threads must stop posting before the strands shut down.
+        // Our threads must stop posting before the strands shut down. Asio shuts the newest service down first, so
+        // create the strand service before ours.
         if (!net::has_service<asio_operations>(loop)) static_cast<void>(net::make_strand(executor));
         return net::use_service<asio_operations>(loop).state_;
     }
@@ -87,7 +88,7 @@ private:
     std::shared_ptr<state> state_{std::make_shared<state>()};
 };
 
-// A handler without an executor gets whichever default the caller offers.
+// Asks twice, with different defaults. Only a handler with its own executor gives the same type both times.
 template <class Handler>
 inline constexpr bool has_executor =
     std::is_same_v<net::associated_executor_t<Handler>,
@@ -104,7 +105,7 @@ struct asio_operation {
     ~asio_operation() { stop.request_stop(); }  // the loop was destroyed: nobody waits any more
 
     void complete(std::exception_ptr failure, async::guard held) {
-        if (stop.stop_requested()) {  // perhaps only after the grant was posted
+        if (stop.stop_requested()) {  // the cancellation may have come after the grant
             held = {};
             failure = std::make_exception_ptr(net::system_error{net::error::operation_aborted});
         }
@@ -122,24 +123,24 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
     static_assert(has_executor<Handler>, "this handler has no executor: write asio::bind_executor(loop, handler)");
     auto slot = net::get_associated_cancellation_slot(handler);
     const auto operation = std::make_shared<asio_operation<Handler>>(std::move(handler));
-    const auto loop = asio_operations::of(operation->work.get_executor());
-    // The slot is never cleared: its signal may be gone by then. What stays in it does not refer to the loop.
+    const auto operations = asio_operations::of(operation->work.get_executor());
+    // We never clear the slot, because its signal may be destroyed first. So its handler must not refer to the loop.
     if (slot.is_connected())
         slot.assign([stop = operation->stop](net::cancellation_type) mutable { stop.request_stop(); });
     // The loop owns the operation. Its address is valid only while `waiting` has it.
     auto* const address = operation.get();
     {
-        const std::lock_guard lock{loop->mutex};
-        if (!loop->is_open) return;
-        loop->waiting.emplace(address, operation);
+        const std::lock_guard lock{operations->mutex};
+        if (!operations->is_open) return;
+        operations->waiting.emplace(address, operation);
     }
-    const auto post = [loop, address](std::function<void()> completion) {
-        const std::lock_guard lock{loop->mutex};
-        if (loop->waiting.contains(address)) net::post(address->work.get_executor(), std::move(completion));
+    const auto post = [operations, address](std::function<void()> completion) {
+        const std::lock_guard lock{operations->mutex};
+        if (operations->waiting.contains(address)) net::post(address->work.get_executor(), std::move(completion));
     };
-    const auto complete = [loop, address](std::exception_ptr failure, async::guard held) {
-        std::unique_lock lock{loop->mutex};
-        const auto entry = loop->waiting.extract(address);
+    const auto complete = [operations, address](std::exception_ptr failure, async::guard held) {
+        std::unique_lock lock{operations->mutex};
+        const auto entry = operations->waiting.extract(address);
         lock.unlock();
         if (entry) address->complete(std::move(failure), std::move(held));
     };
@@ -190,12 +191,12 @@ struct body_context {
 // Runs on the strand, after co_spawn() has connected the signal. So it cannot miss a loss.
 template <class Body>
 net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_ptr<body_context> context) {
-    // The caller's coroutine has already filtered the types of cancellation.
+    // Accept every type of cancellation: the caller's coroutine has already filtered them.
     co_await net::this_coro::reset_cancellation_state(net::enable_total_cancellation{});
-    const auto loop = asio_operations::of(context->strand);
+    const auto operations = asio_operations::of(context->strand);
     const auto cancel_body = [&] {
-        const std::lock_guard lock{loop->mutex};
-        if (!loop->is_open) return;
+        const std::lock_guard lock{operations->mutex};
+        if (!operations->is_open) return;
         net::post(context->strand, [context] { context->signal.emit(net::cancellation_type::terminal); });
     };
     const std::stop_callback on_loss{held.lost(), cancel_body};

@@ -217,7 +217,7 @@ guardian::guardian(const job_options& options, const signal_source& signals) {
     relay_.keep_parent_end();
 }
 
-// The guardian takes the closed socket for tranca's death, and kills what still runs.
+// The guardian treats the closed socket as tranca's death, and kills what still runs.
 void guardian::kill_descendants() noexcept {
     control_.close();
     if (!has_exited()) ::waitpid(std::exchange(pid_, 0), nullptr, 0);

@@ -8,10 +8,12 @@
 //         command                                                        caller's process group
 //
 // The guardian is a subreaper, so the command's descendants stay its descendants in any group or session. It kills
-// them when its deadline passes or tranca dies. Signals for the caller's group or for the name "tranca" miss it.
+// them when its deadline passes or tranca dies. It has its own name and session, so that it survives
+// `killall tranca` and a SIGKILL for the caller's group.
 //
-// A signal for the whole group, such as Ctrl-C, reaches the command directly. tranca cannot see how a signal was
-// addressed, but the relay can: it has then received the same signal, and does not pass it on.
+// A signal for the whole group, such as Ctrl-C, reaches the command directly and must not reach it twice. tranca
+// cannot see how a signal was addressed, so it sends every signal to the relay. If the relay has received the same
+// signal itself, it was for the group, and the relay drops it.
 
 #include <poll.h>
 
@@ -79,7 +81,7 @@ private:
     void read_status();
     void kill_adopted_processes() const;
 
-    std::vector<pid_t> unrelated_;  // started by a script before it exec'd tranca
+    std::vector<pid_t> unrelated_;  // children that a script started before it exec'd tranca; never killed
     socket_pair control_;
     socket_pair relay_;
     pid_t pid_ = 0;

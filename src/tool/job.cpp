@@ -33,6 +33,7 @@ milliseconds kill_margin(const job_options& options) { return options.ttl / 10; 
 
 lease_options lease_of(const job_options& options) {
     lease_options lease{.ttl = options.ttl};
+    // After a loss: one kill_margin to notice it, the grace period, SIGKILL, and one kill_margin until the expiry.
     lease.margin = options.grace + 2 * kill_margin(options);
     if (*lease.margin > options.ttl * 3 / 4)
         throw error(errc::invalid_argument,
@@ -58,8 +59,8 @@ acquirable lock_of(const client& redis, const job_options& options) {
                          {.prefix = prefix, .lease = lease, .numbered = true, .label = options.label}};
     if (!options.is_reader && !options.is_writer)
         return mutex{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
-    const shared_mutex both{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
-    return options.is_reader ? acquirable{both.shared()} : acquirable{both};
+    const shared_mutex lock{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
+    return options.is_reader ? acquirable{lock.shared()} : acquirable{lock};
 }
 
 // How `tranca run` ends: by the signal if there is one, otherwise with the exit code.
@@ -141,7 +142,7 @@ private:
 
     [[nodiscard]] bool is_terminating() const { return kill_at_ != clock::time_point::max(); }
 
-    // The key can expire `margin` after safe_until().
+    // When the guardian must send SIGKILL: one kill_margin before the key can expire. See lease_of().
     [[nodiscard]] clock::time_point lease_deadline() const {
         return held_.safe_until() + options_.grace + kill_margin(options_);
     }
@@ -166,7 +167,7 @@ private:
         if (options_.is_verbose) report(fmt::format("is held; process {}", command_));
     }
 
-    // Handles the next events, and keeps the guardian's deadline current. Sends it often: the machine may be busy.
+    // Handles the next events, and sends the guardian its new deadline. Wakes often, because renewals cause no event.
     void supervise_until(clock::time_point deadline) {
         wait(std::min(deadline, clock::now() + std::min<clock::duration>(1s, options_.ttl / 10)));
         if (clock::now() >= lease_deadline_) handle_loss();  // the guardian may have killed the command
@@ -203,7 +204,7 @@ private:
         }
     }
 
-    // After a signal, the leftovers are the interrupted work itself. It must not run beside the next holder.
+    // If a signal ended the command, the leftovers are its interrupted work. They must not run beside the next holder.
     void handle_late_leftovers() {
         const auto pids = leftovers();
         if (pids.empty()) return;

@@ -37,7 +37,7 @@ CLI::Validator duration() {
 
 std::string default_url() {
     for (const auto* const name : {"TRANCA_URL", "REDIS_URL"})
-        if (const char* const given = std::getenv(name); given != nullptr && *given != '\0') return given;
+        if (const char* const value = std::getenv(name); value != nullptr && *value != '\0') return value;
     return "redis://localhost:6379";
 }
 
@@ -78,7 +78,7 @@ struct program {
         writer->excludes(reader)->excludes(limit);
         const auto add_time = [&](const char* name, milliseconds& value, const char* help) {
             run->add_option_function<std::int64_t>(
-                   name, [&value](std::int64_t given) { value = milliseconds{given}; }, help)
+                   name, [&value](std::int64_t count) { value = milliseconds{count}; }, help)
                 ->transform(duration())
                 ->check(CLI::NonNegativeNumber);
         };
@@ -110,30 +110,31 @@ struct program {
 
     using reporter = int (*)(client&, const report_options&);
 
-    CLI::App* add_report(const char* name, const char* help, reporter make, bool needs_name, bool has_json = true) {
-        auto* const added = app.add_subcommand(name, help);
-        if (has_json) added->add_flag("--json", report.is_json, "for programs");
+    CLI::App* add_report(const char* name, const char* help, reporter run_report, bool needs_name,
+                         bool has_json = true) {
+        auto* const subcommand = app.add_subcommand(name, help);
+        if (has_json) subcommand->add_flag("--json", report.is_json, "for programs");
         auto* const pattern =
-            added->add_option(needs_name ? "name" : "pattern", report.pattern,
-                              needs_name ? "of the lock" : "of names, such as 'shop:*' (default: all)");
+            subcommand->add_option(needs_name ? "name" : "pattern", report.pattern,
+                                   needs_name ? "of the lock" : "of names, such as 'shop:*' (default: all)");
         if (needs_name) pattern->required();
-        added->callback([this, make] {
+        subcommand->callback([this, run_report] {
             report.prefix = prefix;
-            action = [this, make](const endpoint& server) {
+            action = [this, run_report](const endpoint& server) {
                 client redis{server};
-                return make(redis, report);
+                return run_report(redis, report);
             };
         });
-        return added;
+        return subcommand;
     }
 
     void add_reports() {
         add_report("list", "every lock that is held, and by whom", list_locks, false);
         add_report("show", "who holds one lock", show_lock, true);
-        auto* const breaking =
+        auto* const break_command =
             add_report("break", "takes a lock from the holder that is shown", break_lock, true, false);
-        breaking->add_option("--label", report.label, "of the holder, where there are several");
-        breaking->add_flag("-y,--yes", report.skips_question, "do not ask");
+        break_command->add_option("--label", report.label, "of the holder, where there are several");
+        break_command->add_flag("-y,--yes", report.skips_question, "do not ask");
         add_report("watch", "prints who takes and frees locks", watch_locks, false, false);
         add_report("audit", "exit code 1 if locks never expire, may be evicted, or rights are missing", audit, false);
         add_report("metrics", "for the text file collector of Prometheus", print_metrics, false, false);
@@ -150,7 +151,8 @@ struct program {
     std::function<int(const endpoint&)> action;
 };
 
-// Otherwise a Redis socket could become standard error. Writes still fail, and the command finds them closed again.
+// Prevents a Redis socket from becoming standard output or error. The placeholders are read-only, so writes still
+// fail. They close on exec, so the command finds the descriptors closed.
 void fill_closed_standard_descriptors() {
     int descriptor = 0;
     do {

@@ -19,7 +19,7 @@ std::string read_password(const std::string& path) {
     return password;
 }
 
-// endpoint::parse() refuses a user without a password. The addition starts a password, or extends the given one.
+// endpoint::parse() refuses a user without a password. If the URL has one, the placeholder only makes it longer.
 std::string with_placeholder_password(std::string url) {
     if (const auto account_end = url.rfind('@'); account_end != url.npos) url.insert(account_end, ":placeholder");
     return url;

@@ -21,7 +21,7 @@ struct process_info {
 /// Parents come before their children. Leaves out the `excluded` processes and their descendants.
 [[nodiscard]] std::vector<process_info> descendants_of(pid_t root, std::span<const pid_t> excluded = {});
 
-/// The ancestors of this process.
+/// The parent of this process, its parent, and so on.
 [[nodiscard]] std::vector<pid_t> ancestors();
 
 }  // namespace tranca::tool

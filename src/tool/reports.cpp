@@ -53,7 +53,7 @@ json as_json(const lock_state& lock) {
     return object;
 }
 
-std::string printed(const json& value) { return value.dump(2, ' ', true); }
+std::string json_text(const json& value) { return value.dump(2, ' ', true); }
 
 std::string age_text(std::chrono::system_clock::time_point since) {
     const auto seconds = std::max<std::int64_t>(
@@ -96,7 +96,7 @@ lock_holder with_current_lease(const client& redis, const lock_state& lock, cons
     return current != holders.end() ? *current : holder;
 }
 
-int take_from(const client& redis, const lock_state& lock, const lock_holder& holder) {
+int release_holder(const client& redis, const lock_state& lock, const lock_holder& holder) {
     const bool was_held = force_release(redis, lock, holder);
     std::cout << escape(lock.name) << (was_held ? " was taken from " : " was free already: ") << text_of(lock, holder)
               << '\n';
@@ -120,22 +120,22 @@ std::string metric_label(std::string_view name) {
 }  // namespace
 
 int list_locks(client& redis, const report_options& options) {
-    const auto all = matching_locks(redis, options);
+    const auto locks = matching_locks(redis, options);
     if (options.is_json) {
-        auto listed = json::array();
-        for (const auto& lock : all)
-            listed.push_back(as_json(lock));
-        std::cout << printed(listed) << '\n';
+        auto array = json::array();
+        for (const auto& lock : locks)
+            array.push_back(as_json(lock));
+        std::cout << json_text(array) << '\n';
         return success;
     }
-    for (const auto& lock : all)
+    for (const auto& lock : locks)
         print(lock);
     return success;
 }
 
 int show_lock(client& redis, const report_options& options) {
     const auto lock = named_lock(redis, options);
-    if (options.is_json) std::cout << printed(as_json(lock)) << '\n';
+    if (options.is_json) std::cout << json_text(as_json(lock)) << '\n';
     else if (lock.held()) print(lock);
     else std::cout << escape(lock.name) << " is free\n";
     return success;
@@ -158,19 +158,19 @@ int break_lock(client& redis, const report_options& options) {
         return usage;
     }
     const auto& holder = *std::ranges::find_if(lock.holders, matches);
-    if (options.skips_question) return take_from(redis, lock, holder);
+    if (options.skips_question) return release_holder(redis, lock, holder);
     if (::isatty(STDIN_FILENO) != 1) {
         print_message("no terminal to confirm the release of " + escape(lock.name) + "; use --yes");
         return usage;
     }
     if (!confirm_break(lock, holder)) return found_problems;
-    return take_from(redis, lock, with_current_lease(redis, lock, holder));
+    return release_holder(redis, lock, with_current_lease(redis, lock, holder));
 }
 
 int watch_locks(client& redis, const report_options& options) {
     using holders = std::map<std::string, std::string>;  // by token
     holders known;
-    bool was_reached = false;
+    bool has_reached_server = false;
     bool error_reported = false;
     for (;; std::this_thread::sleep_for(1s)) {
         holders now;
@@ -180,11 +180,11 @@ int watch_locks(client& redis, const report_options& options) {
                     now[lock.name + holder.token] =
                         escape(lock.name) + "  " + (holder.label.empty() ? "another program" : escape(holder.label));
         } catch (const error& failure) {
-            if (!was_reached) throw;
+            if (!has_reached_server) throw;
             if (!std::exchange(error_reported, true)) print_message(failure.what());
             continue;
         }
-        was_reached = true;
+        has_reached_server = true;
         error_reported = false;
         for (const auto& [token, text] : known)
             if (!now.contains(token)) std::cout << "free   " << text << '\n';
@@ -196,10 +196,10 @@ int watch_locks(client& redis, const report_options& options) {
 }
 
 int print_metrics(client& redis, const report_options& options) {
-    const auto all = matching_locks(redis, options);
+    const auto locks = matching_locks(redis, options);
     const auto print_all = [&](std::string_view name, std::string_view help, const auto& value) {
         std::cout << "# HELP " << name << ' ' << help << "\n# TYPE " << name << " gauge\n";
-        for (const auto& lock : all)
+        for (const auto& lock : locks)
             std::cout << name << "{lock=\"" << metric_label(lock.name) << "\",kind=\"" << name_of(lock.kind) << "\"} "
                       << value(lock) << '\n';
     };

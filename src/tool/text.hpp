@@ -10,7 +10,7 @@ namespace tranca::tool {
 /// Printable ASCII that survives copying into a command line. Other bytes become \xNN. Never shortens.
 [[nodiscard]] std::string escape(std::string_view bytes);
 
-/// The inverse of escape(). Returns a text that escape() cannot have produced unchanged.
+/// The inverse of escape(). If escape() cannot have produced `text`, returns `text` itself.
 [[nodiscard]] std::string unescape(std::string_view text);
 
 /// For JSON and metrics: keeps UTF-8 without control characters and backslashes, and escapes any other text.
