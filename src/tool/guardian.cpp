@@ -148,16 +148,28 @@ private:
         }
     }
 
-    // A process may fork between the scan and the kill, so repeat. Slow down for processes that we may not kill.
+    // A scan of /proc is slow, and killed processes need the processor to exit. So wait for them before each scan.
     void kill_descendants() {
+        auto interval = std::clamp(options_.ttl / 50, milliseconds{1}, milliseconds{100});
         for (const pid_t child : {command_, relay_})  // needs no /proc
             if (child != 0) ::kill(child, SIGKILL);
-        std::this_thread::sleep_for(milliseconds{1});  // lets other guardians kill their commands before our slow scan
-        for (milliseconds interval{1}; reap_children(); interval = std::min(2 * interval, milliseconds{1'000})) {
+        reap_while(interval, [&] { return command_ != 0 || relay_ != 0; });
+        // A process may fork between the scan and the kill, so repeat. Slow down for processes that we may not kill.
+        for (; reap_children(); interval = std::min(2 * interval, milliseconds{1'000})) {
             for (const auto& process : descendants_of(::getpid()))
                 ::kill(process.pid, SIGKILL);
-            use_real_time_priority(false);  // killed processes need the processor to exit and close their files
-            std::this_thread::sleep_for(interval);
+            use_real_time_priority(false);
+            reap_while(interval, [] { return true; });
+        }
+    }
+
+    // Also returns after `time_limit`, or if no child is left.
+    void reap_while(milliseconds time_limit, const auto& condition) {
+        const auto deadline = clock::now() + time_limit;
+        while (reap_children() && condition() && clock::now() < deadline) {
+            std::array sources{pollfd{.fd = signals_.descriptor(), .events = POLLIN, .revents = 0}};
+            poll_until(sources, deadline);
+            static_cast<void>(signals_.receive());
         }
     }
 

@@ -84,7 +84,7 @@ protected:
                 next.push_back(start(with_command({"run", name}, alone(name, "exit 0"))));
             }
             for (auto& each : next)
-                EXPECT_EQ(each.wait(60s), ended_with(0));
+                EXPECT_EQ(each.wait(60s), ended_with(0)) << output();
             EXPECT_THAT(output(), Not(HasSubstr("overlap"))) << round;
         }
     }
