@@ -38,6 +38,12 @@ void die_with_parent(pid_t parent) noexcept {
     if (::getppid() != parent) ::_exit(unavailable);
 }
 
+// Has no effect if this process is not permitted to use real-time priority.
+void use_real_time_priority(bool is_on) noexcept {
+    const sched_param parameters{.sched_priority = is_on ? 1 : 0};
+    ::sched_setscheduler(0, is_on ? SCHED_FIFO : SCHED_OTHER, &parameters);
+}
+
 template <class Number>
 void export_number(const char* variable, const std::optional<Number>& number) {
     if (number) ::setenv(variable, std::to_string(*number).c_str(), 1);
@@ -60,6 +66,8 @@ void export_number(const char* variable, const std::optional<Number>& number) {
         const auto number = static_cast<int>(signal->ssi_signo);
         const bool was_sent_to_group = take_pending(number);
         if (was_sent_to_group && ::getpgid(command) == ::getpgrp()) continue;
+        // A later SIGCONT for the group has discarded our copy of the stop signal. The command must keep running.
+        if (is_stop_signal(number) && is_pending(SIGCONT)) continue;
         if (signal->ssi_code != SI_QUEUE) ::kill(command, number);
         else ::sigqueue(command, number, sigval{.sival_ptr = reinterpret_cast<void*>(signal->ssi_ptr)});
     }
@@ -97,8 +105,7 @@ private:
         start_command(start_permission);
         start_relay();
         ::setsid();
-        const sched_param lowest{.sched_priority = 1};
-        ::sched_setscheduler(0, SCHED_FIFO, &lowest);  // if permitted: a busy machine must not delay the kill
+        use_real_time_priority(true);  // a busy machine must not delay the kill
         control_.send(command_);
         start_permission.send(true);
     }
@@ -141,34 +148,49 @@ private:
         }
     }
 
-    // A process may fork between the scan and the kill, so repeat. Slow down for processes that we may not kill.
+    // A scan of /proc is slow, and killed processes need the processor to exit. So wait for them before each scan.
     void kill_descendants() {
-        for (milliseconds interval{1}; reap_children(); interval = std::min(2 * interval, milliseconds{1'000})) {
-            if (command_ != 0) ::kill(command_, SIGKILL);  // also without /proc
+        auto interval = std::clamp(options_.ttl / 50, milliseconds{1}, milliseconds{100});
+        for (const pid_t child : {command_, relay_})  // needs no /proc
+            if (child != 0) ::kill(child, SIGKILL);
+        reap_while(interval, [&] { return command_ != 0 || relay_ != 0; });
+        // A process may fork between the scan and the kill, so repeat. Slow down for processes that we may not kill.
+        for (; reap_children(); interval = std::min(2 * interval, milliseconds{1'000})) {
             for (const auto& process : descendants_of(::getpid()))
                 ::kill(process.pid, SIGKILL);
-            std::this_thread::sleep_for(interval);
+            use_real_time_priority(false);
+            reap_while(interval, [] { return true; });
         }
     }
 
-    // False if no child is left, and therefore no descendant.
+    // Also returns after `time_limit`, or if no child is left.
+    void reap_while(milliseconds time_limit, const auto& condition) {
+        const auto deadline = clock::now() + time_limit;
+        while (reap_children() && condition() && clock::now() < deadline) {
+            std::array sources{pollfd{.fd = signals_.descriptor(), .events = POLLIN, .revents = 0}};
+            poll_until(sources, deadline);
+            static_cast<void>(signals_.receive());
+        }
+    }
+
+    // Never blocks. False if no child is left, and therefore no descendant.
     bool reap_children() {
         int status = 0;
         pid_t child = 0;
         while ((child = ::waitpid(-1, &status, WNOHANG)) > 0) {
-            if (child == relay_) relay_ = 0;
-            if (child != command_) continue;
-            command_ = 0;
-            end_relay();
-            control_.send(status);
+            if (child == command_) {
+                command_ = 0;
+                command_status_ = status;
+                if (relay_ != 0) ::kill(relay_, SIGKILL);
+            } else if (child == relay_) {
+                relay_ = 0;
+            } else {
+                continue;
+            }
+            // Not earlier: tranca would mistake the relay for a process that the command left.
+            if (command_ == 0 && relay_ == 0) control_.send(command_status_);
         }
         return child == 0;
-    }
-
-    void end_relay() noexcept {
-        if (relay_ == 0) return;
-        ::kill(relay_, SIGKILL);
-        ::waitpid(std::exchange(relay_, 0), nullptr, 0);
     }
 
     const job_options& options_;
@@ -177,6 +199,7 @@ private:
     socket_pair& relay_source_;
     pid_t command_ = 0;  // 0 once reaped: another process may reuse the pid
     pid_t relay_ = 0;
+    int command_status_ = 0;
 };
 
 bool has_children() noexcept {
@@ -206,7 +229,7 @@ guardian::guardian(const job_options& options, const signal_source& signals) {
     relay_.keep_parent_end();
 }
 
-// The guardian takes the closed socket for tranca's death, and kills what still runs.
+// The guardian treats the closed socket as tranca's death, and kills what still runs.
 void guardian::kill_descendants() noexcept {
     control_.close();
     if (!has_exited()) ::waitpid(std::exchange(pid_, 0), nullptr, 0);
