@@ -40,6 +40,7 @@ struct job_options {
     std::int64_t limit = 0;     ///< Of a semaphore; 0: a mutex.
     bool is_reader = false;     ///< Of a shared_mutex.
     bool is_writer = false;
+    bool omits_fence = false;  ///< For servers without streams.
     int busy_exit = 75;
     std::string label;
     bool is_quiet = false;
@@ -69,7 +70,8 @@ struct report_options {
 /// Prints a line for each change, until interrupted. Polls once a second.
 [[nodiscard]] int watch_locks(client& redis, const report_options& options);
 
-/// Reports locks that never expire, and masters that may evict locks or refuse the account. Returns 1 if it finds any.
+/// Prints what each master offers. Returns 1 if a lock never expires, or a master may evict locks or refuses the
+/// account.
 [[nodiscard]] int audit(client& redis, const report_options& options);
 
 /// Prints gauges in the Prometheus text format.

@@ -57,8 +57,11 @@ acquirable lock_of(const client& redis, const job_options& options) {
                          options.name,
                          options.limit,
                          {.prefix = prefix, .lease = lease, .numbered = true, .label = options.label}};
-    if (!options.is_reader && !options.is_writer)
-        return mutex{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
+    if (!options.is_reader && !options.is_writer) {
+        const auto fences = options.omits_fence ? fencing::off : fencing::on;
+        return mutex{
+            redis, options.name, {.prefix = prefix, .lease = lease, .fencing = fences, .label = options.label}};
+    }
     const shared_mutex lock{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
     return options.is_reader ? acquirable{lock.shared()} : acquirable{lock};
 }
@@ -160,7 +163,8 @@ private:
 
     void start_command() {
         if (!can_list_processes()) report("protects only the command, not its children: /proc is not usable");
-        grant lock{.deadline = lease_deadline(), .fence = held_.fence()};
+        grant lock{.deadline = lease_deadline()};
+        if (!options_.omits_fence) lock.fence = held_.fence();
         if (!held_.permits().empty()) lock.permit = held_.permits().front();
         lease_deadline_ = lock.deadline;
         command_ = guardian_.start_command(lock);

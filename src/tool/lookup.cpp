@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,17 +33,44 @@ std::string name_pattern(const std::string& argument) {
     return bytes == argument ? argument : quote_for_glob(bytes, "\\");
 }
 
+bool mentions(const error& failure, std::string_view word) { return failure.text().find(word) != std::string::npos; }
+
 // A Cluster node refuses one command for keys of two hash slots. This test needs no rights beyond those of `list`.
+bool has_hash_slots(client& redis, const std::string& prefix) try {
+    redis.command("EXISTS", prefix + "a", prefix + "b");
+    return false;
+} catch (const error& failure) {
+    if (mentions(failure, "CROSSSLOT") || mentions(failure, "MOVED")) return true;
+    if (!is_unsupported(failure)) throw;
+    return false;  // a proxy that accepts only one key
+}
+
+// Empty: the server has no CLUSTER SLOTS, as Redis Enterprise, or the account may not use it.
+std::optional<std::size_t> count_masters(client& redis) try {
+    return cluster_masters(redis).size();
+} catch (const error& failure) {
+    if (!is_unsupported(failure) && failure.reason() != errc::no_permission) throw;
+    return std::nullopt;
+}
+
+// A replica of the only master redirects every key. Without a slot map, a sample of keys must do.
+bool serves_all_slots(client& redis, const std::string& prefix) try {
+    const auto masters = count_masters(redis);
+    if (masters > 1U) return false;
+    const int sample_size = masters ? 1 : 256;
+    for (int i = 0; i < sample_size; ++i)
+        redis.command("EXISTS", prefix + std::to_string(i));
+    return true;
+} catch (const error& failure) {
+    if (!mentions(failure, "MOVED")) throw;
+    return false;
+}
+
 void require_all_nodes(client& redis, const std::string& prefix) {
     if (redis.where().servers == endpoint::deployment::cluster) return;
-    try {
-        redis.command("EXISTS", prefix + "a", prefix + "b");
-    } catch (const error& failure) {
-        const std::string_view text = failure.what();
-        if (text.find("CROSSSLOT") == text.npos && text.find("MOVED") == text.npos) throw;
+    if (has_hash_slots(redis, prefix) && !serves_all_slots(redis, prefix))
         throw error(errc::invalid_argument,
                     "this server is a node of a Cluster and has only a part of the keys; use a redis-cluster:// URL");
-    }
 }
 
 void add_matches(const client& redis, const std::string& pattern, std::map<std::string, lock_state>& locks) {
@@ -67,6 +95,24 @@ lock_state lock_outside_prefixes(const client& redis, const std::string& key) {
 }
 
 }  // namespace
+
+bool is_unsupported(const error& failure) {
+    return failure.reason() == errc::server || failure.reason() == errc::unavailable ||
+           failure.reason() == errc::connection_lost;
+}
+
+// CLUSTER SLOTS returns [first slot, last slot, [host, port, ...], replicas...] for each range.
+std::set<endpoint::address> cluster_masters(client& redis) {
+    std::set<endpoint::address> masters;
+    const auto ranges = redis.command("CLUSTER", "SLOTS");
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+        const auto master = ranges[i][2];
+        const auto host = master[0].text();  // empty: the host that replied
+        masters.insert({.host = host.empty() ? redis.server().host : std::string{host},
+                        .port = static_cast<std::uint16_t>(master[1].integer())});
+    }
+    return masters;
+}
 
 std::vector<lock_state> matching_locks(client& redis, const report_options& options) {
     const auto prefixes = prefixes_of(options);

@@ -54,7 +54,8 @@ struct program {
         app.set_version_flag("--version", "tranca " TRANCA_VERSION);
         app.add_option("--url", url, "where Redis is ($TRANCA_URL, $REDIS_URL, redis://localhost:6379)")
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-        app.add_option("--password-file", password_file, "the first line is the password");
+        app.add_option("--password-file", password_file,
+                       "the first line is the password; read for each new connection");
         app.add_option("--prefix", prefix, "of the keys ($TRANCA_PREFIX; lock: and semaphore:)")
             ->envname("TRANCA_PREFIX")
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
@@ -87,6 +88,7 @@ struct program {
                  "from SIGTERM to SIGKILL, and the wait for what the command left (5s, at most half the ttl)");
         add_time("--at-least", job.at_least, "keeps the lock for at least this long; without --wait it implies --try");
         add_time("--max", job.at_most, "ends the command after so long, with exit code 124");
+        run->add_flag("--no-fence", job.omits_fence, "no TRANCA_FENCE: for servers without streams");
         run->add_option("--busy-exit", job.busy_exit, "exit code if the lock is taken (75)")->check(CLI::Range(0, 255));
         run->add_option("--label", job.label, "shown to operators (host:process id)");
         run->add_flag("-q,--quiet", job.is_quiet, "no messages");
@@ -136,7 +138,9 @@ struct program {
         break_command->add_option("--label", report.label, "of the holder, where there are several");
         break_command->add_flag("-y,--yes", report.skips_question, "do not ask");
         add_report("watch", "prints who takes and frees locks", watch_locks, false, false);
-        add_report("audit", "exit code 1 if locks never expire, may be evicted, or rights are missing", audit, false);
+        add_report("audit",
+                   "what this server offers; exit code 1 if locks never expire, may be evicted, or rights are missing",
+                   audit, false);
         add_report("metrics", "for the text file collector of Prometheus", print_metrics, false, false);
     }
 
@@ -161,8 +165,16 @@ void fill_closed_standard_descriptors() {
     if (descriptor >= 0) ::close(descriptor);
 }
 
+// The library's errors name its own options.
+std::string with_command_line_options(std::string message) {
+    constexpr std::string_view library_option = "fencing::off";
+    if (const auto start = message.find(library_option); start != message.npos)
+        message.replace(start, library_option.size(), "--no-fence");
+    return message;
+}
+
 int report_failure(const error& failure) {
-    print_message(failure.what());
+    print_message(with_command_line_options(failure.what()));
     switch (failure.reason()) {
     case errc::wrong_type:
         std::cerr << "The name belongs to another kind of lock: use -n, --shared or --writer as its other users do.\n";

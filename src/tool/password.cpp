@@ -1,6 +1,7 @@
 #include "password.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <string_view>
 
@@ -31,6 +32,8 @@ endpoint endpoint_with_password(const std::string& url, const std::string& passw
     if (password_file.empty()) return endpoint::parse(url);
     auto server = endpoint::parse(with_placeholder_password(url));
     server.password = read_password(password_file);
+    // A pipe can be read only once. If it is /dev/stdin, the rest belongs to the command.
+    server.password_file = std::filesystem::is_regular_file(password_file) ? password_file : "";
     return server;
 }
 

@@ -6,6 +6,7 @@ add_library(
   poll_thread.cpp
   process.cpp
   raw_client.cpp
+  real_proxy.cpp
   redis_server.cpp
   resp.cpp
   sentinel_set.cpp

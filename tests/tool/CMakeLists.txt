@@ -1,5 +1,5 @@
 # The command `tranca`, run as a user runs it.
-tranca_add_test(tool_test processes_test.cpp reports_test.cpp tool_test.cpp LABELS integration TIMEOUT 300 SHARDS 3)
+tranca_add_test(tool_test places_test.cpp processes_test.cpp reports_test.cpp tool_test.cpp LABELS integration TIMEOUT 300 SHARDS 3)
 add_dependencies(tool_test tranca_tool)
 target_compile_definitions(tool_test PRIVATE TRANCA_TOOL="$<TARGET_FILE:tranca_tool>")
 

@@ -10,7 +10,8 @@ _tranca() {
     local options='--url --password-file --prefix --help'
     case $command in
     run)
-        options+=' --wait --try --limit --shared --writer --ttl --grace --at-least --max --busy-exit --label --quiet --verbose --'
+        options+=' --wait --try --limit --shared --writer --ttl --grace --at-least --max --busy-exit --label'
+        options+=' --no-fence --quiet --verbose --'
         ;;
     break) options+=' --label --yes' ;;
     '') options+=' --version run list show break watch audit metrics' ;;

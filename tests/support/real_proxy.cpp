@@ -1,0 +1,69 @@
+#include "support/real_proxy.hpp"
+
+#include <unistd.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <sstream>
+
+#include "support/deadline.hpp"
+
+namespace tranca::testing {
+namespace {
+
+// Empty: not installed. Debian puts both proxies into /usr/sbin, which a user's PATH lacks.
+std::string path_of_program(const std::string& program) {
+    const char* const path = std::getenv("PATH");
+    std::istringstream folders{std::string{path != nullptr ? path : ""} + ":/usr/sbin"};
+    for (std::string folder; std::getline(folders, folder, ':');)
+        if (auto file = folder + "/" + program; ::access(file.c_str(), X_OK) == 0) return file;
+    return {};
+}
+
+bool accepts_connections(const address& listener) try {
+    connect_to(listener);
+    return true;
+} catch (const std::system_error&) {
+    return false;
+}
+
+}  // namespace
+
+bool is_installed(const std::string& program) { return !path_of_program(program).empty(); }
+
+real_proxy::real_proxy(const configurer& configure) {
+    for (int attempt = 0; attempt < 5; ++attempt) {  // another test may take a port first
+        address_ = address::tcp(free_port());
+        process_ = process::start(configure(address_, home_ / "settings"), {.output = home_ / "log"});
+        const auto has_settled = [&] { return accepts_connections(address_) || !process_.running(); };
+        if (eventually(std::chrono::seconds{10}, has_settled) && process_.running()) return;
+    }
+    std::ostringstream text;
+    text << "the proxy did not start; its log:\n" << std::ifstream{home_ / "log"}.rdbuf();
+    throw std::runtime_error{text.str()};
+}
+
+real_proxy real_proxy::twemproxy(const std::vector<address>& servers, hash_tags tags) {
+    return real_proxy{[&](const address& listener, const std::string& file) {
+        std::ofstream settings{file};
+        settings << "pool:\n  listen: " << listener.text() << "\n  redis: true\n  hash: md5\n  distribution: modula\n";
+        if (tags == hash_tags::respected) settings << "  hash_tag: \"{}\"\n";
+        settings << "  servers:\n";
+        for (std::size_t i = 0; i < servers.size(); ++i)
+            settings << "   - " << servers[i].text() << ":1 shard" << i << '\n';
+        const auto statistics_port = std::to_string(listener.port + 10'000);  // see free_port()
+        return command_text{path_of_program("nutcracker"), "-c", file, "-a", "127.0.0.1", "-s", statistics_port};
+    }};
+}
+
+real_proxy real_proxy::haproxy(const address& server) {
+    return real_proxy{[&](const address& listener, const std::string& file) {
+        std::ofstream{file} << "global\n maxconn 200\n nbthread 1\n noreuseport\n"
+                            << "listen redis\n mode tcp\n bind " << listener.text() << "\n retries 0\n"
+                            << " timeout connect 5s\n timeout client 60s\n timeout server 60s\n"
+                            << " server master " << server.text() << '\n';
+        return command_text{path_of_program("haproxy"), "-db", "-f", file};
+    }};
+}
+
+}  // namespace tranca::testing
