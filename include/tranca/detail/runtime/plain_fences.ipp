@@ -15,7 +15,9 @@ for i = 2, #KEYS do
   redis.call('PEXPIRE', KEYS[i], '1000')
 end
 )lua"};
-constexpr script delete_streams{"return redis.call('DEL', unpack(KEYS))"};
+
+// Needs no other right than the script above.
+constexpr script delete_streams{"for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], '0') end"};
 
 // A script creates streams. A plain XADD must find each of them.
 request test_commands(std::string_view key_prefix) {
