@@ -5,7 +5,7 @@ namespace tranca::detail {
 namespace {
 
 TEST(Failure, TemporaryErrorsAreRetried) {
-    for (int code = 1; code <= static_cast<int>(errc::no_resources); ++code)
+    for (int code = 1; code <= static_cast<int>(errc::unavailable); ++code)
         if (is_temporary(static_cast<errc>(code))) {
             EXPECT_NE(remedy_for(static_cast<errc>(code)), remedy::give_up) << code;
             EXPECT_GT(retry_delay(static_cast<errc>(code)), milliseconds{0}) << code;

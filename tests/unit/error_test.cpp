@@ -22,8 +22,8 @@ TEST(Errc, HasATextOfItsOwnForEveryCode) {
     std::set<std::string> texts;
     for (const auto code : every_code())
         texts.insert(make_error_code(code).message());
-    EXPECT_EQ(texts.size(), 32U);
-    EXPECT_EQ(every_code().size(), 32U);
+    EXPECT_EQ(texts.size(), 33U);
+    EXPECT_EQ(every_code().size(), 33U);
     EXPECT_EQ(error_category().message(0), "unknown error");
     EXPECT_STREQ(error_category().name(), "tranca");
 }
@@ -31,7 +31,7 @@ TEST(Errc, HasATextOfItsOwnForEveryCode) {
 TEST(Errc, IsTemporaryOnlyForServerStatesThatPass) {
     const std::set<errc> passing{errc::out_of_memory, errc::read_only,    errc::loading,     errc::busy_script,
                                  errc::try_again,     errc::cluster_down, errc::master_down, errc::no_replicas,
-                                 errc::misconf,       errc::unblocked,    errc::max_clients};
+                                 errc::misconf,       errc::unblocked,    errc::max_clients, errc::unavailable};
     for (const auto code : every_code()) {
         EXPECT_EQ(is_temporary(code), passing.contains(code)) << make_error_code(code).message();
         EXPECT_EQ((error{code, "x"}.temporary()), is_temporary(code));
@@ -95,11 +95,11 @@ TEST(ErrorReply, IsClassifiedByItsFirstWord) {
         {"CROSSSLOT Keys in request don't hash to the same slot", errc::server},
         {"EXECABORT Transaction discarded because of previous errors.", errc::server},
         {"NOTBUSY No scripts in execution right now.", errc::server},
-        {"BUSYKEY Target key name already exists.", errc::server},
-        {"ASKING is not for you", errc::server},
-        {"busy doing nothing", errc::server},
-        {" ", errc::server},
-        {"", errc::server},
+        {"BUSYKEY Target key name already exists.", errc::unavailable},
+        {"ASKING is not for you", errc::unavailable},
+        {"busy doing nothing", errc::unavailable},
+        {" ", errc::unavailable},
+        {"", errc::unavailable},
     });
 }
 
@@ -111,10 +111,23 @@ TEST(ErrorReply, OfTheGeneralKindIsClassifiedByItsPhrase) {
         {"ERR AUTH <password> called without any password configured for the default user.", errc::authentication},
         {"ERR Client sent AUTH, but no password is set", errc::authentication},
         {"ERR syntax error", errc::server},
-        {"ERR", errc::server},
+        {"ERR", errc::unavailable},
         // The server repeats what it was sent: a name must not be taken for the server's own word.
         {"ERR unknown command 'x-ASK', with args beginning with: 'to-BUSY' ", errc::server},
         {"ERR unknown command '-OOM ', with args beginning with: ", errc::server},
+    });
+}
+
+TEST(ErrorReply, OfAProxyIsRetriedUnlessItConcernsTheCommand) {
+    expect_all({
+        {"upstream failure", errc::unavailable},  // Envoy
+        {"no upstream host", errc::unavailable},
+        {"unsupported command 'WAIT'", errc::server},
+        {"invalid request", errc::server},
+        {"ERR Connection refused", errc::unavailable},  // twemproxy
+        {"ERR Connection timed out", errc::unavailable},
+        {"ERR server connection close", errc::unavailable},              // predixy
+        {"ERR max concurrent connections exceeded", errc::max_clients},  // Upstash
     });
 }
 
