@@ -3,8 +3,6 @@
 #include <tranca/detail/runtime/caller.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
-#include "support/documented_rights.hpp"
-
 namespace tranca::testing {
 namespace {
 
@@ -204,10 +202,6 @@ const std::vector<model>& models() {
             each.polls = is("naive_lock", "timeout_lock", "px_lock") || each.format == start_times;
             each.is_sample = is("px_lock", "guarded_semaphore", "mutex", "semaphore", "shared_mutex");
             each.key_count = is("multi_mutex") ? 2 : 1;
-            if (each.polls) each.rights = acl::ladder;
-            else if (each.format == text) each.rights = is("quorum") ? acl::quorum_mutex : acl::mutex;
-            else if (each.format == sides) each.rights = acl::shared_mutex;
-            else each.rights = is("semaphore") ? acl::semaphore : acl::numbered_semaphore;
         }
         for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})
             made.push_back(through_async(*std::ranges::find(made, title, &model::title)));

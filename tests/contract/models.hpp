@@ -50,7 +50,6 @@ struct model {
     bool polls{false};          // as those of the ladder do; the others wait in a queue
     bool is_sample{false};      // one of the few for tests of what does not depend on the primitive
     std::int64_t key_count{1};  // how many names it locks
-    std::string_view rights{};  // see documented_rights.hpp
 
     [[nodiscard]] std::string key_of(const std::string& name) const { return prefix + name; }
     /// Can a release see that the lock is another owner's?

@@ -91,9 +91,9 @@ TEST_P(Rights, AccountWithFewKeysWorksOrFailsAtOnce) {
 
 // One key pattern covers the lock and its helper keys.
 TEST_P(Rights, DocumentedRulesAreEnough) {
-    const auto keys = "~" + of.prefix + "*";
-    const auto user = of.polls ? rights_for(server, {keys, of.rights})
-                               : rights_for(server, {keys, acl::queue, acl::notices, of.rights});
+    auto rules = of.polls ? documented_rules({"+@transaction"}) : documented_rules();
+    if (of.prefix.empty()) rules.push_back("~" + name + "*");  // the semaphores of the ladder
+    const auto user = rights(server, rules);
     const client limited{user.url()};
     const client holding{user.url()};
     flush_scripts(server);

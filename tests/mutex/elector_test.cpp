@@ -141,7 +141,7 @@ TEST_F(Elector, WatchReturnsWhenTheClientIsDestroyed) {
 }
 
 TEST_F(Elector, NeedsOnlyTheDocumentedRights) {
-    const auto user = rights_for(server, {"~lock:*", acl::queue, acl::notices, acl::elector});
+    const auto user = documented_account(server);
     const client limited{user.url()};
     const elector candidate{limited, "cleanup", "three:3"};
     server.must({"ACL", "LOG", "RESET"});

@@ -155,7 +155,7 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
 }
 
 TEST_F(LockState, NeedsOnlyTheDocumentedRights) {
-    const auto user = rights_for(server, {"~lock:* ~semaphore:*", acl::inspect});
+    const auto user = documented_account(server);
     const auto held = lock_with().acquire();
     const auto permit = semaphore{redis, "calls", 2, {.numbered = true}}.acquire();
     const client limited{user.url()};

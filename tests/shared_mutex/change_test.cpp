@@ -187,7 +187,7 @@ TEST_F(ModeChange, DowngradeWorksDuringOom) {
 }
 
 TEST_F(ModeChange, NeedsNoMoreRightsThanTheReadmeSays) {
-    const auto user = rights_for(server, {"~lock:*", acl::queue, acl::notices, acl::shared_mutex});
+    const auto user = documented_account(server);
     const auto limited = another(user.url());
     lock_for(50ms).acquire().abandon();
     auto held = limited.shared().acquire();

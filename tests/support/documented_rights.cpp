@@ -1,0 +1,29 @@
+#include "support/documented_rights.hpp"
+
+#include <fstream>
+#include <iterator>
+#include <sstream>
+#include <stdexcept>
+
+namespace tranca::testing {
+
+std::vector<std::string> documented_rules(const std::vector<std::string>& additions) {
+    std::ifstream readme{TRANCA_README};
+    const std::string start = "ACL SETUSER app on >password ";
+    std::string line;
+    while (!line.starts_with(start))
+        if (!std::getline(readme, line)) throw std::runtime_error{"the README has no line " + start};
+    std::istringstream words{"resetchannels " + line.substr(start.size())};
+    std::vector<std::string> rules{std::istream_iterator<std::string>{words}, {}};
+
+    std::string rest_of_section;
+    std::getline(readme, rest_of_section, '#');
+    for (const auto& addition : additions) {
+        if (rest_of_section.find('`' + addition + '`') == std::string::npos)
+            throw std::runtime_error{"the README does not list " + addition};
+        rules.push_back(addition);
+    }
+    return rules;
+}
+
+}  // namespace tranca::testing
