@@ -25,3 +25,13 @@ tranca_add_test(connection_addresses_test connection_addresses_test.cpp LABELS i
 tranca_add_test(client_test client_connections_test.cpp transport_test.cpp LABELS integration wire threaded)
 
 tranca_add_test(client_fork_test client_fork_test.cpp LABELS integration wire threaded)
+
+# What hosted services and proxies lack or change.
+tranca_add_test(
+  hosted_test
+  credentials_test.cpp
+  documented_account_test.cpp
+  missing_commands_test.cpp
+  proxy_errors_test.cpp
+  tls_files_test.cpp
+  LABELS integration threaded)
