@@ -1,5 +1,7 @@
 #include <tranca/detail/net/connection.hpp>
 
+#include <utility>
+
 #include <array>
 
 #include <tranca/detail/protocol/script.hpp>

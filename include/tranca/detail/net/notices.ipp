@@ -1,5 +1,7 @@
 #include <tranca/detail/net/notices.hpp>
 
+#include <utility>
+
 namespace tranca::detail {
 
 using namespace std::chrono_literals;

@@ -1,5 +1,7 @@
 #include <tranca/detail/net/transport.hpp>
 
+#include <utility>
+
 #include <tranca/detail/protocol/script.hpp>
 
 namespace tranca::detail {
