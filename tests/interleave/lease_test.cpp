@@ -23,6 +23,8 @@ TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
     auto setup = of_a_lock("lease, extended, one fault", times(2, extend), one_fault);
     setup.alike = setup.refuses_only_if_held = true;
     expect_no_flaw(setup);
+    // The late extension of A must not shorten the longer lease of B.
+    expect_holders(of_a_lock("lease, extended late", {extend, try_once, try_once}, two_faults), "A x B A x C", "ABC");
 }
 
 // A client that receives a grant after the lease has ended has nothing, and another may hold the lock.
@@ -35,7 +37,8 @@ TEST_F(InterleavedLease, CountsFromBeforeTheRequest) {
 // The ticket becomes the lease, so the time between the last request and the notice is gone.
 TEST_F(InterleavedLease, CountsFromBeforeTheTicket) {
     const fault_budget faults{{action::pause, action::expiry}, 2};
-    expect_no_flaw(of_a_lock("lease, handed over late", {twice(try_once), wait_for_it}, faults));
+    expect_holders(of_a_lock("lease, handed over late", {try_once, wait_for_it, try_once}, faults), "A B B p A B+ x C",
+                   "ABC");
 }
 
 // The holder's lease ends before the waiter's next regular request.
@@ -46,10 +49,18 @@ TEST_F(InterleavedLease, WaiterAsksWhenTheLeaseEnds) {
     expect_no_flaw(of_a_lock("lease, a short one ends", {try_briefly, wait_for_it}, {{action::expiry}}));
 }
 
-// The reply to the acquire is lost, and so are the requests that follow.
+// The reply to the acquire is lost, and so are the requests that follow. No other client could make it busy.
 TEST_F(InterleavedLease, UnconfirmedGrantIsReportedAsInDoubt) {
+    const auto try_alone = [](worker& self) {
+        try {
+            if (mutex_of(self).try_acquire().busy()) throw std::logic_error{"its own lock is busy"};
+        } catch (const error& failure) {
+            if (failure.in_doubt() || server().must({"EXISTS", "lock:thing"}) == 0) throw;
+            throw std::logic_error{"it is held, but the error is not in doubt"};
+        }
+    };
     const fault_budget faults{{action::lost_reply, action::lost_request}, 4};
-    expect_no_flaw(of_a_lock("lease, tried, four replies or requests are lost", {try_once}, faults));
+    expect_no_flaw(of_a_lock("lease, tried, four replies or requests are lost", {try_alone}, faults));
 }
 
 // A fenced resource in every order of two holders' steps, one of which has lost the lock without knowing.

@@ -101,7 +101,7 @@ TEST_F(InterleavedMutex, TryAfterOwnReleaseSucceedsDespiteResends) {
 // Another client loads the script in between, so only the acquire gets NOSCRIPT. It must not follow the release.
 TEST_F(InterleavedMutex, AcquireIsNotResentAfterItsRelease) {
     const fault_budget faults{{action::script_flush, action::stop}, 2};
-    expect_no_flaw(mutex_scenario("fair, a stop and NOSCRIPT", times(2, wait_for_fair_mutex), faults));
+    expect_no_flaw(mutex_scenario("a stop and NOSCRIPT", times(2, wait_for_mutex), faults));
 }
 
 TEST_F(InterleavedMutex, IsCorrectWithoutFences) {
