@@ -139,11 +139,11 @@ void arena::end_clients() {
         client.signal(SIGTERM);
     const testing::exit_status by_the_signal{.by_signal = true, .code = SIGTERM};  // it had only just been started
     for (auto& client : clients_) {
-        const auto how = client.wait(15s);
-        if (how && (how->ok() || *how == by_the_signal)) continue;
+        const auto status = client.wait(15s);
+        if (status && (status->ok() || *status == by_the_signal)) continue;
         std::ostringstream text;
         text << "client " << client.pid() << " does not end as it should: ";
-        if (how) text << *how;
+        if (status) text << *status;
         else text << "it goes on";
         text << '\n' << std::ifstream{home_ / "clients.log"}.rdbuf();
         throw std::runtime_error{text.str()};
@@ -168,11 +168,11 @@ std::vector<std::string> arena::leftovers() {
 history arena::end() {
     end_clients();
     watcher_ = {};
-    std::vector<std::string> found;
+    std::vector<std::string> keys;
     const auto limit = std::min<milliseconds>(settings_.load.ttl, 1s) + 1s;
-    const bool is_clean = testing::eventually(limit, [&] { return (found = leftovers()).empty(); });
-    for (const auto& what : found)
-        if (!is_clean) log_.write({.operation = op::leftover, .why = what});
+    const bool is_clean = testing::eventually(limit, [&] { return (keys = leftovers()).empty(); });
+    for (const auto& key : keys)
+        if (!is_clean) log_.write({.operation = op::leftover, .why = key});
     resource_.reset();
     return read_histories(home_.path());
 }

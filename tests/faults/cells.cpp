@@ -21,23 +21,23 @@ const names notice_faults{"lose_notices", "delay_notices", "repeat_notices", "en
 const rules for_clients{.lateness = 1'000ms, .idle = 800ms};
 const rules for_servers{.lateness = 2'000ms, .idle = 1'200ms};
 
-cell make(const std::string& kind, const std::string& what, names faults, const rules& by) {
-    cell made{.name = kind + "_" + what, .faults = std::move(faults), .by = by};
-    made.arena.load.kind = kind;
-    if (kind == "numbered" || kind.ends_with("semaphore")) made.arena.load.limit = made.by.limit = 3;
+cell make(const std::string& kind, const std::string& title, names faults, const rules& by) {
+    cell result{.name = kind + "_" + title, .faults = std::move(faults), .by = by};
+    result.arena.load.kind = kind;
+    if (kind == "numbered" || kind.ends_with("semaphore")) result.arena.load.limit = result.by.limit = 3;
     if (kind == "quorum") {
-        made.arena.servers = 3;
-        made.arena.clients = 4;
+        result.arena.servers = 3;
+        result.arena.clients = 4;
     }
-    return made;
+    return result;
 }
 
 // What should be safe.
-cell make_faulty(const std::string& kind, const std::string& what, names faults, const rules& by) {
-    auto made = make(kind, what, std::move(faults), by);
-    made.time = 1'000ms;
-    made.calm = made.arena.load.ttl + by.idle + 100ms;
-    return made;
+cell make_faulty(const std::string& kind, const std::string& title, names faults, const rules& by) {
+    auto result = make(kind, title, std::move(faults), by);
+    result.time = 1'000ms;
+    result.calm = result.arena.load.ttl + by.idle + 100ms;
+    return result;
 }
 
 // All primitives but the quorum in one run, since these servers take long to start.
@@ -52,49 +52,49 @@ cell make_mixed(const std::string& title, deployment servers, names faults) {
 
 // All clients come at once, get the lock one after another, and go. No lease ends, so a lost notice costs seconds.
 cell make_sparse(const std::string& kind) {
-    auto made = make(kind, "sparse", {}, {.idle = 400ms});
-    made.time = 1'800ms;
-    made.arena.clients = 4;
-    made.arena.load.pace = pace::sparse;
-    made.arena.load.ttl = 16s;
-    made.arena.load.wait = 3s;
-    made.arena.load.hold = 30ms;
-    return made;
+    auto result = make(kind, "sparse", {}, {.idle = 400ms});
+    result.time = 1'800ms;
+    result.arena.clients = 4;
+    result.arena.load.pace = pace::sparse;
+    result.arena.load.ttl = 16s;
+    result.arena.load.wait = 3s;
+    result.arena.load.hold = 30ms;
+    return result;
 }
 
 // No lease ends, and the names change, so that each history is short enough for the search.
-cell make_brief(const std::string& kind, const std::string& what, names faults, bool resends) {
-    auto made =
-        make(kind, what, std::move(faults), {.lateness = 2'000ms, .idle = 60s, .search = true, .resends = resends});
-    if (made.by.limit > 1) made.arena.load.limit = made.by.limit = 2;
-    made.arena.clients = 4;
-    made.arena.load.pace = pace::brief;
-    made.arena.load.ttl = 2s;
-    return made;
+cell make_brief(const std::string& kind, const std::string& title, names faults, bool resends) {
+    auto result =
+        make(kind, title, std::move(faults), {.lateness = 2'000ms, .idle = 60s, .search = true, .resends = resends});
+    if (result.by.limit > 1) result.arena.load.limit = result.by.limit = 2;
+    result.arena.clients = 4;
+    result.arena.load.pace = pace::brief;
+    result.arena.load.ttl = 2s;
+    return result;
 }
 
 // The fault takes the lock from its holder, who works for long enough to meet the next one.
-cell make_taken(const std::string& kind, const std::string& what, const std::string& fault, names breaks) {
-    auto made = make(kind, what, {fault}, for_servers);
-    made.breaks = std::move(breaks);
-    made.by.exclusion_may_break = true;
-    made.arena.load.hold = 100ms;
-    made.arena.load.wait = 20ms;  // a waiter would notice the fault only when it asks again
-    made.pause = 250ms;
-    return made;
+cell make_taken(const std::string& kind, const std::string& title, const std::string& fault, names breaks) {
+    auto result = make(kind, title, {fault}, for_servers);
+    result.breaks = std::move(breaks);
+    result.by.exclusion_may_break = true;
+    result.arena.load.hold = 100ms;
+    result.arena.load.wait = 20ms;  // a waiter would notice the fault only when it asks again
+    result.pause = 250ms;
+    return result;
 }
 
-cell make_mistaken(mistake which, const std::string& what, names breaks, names faults = {}) {
-    auto made = make("mutex", what, std::move(faults), for_clients);
-    made.breaks = std::move(breaks);
-    made.arena.load.mistake = which;
-    made.arena.load.ttl = 150ms;
-    return made;
+cell make_mistaken(mistake which, const std::string& title, names breaks, names faults = {}) {
+    auto result = make("mutex", title, std::move(faults), for_clients);
+    result.breaks = std::move(breaks);
+    result.arena.load.mistake = which;
+    result.arena.load.ttl = 150ms;
+    return result;
 }
 
 std::vector<cell> make_cells() {
-    std::vector<cell> all;
-    const auto add = [&](cell made) -> cell& { return all.emplace_back(std::move(made)); };
+    std::vector<cell> table;
+    const auto add = [&](cell result) -> cell& { return table.emplace_back(std::move(result)); };
     const names kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
 
     for (const auto& kind : kinds) {
@@ -175,14 +175,14 @@ std::vector<cell> make_cells() {
     silent.arena.clients = 3;
     silent.pause = 20ms;
     silent.time = 2'500ms;
-    return all;
+    return table;
 }
 
 }  // namespace
 
 const std::vector<cell>& cells() {
-    static const auto all = make_cells();
-    return all;
+    static const auto table = make_cells();
+    return table;
 }
 
 }  // namespace tranca::faults_test

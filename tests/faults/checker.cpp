@@ -12,14 +12,15 @@ namespace tranca::faults_test {
 
 namespace {
 
-std::string text_of(const attempt& one) {
-    return one.id + " [" + std::to_string(one.replied) + ", " + std::to_string(one.held_until) + "]";
+std::string text_of(const attempt& acquisition) {
+    return acquisition.id + " [" + std::to_string(acquisition.replied) + ", " + std::to_string(acquisition.held_until) +
+           "]";
 }
 
 std::vector<const attempt*> granted(const attempts& all) {
     std::vector<const attempt*> some;
-    for (const auto& one : all)
-        if (one.granted()) some.push_back(&one);
+    for (const auto& acquisition : all)
+        if (acquisition.granted()) some.push_back(&acquisition);
     std::ranges::sort(some, {}, &attempt::replied);
     return some;
 }
@@ -28,13 +29,14 @@ void check_exclusion(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
         const attempt* writer = nullptr;  // the one that holds longest so far
         const attempt* anyone = nullptr;
-        for (const auto* one : granted(all)) {
-            if (!one->permits.empty() || one->held_until <= one->replied) continue;
-            const auto* other = one->shared ? writer : anyone;
-            if (other != nullptr && other->held_until > one->replied)
-                report(lock, one->replied, text_of(*one) + " holds beside " + text_of(*other));
-            if (anyone == nullptr || one->held_until > anyone->held_until) anyone = one;
-            if (!one->shared && (writer == nullptr || one->held_until > writer->held_until)) writer = one;
+        for (const auto* acquisition : granted(all)) {
+            if (!acquisition->permits.empty() || acquisition->held_until <= acquisition->replied) continue;
+            const auto* other = acquisition->shared ? writer : anyone;
+            if (other != nullptr && other->held_until > acquisition->replied)
+                report(lock, acquisition->replied, text_of(*acquisition) + " holds beside " + text_of(*other));
+            if (anyone == nullptr || acquisition->held_until > anyone->held_until) anyone = acquisition;
+            if (!acquisition->shared && (writer == nullptr || acquisition->held_until > writer->held_until))
+                writer = acquisition;
         }
     }
 }
@@ -44,20 +46,22 @@ void check_limit(const evidence& of, const reporter& report) {
         std::multimap<instant, const attempt*> ends;
         std::map<std::int64_t, const attempt*> owners;
         std::int64_t held = 0;
-        for (const auto* one : granted(all)) {
-            if (one->permits.empty() || one->held_until <= one->replied) continue;
-            for (; !ends.empty() && ends.begin()->first <= one->replied; ends.erase(ends.begin()))
+        for (const auto* acquisition : granted(all)) {
+            if (acquisition->permits.empty() || acquisition->held_until <= acquisition->replied) continue;
+            for (; !ends.empty() && ends.begin()->first <= acquisition->replied; ends.erase(ends.begin()))
                 held -= ends.begin()->second->weight();
-            held += one->weight();
-            ends.emplace(one->held_until, one);
+            held += acquisition->weight();
+            ends.emplace(acquisition->held_until, acquisition);
             if (held > of.by.limit)
-                report(lock, one->replied, std::to_string(held) + " permits held at once, with " + text_of(*one));
-            for (const auto number : one->permits) {
+                report(lock, acquisition->replied,
+                       std::to_string(held) + " permits held at once, with " + text_of(*acquisition));
+            for (const auto number : acquisition->permits) {
                 auto& before = owners[number];
-                if (before != nullptr && before->held_until > one->replied && number >= 0)
-                    report(lock, one->replied,
-                           "permit " + std::to_string(number) + " twice: " + text_of(*one) + ", " + text_of(*before));
-                if (before == nullptr || one->held_until > before->held_until) before = one;
+                if (before != nullptr && before->held_until > acquisition->replied && number >= 0)
+                    report(lock, acquisition->replied,
+                           "permit " + std::to_string(number) + " twice: " + text_of(*acquisition) + ", " +
+                               text_of(*before));
+                if (before == nullptr || acquisition->held_until > before->held_until) before = acquisition;
             }
         }
     }
@@ -67,27 +71,28 @@ void check_limit(const evidence& of, const reporter& report) {
 void check_fences(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
         auto known = granted(all);
-        std::erase_if(known, [](const attempt* one) { return one->fence == 0; });
+        std::erase_if(known, [](const attempt* acquisition) { return acquisition->fence == 0; });
         auto in_order_of_asking = known;
         std::ranges::stable_sort(in_order_of_asking, {}, &attempt::asked);
         std::map<std::uint64_t, const attempt*> owners;
         const attempt* largest = nullptr;
         std::uint64_t largest_of_writers = 0;
         auto next = known.begin();
-        for (const auto* one : in_order_of_asking) {
-            const auto [owner, is_new] = owners.try_emplace(one->fence, one);
-            if (!is_new && !(one->shared && owner->second->shared))
-                report(lock, one->replied, one->id + " has the fence of " + owner->second->id);
-            for (; next != known.end() && (*next)->replied < one->asked; ++next) {
+        for (const auto* acquisition : in_order_of_asking) {
+            const auto [owner, is_new] = owners.try_emplace(acquisition->fence, acquisition);
+            if (!is_new && !(acquisition->shared && owner->second->shared))
+                report(lock, acquisition->replied, acquisition->id + " has the fence of " + owner->second->id);
+            for (; next != known.end() && (*next)->replied < acquisition->asked; ++next) {
                 if (largest == nullptr || (*next)->fence > largest->fence) largest = *next;
                 if (!(*next)->shared) largest_of_writers = std::max(largest_of_writers, (*next)->fence);
             }
             if (largest == nullptr) continue;
-            const bool is_larger = one->shared ? one->fence > largest_of_writers && one->fence >= largest->fence
-                                               : one->fence > largest->fence;
+            const bool is_larger = acquisition->shared
+                                       ? acquisition->fence > largest_of_writers && acquisition->fence >= largest->fence
+                                       : acquisition->fence > largest->fence;
             if (!is_larger)
-                report(lock, one->replied,
-                       one->id + " asked after the grant to " + largest->id + " and has no larger fence");
+                report(lock, acquisition->replied,
+                       acquisition->id + " asked after the grant to " + largest->id + " and has no larger fence");
         }
     }
 }
@@ -100,10 +105,11 @@ std::int64_t wall_time_of(std::uint64_t fence) {
 void check_clock(const evidence& of, const reporter& report) {
     const auto most = std::chrono::microseconds{of.by.ahead}.count();
     for (const auto& [lock, all] : of.locks)
-        for (const auto* one : granted(all))
-            if (const auto ahead = wall_time_of(one->fence) - one->wall;
-                one->fence != 0 && one->wall != 0 && ahead > most)
-                report(lock, one->replied, one->id + ": its fence is " + std::to_string(ahead) + " us ahead");
+        for (const auto* acquisition : granted(all))
+            if (const auto ahead = wall_time_of(acquisition->fence) - acquisition->wall;
+                acquisition->fence != 0 && acquisition->wall != 0 && ahead > most)
+                report(lock, acquisition->replied,
+                       acquisition->id + ": its fence is " + std::to_string(ahead) + " us ahead");
 }
 
 void check_register(const evidence& of, const reporter& report) {
@@ -114,26 +120,26 @@ void check_register(const evidence& of, const reporter& report) {
     std::map<std::pair<std::string, std::int64_t>, content> registers;
     std::unordered_map<std::string, instant> held_until;
     for (const auto& [lock, all] : of.locks)
-        for (const auto& one : all)
-            held_until.emplace(one.id, one.held_until);
+        for (const auto& acquisition : all)
+            held_until.emplace(acquisition.id, acquisition.held_until);
     for (const auto& line : of.all) {
         if (line.operation != op::access) continue;
         auto& known = registers[{line.lock, line.permits.empty() ? -1 : line.permits.front()}];
-        const auto found = [&](const std::string& text) {
+        const auto complain = [&](const std::string& text) {
             report(line.lock, line.time, line.attempt + (line.writes ? " writes: " : " reads: ") + text);
         };
         if (line.phase != phase::ok) {
-            if (line.fence >= known.fence) found("refused without a larger fence");
+            if (line.fence >= known.fence) complain("refused without a larger fence");
             const auto owner = held_until.find(line.attempt);
             if (!of.by.exclusion_may_break && owner != held_until.end() && line.time < owner->second)
-                found("refused, though it holds the lock");
+                complain("refused, though it holds the lock");
             continue;
         }
-        if (line.fence < known.fence) found("accepted after a larger fence");
+        if (line.fence < known.fence) complain("accepted after a larger fence");
         known.fence = std::max(known.fence, line.fence);
         if (!line.writes) continue;
         if (line.value != known.value + 1)
-            found("an update is lost: " + std::to_string(known.value) + " became " + std::to_string(line.value));
+            complain("an update is lost: " + std::to_string(known.value) + " became " + std::to_string(line.value));
         known.value = line.value;
     }
 }
@@ -155,13 +161,13 @@ violations check(const history& all, const rules& by, std::string_view only) {
         {"C4", check_clock},     {"C5", check_register},  {"C6", check_waits},
         {"C7", check_results},   {"C8", check_leftovers}, {"C9", search_order}};
     const evidence of{all, by};
-    violations found;
+    violations result;
     for (const auto& [name, run] : checkers)
         if (only.empty() || only == name)
             run(of, [&, &name = name](const std::string& lock, instant when, const std::string& text) {
-                found.push_back({name, lock, when, text});
+                result.push_back({name, lock, when, text});
             });
-    return found;
+    return result;
 }
 
 totals totals_of(const history& all, const rules& by) {

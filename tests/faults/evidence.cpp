@@ -7,83 +7,85 @@ namespace tranca::faults_test {
 
 namespace {
 
-void take_acquire(attempt& one, const record& line) {
-    one.shared = line.shared;
+void take_acquire(attempt& acquisition, const record& line) {
+    acquisition.shared = line.shared;
     if (line.phase == phase::invoked) {
-        one.asked = line.time;
-        one.lease = line.lease;
-        one.wait = line.wait;
+        acquisition.asked = line.time;
+        acquisition.lease = line.lease;
+        acquisition.wait = line.wait;
         return;
     }
-    one.replied = line.time;
-    one.outcome = line.phase;
-    one.busy = line.why == "busy";
-    one.fence = line.fence;
-    one.permits = line.permits;
-    one.wall = line.wall;
-    one.valid_until = line.valid_until;
+    acquisition.replied = line.time;
+    acquisition.outcome = line.phase;
+    acquisition.busy = line.why == "busy";
+    acquisition.fence = line.fence;
+    acquisition.permits = line.permits;
+    acquisition.wall = line.wall;
+    acquisition.valid_until = line.valid_until;
 }
 
-void take(attempt& one, const record& line) {
+void take(attempt& acquisition, const record& line) {
     const bool is_invoked = line.phase == phase::invoked;
     switch (line.operation) {
-    case op::acquire: return take_acquire(one, line);
+    case op::acquire: return take_acquire(acquisition, line);
     case op::extend:
-        if (is_invoked) one.extension_asked = line.time;
-        if (line.phase == phase::failed) one.valid_until = std::min(one.valid_until, line.time);
+        if (is_invoked) acquisition.extension_asked = line.time;
+        if (line.phase == phase::failed) acquisition.valid_until = std::min(acquisition.valid_until, line.time);
         if (line.phase != phase::ok) return;
-        if (one.extension_asked > one.valid_until) one.revived = line.time;
-        one.valid_until = std::max(one.valid_until, line.valid_until);
+        if (acquisition.extension_asked > acquisition.valid_until) acquisition.revived = line.time;
+        acquisition.valid_until = std::max(acquisition.valid_until, line.valid_until);
         return;
     case op::check:
         if (line.phase != phase::ok) return;
-        one.last_valid = std::max(one.last_valid, line.time);
-        one.valid_until = std::max(one.valid_until, line.valid_until);
+        acquisition.last_valid = std::max(acquisition.last_valid, line.time);
+        acquisition.valid_until = std::max(acquisition.valid_until, line.valid_until);
         return;
     case op::release:
         if (is_invoked) {
-            one.release_asked = std::min(one.release_asked, line.time);
+            acquisition.release_asked = std::min(acquisition.release_asked, line.time);
             return;
         }
-        one.released = line.time;
-        one.release_outcome = line.phase;
+        acquisition.released = line.time;
+        acquisition.release_outcome = line.phase;
         return;
     default: return;
     }
 }
 
-void conclude(attempt& one) {
-    one.held_until = std::min({one.valid_until, one.release_asked, one.died});
-    const auto lease = (one.lease + 1) * per_ms;
-    if (one.outcome == phase::failed) {
-        one.free_by = one.replied;
-    } else if (one.released != never && one.release_outcome != phase::unknown) {
-        one.free_by = one.released;
+void conclude(attempt& acquisition) {
+    acquisition.held_until = std::min({acquisition.valid_until, acquisition.release_asked, acquisition.died});
+    const auto lease = (acquisition.lease + 1) * per_ms;
+    if (acquisition.outcome == phase::failed) {
+        acquisition.free_by = acquisition.replied;
+    } else if (acquisition.released != never && acquisition.release_outcome != phase::unknown) {
+        acquisition.free_by = acquisition.released;
     } else {  // it ends with its lease, which began at the latest when its client last gave a sign
-        const auto last_sign = one.granted() ? std::max(one.valid_until, one.replied) : one.replied;
-        const auto latest = std::min(last_sign, one.died);
-        one.free_by = latest == never ? never : latest + lease;
+        const auto last_sign =
+            acquisition.granted() ? std::max(acquisition.valid_until, acquisition.replied) : acquisition.replied;
+        const auto latest = std::min(last_sign, acquisition.died);
+        acquisition.free_by = latest == never ? never : latest + lease;
     }
 }
 
 }  // namespace
 
 evidence::evidence(const history& records, const rules& judged_by) : all{records}, by{judged_by} {
-    attempts made;
+    attempts acquisitions;
     std::unordered_map<std::string, std::size_t> index_of;
     std::unordered_map<std::int64_t, instant> deaths;
     for (const auto& line : all) {
         if (line.operation == op::nemesis && line.attempt == "kill") deaths.emplace(line.target, line.time);
         if (line.operation > op::check) continue;
-        const auto [found, is_new] = index_of.try_emplace(line.attempt, made.size());
-        if (is_new) made.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});
-        take(made[found->second], line);
+        const auto [position, is_new] = index_of.try_emplace(line.attempt, acquisitions.size());
+        if (is_new) acquisitions.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});
+        take(acquisitions[position->second], line);
     }
-    std::ranges::stable_sort(made, {}, &attempt::asked);
-    for (auto& one : made) {
-        if (const auto death = deaths.find(one.process); death != deaths.end()) one.died = death->second;
-        conclude(one);
-        locks[one.lock].push_back(std::move(one));
+    std::ranges::stable_sort(acquisitions, {}, &attempt::asked);
+    for (auto& acquisition : acquisitions) {
+        if (const auto death = deaths.find(acquisition.process); death != deaths.end())
+            acquisition.died = death->second;
+        conclude(acquisition);
+        locks[acquisition.lock].push_back(std::move(acquisition));
     }
 }
 

@@ -48,77 +48,77 @@ struct result {
     bool is_as_expected{false};
 };
 
-history run_clients(const cell& what, std::uint64_t seed, milliseconds time, instant& begun) {
-    arena running{what.arena, seed};
+history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, instant& begun) {
+    arena running{spec.arena, seed};
     begun = running.begun();
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
     while (!end.expired()) {
-        const auto pause = running.between(what.pause / 6, what.pause);
+        const auto pause = running.between(spec.pause / 6, spec.pause);
         std::this_thread::sleep_for(std::min<testing::steady::duration>(pause, end.left()));
-        if (!end.expired() && !what.faults.empty()) running.inject(what.faults[running.below(what.faults.size())]);
+        if (!end.expired() && !spec.faults.empty()) running.inject(spec.faults[running.below(spec.faults.size())]);
     }
-    std::this_thread::sleep_for(what.calm);
+    std::this_thread::sleep_for(spec.calm);
     return running.end();
 }
 
-void keep_history(const history& all, const std::filesystem::path& folder, const std::string& name) {
+void keep_history(const history& records, const std::filesystem::path& folder, const std::string& name) {
     std::filesystem::create_directories(folder);
     std::ofstream out{folder / (name + ".history.jsonl")};
-    for (const auto& line : all)
+    for (const auto& line : records)
         out << to_line(line);
 }
 
-result run(const cell& what, std::uint64_t seed, milliseconds time, const std::filesystem::path& keep) {
-    result made;
+result run(const cell& spec, std::uint64_t seed, milliseconds time, const std::filesystem::path& keep) {
+    result outcome;
     instant begun = 0;
-    history all;
+    history records;
     try {
-        all = run_clients(what, seed, time, begun);
+        records = run_clients(spec, seed, time, begun);
     } catch (const std::exception& failure) {
-        made.failure = failure.what();
-        return made;
+        outcome.failure = failure.what();
+        return outcome;
     }
-    made.found = check(all, what.by);
-    made.sum = totals_of(all, what.by);
-    const auto is_one_of = [](const std::vector<std::string>& some, const violation& one) {
-        return std::ranges::find(some, one.checker) != some.end();
+    outcome.found = check(records, spec.by);
+    outcome.sum = totals_of(records, spec.by);
+    const auto is_one_of = [](const std::vector<std::string>& some, const violation& finding) {
+        return std::ranges::find(some, finding.checker) != some.end();
     };
-    bool is_broken = what.breaks.empty(), is_worse = false;
-    for (const auto& one : made.found) {
-        ++made.by_checker[one.checker];
-        is_broken = is_broken || is_one_of(what.breaks, one);
-        is_worse = is_worse || !(is_one_of(what.breaks, one) || is_one_of(what.may_break, one));
+    bool is_broken = spec.breaks.empty(), is_worse = false;
+    for (const auto& finding : outcome.found) {
+        ++outcome.by_checker[finding.checker];
+        is_broken = is_broken || is_one_of(spec.breaks, finding);
+        is_worse = is_worse || !(is_one_of(spec.breaks, finding) || is_one_of(spec.may_break, finding));
     }
-    if (!made.found.empty())
-        made.detected_ms = (std::ranges::min_element(made.found, {}, &violation::time)->time - begun) / per_ms;
-    made.is_as_expected = made.sum.grants > 0 && is_broken && !is_worse;
-    if (!made.is_as_expected) keep_history(all, keep, what.name);
-    return made;
+    if (!outcome.found.empty())
+        outcome.detected_ms = (std::ranges::min_element(outcome.found, {}, &violation::time)->time - begun) / per_ms;
+    outcome.is_as_expected = outcome.sum.grants > 0 && is_broken && !is_worse;
+    if (!outcome.is_as_expected) keep_history(records, keep, spec.name);
+    return outcome;
 }
 
-std::string expectation_of(const cell& what) {
-    const auto must = what.breaks.empty() ? "safe" : fmt::format("breaks {}", fmt::join(what.breaks, " or "));
-    return what.may_break.empty() ? must : fmt::format("{} but for {}", must, fmt::join(what.may_break, " or "));
+std::string expectation_of(const cell& spec) {
+    const auto must = spec.breaks.empty() ? "safe" : fmt::format("breaks {}", fmt::join(spec.breaks, " or "));
+    return spec.may_break.empty() ? must : fmt::format("{} but for {}", must, fmt::join(spec.may_break, " or "));
 }
 
-std::string text_of(const result& made, const cell& what) {
+std::string text_of(const result& outcome, const cell& spec) {
     std::string found;
-    for (const auto& [checker, count] : made.by_checker)
+    for (const auto& [checker, count] : outcome.by_checker)
         found += fmt::format("{}{} x{}", found.empty() ? "" : ", ", checker, count);
     auto text = fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  {}: {}",
-                            made.is_as_expected ? "ok" : "FAILED", what.name, made.sum.faults, made.sum.grants,
-                            static_cast<double>(made.sum.idle_us) / 1'000, expectation_of(what),
+                            outcome.is_as_expected ? "ok" : "FAILED", spec.name, outcome.sum.faults, outcome.sum.grants,
+                            static_cast<double>(outcome.sum.idle_us) / 1'000, expectation_of(spec),
                             found.empty() ? "nothing found" : found);
-    if (made.detected_ms >= 0) text += fmt::format(" after {} ms", made.detected_ms);
-    return made.failure.empty() ? text : text + "\n       " + made.failure;
+    if (outcome.detected_ms >= 0) text += fmt::format(" after {} ms", outcome.detected_ms);
+    return outcome.failure.empty() ? text : text + "\n       " + outcome.failure;
 }
 
 class programme {
 public:
     explicit programme(const options& chosen) : chosen_{chosen} {
-        for (const auto& each : cells())
-            if (std::regex_match(each.name, std::regex{chosen.only})) cells_.push_back(each);
+        for (const auto& spec : cells())
+            if (std::regex_match(spec.name, std::regex{chosen.only})) cells_.push_back(spec);
     }
 
     int run_all() {
@@ -139,27 +139,27 @@ public:
     }
 
 private:
-    void run_cell(const cell& each, int round) {
-        const auto time = each.time * (1 << std::min(round, 3));
+    void run_cell(const cell& spec, int round) {
+        const auto time = spec.time * (1 << std::min(round, 3));
         bool is_as_expected = false;
         for (int attempt = 0; attempt < 3; ++attempt) {
-            const auto text = fmt::format("{} {} {} {}", chosen_.seed, each.name, round, attempt);
-            const auto made = run(each, std::hash<std::string>{}(text), time, chosen_.keep);
-            report(made, each);
-            is_as_expected = made.is_as_expected;
-            if (is_as_expected || each.breaks.empty() || !made.found.empty() || !made.failure.empty()) break;
+            const auto text = fmt::format("{} {} {} {}", chosen_.seed, spec.name, round, attempt);
+            const auto outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
+            report(outcome, spec);
+            is_as_expected = outcome.is_as_expected;
+            if (is_as_expected || spec.breaks.empty() || !outcome.found.empty() || !outcome.failure.empty()) break;
         }
         ++(is_as_expected ? passed_ : failed_);
     }
 
-    void report(const result& made, const cell& each) {
+    void report(const result& outcome, const cell& spec) {
         const std::lock_guard lock{reporting_};
-        std::cout << text_of(made, each) << std::endl;
-        if (!made.is_as_expected) {
-            for (std::size_t i = 0; i < std::min<std::size_t>(made.found.size(), 5); ++i)
-                std::cout << "       " << made.found[i] << '\n';
-            if (made.failure.empty())
-                std::cout << "       history: " << (chosen_.keep / each.name).string() << ".history.jsonl" << std::endl;
+        std::cout << text_of(outcome, spec) << std::endl;
+        if (!outcome.is_as_expected) {
+            for (std::size_t i = 0; i < std::min<std::size_t>(outcome.found.size(), 5); ++i)
+                std::cout << "       " << outcome.found[i] << '\n';
+            if (outcome.failure.empty())
+                std::cout << "       history: " << (chosen_.keep / spec.name).string() << ".history.jsonl" << std::endl;
         }
     }
 
@@ -186,8 +186,8 @@ int main(int argc, char** argv) {
     CLI11_PARSE(app, argc, argv);
     try {
         if (!chosen.list) return programme{chosen}.run_all();
-        for (const auto& each : cells())
-            std::cout << each.name << '\n';
+        for (const auto& spec : cells())
+            std::cout << spec.name << '\n';
     } catch (const std::exception& failure) {
         std::cerr << "tranca_faults: " << failure.what() << "\n0 passed, 1 failed" << std::endl;
         return 1;

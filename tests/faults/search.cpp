@@ -53,27 +53,29 @@ public:
     bool run() { return continue_from(0, {}); }
 
 private:
-    void add(const attempt& one, std::size_t owner) {
-        if (one.outcome == phase::unknown || by_.resends)
+    void add(const attempt& acquisition, std::size_t owner) {
+        if (acquisition.outcome == phase::unknown || by_.resends)
             for (const auto what : {action::grant, action::release})
-                todo_.push_back({what, owner, one.asked, never, one.outcome != phase::unknown, false});
-        if (one.outcome == phase::failed && one.wait == 0 && one.busy)
-            todo_.push_back({action::refuse, owner, one.asked, one.replied});
-        if (!one.granted()) return;
-        todo_.push_back({action::grant, owner, one.asked, one.replied});
-        if (one.release_asked == never) return;
-        const bool is_known = one.release_outcome != phase::unknown;
-        todo_.push_back({one.release_outcome == phase::failed ? action::find_gone : action::release, owner,
-                         one.release_asked, is_known ? one.released : never});
+                todo_.push_back({what, owner, acquisition.asked, never, acquisition.outcome != phase::unknown, false});
+        if (acquisition.outcome == phase::failed && acquisition.wait == 0 && acquisition.busy)
+            todo_.push_back({action::refuse, owner, acquisition.asked, acquisition.replied});
+        if (!acquisition.granted()) return;
+        todo_.push_back({action::grant, owner, acquisition.asked, acquisition.replied});
+        if (acquisition.release_asked == never) return;
+        const bool is_known = acquisition.release_outcome != phase::unknown;
+        todo_.push_back({acquisition.release_outcome == phase::failed ? action::find_gone : action::release, owner,
+                         acquisition.release_asked, is_known ? acquisition.released : never});
     }
 
     [[nodiscard]] bool is_allowed(const operation& next, const state& now) const {
-        const auto& one = all_[next.owner];
+        const auto& acquisition = all_[next.owner];
         const bool is_in = now.owners.contains(next.owner);
-        const bool is_full = !(now.held > 0 && one.shared && now.shared) && now.held + one.weight() > by_.limit;
+        const bool is_full =
+            !(now.held > 0 && acquisition.shared && now.shared) && now.held + acquisition.weight() > by_.limit;
         switch (next.what) {
         case action::grant:
-            return !is_in && !is_full && (!next.has_known_fence || one.fence == 0 || one.fence >= now.fence);
+            return !is_in && !is_full &&
+                   (!next.has_known_fence || acquisition.fence == 0 || acquisition.fence >= now.fence);
         case action::refuse: return is_full && !is_in;
         case action::release: return is_in;
         case action::find_gone: return !is_in || by_.resends;
@@ -82,14 +84,14 @@ private:
     }
 
     [[nodiscard]] state after(const operation& done, state now) const {
-        const auto& one = all_[done.owner];
+        const auto& acquisition = all_[done.owner];
         if (done.what == action::grant) {
             now.owners.insert(done.owner);
-            now.held += one.weight();
-            now.shared = one.shared;
-            if (done.has_known_fence) now.fence = std::max(now.fence, one.fence);
+            now.held += acquisition.weight();
+            now.shared = acquisition.shared;
+            if (done.has_known_fence) now.fence = std::max(now.fence, acquisition.fence);
         } else if (done.what != action::refuse && now.owners.erase(done.owner) > 0) {
-            now.held -= one.weight();
+            now.held -= acquisition.weight();
         }
         return now;
     }
@@ -121,8 +123,8 @@ private:
 // A lease may have ended all the same on a machine that stood still.
 bool may_have_expired(const attempts& all) {
     instant last = 0;
-    for (const auto& one : all)
-        for (const auto end : {one.replied, one.released})
+    for (const auto& acquisition : all)
+        for (const auto end : {acquisition.replied, acquisition.released})
             if (end != never) last = std::max(last, end);
     return last - all.front().asked > all.front().lease * per_ms;
 }

@@ -166,10 +166,10 @@ private:
         else write_grant(held);
     }
 
-    void write_next(const record& what, bool is_shared) {
+    void write_next(const record& entry, bool is_shared) {
         ++count_;
         const bool was_shared = std::exchange(turn_->shared, is_shared);
-        write(what);
+        write(entry);
         turn_->shared = was_shared;
         --count_;
     }
@@ -226,8 +226,8 @@ private:
     std::vector<std::int64_t> permits_;
 };
 
-void report_leftover(const workload_settings& settings, const std::string& what) {
-    history_writer{settings.file}.write({.operation = op::leftover, .why = what});
+void report_leftover(const workload_settings& settings, const std::string& entry) {
+    history_writer{settings.file}.write({.operation = op::leftover, .why = entry});
 }
 
 void run(const workload_settings& settings) {

@@ -1,8 +1,7 @@
 #include <tranca/detail/net/connection.hpp>
 
-#include <utility>
-
 #include <array>
+#include <utility>
 
 #include <tranca/detail/protocol/script.hpp>
 #include <tranca/detail/protocol/text.hpp>
