@@ -110,7 +110,7 @@ choices scheduler::steps() const {
             if (client->can(kind)) result.push_back({kind, number});
     }
     const auto last = outcome_.schedule.empty() ? 0 : outcome_.schedule.back().client;
-    std::ranges::stable_partition(result, [&](const choice& next) { return next.client == last; });
+    std::stable_partition(result.begin(), result.end(), [&](const choice& next) { return next.client == last; });
     return result;
 }
 
