@@ -22,6 +22,8 @@ tranca_add_test(
 # By itself: it replaces getaddrinfo().
 tranca_add_test(connection_addresses_test connection_addresses_test.cpp LABELS integration)
 
-tranca_add_test(client_test client_connections_test.cpp transport_test.cpp LABELS integration wire threaded)
+tranca_add_test(client_test client_connections_test.cpp LABELS integration wire)
+
+tranca_add_test(transport_test transport_test.cpp LABELS integration wire threaded)
 
 tranca_add_test(client_fork_test client_fork_test.cpp LABELS integration wire threaded)
