@@ -78,7 +78,7 @@ cell make_taken(const std::string& kind, const std::string& title, const std::st
     auto result = make(kind, title, {fault}, for_servers);
     result.breaks = std::move(breaks);
     result.by.exclusion_may_break = true;
-    result.arena.load.hold = 100ms;
+    result.arena.load.hold = 250ms;
     result.arena.load.wait = 20ms;  // a waiter would notice the fault only when it asks again
     result.pause = 250ms;
     return result;
@@ -130,7 +130,9 @@ std::vector<cell> make_cells() {
     add(make_faulty("quorum", "links", connection_faults, for_servers));
     add(make_faulty("px", "clients", {"kill_client"}, for_clients));
     // The keys of the book have no ttl.
-    add(make_faulty("guarded_semaphore", "clients", {"kill_client"}, for_clients)).may_break = {"C8"};
+    auto& guarded = add(make_faulty("guarded_semaphore", "clients", {"kill_client"}, for_clients));
+    guarded.may_break = {"C8"};
+    guarded.arena.load.hold = 80ms;  // longer than the way through its entrance, or some permits stay unused
     for (const std::string kind : {"mutex", "semaphore", "numbered", "quorum"}) {
         auto& restarted = add(make_faulty(kind, "restart_on_disk", {"restart_server"}, for_servers));
         restarted.arena.on_disk = true;

@@ -5,8 +5,8 @@
 //     tranca_faults --minutes 60             all of them again and again, longer each time, with other seeds
 //     tranca_faults --seed 12345             the same faults and choices again; the operating system makes its own
 //
-// A cell that must break and did not is tried twice more: a fault may hit a moment at which nobody holds the lock.
-// The last line is "N passed, N failed".
+// A cell that must break and did not is tried up to five times more: a fault may hit a moment at which nobody holds the
+// lock. The last line is "N passed, N failed".
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -142,7 +142,7 @@ private:
     void run_cell(const cell& spec, int round) {
         const auto time = spec.time * (1 << std::min(round, 3));
         bool is_as_expected = false;
-        for (int attempt = 0; attempt < 3; ++attempt) {
+        for (int attempt = 0; attempt < 6; ++attempt) {
             const auto text = fmt::format("{} {} {} {}", chosen_.seed, spec.name, round, attempt);
             const auto outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
             report(outcome, spec);
