@@ -20,6 +20,15 @@ public:
         return eventually(30s, [&] { return events_.run(), guards_.size() == count; });
     }
 
+    /// Waits until the I/O thread of this lock's client has run once more.
+    [[nodiscard]] bool has_io_thread_run(const acquirable& lock) {
+        std::stop_source stop;
+        stop.request_stop();
+        const auto ignore = [](const std::exception_ptr&, async::guard) {};
+        async::acquire(lock, 0ms, events_.executor(), ignore, stop.get_token());
+        return eventually(30s, [&] { return events_.run() > 0; });
+    }
+
 private:
     async::event_queue events_;
     std::vector<async::guard> guards_;
@@ -146,6 +155,7 @@ TEST_F(Transport, RenewalGoesBeforeABacklog) {
         acquisitions.start(mutex{redis, std::to_string(i), {.lease = never_renewed, .fencing = fencing::off}});
     ASSERT_TRUE(eventually(30s, [&] { return raw.calls("set") >= std::int64_t{in_flight}; }));
     std::this_thread::sleep_until(renewal_due);
+    EXPECT_TRUE(acquisitions.has_io_thread_run(mutex{redis, "unused"}));
     proxy.let_go();
     ASSERT_TRUE(acquisitions.have_ended(backlog));
     const auto commands = proxy.commands();
@@ -160,8 +170,8 @@ TEST_F(Transport, SlowConnectDoesNotHoldAWaiterBeyondItsDeadline) {
     const full_listener never_accepts;
     const fake_server never_replies{never_replying()};
     for (const auto& url : {never_accepts.url(), never_replies.tls_url(), never_replies.url() + "/5"}) {
-        const client redis{url + "?connect_timeout=3s&command_timeout=3s"};
         EXPECT_TRUE(takes_between(300ms, 800ms, [&] {
+            const client redis{url + "?connect_timeout=3s&command_timeout=3s"};  // its destructor must not wait, either
             const auto failure = error_of([&] { return mutex{redis, "a"}.try_acquire_for(300ms); });
             EXPECT_THAT(failure.reason(), AnyOf(errc::connect_failed, errc::timeout)) << failure.what();
             EXPECT_FALSE(failure.in_doubt());

@@ -54,6 +54,7 @@ void transport::close() noexcept {
 }
 
 bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
+    if (!was_reached() && is_connecting()) return false;  // it holds no lock, so it has none to release
     const std::lock_guard lock{mutex_};
     return (has_calls_ || !inbox_.empty()) && connect_failed_at_.load() < since;
 }
