@@ -143,18 +143,20 @@ std::vector<cell> make_cells() {
     for (const std::string kind : {"mutex", "shared", "multi"})
         add(make_taken(kind, "flush", "flush_all", exclusion));
     add(make_taken("numbered", "flush", "flush_all", {"C2", "C7"}));
-    add(make_taken("mutex", "restart_empty", "restart_server", exclusion)).arena.load.hold =
-        300ms;  // longer than a restart
     add(make_taken("mutex", "evict", "evict_all", exclusion));
     add(make_taken("mutex", "delete", "delete_locks", exclusion));
-    auto& failed_over = add(make_taken("mutex", "fail_over", "fail_over", exclusion));
-    failed_over.arena.kind = deployment::replica_pair;
-    failed_over.arena.load.hold = 300ms;
-    auto& without_power = add(make_taken("mutex", "power_cut", "cut_power", exclusion));
-    without_power.arena.on_disk = true;
-    without_power.arena.load.hold = 700ms;
-    without_power.arena.load.ttl = 800ms;
-    without_power.time = 2'000ms;
+    // A hold must outlast the outage, and the time that the other clients need to connect again.
+    const auto add_outage = [&](const std::string& title, const std::string& fault) -> arena_settings& {
+        auto& outage = add(make_taken("mutex", title, fault, exclusion));
+        outage.arena.load.ttl = 1s;
+        outage.arena.load.hold = 900ms;
+        outage.pause = 800ms;
+        outage.time = 2'500ms;
+        return outage.arena;
+    };
+    add_outage("restart_empty", "restart_server");
+    add_outage("fail_over", "fail_over").kind = deployment::replica_pair;
+    add_outage("power_cut", "cut_power").on_disk = true;
     // One of three votes may be given twice.
     add(make_taken("quorum", "restart_empty", "restart_server", {})).may_break = exclusion;
     // A register that does not check all accesses loses updates.
