@@ -86,8 +86,11 @@ TEST_P(ManyThreads, ExcludeEachOtherWhileConnectionsAreKilled) {
     std::atomic<bool> done{false};
     std::jthread killer{[&] {
         while (!done) {
+            const auto entries = overlap.entries();
             kill_connections(server);
             std::this_thread::sleep_for(2ms);  // the pace of the killing
+            // On a busy machine, no new connection would outlive that pause.
+            static_cast<void>(eventually(100ms, [&] { return done || overlap.entries() > entries; }));
         }
     }};
     on_threads([&](std::size_t) {

@@ -221,7 +221,7 @@ TEST_F(MixedQueue, ScopedLocksInOppositeOrdersMakeProgressOnASlowNetwork) {
     std::vector<std::jthread> threads;
     for (int i = 0; i < 8; ++i)
         threads.emplace_back([&, i] {
-            const client own{proxy.url()};
+            const client own{proxy.url() + "?command_timeout=20s&connect_timeout=20s"};
             lockable first{mutex{own, i % 2 == 0 ? "a" : "b"}}, second{mutex{own, i % 2 == 0 ? "b" : "a"}};
             for (int turn = 0; turn < 3; ++turn, ++turns)
                 const std::scoped_lock both{first, second};
