@@ -72,6 +72,7 @@ struct client_options {
 ///
 /// Not guaranteed
 /// - That the server exists: the first command finds out.
+/// - Service while a hash slot of a Cluster moves. Its locks are kept, but waits and releases are retried until then.
 /// - Exclusion over a failover. The new master may lack the last grants, and an old master that is cut off continues to
 ///   grant to clients that reach it. Fences still grow; see also the `replicas` option of each lock.
 class client {

@@ -32,7 +32,7 @@ class shared_mutex;
 /// - Recursion: a second lock() by the same thread waits for itself. So does std::scoped_lock over two lockables of one
 ///   name. A mutex without fairness reports that as event::kind::waits_for_itself.
 /// - Speed with std::scoped_lock over several of them: it tries and backs off, and a try fails while anybody waits.
-///   A multi_mutex queues for them.
+///   After repeated failures unlock() pauses, for up to 128 round trips. A multi_mutex queues for them instead.
 /// - A use with std::condition_variable_any: a wait would release and acquire over the network.
 class lockable {
 public:

@@ -68,7 +68,7 @@ public:
         co_return co_await check_leases();
     }
 
-    [[nodiscard]] holding take_result() { return std::exchange(kept_, {}); }
+    [[nodiscard]] holding&& take_result() noexcept { return std::move(kept_); }
 
     // Releases what it has kept. True: the server has confirmed that.
     task<bool> give_up() {

@@ -147,8 +147,8 @@ public:
     task<bool> give_up() {
         broadcast releases;
         for (std::size_t index = 0; index < masters_.size(); ++index) {
-            const bool has_replied = vote_of(masters_[index]) == 1;
-            if (auto sent = release(index); sent && has_replied) releases.push_back(std::move(sent));
+            const bool has_granted = vote_of(masters_[index]) == 1;
+            if (auto sent = release(index); sent && has_granted) releases.push_back(std::move(sent));
         }
         co_return co_await await_releases(requester_, lock_.clients, releases, deadline_after(settings_.time_limit));
     }
@@ -166,18 +166,18 @@ private:
     [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(lock_.name().bytes(), role); }
 
     // 1: granted, 0: refused. Empty: the master has failed, or not replied yet.
-    [[nodiscard]] std::optional<std::int64_t> vote_of(const master& asked) const noexcept try {
-        if (!asked.attempt || !asked.attempt->is_done() || asked.attempt->replies().empty()) return std::nullopt;
-        return read_vote(lock_, *asked.attempt);
+    [[nodiscard]] std::optional<std::int64_t> vote_of(const master& node) const noexcept try {
+        if (!node.attempt || !node.attempt->is_done() || node.attempt->replies().empty()) return std::nullopt;
+        return read_vote(lock_, *node.attempt);
     } catch (const std::exception&) {
         return std::nullopt;
     }
 
-    void end_attempt(master& asked) noexcept {
-        if (!asked.attempt) return;
-        asked.attempt->cancel();
-        if (vote_of(asked) != 0 && may_have_run(*asked.attempt)) asked.needs_release = true;
-        asked.attempt.reset();
+    void end_attempt(master& node) noexcept {
+        if (!node.attempt) return;
+        node.attempt->cancel();
+        if (vote_of(node) != 0 && may_have_run(*node.attempt)) node.needs_release = true;
+        node.attempt.reset();
     }
 
     // Returns the release, if one was needed. The token has ended then.
@@ -218,19 +218,19 @@ private:
         const auto attempts = send_attempts(fence);
         const auto outcome = co_await await_majority(attempts, read_vote);
         std::size_t replied = 0, with_fence = 0;
-        for (const auto& asked : masters_) {
-            const auto vote = vote_of(asked);
+        for (const auto& node : masters_) {
+            const auto vote = vote_of(node);
             replied += vote ? 1U : 0U;
             result.replicas += vote.value_or(0);
-            with_fence += vote == 1 && !asked.attempt->failure() ? 1U : 0U;
+            with_fence += vote == 1 && !node.attempt->failure() ? 1U : 0U;
         }
         if (outcome.failure && replied < lock_.keys_needed()) throw *outcome.failure;
         if (outcome.failure || outcome.value != 1) co_return std::nullopt;
         if (with_fence < lock_.keys_needed()) fence = co_await raise_fence();
         const auto now = clock::now();
         if (now >= lock_.times.safe_until(result.lease_start)) throw lock_.times.late_grant(now - result.lease_start);
-        for (const auto& asked : masters_)
-            result.keys.push_back({asked.owner, fence});
+        for (const auto& node : masters_)
+            result.keys.push_back({node.owner, fence});
         masters_.clear();  // the lease releases them
         lock_.queue().set_contended(was_handed_over_);
         co_return result;
@@ -240,13 +240,13 @@ private:
         const bool is_plain = std::exchange(is_first_request_, false);
         broadcast attempts;
         attempts.reserve(masters_.size());
-        for (auto& asked : masters_) {
-            end_attempt(asked);
+        for (auto& node : masters_) {
+            end_attempt(node);
             const auto index = attempts.size();
-            auto attempt = is_plain ? commands().acquire_plainly(asked.owner) : commands().acquire(asked.owner, {});
+            auto attempt = is_plain ? commands().acquire_plainly(node.owner) : commands().acquire(node.owner, {});
             if (fence != 0) add_fence(attempt, fence, index);
-            asked.attempt = start_call(requester_, lock_, index, std::move(attempt));
-            attempts.push_back(asked.attempt);
+            node.attempt = start_call(requester_, lock_, index, std::move(attempt));
+            attempts.push_back(node.attempt);
         }
         return attempts;
     }
@@ -263,7 +263,7 @@ private:
 
     // The masters have had larger fences: asks for the largest, and stores a larger one on a majority.
     task<std::uint64_t> raise_fence() {
-        const auto asked = clock::now();
+        const auto sent_at = clock::now();
         const auto next_ids = send_to_all(fence_script("*"));
         const auto outcome = co_await await_majority(next_ids, read_any);
         if (outcome.failure) throw *outcome.failure;
@@ -273,7 +273,7 @@ private:
             if (sent->is_done() && !sent->failure())
                 fence = std::max(fence, fence_after(sent->replies().front().text()));
         // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
-        settings_.fences.learn(fence, asked - 2 * (clock::now() - asked));
+        settings_.fences.learn(fence, sent_at - 2 * (clock::now() - sent_at));
         const auto larger_ids = send_to_all(fence_script(id_of(fence)));
         const auto stored = co_await await_majority(larger_ids, read_any);
         // Another client's attempt may have stored a larger one in between. A retry needs no pause then.

@@ -91,6 +91,7 @@ private:
     std::optional<redirect> redirect_;  // where the next attempt goes
     clock::time_point sent_at_{};
     clock::time_point repeat_at_{};
+    std::size_t key_hash_ = 0;  // of its first key, while it is delayed
     unsigned failures_ = 0;
     unsigned redirects_ = 0;
     bool awaits_search_ = false;  // its server was out of reach, and may have been replaced

@@ -31,10 +31,10 @@ public:
     [[nodiscard]] const endpoint& where() const noexcept { return where_; }
 
 private:
-    [[nodiscard]] std::uint64_t start_asking();
-    void ask_source() noexcept;
-    [[nodiscard]] std::optional<credentials> last_credentials_unless_answered(std::uint64_t question);
-    [[nodiscard]] credentials await_answer(std::uint64_t question, clock::time_point until);
+    [[nodiscard]] std::uint64_t start_fetch();
+    void run_fetch() noexcept;
+    [[nodiscard]] std::optional<credentials> fallback_credentials(std::uint64_t fetch);
+    [[nodiscard]] credentials await_fetch(std::uint64_t fetch, clock::time_point until);
     [[nodiscard]] connection open_with(const credentials& account, const endpoint::address& server, server_role role,
                                        clock::time_point until);
 
@@ -43,11 +43,11 @@ private:
     std::atomic<bool> was_accepted_ = false;     // a server has accepted some credentials of the source
 
     std::mutex mutex_;  // guards all below
-    std::condition_variable answered_;
-    bool is_asking_ = false;
-    std::uint64_t answers_ = 0;
+    std::condition_variable fetched_;
+    bool is_fetching_ = false;
+    std::uint64_t completed_fetches_ = 0;
     std::optional<credentials> latest_;
-    std::optional<error> failure_;  // of the last answer
+    std::optional<error> failure_;  // of the last fetch
 };
 
 }  // namespace tranca::detail

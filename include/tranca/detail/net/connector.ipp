@@ -11,7 +11,10 @@ using namespace std::chrono_literals;
 namespace {
 
 // After this time a new connection tries the last credentials instead.
-constexpr milliseconds patience_with_source{100};
+constexpr milliseconds source_timeout{100};
+
+// A source that has given no usable credentials after this time makes the attempt to connect fail.
+constexpr milliseconds longest_fetch{30'000};
 
 // A source may return the same credentials until shortly before they expire.
 constexpr milliseconds shortest_connection_life{250};
@@ -47,8 +50,8 @@ connector::connector(endpoint where, std::function<credentials()> source)
 
 connection connector::open(const endpoint::address& server, server_role role, clock::time_point until) {
     if (!source_) return connection{where_.at(server), role, until};
-    const auto question = start_asking();
-    if (const auto last = last_credentials_unless_answered(question)) {
+    const auto fetch = start_fetch();
+    if (const auto last = fallback_credentials(fetch)) {
         try {
             return open_with(*last, server, role, until);
         } catch (const error& failure) {
@@ -56,7 +59,7 @@ connection connector::open(const endpoint::address& server, server_role role, cl
         }
     }
     try {
-        return open_with(await_answer(question, until), server, role, until);
+        return open_with(await_fetch(fetch, std::min(until, deadline_after(longest_fetch))), server, role, until);
     } catch (const error& failure) {
         // During a rotation the server and the source may disagree for a moment. That must not end a wait.
         if (failure.reason() == errc::authentication && was_accepted_)
@@ -66,18 +69,18 @@ connection connector::open(const endpoint::address& server, server_role role, cl
 }
 
 connection connector::open_replacement(const endpoint::address& server, server_role role) {
-    return open_with(await_answer(start_asking(), clock::time_point::max()), server, role, clock::time_point::max());
+    return open_with(await_fetch(start_fetch(), clock::time_point::max()), server, role, clock::time_point::max());
 }
 
-// Returns the number of the answer to wait for. Connections that are opened at the same time share one.
-std::uint64_t connector::start_asking() {
+// Returns the number of the fetch to wait for. Connections that are opened at the same time share one.
+std::uint64_t connector::start_fetch() {
     const std::lock_guard lock{mutex_};
-    if (!is_asking_) start_thread([self = shared_from_this()] { self->ask_source(); }).detach();
-    is_asking_ = true;
-    return answers_ + 1;
+    if (!is_fetching_) start_thread([self = shared_from_this()] { self->run_fetch(); }).detach();
+    is_fetching_ = true;
+    return completed_fetches_ + 1;
 }
 
-void connector::ask_source() noexcept {
+void connector::run_fetch() noexcept {
     std::optional<credentials> account;
     std::optional<error> failure = no_memory();
     try {
@@ -95,22 +98,22 @@ void connector::ask_source() noexcept {
     const std::lock_guard lock{mutex_};
     if (account) latest_ = std::move(account);
     failure_ = std::move(failure);
-    is_asking_ = false;
-    ++answers_;
-    answered_.notify_all();
+    is_fetching_ = false;
+    ++completed_fetches_;
+    fetched_.notify_all();
 }
 
 // Empty: there are new credentials, or no earlier ones.
-std::optional<credentials> connector::last_credentials_unless_answered(std::uint64_t question) {
+std::optional<credentials> connector::fallback_credentials(std::uint64_t fetch) {
     std::unique_lock lock{mutex_};
-    const bool is_answered = answered_.wait_for(lock, patience_with_source, [&] { return answers_ >= question; });
-    return is_answered && !failure_ ? std::nullopt : latest_;
+    const bool is_done = fetched_.wait_for(lock, source_timeout, [&] { return completed_fetches_ >= fetch; });
+    return is_done && !failure_ ? std::nullopt : latest_;
 }
 
-credentials connector::await_answer(std::uint64_t question, clock::time_point until) {
+credentials connector::await_fetch(std::uint64_t fetch, clock::time_point until) {
     std::unique_lock lock{mutex_};
     until = std::min(until, deadline_after(24h));  // max() may overflow in a wait
-    if (!answered_.wait_until(lock, until, [&] { return answers_ >= question; }))
+    if (!fetched_.wait_until(lock, until, [&] { return completed_fetches_ >= fetch; }))
         throw error(errc::connect_failed,
                     fmt::format("the credentials of {} did not come in time", where_.printable()));
     if (failure_) throw *failure_;

@@ -37,7 +37,7 @@ public:
 
         [[nodiscard]] bool has_notice() const noexcept { return has_notice_; }
 
-        /// Returns the latest notice, and forgets it. Null: the subscription has changed, so ask again.
+        /// Returns the latest notice, and forgets it. Null: there is none, or the subscription has changed.
         std::unique_ptr<notice> take() noexcept;
 
     private:
@@ -54,7 +54,7 @@ public:
     [[nodiscard]] std::string channel_of(const endpoint::address& server) const;
 
     /// A server has refused a waiter, and said whether it sees the subscription to `channel`. Subscribes if necessary.
-    void on_refusal(const endpoint::address& server, std::string_view channel, bool is_seen);
+    void on_lock_refused(const endpoint::address& server, std::string_view channel, bool is_seen);
 
     [[nodiscard]] bool has_listeners() const noexcept { return listener_count_ > 0; }
 

@@ -12,7 +12,7 @@ constexpr std::string_view test_notice = "test";
 constexpr unsigned max_subscribe_doublings = 9;  // of the pause between attempts: from 50 ms to 25 s
 
 // A server that refuses subscriptions is asked again after this time.
-constexpr auto pause_after_refusal = 5min;
+constexpr auto subscribe_retry_delay = 5min;
 
 connection subscribed(connection redis, const std::string& channel) {
     redis.command(request{"SUBSCRIBE", channel});
@@ -60,7 +60,7 @@ std::string notices::channel_of(const endpoint::address& server) const {
     return found != subscriptions_.end() && found->second.works ? found->second.channel : std::string{};
 }
 
-void notices::on_refusal(const endpoint::address& server, std::string_view channel, bool is_seen) {
+void notices::on_lock_refused(const endpoint::address& server, std::string_view channel, bool is_seen) {
     const std::lock_guard lock{mutex_};
     auto& state = subscriptions_[server];
     if (is_seen) state.attempts = 0;
@@ -104,7 +104,7 @@ void notices::start_test(const endpoint::address& server, subscription& state, c
     request publish{"EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", 0, state.channel, test_notice};
     to_send.push_back(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
 } catch (const error& failure) {
-    if (is_final(failure.reason())) state.next_attempt_at = now + pause_after_refusal;
+    if (is_final(failure.reason())) state.next_attempt_at = now + subscribe_retry_delay;
 }
 
 // A subscribed connection accepts no AUTH. So its successor subscribes first, and no ticket is skipped in between.

@@ -65,7 +65,6 @@ public:
     [[nodiscard]] bool is_connected() const noexcept { return connection_.has_value(); }
     [[nodiscard]] bool is_connecting() const noexcept { return !connection_ && (connecting_ || !queued_.empty()); }
     [[nodiscard]] bool is_dedicated() const noexcept { return is_dedicated_; }
-    [[nodiscard]] clock::time_point last_reply_at() const noexcept { return last_reply_at_; }
     [[nodiscard]] const endpoint& server() const noexcept { return server_; }
     [[nodiscard]] const endpoint::address& address() const noexcept { return address_; }
 
@@ -93,6 +92,9 @@ private:
     bool is_retired_ = false;
     bool has_replied_ = false;           // on any connection
     clock::time_point last_reply_at_{};  // time_point{}: none yet on this connection
+
+    // For the calls behind the first that were written since the last reply; see call_options::time_limit.
+    clock::time_point short_limit_ends_at_ = clock::time_point::max();
 
     // While the server is out of reach.
     std::optional<clock::time_point> first_failed_connect_;

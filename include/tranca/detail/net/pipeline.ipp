@@ -88,6 +88,8 @@ void pipeline::write_queued(clock::time_point now) {
         if (is_asking) connection_->queue(with_asking(next.commands_));
         else connection_->queue(next.commands_);
         if (is_dedicated_ && changes_connection(next.commands_)) retire();
+        if (next.options_.time_limit && *next.options_.time_limit < server_.command_timeout)
+            short_limit_ends_at_ = std::min(short_limit_ends_at_, deadline_after(*next.options_.time_limit, now));
         size += next.commands_.bytes().size();
     }
 }
@@ -97,6 +99,7 @@ void pipeline::read(clock::time_point now) {
     while (auto received = connection_->next_reply()) {
         last_reply_at_ = now;
         has_replied_ = true;
+        short_limit_ends_at_ = clock::time_point::max();
         take_reply(std::move(*received));
     }
     const bool allows_long_reply = !in_flight_.empty() && in_flight_.front()->options_.allows_long_replies;
@@ -126,14 +129,15 @@ milliseconds pipeline::time_limit() const noexcept {
 
 void pipeline::require_progress(clock::time_point now) const {
     if (in_flight_.empty() || now < silence_ends_at()) return;
-    // An impatient call must not make the others time out: they are retried at once after connection_lost.
-    if (time_limit() < server_.command_timeout)
-        throw error(errc::connection_lost, fmt::format("no reply in {} ms", time_limit().count()), effect::in_doubt);
+    // A short time limit fails all calls as connection_lost, so that the others are retried at once.
+    if (time_limit() < server_.command_timeout || now >= short_limit_ends_at_)
+        throw error(errc::connection_lost, "no reply in time for a renewal", effect::in_doubt);
     throw error(errc::timeout, "no reply in time", effect::in_doubt);
 }
 
 clock::time_point pipeline::silence_ends_at() const noexcept {
-    return deadline_after(time_limit(), std::max(in_flight_.front()->sent_at_, last_reply_at_));
+    const auto silent_since = std::max(in_flight_.front()->sent_at_, last_reply_at_);
+    return std::min(deadline_after(time_limit(), silent_since), short_limit_ends_at_);
 }
 
 clock::time_point pipeline::next_time() const noexcept {
@@ -151,6 +155,7 @@ call_list pipeline::fail_all(const error& failure) noexcept {
             failed->set_failure(failure_of(*failed, failure, calls == &in_flight_));
         }
     connection_.reset();
+    short_limit_ends_at_ = clock::time_point::max();
     is_retired_ = has_first_attempt_ = false;
     call_list result = std::move(to_resend_);
     result.splice(result.end(), in_flight_);

@@ -10,7 +10,7 @@
 // Each server has one pipeline for all calls, and one subscription for notices. Calls are executed in the order of
 // send(), unless one fails and is repeated later. A call that may block gets a dedicated pipeline.
 //
-// The transport has no thread. One thread at a time, the poller, does all its I/O. A thread that has to wait becomes
+// It has no thread for polling. One thread at a time, the poller, does all its I/O. A thread that has to wait becomes
 // the poller if there is none, so a lone caller writes and reads for itself. Otherwise it follows: it sleeps until the
 // poller wakes it. If work is left without a poller, the transport asks for the I/O thread.
 
@@ -96,13 +96,14 @@ private:
     void take_due_repeats(clock::time_point now) noexcept;
     void update_search(clock::time_point now);
     void route_all(clock::time_point now);
+    void add_first(call_list& from, pipeline& target) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);
     [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, bool is_dedicated);
     void close_idle_pipelines(clock::time_point now) noexcept;
 
-    void serve(pipeline& target, clock::time_point now, const auto& work) noexcept;
-    void settle_first_answered(pipeline& target, clock::time_point now) noexcept;
-    [[nodiscard]] bool overtakes_delayed_call(const call& later) const noexcept;
+    void run_and_collect(pipeline& target, clock::time_point now, const auto& work) noexcept;
+    void handle_first_answered(pipeline& target, clock::time_point now) noexcept;
+    [[nodiscard]] bool hasten_delayed_calls(const call& later) noexcept;
     void on_error_reply(pipeline& target, call& answered, const error& failure);
     void suspect(const endpoint::address& server, clock::time_point now) noexcept;
     void on_pipeline_failure(pipeline& target, const error& failure, clock::time_point now) noexcept;
@@ -136,7 +137,6 @@ private:
     call_list returned_;  // to be routed again, before all others
     call_list delayed_;   // to be repeated later
     call_list finished_;
-    bool is_slot_moving_ = false;  // a delayed call got TRYAGAIN
     clock::time_point next_repeat_ = clock::time_point::max();
     clock::time_point next_idle_check_ = clock::time_point::max();
     std::optional<background_task<std::monostate>> search_;

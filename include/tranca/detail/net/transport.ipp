@@ -11,11 +11,17 @@ using namespace std::chrono_literals;
 // While a server is down, further calls are not repeated.
 constexpr std::size_t max_delayed_calls = 10'000;
 
-// Each takes a thread. Further calls wait until a dedicated pipeline is free.
+// Each attempt to connect takes a thread. Further calls wait until a dedicated pipeline is free.
 constexpr std::ptrdiff_t max_connecting = 16;
 
 // The I/O thread reads the replies that nobody waits for after this time. Often the next caller has done it by then.
 constexpr milliseconds unattended_time{20};
+
+static std::size_t hash_of_key(const request& commands) noexcept try {
+    return std::hash<std::string_view>{}(first_key(commands));
+} catch (const std::bad_alloc&) {
+    return 0;
+}
 
 transport::transport(endpoint where, const client_options& options,
                      std::function<void(clock::time_point)> request_poller)
@@ -149,7 +155,7 @@ clock::time_point transport::prepare(std::vector<pollfd>& entries) {
     route_all(now);
     bool is_connecting = search_ && !unrouted_.empty();
     for (auto& target : pipelines_) {
-        serve(target, now, [&] { target.write(now, interrupt_); });
+        run_and_collect(target, now, [&] { target.write(now, interrupt_); });
         entries.push_back(target.poll_entry());
         is_connecting = is_connecting || target.is_connecting();
     }
@@ -168,7 +174,6 @@ void transport::take_due_repeats(clock::time_point now) noexcept {
         move_first(all, is_due ? returned_ : delayed_);
         if (!is_due) next_repeat_ = std::min(next_repeat_, when);
     }
-    is_slot_moving_ = is_slot_moving_ && !delayed_.empty();
 }
 
 // With Sentinel and in a Cluster, another thread searches for the servers when the router asks for that.
@@ -199,12 +204,12 @@ void transport::route_all(clock::time_point now) {
         auto& outgoing = *all.front();
         try {
             if (outgoing.is_cancelled()) all.pop_front();
-            else if (auto* const target = pipeline_for(outgoing, now)) target->add(all);
+            else if (auto* const target = pipeline_for(outgoing, now)) add_first(all, *target);
             else move_first(all, unrouted_);
             continue;
         } catch (const error& failure) {
             outgoing.set_failure(failure);
-            if (failure.temporary()) replied_at_ = now;  // only a server reports these
+            if (failure.temporary()) replied_at_ = now;  // such an error is a reply, so the server was reached
             if (!is_redirect(failure.reason())) connect_failed_at_ = failed_at_ = clock::now();
         } catch (const std::exception&) {
             outgoing.set_failure(no_memory());
@@ -214,22 +219,27 @@ void transport::route_all(clock::time_point now) {
     }
 }
 
+void transport::add_first(call_list& from, pipeline& target) noexcept {
+    // While the server is down, thousands of calls may be delayed, and none can overtake them.
+    from.front()->has_overtaken_ = target.is_connected() && hasten_delayed_calls(*from.front());
+    target.add(from);
+}
+
 // Null: the call must wait, for a search or for a dedicated pipeline.
 pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     const auto& options = outgoing.options_;
     if (lacks_evalsha_ && script::starts_with_evalsha(outgoing.commands_))
         outgoing.commands_ = script::with_text(outgoing.commands_);
-    auto& named = outgoing.redirect_;
-    if (named && named->kind == redirect::kinds::moved) router_->learn(*named);
-    if (named || options.node) {
-        outgoing.server_ = named ? named->to : *options.node;
+    auto& redirected = outgoing.redirect_;
+    if (redirected && redirected->kind == redirect::kinds::moved) router_->learn(*redirected);
+    if (redirected || options.node) {
+        outgoing.server_ = redirected ? redirected->to : *options.node;
     } else {
         if (search_ && (outgoing.awaits_search_ || now < holds_calls_until_ || !router_->has_usable_map()))
             return nullptr;
         outgoing.server_ = router_->find(options.slot);
         if (options.expected_server && *options.expected_server != outgoing.server_)
             throw error(errc::moved, "its server has been replaced");
-        outgoing.has_overtaken_ = overtakes_delayed_call(outgoing);
     }
     return pipeline_to(outgoing.server_, options.needs_own_connection);
 }
@@ -269,7 +279,7 @@ void transport::receive(std::span<const pollfd> entries) noexcept {
     entry += notices_.receive({entry, entries.end()});
     for (auto& target : pipelines_) {
         const bool is_readable = ((entry++)->revents & ~POLLOUT) != 0 && target.is_connected();
-        serve(target, now, [&] {
+        run_and_collect(target, now, [&] {
             if (is_readable) target.read(now);
             target.require_progress(now);
         });
@@ -279,7 +289,7 @@ void transport::receive(std::span<const pollfd> entries) noexcept {
 }
 
 // Does some work on a pipeline, and takes the calls that it has answered, failed or given back.
-void transport::serve(pipeline& target, clock::time_point now, const auto& work) noexcept {
+void transport::run_and_collect(pipeline& target, clock::time_point now, const auto& work) noexcept {
     std::optional<error> failure;
     try {
         work();
@@ -289,21 +299,24 @@ void transport::serve(pipeline& target, clock::time_point now, const auto& work)
         failure = no_memory();  // a reply may be lost: the next one must not be taken for it
     }
     while (!target.answered().empty())
-        settle_first_answered(target, now);
+        handle_first_answered(target, now);
     if (failure) on_pipeline_failure(target, *failure, now);
     returned_.splice(returned_.end(), target.take_if_drained());
 }
 
-void transport::settle_first_answered(pipeline& target, clock::time_point now) noexcept {
+void transport::handle_first_answered(pipeline& target, clock::time_point now) noexcept {
     auto& answered = *target.answered().front();
     replied_at_.store(now, std::memory_order_relaxed);
-    answered.has_overtaken_ = answered.has_overtaken_ || target.has_resends() || overtakes_delayed_call(answered);
+    answered.has_overtaken_ = answered.has_overtaken_ || target.has_resends() || hasten_delayed_calls(answered);
     try {
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
         if (!failure) return move_first(target.answered(), finished_);
         lacks_evalsha_ = lacks_evalsha_ || answered.lacks_evalsha();
-        if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) return target.hold_for_resend();
+        if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) {
+            answered.set_failure(std::nullopt);  // a sender that gives up must not take NOSCRIPT for the result
+            return target.hold_for_resend();
+        }
         on_error_reply(target, answered, *failure);
     } catch (const std::exception&) {
         answered.replies_.clear();
@@ -313,12 +326,17 @@ void transport::settle_first_answered(pipeline& target, clock::time_point now) n
     repeat_or_finish_first(target.answered(), now);
 }
 
-// While a hash slot moves, a Cluster may refuse a release with TRYAGAIN, but execute a plain SET of the same key.
-bool transport::overtakes_delayed_call(const call& later) const noexcept {
-    return is_slot_moving_ && std::ranges::any_of(delayed_, [&](const auto& earlier) {
-               return earlier->options_.slot == later.options_.slot && earlier->options_.is_idempotent &&
-                      first_key(earlier->commands_) == first_key(later.commands_);
-           });
+// Makes the delayed calls for the same key due, such as a release that has failed. True: `later` overtakes some.
+bool transport::hasten_delayed_calls(const call& later) noexcept {
+    if (delayed_.empty() || later.options_.is_idempotent) return false;
+    const auto key_hash = hash_of_key(later.commands_);
+    bool overtakes = false;
+    for (const auto& earlier : delayed_) {
+        if (earlier->key_hash_ != key_hash || earlier->is_cancelled()) continue;
+        earlier->repeat_at_ = next_repeat_ = clock::time_point::min();
+        overtakes = true;
+    }
+    return overtakes;
 }
 
 void transport::on_error_reply(pipeline& target, call& answered, const error& failure) {
@@ -348,7 +366,7 @@ void transport::on_pipeline_failure(pipeline& target, const error& failure, cloc
     const bool has_failed_to_connect = !target.is_connected();
     auto failed = target.fail_all(failure);
     if (failed.empty()) return;                  // the server has closed an idle connection
-    if (failure.temporary()) replied_at_ = now;  // only a server reports these
+    if (failure.temporary()) replied_at_ = now;  // such an error is a reply, so the server was reached
     failed_at_ = clock::now();
     if (has_failed_to_connect) connect_failed_at_ = failed_at_.load();
     suspect(target.address(), now);
@@ -373,8 +391,8 @@ void transport::repeat_or_finish_first(call_list& failed, clock::time_point now)
     const auto when = first.next_attempt(reason, now);
     if (when == now) return move_first(failed, returned_);
     if (!when || delayed_.size() >= max_delayed_calls) return move_first(failed, finished_);
+    first.key_hash_ = hash_of_key(first.commands_);
     next_repeat_ = std::min(next_repeat_, *when);
-    is_slot_moving_ = is_slot_moving_ || reason == errc::try_again;
     move_first(failed, delayed_);
 }
 

@@ -48,7 +48,7 @@ public:
         return endless_ ? clock::time_point::max() : now + ttl_ + precision + drift();
     }
 
-    /// The settings as text, for the `options_key` of a local queue.
+    /// The settings as text, for with_local_queue().
     [[nodiscard]] std::string as_text() const;
 
     /// The error for a grant whose reply came after safe_until().

@@ -57,7 +57,7 @@ end
 )lua";
 
 constexpr std::string_view permits_tail = R"lua(
-local function keep(key, life)
+local function keep_for_at_least(key, life)
   if redis.call('PTTL', key) < tonumber(life) then redis.call('PEXPIRE', key, string.format('%.0f', life)) end
 end
 
@@ -71,7 +71,7 @@ local function fence_for(its_role, life)
     last = math.max((last or 0) + 2, (now - 1325376000000) * 4096)  -- by the time since 2012, as for a mutex
     redis.call('HSET', state, 'fence', string.format('%.0f', last))
   end
-  keep(state, life)
+  keep_for_at_least(state, life)
   return string.format('%.0f', its_role == 'r' and last + 1 or last)
 end
 
@@ -104,7 +104,7 @@ local function admit(member, expiry)
   for i = 2, tonumber(role_of(member)) or 1 do
     used = used + redis.call('ZADD', holders, expiry, string.sub(member, 1, 32) .. '#' .. i)
   end
-  keep(holders, expiry - now)
+  keep_for_at_least(holders, expiry - now)
 end
 
 -- Admits waiters from the front while they fit. Returns the ticket of the first one that must wait.
@@ -120,7 +120,7 @@ local function serve_queue()
   end
 end
 
--- Owners that did not release keep their numbers until they are needed.
+-- Owners that did not release keep_for_at_least their numbers until they are needed.
 local function free_numbers_of_expired_owners()
   redis.call('DEL', numbers_in_use)
   local fields = redis.call('HGETALL', numbers)
@@ -180,14 +180,14 @@ end
 local is_refused = not member and (first_ticket or not fits(role))
 member = member or owner
 if not is_refused then admit(member, now + ttl) end  -- a server without memory refuses only a script's first write
-keep(state, fence_life)
+keep_for_at_least(state, fence_life)
 if is_refused and can_never_fit(owner) then return stamp and {1000, 1, -1} or {1000} end
 if is_refused then return refuse(time_left(first_ticket), 'RPUSH', true) end
 if limit == '0' then return fence_for(role_of(member), fence_life) end
 if not numbers then return 'OK' end
 local its_numbers = redis.call('HGET', numbers, owner) or assign_numbers()
-keep(numbers, fence_life)
-keep(numbers_in_use, fence_life)
+keep_for_at_least(numbers, fence_life)
+keep_for_at_least(numbers_in_use, fence_life)
 return fence_for(role, fence_life) .. its_numbers
 )lua";
 

@@ -58,6 +58,7 @@ private:
     step next_ = ask_again{clock::time_point::min()};
     std::optional<notices::listener> listener_;
     const bool is_step_of_quorum_;
+    std::uint8_t overtakings_ = 0;  // refusals that did not count
     bool was_refused_ = false;
     bool is_release_in_doubt_ = false;
     bool has_reported_outage_ = false;

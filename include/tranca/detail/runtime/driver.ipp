@@ -117,11 +117,12 @@ step driver::on_replies(call& answered, std::string_view channel) {
     has_reported_outage_ = false;
     auto next = machine_.on_replies(answered.replies(), answered.sent_at(), clock::now());
     // It may have been refused for a lock whose release, by this very client, was still to be sent again.
-    if (std::holds_alternative<busy>(next) && answered.has_overtaken()) return ask_again{clock::now()};
+    if (std::holds_alternative<busy>(next) && answered.has_overtaken() && ++overtakings_ <= max_redirects)
+        return ask_again{clock::now()};
     if (const auto* const waiting = std::get_if<ask_again>(&next); waiting != nullptr && waiting->is_refused) {
         was_refused_ = true;
         auto& subscriptions = lock_.client(index_).transport().subscriptions();
-        subscriptions.on_refusal(answered.server(), channel, waiting->is_subscription_seen);
+        subscriptions.on_lock_refused(answered.server(), channel, waiting->is_subscription_seen);
     }
     return next;
 }

@@ -35,7 +35,7 @@ struct time_limits {
 /// May the server have executed any part of this call, which is done or cancelled?
 [[nodiscard]] bool may_have_run(call& sent) noexcept;
 
-/// Sends a call and waits for it on this thread, for its time limit at most. Throws transport errors.
+/// Sends a call and waits for it on this thread, until `until` at most. Throws transport errors.
 /// The options must name the slot or the node.
 [[nodiscard]] std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands,
                                              call_options options, clock::time_point until);

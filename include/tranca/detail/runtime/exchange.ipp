@@ -191,10 +191,12 @@ task<lock_result> await_broadcast(caller& requester, const lock_context& lock, c
     const auto begun = clock::now();
     // Looks at the calls first, since a shared one may have been done before the requester's waker was added.
     auto votes = count_results(lock, calls, read);
-    for (bool is_over = false; !is_decided(lock, votes) && !is_over;) {
-        co_await requester.wait_until(requester.is_stopped() ? clock::time_point::min() : until, lock.clients);
-        is_over = clock::now() >= until || requester.is_stopped();
+    // Waits at least once for a pending call, so that it is written.
+    for (bool is_over = votes.is_complete(); !is_over;) {
+        const bool must_not_wait = requester.is_stopped() || is_decided(lock, votes);
+        co_await requester.wait_until(must_not_wait ? clock::time_point::min() : until, lock.clients);
         votes = count_results(lock, calls, read);
+        is_over = is_decided(lock, votes) || clock::now() >= until || requester.is_stopped();
     }
     // A caller that has not waited for its whole time has learnt nothing about silence.
     const auto silent_since = begun < until && !requester.is_stopped() ? begun : clock::time_point::min();

@@ -84,6 +84,7 @@ private:
     std::shared_ptr<io_loop> loop_;
     std::unique_ptr<stop_listener<wake_function>> listener_;  // of the user's token; for the client's see wake_all()
     std::coroutine_handle<> waiting_{};                       // null: it runs, or has not begun
+    bool is_started_ = false;                                 // guarded by the mutex of the loop
     clock::time_point until_{};
     client_list followed_{};   // while it is suspended
     timers::node_type timer_;  // allocated in advance, since suspending must not fail
@@ -154,8 +155,8 @@ private:
     shared_list<io_caller> not_started_;
     bool must_wake_all_ = false;
     std::set<std::pair<time_point, lease*>> watched_;
-    time_point wait_ends_at_ = time_point::min();  // min(): awake, or already woken
-    time_point wakes_at_ = time_point::max();      // the earliest requested wake-up; forget() does not reset it
+    time_point sleeps_until_ = time_point::min();   // min(): awake, or already woken
+    time_point earliest_wake_ = time_point::max();  // forget() does not reset it
 
     shared_list<lease> lost_;
     std::condition_variable has_lost_;

@@ -19,32 +19,43 @@ io_caller::io_caller(const client_state& client, std::stop_token stop, std::stop
 io_caller::~io_caller() { --loop_->coroutines_; }
 
 void io_caller::start(detached coroutine) noexcept {
+    const auto self = shared_from_this();  // owns the loop, which is used after the unlock
+    std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
-    wake();
+    is_started_ = true;
+    loop_->woken_.push(self);
+    loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
 void io_caller::start_when_uncongested(detached coroutine) noexcept {
-    waiting_ = coroutine.frame;
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
+    waiting_ = coroutine.frame;
+    is_started_ = true;
     const bool is_first = loop_->not_started_.empty();
     loop_->not_started_.push(self);
     if (is_first) loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
+// A call that was sent for the coroutine may be done before that is started.
 void io_caller::wake() noexcept {
-    const auto self = shared_from_this();  // owns the loop, which is used after the unlock
+    const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
-    if (loop_->woken_.contains(*this)) return;
+    if (!is_started_ || loop_->woken_.contains(*this)) return;
     loop_->woken_.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
+// Must not throw: the coroutine may be in a local queue.
 void io_caller::begin_wait(clock::time_point when, client_list clients) {
-    if (!listener_ && stop_.stop_possible())
-        listener_ = std::make_unique<stop_listener<wake_function>>(stop_, std::stop_token{}, wake_function{this});
     until_ = when;
     followed_ = clients;
+    try {
+        if (!listener_ && stop_.stop_possible())
+            listener_ = std::make_unique<stop_listener<wake_function>>(stop_, std::stop_token{}, wake_function{this});
+    } catch (const std::bad_alloc&) {
+        until_ = std::min(when, deadline_after(10ms));  // looks for a stop request by itself
+    }
 }
 
 void io_caller::suspend(std::coroutine_handle<> coroutine) noexcept {
@@ -99,6 +110,7 @@ void io_loop::reschedule(lease& held) noexcept {
     unlock_and_wake(lock, held.next_check_);
 }
 
+// Keeps the planned wake-up, so that the next lease need not wake the thread.
 void io_loop::forget(lease& ended) noexcept {
     const std::lock_guard lock{mutex_};
     watched_.erase({ended.next_check_, &ended});
@@ -120,12 +132,11 @@ void io_loop::wake_at(time_point when) noexcept {
     unlock_and_wake(lock, when);
 }
 
-// Unlocks first, since the woken thread locks the mutex at once. A release does not update `wakes_at_`: one useless
-// wake-up later is cheaper than a wake-up for each release.
+// Unlocks first, since the woken thread locks the mutex at once.
 void io_loop::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept {
-    const bool must_wake = when < wait_ends_at_;  // never if it is awake
-    if (must_wake) wait_ends_at_ = time_point::min();
-    wakes_at_ = std::min(wakes_at_, when);
+    const bool must_wake = when < sleeps_until_;  // never if it is awake
+    if (must_wake) sleeps_until_ = time_point::min();
+    earliest_wake_ = std::min(earliest_wake_, when);
     lock.unlock();
     if (must_wake) sleeper_.wake();
 }
@@ -191,7 +202,7 @@ void io_loop::wake_all() noexcept {
 
 bool io_loop::may_end() noexcept {
     std::unique_lock lock{mutex_};
-    wait_ends_at_ = time_point::min();
+    sleeps_until_ = time_point::min();
     const auto stopped_at = stopped_at_;
     lock.unlock();
     return stopped_at && (clock::now() >= *stopped_at + 1s || transport_->is_silent() ||
@@ -222,7 +233,7 @@ void io_loop::check_leases(time_point now) {
 void io_loop::wait_for_work() noexcept {
     const auto now = clock::now();
     std::unique_lock lock{mutex_};
-    if (wakes_at_ <= now) wakes_at_ = time_point::max();  // all that was asked for is looked at below
+    if (earliest_wake_ <= now) earliest_wake_ = time_point::max();  // all that was asked for is looked at below
     lock.unlock();
     const std::array polled{&*transport_};
     if (transport_->poll_if_needed(now)) sleeper_.poll_once(polled, plan_wait(time_point::max()));
@@ -233,12 +244,12 @@ void io_loop::wait_for_work() noexcept {
 clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     const std::lock_guard lock{mutex_};
     if (!woken_.empty() || must_wake_all_ || (may_start_ && !not_started_.empty())) return time_point::min();
-    // It also wakes at `wakes_at_` for a lease that has ended since, so that the next lease need not wake it.
-    auto until = std::min(poller_needed_at, wakes_at_);
+    // It also wakes at `earliest_wake_` for a lease that has ended since, so that the next lease need not wake it.
+    auto until = std::min(poller_needed_at, earliest_wake_);
     if (!suspended_.empty()) until = std::min(until, suspended_.begin()->first);
     if (!watched_.empty()) until = std::min(until, watched_.begin()->first);
     if (stopped_at_ || !not_started_.empty()) until = std::min(until, deadline_after(1ms));
-    return wait_ends_at_ = until;
+    return sleeps_until_ = until;
 }
 
 }  // namespace tranca::detail

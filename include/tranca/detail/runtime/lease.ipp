@@ -76,6 +76,7 @@ lease::due_work lease::on_timer(clock::time_point now) noexcept {
     if (now >= safe_until()) return {.lost = lose("the lease ended")};
     if (now < renew_at_.load()) return {.next = next_event()};
     renew_at_ = now + (safe_until() - now) / 4 * 3;  // in case there is no reply
+    expired_by_ = context_->times.expired_by(now);   // the server may execute it even then
     return {.next = next_event(), .renew = true};
 }
 
@@ -193,6 +194,7 @@ bool lease::extend() {
     std::unique_lock lock{request_mutex_};
     bool is_lost = clock::now() >= safe_until() && lose("the lease ended");
     if (state_ == state::held) {
+        expired_by_ = context_->times.expired_by(clock::now());  // the server may execute it without a reply
         const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
             return context_->commands_of(index).extend(owner(index), context_->times.ttl());
         });

@@ -69,7 +69,7 @@ task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& s
             assign_turn(std::move(lock));
             co_return result;
         }
-        assign_turn(std::move(lock));  // the lease may have ended without a notice
+        assign_turn(std::move(lock));  // the lease may have expired before on_lease_ended() was called
         co_await requester.wait_until(self.deadline);
     }
 }

@@ -167,7 +167,8 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     }
 }
 
-acquired_lease lock::start_replicated_lease(caller& requester, holding acquired) const {
+acquired_lease lock::start_replicated_lease(caller& requester, holding&& granted_keys) const {
+    auto acquired = std::move(granted_keys);  // only now: without memory for the frame, the caller must release them
     if (!context().replicas.wanted()) co_return start_lease(std::move(acquired));
     std::optional<error> failure;
     try {
