@@ -143,6 +143,55 @@ TEST_F(Transport, ReleaseIsRepeatedUntilItIsAnswered) {
     EXPECT_TRUE(is_free_soon("lock:a"));
 }
 
+// The pauses between the repeats of the release have grown by the time that the server recovers.
+TEST_F(Transport, TryDoesNotOvertakeOwnReleaseThatAwaitsItsRepeat) {
+    const client redis{patient_url};
+    const mutex lock{redis, "a", {.lease = never_renewed}};
+    auto held = lock.acquire();
+    {
+        const auto refuses_writes = no_replicas(server);
+        proxy.forget_commands();
+        { const async::guard released_in_background{std::move(held)}; }
+        ASSERT_TRUE(eventually(patience, [&] { return proxy.commands(named("EVALSHA")) >= 12; }));
+    }
+    EXPECT_TRUE(lock.try_acquire());
+}
+
+TEST_F(Transport, RenewalReplacesASilentConnectionBehindAPatientRequest) {
+    const client redis{patient_url};
+    const auto held = mutex{redis, "a", {.lease = {.ttl = 3s}}}.acquire();
+    proxy.hold(text_like("lock:b"));
+    const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(patience)); }};
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_TRUE(throughout(3s, [&] { return static_cast<bool>(held); }));
+    proxy.cut_held();
+}
+
+TEST_F(Transport, GuardReleasesAKeyThatARenewalWithoutAReplyHasKept) {
+    const client redis{patient_url};
+    auto held = mutex{redis, "a", {.lease = {.ttl = 3s, .renew_every = 2s}}}.acquire();
+    const auto first_lease_ends = clock::now() + 3100ms;
+    proxy.black_hole(direction::to_client);
+    ASSERT_TRUE(eventually(patience, [&] { return clock::now() > first_lease_ends; }));
+    proxy.cut();
+    proxy.pass();
+    held = {};
+    EXPECT_TRUE(eventually(1s, [&] { return raw.exists("lock:a") == 0; }));
+}
+
+TEST_F(Transport, QuorumWaitGoesOnIfAResendAfterNoscriptIsLate) {
+    const client redis{patient_url};
+    const quorum_mutex lock{{redis}, "a", {.lease = never_renewed, .time_limit = 200ms}};
+    lock.acquire().release();
+    raw.must({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});  // the next fence needs a script
+    proxy.hold("EVAL");
+    auto next = std::async(std::launch::async, [&] { return lock.try_acquire_for(patience); });
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_EQ(next.wait_for(500ms), std::future_status::timeout);
+    proxy.let_go();
+    EXPECT_TRUE(next.get().fence());
+}
+
 TEST_F(Transport, RenewalGoesBeforeABacklog) {
     constexpr std::size_t in_flight = 2'048, backlog = in_flight + 200;
     const client redis{patient_url};

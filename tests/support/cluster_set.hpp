@@ -1,7 +1,7 @@
 // cluster_set: a Redis Cluster of three masters and three replicas on free loopback ports.
 //
 //     cluster_set set{1'500ms};
-//     client redis{set.url()};                         // redis-cluster://127.0.0.1:A,127.0.0.1:B,127.0.0.1:C, the first three
+//     client redis{set.url()};                         // redis-cluster:// with the first three nodes
 //     set.move_slot(866, 2);                           // to server number 2
 //     auto& dead = set.owner_of(866);  dead.kill_hard();  set.wait_for_failover(dead);
 //

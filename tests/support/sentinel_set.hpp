@@ -1,7 +1,7 @@
 // sentinel_set: a master, two replicas and three sentinels that watch them, on free loopback ports.
 //
 //     sentinel_set set;
-//     client redis{set.url()};                           // redis-sentinel://127.0.0.1:A,127.0.0.1:B,127.0.0.1:C/themaster
+//     client redis{set.url()};                           // redis-sentinel:// with all three sentinels
 //     set.master().kill_hard();
 //     set.wait_for_another_master(old_port);             // until the sentinels name another one, and it says it is
 //
@@ -10,7 +10,7 @@
 // port. Servers and sentinels then come from an address of their own, so that a proxy can distinguish them from the
 // clients:
 //
-//     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // only clients still reach the master
+//     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // clients still reach it
 #pragma once
 
 #include <array>
@@ -45,7 +45,7 @@ public:
 
     explicit sentinel_set(options settings = {});
 
-    // redis-sentinel://127.0.0.1:A,127.0.0.1:B,127.0.0.1:C/themaster, without passwords; those that are dead too.
+    // redis-sentinel:// with all three sentinels, without passwords; those that are dead too.
     [[nodiscard]] std::string url(std::string_view account = {}) const;
     [[nodiscard]] std::string tls_url() const;  // rediss-sentinel://
     [[nodiscard]] std::uint16_t sentinel_port(std::size_t index) const { return sentinels_.at(index).port; }
