@@ -110,7 +110,7 @@ TEST_F(SentinelSearch, IsSharedByThreadsAndRateLimited) {
         threads.emplace_back([&, i] {
             redis.command("PING");
             const mutex lock{lost, "thing" + std::to_string(i)};
-            EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return lock.try_acquire_for(1s); }));
+            EXPECT_TRUE(fails_with(errc::unavailable, [&] { return lock.try_acquire_for(1s); }));
         });
     threads.clear();
     EXPECT_LE(sentinel.connections_seen(), 3u);  // one, and a check every second
