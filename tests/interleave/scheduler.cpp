@@ -150,6 +150,10 @@ void scheduler::perform(const choice& next) {
         return;
     case action::crash:  // a release skips a dead waiter, so its crash is no excuse
         may_miss_notice_ |= !client.is_asleep() || shared_.holders.is_holder(next.client) || setup_.locks.size() > 1;
+        // Unless it polls: nothing shows that such a waiter is dead, so its ticket stays until it expires.
+        may_miss_notice_ |= std::ranges::any_of(outcome_.schedule, [&](const choice& earlier) {
+            return earlier.kind == action::lost_subscription && earlier.client == next.client;
+        });
         break;
     case action::late_request: shared_.in_doubt = true; break;
     case action::lost_notice:
