@@ -3,7 +3,7 @@
 #
 #   tranca_add_test(NAME sources... [LABELS label...] [TIMEOUT seconds] [SHARDS count] [SERIAL])
 #
-# LABELS: unit (no server), contract, ladder, integration, interleave, wire (what hiredis may change), threaded (also run
+# LABELS: unit (no server), contract, places (the contract behind proxies), ladder, integration, interleave, wire (what hiredis may change), threaded (also run
 # under the thread sanitizer), load, faults, package, guest (slow package tests, only with --all), examples, check, tools
 # (tests of the benchmarks and of the checkers). SHARDS: run as so many ctest tests, NAME_0 and so on,
 # side by side. SERIAL: never beside another test (for those that measure time). The target tranca_tests_LABEL builds those of
@@ -28,7 +28,7 @@ if(TRANCA_TEST_PYTHON)
 endif()
 set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every folder that calls tranca_add_test")
 
-foreach(label unit contract ladder integration interleave wire threaded load faults examples package check tools)
+foreach(label unit contract places ladder integration interleave wire threaded load faults examples package check tools)
   add_custom_target(tranca_tests_${label})
 endforeach()
 

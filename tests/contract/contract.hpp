@@ -7,6 +7,7 @@
 #pragma once
 
 #include "contract/models.hpp"
+#include "contract/place.hpp"
 
 namespace tranca::testing {
 
@@ -68,17 +69,27 @@ protected:
         return of.make_rival(other, how);
     }
 
+    /// Where clients connect; see place.hpp.
+    [[nodiscard]] std::string url() const { return where.tcp().url(); }
+
     /// A second client, as another process would have.
-    [[nodiscard]] client another_client(const std::string& query = "") const { return client{server.url() + query}; }
+    [[nodiscard]] client another_client(const std::string& query = "") const { return client{url() + query}; }
 
     // The server's view of "thing".
     [[nodiscard]] std::int64_t holders() { return of.holders(raw, name); }
     [[nodiscard]] std::string owner() { return of.owner(raw, name); }
     [[nodiscard]] bool is_foreign() { return holders() == 1 && owner() == "foreign"; }
     void occupy() { of.occupy(raw, name); }
-    void expire() { of.expire(raw, name); }
+    void expire() { of.expire(any_key, name); }
+    void flush() {
+        for (auto* const shard : where.servers())
+            shard->must({"FLUSHALL"});
+    }
     [[nodiscard]] std::int64_t milliseconds_left(milliseconds ttl) { return of.milliseconds_left(raw, name, ttl); }
-    [[nodiscard]] std::int64_t attempts() { return raw.calls(of.commands.first) / of.key_count; }
+    [[nodiscard]] std::int64_t attempts() { return raw.calls(of.commands.first) / keys_on_server(); }
+
+    /// Behind twemproxy the second key of a multi_mutex is on the other shard.
+    [[nodiscard]] std::int64_t keys_on_server() const { return where.is_sharded() ? 1 : of.key_count; }
 
     /// Waits until an attempt was made in vain, on a connection of its own: for another thread than the test's.
     [[nodiscard]] bool wait_for_a_refusal() {
@@ -90,7 +101,10 @@ protected:
     /// All keys except those that outlive a lease, such as the last fence. A queue must not stay.
     [[nodiscard]] std::vector<std::string> keys_left() {
         auto keys = raw.keys();
-        std::erase_if(keys, [](const std::string& key) {
+        if (where.is_sharded()) std::ranges::copy(where.servers().back()->raw().keys(), std::back_inserter(keys));
+        std::erase_if(keys, [&](const std::string& key) {
+            // twemproxy closes the connection before the test for a plain XADD has cleaned up. Its keys last a second.
+            if (where.is_sharded() && key.starts_with("lock:probe-")) return true;
             const bool is_of_queue = key.ends_with("queue") || key.ends_with("tickets");
             return (is_helper_key(key) && !is_of_queue) || key.ends_with(":counter");
         });
@@ -105,8 +119,10 @@ protected:
 
     const model& of{GetParam()};
     const std::string name{"thing"};
+    const place where{server, of.key_of(name)};
+    raw_client any_key{where.by_key()};  // for other names than "thing"
     event_log events;
-    client redis{server.url(), events.options()};
+    client redis{url(), events.options()};
 };
 
 [[nodiscard]] inline std::vector<model> models_where(bool (*is_chosen)(const model&)) {

@@ -57,7 +57,7 @@ SUITE_OVER_MODELS_WHERE(of.has_limit, Limit);
 
 TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
     for (const std::int64_t limit : {1, 2, 3, 7}) {
-        raw.flush();
+        flush();
         const auto primitive = make({.limit = limit});
         std::vector<guard> held;
         for (std::int64_t i = 0; i < limit; ++i)
@@ -75,7 +75,7 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
     const auto largest = of.polls ? std::numeric_limits<std::int64_t>::max() : std::int64_t{1} << 31;
     for (const std::int64_t limit :
          {std::int64_t{1} << 31, std::int64_t{1} << 53, std::numeric_limits<std::int64_t>::max()}) {
-        raw.flush();
+        flush();
         if (limit <= largest) EXPECT_TRUE(make({.limit = limit}).try_acquire()) << limit;
         else EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return make({.limit = limit}); }));
     }
@@ -99,7 +99,7 @@ TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
 
 TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
     for (const auto ttl : {1ms, 5ms, 300ms, 999ms, 1500ms}) {
-        raw.flush();
+        flush();
         guard held;
         // A very short lease may be over when its reply comes. That is an error, never a guard.
         if (const auto late = thrown_by([&] { held = make({.ttl = ttl}).try_acquire(); })) {
@@ -148,7 +148,7 @@ TEST_P(Expiry, FreesWhatADeadHolderHeld) {
 
 TEST_P(Expiry, LongTtlsAreSetExactly) {
     for (const milliseconds ttl : {milliseconds{24h * 24}, milliseconds{24h * 3650}, longest_duration}) {
-        raw.flush();
+        flush();
         const auto held = make({.ttl = ttl}).try_acquire();
         ASSERT_TRUE(held);
         EXPECT_TRUE(held);

@@ -31,7 +31,7 @@ TEST_P(Extending, NeverBringsBackWhatIsGone) {
     auto held = make().acquire();
     std::atomic<int> losses{0};
     const std::stop_callback on_loss{held.lost(), [&] { ++losses; }};
-    raw.flush();
+    flush();
     { const auto between = make_on(other).acquire(); }
     EXPECT_EQ(losses, 0);
     EXPECT_FALSE(held.extend());

@@ -28,7 +28,7 @@ TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
 }
 
 TEST_P(Fork, LetsTheChildDestroyWhatItInherited) {
-    auto owned = std::make_unique<client>(server.url());
+    auto owned = std::make_unique<client>(url());
     auto primitive = std::make_unique<acquirable>(make_on(*owned));
     auto held = std::make_unique<guard>(primitive->acquire());
     const auto watched = held->lost();  // a timer thread that the child does not have

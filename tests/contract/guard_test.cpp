@@ -51,7 +51,7 @@ TEST_P(Guard, ThatIsEmptyHoldsNothing) {
 
 TEST_P(Guard, IsCountedForAsLongAsItHolds) {
     const auto numbers = std::make_shared<counters>();
-    const client own{server.url(), {.sink = numbers}};
+    const client own{url(), {.sink = numbers}};
     const auto lock = make_on(own, {.ttl = 60s});
     for (const bool is_abandoned : {false, true}) {
         auto held = lock.acquire();
@@ -93,12 +93,12 @@ TEST_P(Guard, ThatIsReplacedReleasesWhatItHeldExactlyOnce) {
     auto next = make_named("second").acquire();
     monitor.take();
     held = std::move(next);
-    EXPECT_EQ(of.holders(raw, "first"), 0);
-    EXPECT_EQ(of.holders(raw, "second"), 1);
+    EXPECT_EQ(of.holders(any_key, "first"), 0);
+    EXPECT_EQ(of.holders(any_key, "second"), 1);
     EXPECT_TRUE(held);
     EXPECT_THAT(releases(), ElementsAre(of.key_of("first")));
     held = guard{};
-    EXPECT_EQ(of.holders(raw, "second"), 0);
+    EXPECT_EQ(of.holders(any_key, "second"), 0);
     EXPECT_THAT(releases(), ElementsAre(of.key_of("second")));
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
@@ -117,7 +117,7 @@ TEST_P(Guard, PropagatesTheCallersExceptionInAnyLockState) {
         try {
             const auto held = make().acquire();
             if (taken) occupy();
-            else raw.flush();
+            else flush();
             throw std::runtime_error{"the caller's own"};
         } catch (const std::runtime_error& failure) {
             EXPECT_STREQ(failure.what(), "the caller's own");

@@ -102,7 +102,7 @@ TEST_P(Lockable, ReportsEveryReleaseResult) {
         return lock.last_release();
     };
     EXPECT_EQ(result_after([] {}), release_result::released);
-    EXPECT_EQ(result_after([&] { raw.flush(); }), release_result::expired);
+    EXPECT_EQ(result_after([&] { flush(); }), release_result::expired);
     EXPECT_EQ(result_after([&] { occupy(); }),
               of.recognises_others() ? release_result::taken : release_result::expired);
     EXPECT_TRUE(is_foreign());
@@ -137,9 +137,9 @@ TEST_P(Lockable, DestructorReleasesIfStillLocked) {
     {
         lockable left{make({.name = "other"})};
         std::unique_lock{left}.release();
-        EXPECT_EQ(of.holders(raw, "other"), 1);
+        EXPECT_EQ(of.holders(any_key, "other"), 1);
     }
-    EXPECT_EQ(of.holders(raw, "other"), 0);
+    EXPECT_EQ(of.holders(any_key, "other"), 0);
 }
 
 TEST_P(Lockable, IsTakenTogetherWithAnother) {
@@ -147,15 +147,15 @@ TEST_P(Lockable, IsTakenTogetherWithAnother) {
     {
         const std::scoped_lock both{lock, other};
         EXPECT_EQ(holders(), 1);
-        EXPECT_EQ(of.holders(raw, "other"), 1);
+        EXPECT_EQ(of.holders(any_key, "other"), 1);
     }
     EXPECT_EQ(holders(), 0);
-    EXPECT_EQ(of.holders(raw, "other"), 0);
+    EXPECT_EQ(of.holders(any_key, "other"), 0);
 }
 
 TEST_P(Lockable, TakenTogetherGivesTheFirstBackWhenTheSecondIsBusy) {
     lockable other{make({.name = "other"})};
-    of.occupy(raw, "other");
+    of.occupy(any_key, "other");
     EXPECT_EQ(std::try_lock(lock, other), 1);
     EXPECT_EQ(holders(), 0);
 }

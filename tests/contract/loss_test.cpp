@@ -71,7 +71,7 @@ TEST_P(Loss, TokenTakenAfterTheLossIsAlreadyStopped) {
 }
 
 TEST_P(Loss, OutlivesTheClient) {
-    std::optional<client> closing{std::in_place, server.url()};
+    std::optional<client> closing{std::in_place, url()};
     auto held = make_on(*closing, {.ttl = 100ms}).acquire();
     const loss_watch loss{held};
     closing.reset();
@@ -94,7 +94,7 @@ TEST_P(Loss, CallbackMayUseTheGuard) {
 }
 
 TEST_P(Loss, CallbackMayDestroyGuardAndClient) {
-    auto owned = std::make_unique<client>(server.url());
+    auto owned = std::make_unique<client>(url());
     auto held = std::make_unique<guard>(make_on(*owned, {.ttl = 200ms}).acquire());
     std::atomic<bool> done{false};
     const std::stop_callback on_loss{held->lost(), [&] {

@@ -3,6 +3,8 @@
 #include <tranca/detail/runtime/caller.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
+#include "support/real_proxy.hpp"
+
 namespace tranca::testing {
 namespace {
 
@@ -165,10 +167,9 @@ void model::occupy(raw_client& raw, const std::string& name) const {
         return;
     case holder_format::permits:
         raw.del(helper_key(key, "state"));
-        raw.must({"ZADD", key, std::to_string(server_milliseconds(raw) + 60'000), foreign + "|1|it"});
+        raw.must({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|1|it"});
         return;
-    case holder_format::sides:
-        raw.must({"ZADD", key, std::to_string(server_milliseconds(raw) + 60'000), foreign + "|w|it"});
+    case holder_format::sides: raw.must({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|w|it"});
     }
 }
 
@@ -201,6 +202,8 @@ const std::vector<model>& models() {
             each.is_exact = !is("clock_semaphore", "fair_semaphore", "shared_side");
             each.polls = is("naive_lock", "timeout_lock", "px_lock") || each.format == start_times;
             each.is_sample = is("px_lock", "guarded_semaphore", "mutex", "semaphore", "shared_mutex");
+            // twemproxy has no XADD, so these take a lock and its fence by the script.
+            if (chosen_place() == "twemproxy" && is("mutex", "multi_mutex")) each.commands = by_script;
             each.key_count = is("multi_mutex") ? 2 : 1;
         }
         for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})

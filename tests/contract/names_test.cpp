@@ -34,23 +34,23 @@ TEST_P(Names, ArbitraryBytesGiveDistinctKeys) {
     std::vector<guard> held;
     for (const auto& odd : odd_names()) {
         held.push_back(make({.name = odd}).acquire());
-        EXPECT_EQ(of.holders(raw, odd), 1) << odd;
-        EXPECT_EQ(of.owner(raw, odd).size(), 32u) << odd;
+        EXPECT_EQ(of.holders(any_key, odd), 1) << odd;
+        EXPECT_EQ(of.owner(any_key, odd).size(), 32u) << odd;
         EXPECT_TRUE(rival({.name = odd}).try_acquire().busy()) << odd;
     }
-    EXPECT_EQ(raw.exists("x"), 0);
+    EXPECT_EQ(any_key.exists("x"), 0);
     for (const auto& one : held)
         EXPECT_TRUE(one);
     for (auto& one : held)
         EXPECT_EQ(one.release(), release_result::released);
     for (const auto& odd : odd_names())
-        EXPECT_EQ(of.holders(raw, odd), 0) << odd;
+        EXPECT_EQ(of.holders(any_key, odd), 0) << odd;
 }
 
 TEST_P(Names, MayHaveAValidHashTag) {
     for (const std::string tagged : {"{x}", "a{b}c", "{user:7}:calls"}) {
         auto held = make({.name = tagged}).acquire();
-        EXPECT_EQ(of.holders(raw, tagged), 1);
+        EXPECT_EQ(of.holders(any_key, tagged), 1);
         EXPECT_EQ(held.release(), release_result::released);
     }
 }
@@ -84,7 +84,7 @@ SUITE_OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 TEST_P(AnyNames, MayHaveUnmatchedBraces) {
     for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {
         auto held = make({.name = odd}).acquire();
-        EXPECT_EQ(raw.exists(of.key_of(odd)), 1);
+        EXPECT_EQ(any_key.exists(of.key_of(odd)), 1);
         EXPECT_EQ(held.release(), release_result::released);
     }
 }

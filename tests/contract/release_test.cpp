@@ -23,7 +23,7 @@ TEST_P(Release, IsOneCommandForEachKeyAndNothingAfterwards) {
         auto held = primitive.acquire();
         monitor.take();
         held.release();
-        EXPECT_EQ(std::ssize(monitor.take_names()), of.key_count);
+        EXPECT_EQ(std::ssize(monitor.take_names()), keys_on_server());
         held.release();
     }
     EXPECT_THAT(monitor.take_names(), IsEmpty());
@@ -31,7 +31,7 @@ TEST_P(Release, IsOneCommandForEachKeyAndNothingAfterwards) {
 
 TEST_P(Release, ReturnsExpiredIfTheKeyIsGone) {
     auto held = make().acquire();
-    raw.flush();
+    flush();
     EXPECT_EQ(held.release(), release_result::expired);
     EXPECT_EQ(events.count(event::kind::release_expired), 1);
     EXPECT_EQ(events.size(), 1u) << events.text();
@@ -59,7 +59,7 @@ TEST_P(Release, ReturnsTakenIfTheKeyHasAnotherType) {
 
 TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
     event_log log;
-    const client hasty{server.url() + "?command_timeout=150ms&connect_timeout=150ms", log.options()};
+    const client hasty{url() + "?command_timeout=150ms&connect_timeout=150ms", log.options()};
     auto held = make_on(hasty, {.ttl = 30s}).acquire();
     const stopwatch since_start;
     {
@@ -89,7 +89,7 @@ TEST_P(Release, SurvivesConnectionsThatTheServerClosed) {
 }
 
 TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
-    const client elsewhere{server.url(5)};
+    const client elsewhere{url() + "/5"};
     auto held = make_on(elsewhere).acquire();
     kill_connections(server);
     EXPECT_TRUE(held.extend());
@@ -113,9 +113,9 @@ TEST_P(Release, EventHandlerMayUseTheGuard) {
             held.abandon();
             throw std::runtime_error{"of the sink"};
         };
-        const client own{server.url(), options};
+        const client own{url(), options};
         held = make_on(own).acquire();
-        raw.flush();
+        flush();
         EXPECT_EQ(held.release(), release_result::expired);
         EXPECT_EQ(calls, 1);
     }};

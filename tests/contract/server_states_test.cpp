@@ -12,7 +12,8 @@ protected:
     }
 
     /// A wait outlives the state. A short attempt fails with `reason`, and leaves nothing.
-    void passes(fault (*begin)(redis_server&), errc reason) {
+    void passes(fault (*begin)(redis_server&), errc direct_reason) {
+        const auto reason = where.reported(direct_reason);
         const auto primitive = make();
         warm_up(primitive);
         auto state = begin(server);
@@ -33,7 +34,7 @@ protected:
 
     /// A holder extends and releases while the state lasts for a moment.
     void holder_outlives(fault (*begin)(redis_server&)) {
-        const client patient{server.url() + "?command_timeout=10s", events.options()};
+        const client patient{url() + "?command_timeout=10s", events.options()};
         auto held = make_on(patient, {.ttl = 60s}).acquire();
         {
             auto state = begin(server);
@@ -80,7 +81,7 @@ TEST_P(ServerState, HolderExtendsAndReleasesDuringOom) {
 }
 
 TEST_P(ServerState, ReleaseIsUnknownIfTheErrorLasts) {
-    const client hasty{server.url() + "?command_timeout=150ms", events.options()};
+    const client hasty{url() + "?command_timeout=150ms", events.options()};
     auto held = make_on(hasty, {.ttl = 60s}).acquire();
     {
         const auto state = no_replicas(server);
@@ -169,7 +170,7 @@ SUITE_OVER_EVERY_MODEL(DeathOfTheServer);
 
 TEST_P(DeathOfTheServer, DestructorReturnsInTimeAndReportsOnce) {
     event_log log;
-    const client hasty{server.url() + "?command_timeout=200ms&connect_timeout=200ms", log.options()};
+    const client hasty{url() + "?command_timeout=200ms&connect_timeout=200ms", log.options()};
     guard held = make_on(hasty, {.ttl = 60s}).acquire();
     const auto gone = unreachable(server);
     const stopwatch since_start;
@@ -183,9 +184,9 @@ TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServer) {
     const client hasty = another_client("?command_timeout=200ms&connect_timeout=200ms");
     const auto gone = unreachable(server);
     const auto failure = error_of([&] { return make_on(hasty).acquire(); });
-    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_EQ(failure.reason(), where.reported(errc::connect_failed));
     EXPECT_FALSE(failure.in_doubt());
-    EXPECT_THAT(failure.what(), HasSubstr(std::to_string(server.port())));
+    EXPECT_THAT(failure.what(), HasSubstr(std::to_string(where.tcp().port)));
 }
 
 SUITE_OVER_MODELS_WHERE(of.has_ttl, DeathWithinTheLease);

@@ -84,7 +84,7 @@ SUITE_OVER_EVERY_MODEL(ClosingClient);
 TEST_P(ClosingClient, EndsEveryWait) {
     occupy();
     raw.reset_stats();
-    std::optional<client> closing{std::in_place, server.url()};
+    std::optional<client> closing{std::in_place, url()};
     const auto primitive = make_on(*closing, {.poll = 1h});
     std::jthread other{[&] {
         EXPECT_TRUE(wait_for_a_refusal());
@@ -100,7 +100,7 @@ TEST_P(ClosingClient, EndsEveryWait) {
 
 TEST_P(ClosingClient, LeavesItsGuardsInForce) {
     event_log log;
-    std::optional<client> closing{std::in_place, server.url(), log.options()};
+    std::optional<client> closing{std::in_place, url(), log.options()};
     auto held = make_on(*closing).acquire();
     closing.reset();
     EXPECT_TRUE(held);
@@ -113,7 +113,7 @@ TEST_P(ClosingClient, LeavesItsGuardsInForce) {
 }
 
 TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
-    client first{server.url()};
+    client first{url()};
     const auto primitive = make_on(first);
     const auto rival = rival_on(first);
     auto held = primitive.acquire();
@@ -121,7 +121,7 @@ TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
     EXPECT_TRUE(rival.try_acquire_for(0ms).busy());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(primitive.try_acquire_for(0ms));
-    second = client{server.url()};  // ends what the old one had
+    second = client{url()};  // ends what the old one had
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.try_acquire_for(0ms); }));
 }
 

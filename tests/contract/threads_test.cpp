@@ -35,7 +35,7 @@ TEST_P(SharedByThreads, AClientMayBeDestroyedDuringTheirWaits) {
     std::mt19937_64 random{seed("closing")};
     occupy();
     for (int round = 0; round < 10; ++round) {
-        std::optional<client> closing{std::in_place, server.url()};
+        std::optional<client> closing{std::in_place, url()};
         const auto primitive = make_on(*closing);
         std::atomic<int> stopped{0};
         std::vector<std::jthread> waiters;
@@ -135,7 +135,7 @@ TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
     on_threads([&](std::size_t worker) {
         std::mt19937_64 random{seed("loss " + std::to_string(worker))};
         for (int i = 0; i < 30; ++i) {
-            const client own{server.url()};
+            const client own{url()};
             std::atomic<int> calls{0};
             guard held;
             const auto primitive = make_on(own, {.name = "thing" + std::to_string(worker), .ttl = 12ms});

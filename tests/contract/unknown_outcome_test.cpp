@@ -35,7 +35,7 @@ protected:
         EXPECT_TRUE(!failure || !contains_token(failure->what())) << failure->what();
         EXPECT_TRUE(!failure || !repeats_itself(failure->what())) << failure->what();
         EXPECT_FALSE(contains_token(events.text())) << events.text();
-        raw.flush();
+        flush();
     }
 
     /// 32 hexadecimal digits in a row: a token, with which any client could release the lock.
@@ -59,7 +59,7 @@ protected:
 
     [[nodiscard]] command_match granting() const { return nth(of.commands.grant_number, named(of.commands.grant)); }
 
-    tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{where.tcp()};
     client through{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms", events.options()};
     acquirable primitive{make_on(through, {.ttl = 60s})};
     std::size_t commands{0};  // of one attempt that succeeds
@@ -192,13 +192,13 @@ TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
 }
 
 TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
-    of.occupy(raw, "other");
+    of.occupy(any_key, "other");
     const auto other = make_on(through, {.name = "other"});
     auto freeze = frozen(server);
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire(); }));
     freeze.end();
     EXPECT_TRUE(other.try_acquire_for(0ms).busy());
-    EXPECT_EQ(of.owner(raw, "other"), "foreign");
+    EXPECT_EQ(of.owner(any_key, "other"), "foreign");
 }
 
 OVER_EVERY_MODEL(UnknownOutcome);
@@ -206,7 +206,7 @@ OVER_EVERY_MODEL(UnknownOutcome);
 SUITE_OVER_MODELS_WHERE(of.has_ttl, LateGrant);
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
-    tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{where.tcp()};
     const client through{proxy.url()};
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
@@ -219,7 +219,7 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
 
 // Whatever comes after the grant (giving an entrance back, for one) takes time off the lease.
 TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
-    tcp_proxy proxy{server.tcp()};
+    tcp_proxy proxy{where.tcp()};
     const client through{proxy.url()};
     const auto primitive = make_on(through, {.ttl = 100ms});
     make_on(through, {.ttl = 60s}).acquire().release();
@@ -227,7 +227,7 @@ TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
     { const auto held = make_on(through, {.ttl = 60s}).acquire(); }
     const auto commands = proxy.commands().size();
     for (std::size_t i = 1; i <= commands; ++i) {
-        raw.flush();
+        flush();
         proxy.delay_replies(200ms, nth(i, any_command()));
         guard held;
         static_cast<void>(thrown_by([&] { held = primitive.try_acquire(); }));

@@ -37,7 +37,7 @@ TEST_P(With, LetsTheBodysExceptionThrough) {
 TEST_P(With, LetsTheBodysExceptionThroughAlsoWhenTheLockIsGone) {
     EXPECT_THROW(with(make(),
                       [&] {
-                          raw.flush();
+                          flush();
                           throw std::runtime_error{"mine"};
                       }),
                  std::runtime_error);
@@ -47,13 +47,13 @@ TEST_P(With, LetsTheBodysExceptionThroughAlsoWhenTheLockIsGone) {
 TEST_P(With, ThrowsIfALossWasDetected) {
     EXPECT_THROW(with(make(),
                       [&](guard& held) {
-                          raw.flush();
+                          flush();
                           EXPECT_FALSE(held.extend());
                       }),
                  lease_lost);
     EXPECT_THROW(static_cast<void>(with(make(),
                                         [&](guard& held) {
-                                            raw.flush();
+                                            flush();
                                             EXPECT_FALSE(held.extend());
                                             return 1;
                                         })),

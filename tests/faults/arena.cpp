@@ -47,6 +47,7 @@ void arena::start_servers() {
             urls.push_back(proxies_.back()->url());
         }
         break;
+    case deployment::sharded: start_shards(); return;  // twemproxy knows no accounts
     case deployment::replica_pair:
         urls = {pair_.emplace().url()};
         add_account(pair_->master());
@@ -67,6 +68,19 @@ void arena::start_servers() {
     }
     for (auto& url : urls)
         url.insert(url.find("//") + 2, std::string{account} + ":" + account + "@");
+}
+
+// The faults of connections hit either side of twemproxy. Without hash tags, a key's helpers hash to any server.
+void arena::start_shards() {
+    std::vector<testing::address> shards;
+    for (int i = 0; i < 2; ++i) {
+        servers_.push_back(std::make_unique<redis_server>());
+        proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
+        shards.push_back(proxies_.back()->where());
+    }
+    sharding_proxy_.reset(new testing::real_proxy{testing::real_proxy::twemproxy(shards, testing::hash_tags::ignored)});
+    proxies_.push_back(std::make_unique<tcp_proxy>(sharding_proxy_->tcp()));
+    settings_.load.urls = {proxies_.back()->url()};
 }
 
 arena::~arena() {

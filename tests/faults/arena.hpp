@@ -20,6 +20,7 @@
 #include "faults/workload.hpp"
 #include "support/cluster_set.hpp"
 #include "support/process.hpp"
+#include "support/real_proxy.hpp"
 #include "support/redis_server.hpp"
 #include "support/replica_pair.hpp"
 #include "support/sentinel_set.hpp"
@@ -29,8 +30,8 @@
 namespace tranca::faults_test {
 
 /// separate: one server, or the masters of a quorum. A Cluster has no proxies, since its nodes announce their own
-/// ports.
-enum class deployment { separate, replica_pair, sentinel, cluster };
+/// ports. sharded: two servers behind twemproxy.
+enum class deployment { separate, sharded, replica_pair, sentinel, cluster };
 
 struct arena_settings {
     deployment kind{deployment::separate};
@@ -74,6 +75,7 @@ public:
 
 private:
     void start_servers();
+    void start_shards();
     void start_client(std::size_t number);
     void end_clients();
     [[nodiscard]] std::vector<std::string> leftovers();
@@ -84,6 +86,7 @@ private:
     testing::temporary_directory home_;
     history_writer log_;
     std::vector<std::unique_ptr<testing::redis_server>> servers_;
+    std::unique_ptr<testing::real_proxy> sharding_proxy_;
     std::vector<std::unique_ptr<testing::tcp_proxy>> proxies_;
     std::optional<testing::replica_pair> pair_;
     std::optional<testing::sentinel_set> sentinels_;

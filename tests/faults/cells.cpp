@@ -120,6 +120,9 @@ std::vector<cell> make_cells() {
     add(make_mixed("cluster_notices", deployment::cluster,
                    {"lose_notices", "repeat_notices", "end_subscriptions", "move_slot"}));
     add(make_mixed("cluster_polling", deployment::cluster, {"kill_client", "move_slot"})).arena.has_channels = false;
+    add(make_mixed("sharded", deployment::sharded,
+                   {"kill_client", "swallow_reply", "cut_links", "close_connections", "flush_scripts"}));
+    add(make_faulty("multi", "sharded", connection_faults, for_servers)).arena.kind = deployment::sharded;
     // Threads of one process queue inside it, and pass the lock on without asking the server.
     add(make_faulty("mutex", "threads", client_faults, for_clients)).arena.load.threads = 3;
     auto& mixed = add(make_faulty("mixed", "threads", server_faults, for_servers));

@@ -117,8 +117,12 @@ std::string text_of(const result& outcome, const cell& spec) {
 class programme {
 public:
     explicit programme(const options& chosen) : chosen_{chosen} {
-        for (const auto& spec : cells())
-            if (std::regex_match(spec.name, std::regex{chosen.only})) cells_.push_back(spec);
+        for (const auto& candidate : cells()) {
+            if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
+            if (candidate.arena.kind != deployment::sharded || testing::is_installed("nutcracker"))
+                cells_.push_back(candidate);
+            else std::cout << "skipped: " << candidate.name << " needs nutcracker\n";
+        }
     }
 
     int run_all() {

@@ -26,6 +26,8 @@ tranca_add_test(client_test client_connections_test.cpp LABELS integration wire)
 
 tranca_add_test(transport_test transport_test.cpp LABELS integration wire threaded)
 
+tranca_add_test(twemproxy_test twemproxy_test.cpp LABELS integration)
+
 tranca_add_test(client_fork_test client_fork_test.cpp LABELS integration wire threaded)
 
 # What hosted services and proxies lack or change.

@@ -20,6 +20,9 @@ namespace tranca::testing {
 /// Is the program in PATH or in /usr/sbin?
 [[nodiscard]] bool is_installed(const std::string& program);
 
+/// What TRANCA_TEST_PLACE names; see contract/place.hpp.
+[[nodiscard]] std::string chosen_place();
+
 enum class hash_tags { respected, ignored };
 
 class real_proxy {

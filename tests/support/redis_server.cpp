@@ -13,6 +13,7 @@
 #include <stdexcept>
 
 #include "support/deadline.hpp"
+#include "support/real_proxy.hpp"
 #include "support/socket.hpp"
 
 namespace tranca::testing {
@@ -200,9 +201,15 @@ void redis_server::keep_log() const noexcept {
 }
 
 redis_server& fresh() {
-    static redis_server server;
+    static const command_text without_channels{"--user", "default", "on", "nopass", "~*", "resetchannels", "+@all"};
+    static redis_server server{{.arguments = chosen_place() == "no_channels" ? without_channels : command_text{}}};
     server.clear();
     return server;
+}
+
+std::string chosen_place() {
+    const char* const chosen = std::getenv("TRANCA_TEST_PLACE");
+    return chosen != nullptr ? chosen : "";
 }
 
 std::string chosen_server() {

@@ -1,0 +1,55 @@
+#include "contract/place.hpp"
+
+namespace tranca::testing {
+namespace {
+
+void skip_all_tests_without(const std::string& program) {
+    if (is_installed(program)) return;
+    std::cout << "skipped: needs " << program << std::endl;
+    std::exit(77);
+}
+
+redis_server& fresh_second_server() {
+    static redis_server server;
+    server.clear();
+    return server;
+}
+
+}  // namespace
+
+place::place(redis_server& server, const std::string& key) : servers_{&server} {
+    const auto name = chosen_place();
+    if (name == "twemproxy") {
+        skip_all_tests_without("nutcracker");
+        start_twemproxy(key);
+    } else if (name == "haproxy") {
+        skip_all_tests_without("haproxy");
+        static const std::shared_ptr<real_proxy> haproxy{new real_proxy{real_proxy::haproxy(server.tcp())}};
+        proxy_ = haproxy;  // it is slow to start, and keeps nothing from one test to the next
+    } else if (!name.empty() && name != "no_channels") {
+        throw std::invalid_argument{"TRANCA_TEST_PLACE names no place: " + name};
+    }
+}
+
+errc place::reported(errc direct) const {
+    if (!proxy_) return direct;
+    if (!is_sharded()) return direct == errc::connect_failed ? errc::connection_lost : direct;
+    constexpr std::array reworded{errc::connect_failed, errc::busy_script, errc::loading, errc::out_of_memory};
+    return std::ranges::count(reworded, direct) > 0 ? errc::unavailable : direct;
+}
+
+// Tries both orders of the shards, until `key` goes to the first server.
+void place::start_twemproxy(const std::string& key) {
+    auto& server = *servers_.front();
+    auto& second = *servers_.emplace_back(&fresh_second_server());
+    server.must({"SET", key, ""});
+    for (const auto& shards : {std::vector{second.tcp(), server.tcp()}, std::vector{server.tcp(), second.tcp()}}) {
+        proxy_.reset(new real_proxy{real_proxy::twemproxy(shards)});
+        if (proxy_->raw().del(key) == 0) continue;
+        server.must({"CONFIG", "RESETSTAT"});
+        return;
+    }
+    throw std::logic_error{"twemproxy sends " + key + " to neither server"};
+}
+
+}  // namespace tranca::testing
