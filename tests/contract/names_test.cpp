@@ -84,7 +84,7 @@ SUITE_OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 TEST_P(AnyNames, MayHaveUnmatchedBraces) {
     for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {
         auto held = make({.name = odd}).acquire();
-        EXPECT_EQ(any_key.exists(of.key_of(odd)), 1);
+        EXPECT_EQ(raw.exists(of.key_of(odd)), 1);
         EXPECT_EQ(held.release(), release_result::released);
     }
 }

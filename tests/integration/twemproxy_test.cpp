@@ -41,7 +41,7 @@ TEST_F(Twemproxy, FencesGrowAndAreDrawnOnlyInScripts) {
             expect_larger(multi_mutex{redis, {"first", name}}.acquire().fence(name));
         }
         // The clock alone makes fences grow, so check that there is only one counter.
-        const auto fence_key = helper_key("lock:" + name, "fence");
+        const auto fence_key = helper_key("lock:" + name, "fences");
         EXPECT_EQ(raw.exists(fence_key) + second.raw().exists(fence_key), 1) << name;
     }
     EXPECT_TRUE(has_keys_on_both("lock:name*"));

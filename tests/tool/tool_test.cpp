@@ -110,9 +110,9 @@ TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsKilled) {
 
 // The idle processes make each scan of /proc slow. The guardians' scans must not delay the end of the commands.
 TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsFrozen) {
-    std::vector<process> idle;
+    std::vector<process> sleepers;
     for (int i = 0; i < 300; ++i)
-        idle.push_back(process::start({"sleep", "600"}));
+        sleepers.push_back(process::start({"sleep", "600"}));
     expect_no_overlap({}, [](std::vector<process>& holders) {
         for (auto& each : holders)
             each.freeze();
