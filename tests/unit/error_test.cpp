@@ -126,6 +126,7 @@ TEST(ErrorReply, OfAProxyIsRetriedUnlessItConcernsTheCommand) {
         {"invalid request", errc::server},
         {"ERR Connection refused", errc::unavailable},  // twemproxy
         {"ERR Connection timed out", errc::unavailable},
+        {"ERR Invalid argument", errc::unavailable},
         {"ERR server connection close", errc::unavailable},              // predixy
         {"ERR max concurrent connections exceeded", errc::max_clients},  // Upstash
     });

@@ -163,7 +163,8 @@ error::error(errc code, const std::string& text, effect outcome)
 
 errc detail::classify_error_reply(std::string_view reply_text) noexcept {
     if (const auto code = code_of_first_word(reply_text)) return *code;
-    if (reply_text.starts_with("ERR unknown")) return errc::server;  // the rest quotes the caller's command
+    if (reply_text == "ERR Invalid argument") return errc::unavailable;  // twemproxy, for LOADING, BUSY and OOM
+    if (reply_text.starts_with("ERR unknown")) return errc::server;      // the rest quotes the caller's command
     for (const auto& [phrase, code] : phrases)
         if (reply_text.find(phrase) != std::string_view::npos) return code;
     if (!wraps_another_reply(reply_text)) return final_or_unavailable(reply_text);
