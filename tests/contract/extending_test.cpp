@@ -54,7 +54,10 @@ TEST_P(Extending, AfterAReleaseReturnsFalseAndReportsNoLoss) {
 
 TEST_P(Extending, ThatGetsNoReplyThrowsAndChangesNothing) {
     const client hasty = another_client("?command_timeout=100ms&connect_timeout=100ms");
-    auto held = make_on(hasty, {.ttl = 30s}).acquire();
+    guard held;
+    // Behind a proxy the first request takes two connections, for which so short a time may not do.
+    ASSERT_TRUE(
+        eventually(patience, [&] { return !thrown_by([&] { held = make_on(hasty, {.ttl = 30s}).acquire(); }); }));
     const auto until = held.safe_until();
     {
         const auto freeze = frozen(server);

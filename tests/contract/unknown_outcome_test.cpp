@@ -164,6 +164,15 @@ TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
     EXPECT_TRUE(held);
 }
 
+TEST_P(UnknownOutcome, TimeoutWhileAScriptIsSentAgainIsNoFinalError) {
+    if (of.polls) return;
+    auto held = primitive.try_acquire_for(patience);
+    flush_scripts(server);
+    proxy.hold(named("EVAL"));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { held.extend(); }));
+    proxy.pass();
+}
+
 // Nothing was asked for yet but whether the account may release: that can have no effect.
 TEST_P(UnknownOutcome, TimeoutOfTheRightsCheckIsNotInDoubt) {
     const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};

@@ -45,7 +45,9 @@ error no_reply(const client_state& client, const call& sent, clock::time_point b
     auto& network = client.transport();
     network.remember_silence(begun);
     const bool is_in_doubt = sent.is_in_doubt() || (sent.was_written() && !sent.failure());
-    if (const auto earlier = sent.failure()) return earlier->in_doubt_if(is_in_doubt);
+    // An unfinished call with a final error, such as NOSCRIPT, is being sent again with the text of its script.
+    if (const auto earlier = sent.failure(); earlier && (sent.is_done() || !is_final(earlier->reason())))
+        return earlier->in_doubt_if(is_in_doubt);
     if (!is_in_doubt && network.is_connecting())
         return {errc::connect_failed, fmt::format("connecting to {}: not done in time", client.where().printable())};
     return error{errc::timeout, "waiting for a reply from " + client.where().printable()}.in_doubt_if(is_in_doubt);
