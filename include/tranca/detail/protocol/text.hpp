@@ -38,7 +38,8 @@ template <class... Values>
     const auto to_lower = [](char byte) {
         return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
     };
-    return !std::ranges::search(text, phrase, {}, to_lower).empty();
+    const auto same_letter = [](char in_text, char in_phrase) { return to_lower(in_text) == in_phrase; };
+    return std::search(text.begin(), text.end(), phrase.begin(), phrase.end(), same_letter) != text.end();
 }
 
 /// Parses an integer. Empty unless the whole text is one.
