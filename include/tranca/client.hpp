@@ -22,8 +22,8 @@ class client_state;
 
 /// An account on the server.
 struct credentials {
-    std::string user{};  ///< Empty: that of the endpoint.
-    std::string password{};
+    std::string user{};                                                 ///< Empty: that of the endpoint.
+    std::string password{};                                             ///< Or a token. Empty: no AUTH is sent.
     std::optional<std::chrono::system_clock::time_point> expires_at{};  ///< Empty: never.
 };
 

@@ -146,6 +146,7 @@ struct mutex_options {
 struct semaphore_options {
     std::string prefix = "semaphore:";  ///< The key is prefix + name.
     lease_options lease{};              ///< Renewed every ttl / 3 by default.
+
     /// Gives each permit a number below the limit that no other holder has, and each grant a fencing number. It costs
     /// the server more, and a waiter one more round trip.
     bool numbered = false;
