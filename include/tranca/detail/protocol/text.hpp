@@ -35,10 +35,10 @@ template <class... Values>
 
 /// Ignores the case of ASCII letters. `phrase` must be in lower case.
 [[nodiscard]] inline bool contains_in_any_case(std::string_view text, std::string_view phrase) noexcept {
-    const auto to_lower = [](char byte) {
-        return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
+    const auto same_letter = [](char in_text, char in_phrase) {
+        const bool upper_case = in_text >= 'A' && in_text <= 'Z';
+        return (upper_case ? in_text - 'A' + 'a' : in_text) == in_phrase;
     };
-    const auto same_letter = [](char in_text, char in_phrase) { return to_lower(in_text) == in_phrase; };
     return std::search(text.begin(), text.end(), phrase.begin(), phrase.end(), same_letter) != text.end();
 }
 
