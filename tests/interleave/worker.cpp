@@ -55,8 +55,8 @@ void worker::subscribe() {
         auto& subscriptions = redis_.state()->transport().subscriptions();
         const auto server = address_of(redis_.where());
         for (; !gate_.is_subscribed() || subscriptions.channel_of(server).empty(); poll_once(30s))
-            subscriptions.on_refusal(server, {}, false);
-        subscriptions.on_refusal(server, subscriptions.channel_of(server), true);
+            subscriptions.on_lock_refused(server, {}, false);
+        subscriptions.on_lock_refused(server, subscriptions.channel_of(server), true);
         await_background_calls();
     });
     run_to_end();
