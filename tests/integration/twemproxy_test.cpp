@@ -132,7 +132,7 @@ TEST_F(Twemproxy, WaiterNeitherSpinsNorKeepsReconnecting) {
     observer->forget_commands();
     EXPECT_TRUE(lock.try_acquire_for(1s).busy());
     EXPECT_LE(observer->connections_seen(), 4u);
-    EXPECT_LE(observer->commands().size(), 150u);
+    EXPECT_LE(observer->commands().size(), 250u);  // the first in the queue asks every 4 ms at most
     observer->forget_commands();
     auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(patience); });
     EXPECT_TRUE(eventually(patience, [&] { return observer->commands().size() >= 2; }));
