@@ -40,7 +40,7 @@ void cut_power(arena& in) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator{victim.directory()})
         if (entry.path().string().ends_with(".incr.aof")) last = std::max(last, entry.path());
     const auto size = std::filesystem::file_size(last);
-    std::filesystem::resize_file(last, size - std::min<std::uintmax_t>(size, 2'000 + in.below(10'000)));
+    std::filesystem::resize_file(last, size * in.below(25) / 100);  // the tickets of waiters are most of it
     victim.start_again();
 }
 
