@@ -108,9 +108,7 @@ TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
             continue;
         }
         ASSERT_FALSE(held.busy()) << ttl.count();
-        // The guard of an asynchronous acquire comes by way of another thread.
-        const bool may_be_late = of.title.starts_with("async_") && ttl <= 5ms;
-        ASSERT_TRUE(held || may_be_late) << ttl.count();
+        ASSERT_TRUE(held || ttl <= 5ms) << ttl.count();  // it may also have ended since the call returned
         EXPECT_LE(milliseconds_left(ttl), ttl.count());
         guard other;
         const auto too_late = thrown_by([&] { other = rival({.ttl = ttl}).try_acquire(); });

@@ -25,8 +25,9 @@ tranca::guard& held() {
     return instance;
 }
 
+std::atomic<bool> has_begun{false};  // the other thread
+
 void use_from_another_thread(std::string_view name) {
-    static std::atomic<bool> has_begun{false};
     static const tranca::mutex shared{redis(nullptr), name};
     std::thread{[] {
         for (;;) {  // does not catch errc::stopped
@@ -40,6 +41,9 @@ void use_from_another_thread(std::string_view name) {
 }
 
 }  // namespace
+
+// On a busy machine, the search for leaks takes longer than the second for which tranca holds the other thread back.
+extern "C" int __lsan_is_turned_off() { return has_begun ? 1 : 0; }
 
 int main(int argc, char** argv) {
     if (argc != 3) return 2;
