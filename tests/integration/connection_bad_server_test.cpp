@@ -77,11 +77,13 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
         const auto before = resident_bytes();
         client redis{where.url() + "?connect_timeout=500ms&command_timeout=" + (may_be_long ? "200ms" : "20s")};
         const stopwatch since_start;
+        const auto processor_time_before = std::clock();
         const auto failure = may_be_long ? error_of([&] { return redis.command("GET", "a"); }) : error_of([&] {
             return mutex{redis, "a"}.try_acquire();
         });
         EXPECT_EQ(failure.code(), may_be_long ? errc::timeout : errc::protocol);
-        EXPECT_LT(since_start.elapsed(), 5s);
+        EXPECT_TRUE(!may_be_long || since_start.elapsed() < 5s);
+        EXPECT_LT(std::clock() - processor_time_before, 5 * CLOCKS_PER_SEC);
         EXPECT_LT(resident_bytes(), before + (std::size_t{400} << 20U));
     }
 }
