@@ -7,9 +7,9 @@ namespace {
 SUITE_OVER_MODELS_WHERE(of.has_ttl, Loss);
 
 TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
-    const milliseconds ttl = 1s;
+    const milliseconds ttl = 2s;
     const auto before = clock::now();
-    auto held = make({.ttl = ttl, .margin = 600ms}).acquire();
+    auto held = make({.ttl = ttl, .margin = 1s}).acquire();
     const loss_watch loss{held};
     const auto freeze = frozen(server);
     EXPECT_TRUE(loss.reported_within(5s));

@@ -81,7 +81,7 @@ TEST(Reply, Resp3IsReadLikeResp2) {
          {"=8\r\ntxt:a\0bc\r\n"s, "'a\0bc'"s},
          {"%2\r\n+a\r\n:1\r\n+b\r\n#t\r\n", "[+a 1 +b 1 ]"},
          {"~1\r\n+a\r\n", "[+a ]"},
-         {">2\r\n+invalidate\r\n_\r\n", "[+invalidate nil ]"}});
+         {">2\r\n+invalidate\r\n_\r\n:1\r\n", "1"}});  // a push belongs to no command, and is skipped
 }
 #endif
 
