@@ -153,9 +153,9 @@ private:
 ///     if (!value.is_nil()) use(value.text());
 ///     auto both = tranca::reply::parse("*2\r\n:1\r\n$-1\r\n");      // both[0].integer() == 1, both[1].is_nil()
 ///
-/// Asking for the wrong kind throws errc::protocol. The kinds of RESP3 are read as those of RESP2: maps, sets and
-/// pushes are arrays, doubles and big numbers text, booleans integers, null is nil. A reply_view must not outlive its
-/// reply.
+/// Asking for the wrong kind throws errc::protocol. The kinds of RESP3 are read as those of RESP2: maps and sets are
+/// arrays, doubles and big numbers text, booleans integers, null is nil. Pushes are skipped. A reply_view must not
+/// outlive its reply.
 class reply : public reply_view {
 public:
     /// Takes over a reply made by hiredis.
