@@ -59,7 +59,7 @@ TEST_P(Fairness, FrozenWaiterDelaysOthersOnlyUntilItsTicketEnds) {
     held.release();
     ASSERT_TRUE(next.is_granted_within(1s + at_once));
     frozen.resume();
-    EXPECT_TRUE(queued(1)) << "it must not believe its old notice";
+    EXPECT_TRUE(queued(1)) << "it must not accept its old notice";
     EXPECT_TRUE(next.held.extend());
 }
 
