@@ -92,7 +92,7 @@ protected:
 
 TEST_F(ToolLoss, CommandsDoNotOverlapIfTheConnectionIsLost) {
     tcp_proxy proxy{server.tcp()};
-    expect_no_overlap(proxy.url(), [&](std::vector<process>& holders) {
+    expect_no_overlap(proxy.url() + "?command_timeout=4s", [&](std::vector<process>& holders) {
         proxy.black_hole(direction::to_server);
         proxy.black_hole(direction::to_client);
         for (auto& each : holders)

@@ -69,6 +69,8 @@ void expect_name(SSL* session, const endpoint& where) {
 }
 
 ssl_context make_context(const endpoint& where) {
+    // A handshake that nobody waits for may still run at exit, so OpenSSL must not free its state then.
+    ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);
     ssl_context context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
     if (!context) refuse_tls(where, openssl_reason());
     if (::SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION) != 1) refuse_tls(where, openssl_reason());
