@@ -8,6 +8,7 @@ set(examples
     nightly_job
     marketplace
     five_at_a_time
+    ladder_flaws
     ladder_five_at_a_time
     streaming_permit
     ladder_streaming_permit
