@@ -1,5 +1,5 @@
-# The reference: `cmake --build build --target docs` makes build/docs/index.html from the public headers and README.md.
-# Needs Doxygen. A warning is an error.
+# The reference: `cmake --build build --target docs` makes build/docs/index.html from the public headers, README.md and
+# examples/reference.md. Needs Doxygen. A warning is an error.
 find_package(Doxygen QUIET)
 if(NOT DOXYGEN_FOUND)
   return()
@@ -22,4 +22,4 @@ set(DOXYGEN_QUIET YES)
 set(DOXYGEN_INPUT_FILTER
     "sed -E '/= default;|operator=\\(|&& other\\)|^    (explicit|.*nodiscard).*detail::/d; s/\\[([^]]*)\\]\\([^)]*\\.md\\)/\\1/g'")
 set(DOXYGEN_WARN_AS_ERROR FAIL_ON_WARNINGS)
-doxygen_add_docs(docs include/tranca README.md)
+doxygen_add_docs(docs include/tranca README.md examples/reference.md)

@@ -1,4 +1,4 @@
-// The ACL line of the README and its additions. The contract suite runs each primitive with the line, too.
+// The ACL line of examples/reference.md and its additions. The contract suite runs each primitive with it, too.
 #include "support/cluster_set.hpp"
 #include "support/documented_rights.hpp"
 #include "support/sentinel_set.hpp"

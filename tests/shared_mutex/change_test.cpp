@@ -186,7 +186,7 @@ TEST_F(ModeChange, DowngradeWorksDuringOom) {
     EXPECT_TRUE(readers.try_acquire());
 }
 
-TEST_F(ModeChange, NeedsNoMoreRightsThanTheReadmeSays) {
+TEST_F(ModeChange, NeedsNoMoreRightsThanDocumented) {
     const auto user = documented_account(server);
     const auto limited = another(user.url());
     lock_for(50ms).acquire().abandon();

@@ -20,7 +20,7 @@ target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threa
 set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${TRANCA_UNITY})
 # main() is linked only into programs that have none.
 set_source_files_properties(test_main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_source_files_properties(documented_rights.cpp PROPERTIES COMPILE_DEFINITIONS "TRANCA_README=\"${PROJECT_SOURCE_DIR}/README.md\"")
+set_source_files_properties(documented_rights.cpp PROPERTIES COMPILE_DEFINITIONS "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/examples/reference.md\"")
 tranca_test_flags(tranca_test_support)
 if(COMMAND tranca_warnings)
   tranca_warnings(tranca_test_support)

@@ -1,4 +1,4 @@
-// documented_rights: an account with the ACL rules that the README gives.
+// documented_rights: an account with the ACL rules that examples/reference.md gives.
 //
 //     const account user = documented_account(server, {"+@transaction"});
 #pragma once
@@ -7,7 +7,7 @@
 
 namespace tranca::testing {
 
-/// The rules of the README's ACL SETUSER line, and `additions`. Throws for an addition that the README does not list.
+/// The rules of that page's ACL SETUSER line, and `additions`. Throws for an addition that the page does not list.
 [[nodiscard]] std::vector<std::string> documented_rules(const std::vector<std::string>& additions = {});
 
 /// An account with these rules and no others.
