@@ -46,34 +46,56 @@ if is_overridden then redis.call('PEXPIRE', state, '86400000') end
 
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local role = string.match(owner, '^%x+|(%w+)|')
+local role = string.match(owner, '^|(%w+)|', 33)
 local used = redis.call('ZCARD', holders)
-if operation == 'acquire' and role == '1' and not numbers and not waiter and used < tonumber(limit) then
+
+-- Nobody waits, and the caller wants one plain permit or one side of a shared_mutex.
+local is_simple = operation == 'acquire' and not waiter and not numbers and (role == '1' or role == 'r' or role == 'w')
+if is_simple and role == '1' and used < tonumber(limit) then
   redis.call('ZADD', holders, now + ttl, owner)
   if used == 0 or redis.call('PTTL', holders) < tonumber(ttl) then redis.call('PEXPIRE', holders, ttl) end
   if redis.call('PTTL', state) < tonumber(fence_life) then redis.call('PEXPIRE', state, fence_life) end
   return 'OK'
 end
-)lua";
 
-constexpr std::string_view permits_tail = R"lua(
-local function keep_for_at_least(key, life)
-  if redis.call('PTTL', key) < tonumber(life) then redis.call('PEXPIRE', key, string.format('%.0f', life)) end
+local first = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')
+local first_lease_left = first and first[2] - now
+if first and first_lease_left < 0 then
+  used = used - redis.call('ZREMRANGEBYSCORE', holders, '-inf', string.format('(%.0f', now))
+  is_simple = false
+end
+local is_blocked = first and (role ~= 'r' or string.sub(first[1], 33, 35) ~= '|r|')
+if is_simple and is_blocked and not stamp and not is_overridden and not redis.call('ZSCORE', holders, owner) then
+  return {math.max(first_lease_left, 1)}
 end
 
-local function role_of(member) return string.match(member, '^%x+|(%w+)|') end
-local function with_role(member, new_role) return string.sub(member, 1, 33) .. new_role .. string.sub(member, 35) end
-local function first_holder() return redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES') end
+local function keep_for_at_least(key, life)
+  if redis.call('PTTL', key) < tonumber(life) then redis.call('PEXPIRE', key, life) end
+end
 
 local function fence_for(its_role, life)
   local last = tonumber(redis.call('HGET', state, 'fence'))
+  local text
   if its_role ~= 'r' or not last then
     last = math.max((last or 0) + 2, (now - 1325376000000) * 4096)  -- by the time since 2012, as for a mutex
-    redis.call('HSET', state, 'fence', string.format('%.0f', last))
+    text = string.format('%.0f', last)
+    redis.call('HSET', state, 'fence', text)
   end
   keep_for_at_least(state, life)
-  return string.format('%.0f', its_role == 'r' and last + 1 or last)
+  return its_role == 'r' and string.format('%.0f', last + 1) or text
 end
+
+if is_simple and role ~= '1' and not is_blocked then
+  redis.call('ZADD', holders, now + ttl, owner)
+  if first then keep_for_at_least(holders, ttl) else redis.call('PEXPIRE', holders, ttl) end
+  return fence_for(role, fence_life)
+end
+)lua";
+
+constexpr std::string_view permits_tail = R"lua(
+local function role_of(member) return string.match(member, '^|(%w+)|', 33) end
+local function with_role(member, new_role) return string.sub(member, 1, 33) .. new_role .. string.sub(member, 35) end
+local function first_holder() return redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES') end
 
 -- Turns a reader into the writer, or back. The lease stays as it is. False: `member` holds nothing.
 local function change_role(member, new_role)
@@ -104,7 +126,7 @@ local function admit(member, expiry)
   for i = 2, tonumber(role_of(member)) or 1 do
     used = used + redis.call('ZADD', holders, expiry, string.sub(member, 1, 32) .. '#' .. i)
   end
-  keep_for_at_least(holders, expiry - now)
+  keep_for_at_least(holders, string.format('%.0f', expiry - now))
 end
 
 -- Admits waiters from the front while they fit. Returns the ticket of the first one that must wait.
@@ -120,7 +142,7 @@ local function serve_queue()
   end
 end
 
--- Owners that did not release keep_for_at_least their numbers until they are needed.
+-- Owners that did not release keep their numbers until they are needed.
 local function free_numbers_of_expired_owners()
   redis.call('DEL', numbers_in_use)
   local fields = redis.call('HGETALL', numbers)
@@ -159,9 +181,6 @@ local function time_left(first_ticket)
   return math.max(expiry - now, 1)
 end
 
-if used > 0 and tonumber(first_holder()[2]) < now then
-  used = used - redis.call('ZREMRANGEBYSCORE', holders, '-inf', string.format('(%.0f', now))
-end
 if operation == 'downgrade' then change_role(with_role(owner, 'w'), 'r') end
 local first_ticket = serve_queue()
 if released or operation == 'set_limit' then return released or 1 end

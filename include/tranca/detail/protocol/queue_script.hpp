@@ -70,7 +70,7 @@ local function refuse(time_left, push, holder_notifies)
 end
 )lua";
 
-/// A script of three parts. An uncontended call ends in `head`, before the cost of defining any function.
+/// A script of three parts. An uncontended call ends in `head`, before the cost of defining the other functions.
 class script_with_queue {
 public:
     script_with_queue(std::string_view head, std::string_view tail)
