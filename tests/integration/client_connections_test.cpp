@@ -45,6 +45,13 @@ TEST_F(ClientConnections, KeepsNoMoreIdleConnectionsThanAskedFor) {
     }
 }
 
+// No later round of the poller finds this connection open.
+TEST_F(ClientConnections, ClosesASurplusConnectionAfterItsOnlyCommand) {
+    client redis{server.url(), {.max_idle_connections = 0}};
+    redis.command("PING");
+    EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() == 0; }));
+}
+
 TEST_F(ClientConnections, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
     constexpr int threads = 40;
     client redis{server.url(), {.max_idle_connections = 2}};

@@ -100,6 +100,7 @@ private:
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);
     [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, bool is_dedicated);
     void close_idle_pipelines(clock::time_point now) noexcept;
+    void plan_idle_check(clock::time_point now) noexcept;
 
     void run_and_collect(pipeline& target, clock::time_point now, const auto& work) noexcept;
     void handle_first_answered(pipeline& target, clock::time_point now) noexcept;

@@ -159,6 +159,7 @@ clock::time_point transport::prepare(std::vector<pollfd>& entries) {
         entries.push_back(target.poll_entry());
         is_connecting = is_connecting || target.is_connecting();
     }
+    plan_idle_check(now);
     is_connecting_ = is_connecting;
     has_backlog_ = std::ranges::any_of(pipelines_, &pipeline::has_backlog);
     return std::min(next_for_notices, next_time());
@@ -261,13 +262,18 @@ pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedica
 // Dedicated connections beyond max_idle_connections stay for a second, since another caller may need one soon.
 void transport::close_idle_pipelines(clock::time_point now) noexcept {
     std::size_t dedicated = 0;
-    next_idle_check_ = clock::time_point::max();
     for (auto& target : pipelines_) {
         const bool is_surplus = target.is_dedicated() && target.is_connected() && ++dedicated > max_idle_connections_;
         const auto longest_idle_time = is_surplus ? std::min(1'000ms, max_idle_time_) : max_idle_time_;
         target.close_if_idle_since(deadline_after(-longest_idle_time, now));
-        if (is_surplus) next_idle_check_ = now + 250ms;
     }
+}
+
+// Call this after pipeline::write(). A connection that opens there may get its reply with no further prepare().
+void transport::plan_idle_check(clock::time_point now) noexcept {
+    const auto dedicated = std::ranges::count_if(
+        pipelines_, [](const pipeline& target) { return target.is_dedicated() && target.is_connected(); });
+    next_idle_check_ = std::cmp_greater(dedicated, max_idle_connections_) ? now + 250ms : clock::time_point::max();
 }
 
 // After poll(): reading, and what becomes of each call.
