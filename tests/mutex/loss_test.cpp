@@ -39,6 +39,18 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
     }
 }
 
+// Nothing watches a lease that has neither renewals nor listeners.
+TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
+    const client own{server.url(), log.options()};
+    const auto held = mutex{own, "thing", {.lease = {.ttl = 300ms, .renew_every = 0ms}}}.acquire();
+    ASSERT_TRUE(eventually(5s, [&] { return !held; }));
+    for (int call = 0; call < 2; ++call) {
+        EXPECT_TRUE(held.lost().stop_requested());
+        EXPECT_EQ(log.count(event::kind::lease_lost), 1);
+    }
+    EXPECT_THAT(log.text(), HasSubstr("the lease ended"));
+}
+
 using MutexWait = MutexLoss;
 
 TEST_F(MutexWait, SelfDeadlockIsReported) {

@@ -142,13 +142,14 @@ void lease::notify_loss() noexcept {
 std::stop_token lease::lost() noexcept {
     if (inherited()) return stopped_token();
     try {
+        const auto self = shared_from_this();  // a listener or an event sink may destroy the guard
         std::unique_lock lock{loss_mutex_};
         if (!loss_) loss_.emplace();
         auto source = *loss_;
         lock.unlock();  // a listener may ask again
-        const bool is_over = state_ == state::held && clock::now() >= safe_until();
-        if (state_ == state::lost || is_over) source.request_stop();
-        else if (state_ == state::held && !context_->times.is_endless()) io_.watch(shared_from_this());
+        if (clock::now() >= safe_until()) report_lost("the lease ended");
+        if (state_ == state::lost) source.request_stop();
+        else if (state_ == state::held && !context_->times.is_endless()) io_.watch(self);
         return source.get_token();
     } catch (const std::exception&) {
         return stopped_token();
