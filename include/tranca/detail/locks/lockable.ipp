@@ -74,16 +74,16 @@ void lockable::release(mode how) noexcept {
 
 std::stop_token lockable::lost() const noexcept {
     std::unique_lock lock{mutex_};
-    const auto found = std::ranges::find(holders_, this_thread_number(), &holder::thread);
-    const auto held = found == holders_.end() ? nullptr : found->held.lease();
+    const auto this_holder = std::ranges::find(holders_, this_thread_number(), &holder::thread);
+    const auto held = this_holder == holders_.end() ? nullptr : this_holder->held.lease();
     lock.unlock();  // lost() may run listeners that use this object
     return held ? held->lost() : std::stop_token{};
 }
 
 void lockable::require() const {
     const std::lock_guard lock{mutex_};
-    const auto found = std::ranges::find(holders_, this_thread_number(), &holder::thread);
-    if (found == holders_.end() || !found->held) throw lease_lost("a lock that was required is not held");
+    const auto this_holder = std::ranges::find(holders_, this_thread_number(), &holder::thread);
+    if (this_holder == holders_.end() || !this_holder->held) throw lease_lost("a lock that was required is not held");
 }
 
 std::optional<release_result> lockable::last_release() const noexcept {

@@ -127,24 +127,24 @@ bool is_ipv6(const std::string& text) {
 }
 
 endpoint::address address_in(std::string_view text, std::uint16_t usual_port) {
-    endpoint::address found{.port = usual_port};
+    endpoint::address server{.port = usual_port};
     if (text.starts_with('[')) {
         text.remove_prefix(1);
-        found.host = decoded(take_until(text, "]"), "host");
+        server.host = decoded(take_until(text, "]"), "host");
         if (text.empty()) refuse_url("the [ of an IPv6 address is not closed");
-        if (!found.host.empty() && !is_ipv6(found.host)) refuse_url("what stands in [ ] is not an IPv6 address");
+        if (!server.host.empty() && !is_ipv6(server.host)) refuse_url("what stands in [ ] is not an IPv6 address");
         text.remove_prefix(1);
         if (!text.empty() && !text.starts_with(':')) refuse_url("something other than a port follows the ]");
     } else {
-        found.host = decoded(take_until(text, ":"), "host");
+        server.host = decoded(take_until(text, ":"), "host");
         if (text.find(':', 1) != std::string_view::npos) refuse_url("an IPv6 address must stand in [ ]");
     }
-    if (found.host.empty()) refuse_url("there is no host");
-    if (text.empty()) return found;
+    if (server.host.empty()) refuse_url("there is no host");
+    if (text.empty()) return server;
     const auto port = parse_integer<std::uint16_t>(text.substr(1));
     if (!port || *port == 0) refuse_url("the port is not a number from 1 to 65535");
-    found.port = *port;
-    return found;
+    server.port = *port;
+    return server;
 }
 
 void apply_hosts(endpoint& target, std::string_view hosts) {

@@ -56,8 +56,8 @@ std::unique_ptr<notice> notices::listener::take() noexcept {
 
 std::string notices::channel_of(const endpoint::address& server) const {
     const std::lock_guard lock{mutex_};
-    const auto found = subscriptions_.find(server);
-    return found != subscriptions_.end() && found->second.works ? found->second.channel : std::string{};
+    const auto entry = subscriptions_.find(server);
+    return entry != subscriptions_.end() && entry->second.works ? entry->second.channel : std::string{};
 }
 
 void notices::on_lock_refused(const endpoint::address& server, std::string_view channel, bool is_seen) {
@@ -149,8 +149,8 @@ void notices::read(subscription& state) {
 
 void notices::deliver(std::string_view message) {
     auto received = parse_notice(message);
-    const auto found = received ? listeners_.find(received->owner.text()) : listeners_.end();
-    if (found != listeners_.end()) notify(*found->second, std::make_unique<notice>(std::move(*received)));
+    const auto entry = received ? listeners_.find(received->owner.text()) : listeners_.end();
+    if (entry != listeners_.end()) notify(*entry->second, std::make_unique<notice>(std::move(*received)));
 }
 
 void notices::notify(listener& target, std::unique_ptr<notice> received) noexcept {

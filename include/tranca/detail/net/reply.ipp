@@ -46,8 +46,8 @@ std::int64_t reply_view::integer() const {
 }
 
 std::string_view reply_view::text() const {
-    const auto found = what();
-    if (found != kind::text && found != kind::status && found != kind::error) refuse_kind("text");
+    const auto type = what();
+    if (type != kind::text && type != kind::status && type != kind::error) refuse_kind("text");
     return {raw_->str, static_cast<std::size_t>(raw_->len)};
 }
 
@@ -66,10 +66,10 @@ void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { ::fre
 reply reply::parse(std::string_view bytes) {
     detail::reply_parser parser;
     parser.feed(bytes);
-    auto found = parser.next();
-    if (!found) throw error(errc::protocol, "decoding a reply: it is not complete");
+    auto parsed_reply = parser.next();
+    if (!parsed_reply) throw error(errc::protocol, "decoding a reply: it is not complete");
     if (parser.has_bytes()) throw error(errc::protocol, "decoding a reply: bytes follow it");
-    return std::move(*found);
+    return std::move(*parsed_reply);
 }
 
 }  // namespace tranca

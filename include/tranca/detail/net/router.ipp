@@ -204,8 +204,8 @@ bool router::is_map_usable() const noexcept {
 
 void router::ask_last(const address& source) noexcept {
     const std::lock_guard lock{mutex_};
-    const auto found = std::ranges::find(sources_, source);
-    if (found != sources_.end()) std::rotate(found, found + 1, sources_.end());
+    const auto position = std::ranges::find(sources_, source);
+    if (position != sources_.end()) std::rotate(position, position + 1, sources_.end());
 }
 
 void router::learn(const redirect& moved) {

@@ -60,10 +60,10 @@ void slot_map::read_range(const reply_view& range, const address& asked) {
 }
 
 slot_map::number slot_map::number_of(const address& master) {
-    const auto found = std::ranges::find(masters_, master);
-    const auto index = static_cast<std::size_t>(found - masters_.begin());
+    const auto position = std::ranges::find(masters_, master);
+    const auto index = static_cast<std::size_t>(position - masters_.begin());
     if (index >= cluster_slots) refuse_map("more nodes than slots");
-    if (found == masters_.end()) masters_.push_back(master);
+    if (position == masters_.end()) masters_.push_back(master);
     return static_cast<number>(index + 1);
 }
 

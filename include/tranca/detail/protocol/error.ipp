@@ -67,8 +67,8 @@ constexpr std::array meanings{
 
 const meaning& meaning_of(errc code) noexcept {
     static constexpr meaning unknown{errc{}, "", "unknown error"};
-    const auto* const found = std::ranges::find(meanings, code, &meaning::code);
-    return found == meanings.end() ? unknown : *found;
+    const auto* const entry = std::ranges::find(meanings, code, &meaning::code);
+    return entry == meanings.end() ? unknown : *entry;
 }
 
 // std::system_error appends the code's message. Remove it from the text, so that what() does not have it twice.
@@ -116,8 +116,8 @@ errc final_or_unavailable(std::string_view text) noexcept {
 std::optional<errc> code_of_first_word(std::string_view text) noexcept {
     const auto first_word = text.substr(0, text.find(' '));
     if (first_word == "WRONGPASS" || first_word == "DENIED") return errc::authentication;
-    const auto* const found = std::ranges::find(meanings, first_word, &meaning::first_word);
-    return found == meanings.end() || first_word.empty() ? std::nullopt : std::optional{found->code};
+    const auto* const entry = std::ranges::find(meanings, first_word, &meaning::first_word);
+    return entry == meanings.end() || first_word.empty() ? std::nullopt : std::optional{entry->code};
 }
 
 // Error replies that wrap another error: "ERR Error running script (...): @user_script:1: -OOM ...",
