@@ -1,0 +1,110 @@
+// RedMutex of redis-plus-plus as a peer; see README.md. It runs the workloads of the suite's own code.
+
+#include <algorithm>
+#include <atomic>
+#include <iostream>
+#include <sstream>
+#include <string>
+
+#include <sw/redis++/patterns/redlock.h>
+#include <sw/redis++/redis++.h>
+
+#include "support/workload.hpp"
+
+namespace tranca::bench {
+namespace {
+
+class red_mutex final : public lock {
+public:
+    red_mutex(const std::shared_ptr<sw::redis::Redis>& redis, const std::shared_ptr<sw::redis::LockWatcher>& watcher,
+              const std::string& name, milliseconds ttl)
+        : mutex_(
+              redis, name, [this](const std::exception_ptr&) { lost_ = true; }, {.ttl = ttl}, watcher) {}
+
+    // lock() alone would sleep before its first attempt.
+    void acquire() override {
+        if (!mutex_.try_lock()) mutex_.lock();
+    }
+
+    bool release() override {
+        mutex_.unlock();
+        return !lost_.exchange(false);
+    }
+
+private:
+    std::atomic<bool> lost_{false};
+    sw::redis::RedMutex mutex_;
+};
+
+lock_factory make_client(const client_settings& settings) {
+    const auto& where = settings.servers.front();
+    sw::redis::ConnectionOptions server;
+    server.host = where.host;
+    server.port = where.port;
+    server.db = where.database;
+    server.password = where.password;
+    if (!where.user.empty()) server.user = where.user;
+    const sw::redis::ConnectionPoolOptions pool{
+        .size = static_cast<std::size_t>(std::min(settings.threads, 16))};  // more are no faster
+    const auto redis = std::make_shared<sw::redis::Redis>(server, pool);
+    const auto watcher = std::make_shared<sw::redis::LockWatcher>();
+    const auto ttl = settings.lease * 2 / 3;  // it renews twice per ttl, the others three times
+    return [=](const std::string& name) { return std::make_unique<red_mutex>(redis, watcher, name, ttl); };
+}
+
+std::string read_line() {
+    std::string line;
+    std::getline(std::cin, line);
+    return line;
+}
+
+struct remote_stopwatch final : stopwatch {
+    void start() override { notify("start"); }
+    void stop() override { notify("stop"); }
+
+    static void notify(const char* event) {
+        std::cout << event << std::endl;
+        read_line();
+    }
+};
+
+endpoint read_server() {
+    endpoint where;
+    where.host = read_line();
+    where.port = static_cast<std::uint16_t>(std::stoi(read_line()));
+    where.database = std::stoi(read_line());
+    where.user = read_line();
+    where.password = read_line();
+    return where;
+}
+
+trial parse_request(const std::string& line, const endpoint& server) {
+    trial run{.work = {}, .servers = {server}, .name_prefix = {}};
+    std::string kind;
+    int section_us = 0;
+    int lease_ms = 0;
+    std::istringstream{line} >> kind >> run.work.threads >> run.work.clients >> run.work.names >> section_us >>
+        lease_ms >> run.work.operations >> run.name_prefix;
+    run.work.kind = kind == "cycles" ? pattern::cycles : kind == "renewals" ? pattern::renewals : pattern::hand_overs;
+    run.work.section = std::chrono::microseconds{section_us};
+    run.work.lease = milliseconds{lease_ms};
+    return run;
+}
+
+}  // namespace
+}  // namespace tranca::bench
+
+int main() {
+    using namespace tranca::bench;
+    const auto server = read_server();
+    read_line();  // the prefix for a warm-up
+    std::cout << "ready" << std::endl;
+    for (std::string request; std::getline(std::cin, request);) {
+        remote_stopwatch timer;
+        const outcome result = run_workload(parse_request(request, server), {"", make_client}, timer);
+        std::cout << result.overlaps << ' ' << result.lost << ' ' << result.most << ' ' << result.least;
+        for (const double latency : result.latencies_us)
+            std::cout << ' ' << latency;
+        std::cout << std::endl;
+    }
+}

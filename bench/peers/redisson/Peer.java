@@ -1,0 +1,214 @@
+// Redisson's RLock as a peer; see ../README.md. The workloads follow ../../support/workload.cpp.
+
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.nio.NioEventLoopGroup;
+import java.util.*;
+import java.util.concurrent.*;
+import java.util.concurrent.atomic.*;
+import java.util.function.Consumer;
+import org.redisson.Redisson;
+import org.redisson.api.RLock;
+import org.redisson.api.RedissonClient;
+import org.redisson.client.codec.StringCodec;
+import org.redisson.config.Config;
+
+/** An object is one run of a workload, and its results. */
+public class Peer {
+    static final Scanner input = new Scanner(System.in);
+    // All clients share their threads. By default each would start 48.
+    static final EventLoopGroup eventLoops = new NioEventLoopGroup(Runtime.getRuntime().availableProcessors());
+    static final ExecutorService executor = Executors.newFixedThreadPool(4);
+    static String address, user, password;
+    static int database;
+
+    final String pattern, prefix;
+    final int threads, clientCount, names, operations;
+    final long sectionNanos, leaseMillis;
+    final Consumer<String> stopwatch;
+
+    final AtomicLong overlaps = new AtomicLong(), lost = new AtomicLong();
+    final List<List<Long>> latencyNanos = new ArrayList<>(); // of each thread
+    final List<RedissonClient> clients = new ArrayList<>();
+
+    Peer(String request, Consumer<String> stopwatch) {
+        Scanner fields = new Scanner(request);
+        pattern = fields.next();
+        threads = fields.nextInt();
+        clientCount = fields.nextInt();
+        names = fields.nextInt();
+        sectionNanos = fields.nextLong() * 1000;
+        leaseMillis = fields.nextLong();
+        operations = fields.nextInt();
+        prefix = fields.next();
+        this.stopwatch = stopwatch;
+        for (int i = 0; i < threads; ++i) latencyNanos.add(new ArrayList<>());
+    }
+
+    RedissonClient newClient() {
+        Config config = new Config()
+                .setEventLoopGroup(eventLoops)
+                .setExecutor(executor)
+                .setCodec(StringCodec.INSTANCE)
+                .setCheckLockSyncedSlaves(false)
+                .setLockWatchdogTimeout(leaseMillis);
+        if (!user.isEmpty()) config.setUsername(user);
+        if (!password.isEmpty()) config.setPassword(password);
+        config.useSingleServer()
+                .setAddress(address)
+                .setDatabase(database)
+                .setTimeout(60_000)
+                .setConnectTimeout(60_000)
+                .setSubscriptionTimeout(60_000)
+                .setConnectionMinimumIdleSize(1)
+                .setSubscriptionsPerConnection(100_000); // the default allows only 250 waits
+        clients.add(Redisson.create(config));
+        return clients.get(clients.size() - 1);
+    }
+
+    void release(RLock lock) {
+        try {
+            lock.unlock();
+        } catch (IllegalMonitorStateException notHeld) {
+            lost.incrementAndGet();
+        }
+    }
+
+    List<RLock> acquireAll(RedissonClient client) {
+        List<RLock> locks = new ArrayList<>();
+        for (int name = 0; name < names; ++name) locks.add(client.getLock(prefix + name));
+        locks.forEach(RLock::lock);
+        return locks;
+    }
+
+    static Thread startThread(Runnable body) {
+        Thread thread = new Thread(body);
+        thread.start();
+        return thread;
+    }
+
+    void cycle(RLock lock, AtomicInteger holders) {
+        lock.lock();
+        if (holders.incrementAndGet() > 1) overlaps.incrementAndGet();
+        for (long start = System.nanoTime(); System.nanoTime() - start < sectionNanos; ) {}
+        holders.decrementAndGet();
+        release(lock);
+    }
+
+    void cycles() throws InterruptedException {
+        for (int i = 0; i < clientCount; ++i) newClient();
+        List<AtomicInteger> holdersOfName = new ArrayList<>();
+        for (int name = 0; name < names; ++name) holdersOfName.add(new AtomicInteger());
+        AtomicInteger begun = new AtomicInteger();
+        CountDownLatch ready = new CountDownLatch(threads), finished = new CountDownLatch(threads);
+        Semaphore started = new Semaphore(0), timed = new Semaphore(0);
+        List<Thread> contenders = new ArrayList<>();
+        for (int i = 0; i < threads; ++i) {
+            RLock lock = clients.get(i % clientCount).getLock(prefix + i % names);
+            AtomicInteger holders = holdersOfName.get(i % names);
+            List<Long> latencies = latencyNanos.get(i);
+            contenders.add(startThread(() -> {
+                cycle(lock, holders);
+                ready.countDown();
+                started.acquireUninterruptibly();
+                while (begun.getAndIncrement() < operations) {
+                    long start = System.nanoTime();
+                    cycle(lock, holders);
+                    latencies.add(System.nanoTime() - start);
+                }
+                finished.countDown();
+                timed.acquireUninterruptibly();
+            }));
+        }
+        ready.await();
+        stopwatch.accept("start");
+        started.release(threads);
+        finished.await();
+        stopwatch.accept("stop");
+        timed.release(threads);
+        for (Thread thread : contenders) thread.join();
+    }
+
+    void handOverEachLock(RedissonClient holder, RedissonClient waiter) throws InterruptedException {
+        List<RLock> held = acquireAll(holder);
+        long[] granted = new long[names];
+        List<Thread> waiters = new ArrayList<>();
+        for (int i = 0; i < names; ++i) {
+            int name = i;
+            waiters.add(startThread(() -> {
+                RLock lock = waiter.getLock(prefix + name);
+                lock.lock();
+                granted[name] = System.nanoTime();
+                release(lock);
+            }));
+        }
+        Thread.sleep(5 + names / 2);
+        for (int name = 0; name < names; ++name) {
+            long released = System.nanoTime();
+            release(held.get(name));
+            waiters.get(name).join();
+            if (granted[name] < released) overlaps.incrementAndGet();
+            latencyNanos.get(0).add(granted[name] - released);
+        }
+    }
+
+    void handOvers() throws InterruptedException {
+        RedissonClient holder = newClient(), waiter = newClient();
+        stopwatch.accept("start");
+        while (latencyNanos.get(0).size() < operations) handOverEachLock(holder, waiter);
+        stopwatch.accept("stop");
+    }
+
+    void renewals() throws InterruptedException {
+        List<RLock> held = acquireAll(newClient());
+        long interval = leaseMillis / 3;
+        Thread.sleep(interval / 2);
+        stopwatch.accept("start");
+        Thread.sleep(interval * (operations / names));
+        stopwatch.accept("stop");
+        held.forEach(this::release);
+    }
+
+    /** Returns the line of results. */
+    String run() throws InterruptedException {
+        switch (pattern) {
+            case "cycles" -> cycles();
+            case "hand_overs" -> handOvers();
+            default -> renewals();
+        }
+        clients.parallelStream().forEach(client -> client.shutdown(0, 1, TimeUnit.SECONDS));
+
+        IntSummaryStatistics counts = latencyNanos.stream().mapToInt(List::size).summaryStatistics();
+        StringBuilder line = new StringBuilder(overlaps + " " + lost + " " + counts.getMax() + " " + counts.getMin());
+        latencyNanos.stream().flatMap(List::stream).forEach(nanos -> line.append(' ').append(nanos / 1e3));
+        return line.toString();
+    }
+
+    /** Runs every pattern until the JVM has compiled its code. */
+    static void warmUp(String prefix) throws InterruptedException {
+        List<String> requests = List.of(
+                "cycles 64 1 64 0 120000 50000", "cycles 4 4 1 10 120000 5000", "hand_overs 1 1 500 0 120000 2000",
+                "renewals 1 1 2000 0 1500 4000", "cycles 1 1 1 0 120000 10000");
+        for (int round = 0; round < 2; ++round)
+            for (String request : requests) new Peer(request + " " + prefix, event -> {}).run();
+    }
+
+    static void notifySuite(String event) {
+        System.out.println(event);
+        input.nextLine();
+    }
+
+    public static void main(String[] arguments) throws InterruptedException {
+        Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> {
+            failure.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
+        address = "redis://" + input.nextLine() + ":" + input.nextLine();
+        database = Integer.parseInt(input.nextLine());
+        user = input.nextLine();
+        password = input.nextLine();
+        warmUp(input.nextLine());
+        System.out.println("ready");
+        while (input.hasNextLine()) System.out.println(new Peer(input.nextLine(), Peer::notifySuite).run());
+        System.exit(0);
+    }
+}

@@ -1,0 +1,214 @@
+// rueidislock as a peer; see ../README.md. The workloads follow ../../support/workload.cpp, with goroutines as threads.
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/rueidis"
+	"github.com/redis/rueidis/rueidislock"
+)
+
+var input = bufio.NewScanner(os.Stdin)
+
+func readLine() string {
+	if !input.Scan() {
+		os.Exit(0)
+	}
+	return input.Text()
+}
+
+func notify(event string) {
+	fmt.Println(event)
+	readLine()
+}
+
+// One run of a workload, and its results.
+type trial struct {
+	server                              rueidis.ClientOption
+	threads, clients, names, operations int
+	section, lease                      time.Duration
+	prefix                              string
+
+	overlaps, lost atomic.Int64
+	latencies      [][]time.Duration // of each thread
+	lockers        []rueidislock.Locker
+}
+
+func (t *trial) newClient() rueidislock.Locker {
+	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
+		ClientOption:   t.server,
+		KeyMajority:    1, // one key for each lock instead of three
+		NoLoopTracking: true,
+		KeyValidity:    t.lease,
+		ExtendInterval: t.lease / 3,
+		TryNextAfter:   time.Minute, // the time limit of one attempt
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	t.lockers = append(t.lockers, locker)
+	return locker
+}
+
+// Waits for a lock, and returns the function that releases it.
+// Under contention a waiter is sometimes never woken, so a wait starts again after one second.
+func (t *trial) acquire(client rueidislock.Locker, name int) func() {
+	for {
+		wait, cancel := context.WithCancel(context.Background())
+		timer := time.AfterFunc(time.Second, cancel)
+		held, release, err := client.WithContext(wait, t.prefix+strconv.Itoa(name))
+		if !timer.Stop() {
+			if err == nil {
+				release()
+			}
+			continue
+		}
+		if err != nil {
+			log.Fatal(err)
+		}
+		return func() {
+			if held.Err() != nil {
+				t.lost.Add(1)
+			}
+			release()
+		}
+	}
+}
+
+func (t *trial) acquireAll(client rueidislock.Locker) (releases []func()) {
+	for name := range t.names {
+		releases = append(releases, t.acquire(client, name))
+	}
+	return releases
+}
+
+func (t *trial) cycle(client rueidislock.Locker, name int, holders *atomic.Int32) {
+	release := t.acquire(client, name)
+	if holders.Add(1) > 1 {
+		t.overlaps.Add(1)
+	}
+	for start := time.Now(); time.Since(start) < t.section; {
+	}
+	holders.Add(-1)
+	release()
+}
+
+func (t *trial) cycles() {
+	for range t.clients {
+		t.newClient()
+	}
+	holders := make([]atomic.Int32, t.names)
+	var begun atomic.Int64
+	var ready, threads sync.WaitGroup
+	started := make(chan bool)
+	ready.Add(t.threads)
+	for i := range t.threads {
+		client, name := t.lockers[i%t.clients], i%t.names
+		threads.Go(func() {
+			t.cycle(client, name, &holders[name])
+			ready.Done()
+			<-started
+			for int(begun.Add(1)) <= t.operations {
+				start := time.Now()
+				t.cycle(client, name, &holders[name])
+				t.latencies[i] = append(t.latencies[i], time.Since(start))
+			}
+		})
+	}
+	ready.Wait()
+	notify("start")
+	close(started)
+	threads.Wait()
+	notify("stop")
+}
+
+func (t *trial) handOverEachLock(holder, waiter rueidislock.Locker) {
+	releases := t.acquireAll(holder)
+	grants := make([]chan time.Time, t.names)
+	for name := range grants {
+		grants[name] = make(chan time.Time)
+		go func() {
+			release := t.acquire(waiter, name)
+			granted := time.Now()
+			release()
+			grants[name] <- granted
+		}()
+	}
+	time.Sleep(5*time.Millisecond + 500*time.Microsecond*time.Duration(t.names))
+	for name, release := range releases {
+		released := time.Now()
+		release()
+		latency := (<-grants[name]).Sub(released)
+		if latency < 0 {
+			t.overlaps.Add(1)
+		}
+		t.latencies[0] = append(t.latencies[0], latency)
+	}
+}
+
+func (t *trial) handOvers() {
+	holder, waiter := t.newClient(), t.newClient()
+	notify("start")
+	for len(t.latencies[0]) < t.operations {
+		t.handOverEachLock(holder, waiter)
+	}
+	notify("stop")
+}
+
+func (t *trial) renewals() {
+	releases := t.acquireAll(t.newClient())
+	interval := t.lease / 3
+	time.Sleep(interval / 2)
+	notify("start")
+	time.Sleep(interval * time.Duration(t.operations/t.names))
+	notify("stop")
+	for _, release := range releases {
+		release()
+	}
+}
+
+func (t *trial) printResults() {
+	var counts []int
+	for _, latencies := range t.latencies {
+		counts = append(counts, len(latencies))
+	}
+	line := fmt.Append(nil, t.overlaps.Load(), t.lost.Load(), slices.Max(counts), slices.Min(counts))
+	for _, latency := range slices.Concat(t.latencies...) {
+		line = fmt.Appendf(line, " %.1f", latency.Seconds()*1e6)
+	}
+	fmt.Println(string(line))
+}
+
+func main() {
+	server := rueidis.ClientOption{ForceSingleClient: true, ConnWriteTimeout: time.Minute}
+	server.Dialer.Timeout = time.Minute
+	server.InitAddress = []string{net.JoinHostPort(readLine(), readLine())}
+	server.SelectDB, _ = strconv.Atoi(readLine())
+	server.Username, server.Password = readLine(), readLine()
+	readLine() // the prefix for a warm-up
+	fmt.Println("ready")
+
+	for {
+		t := &trial{server: server}
+		var pattern string
+		fmt.Sscan(readLine(), &pattern, &t.threads, &t.clients, &t.names, &t.section, &t.lease, &t.operations, &t.prefix)
+		t.section *= time.Microsecond
+		t.lease *= time.Millisecond
+		t.latencies = make([][]time.Duration, t.threads)
+		map[string]func(){"cycles": t.cycles, "hand_overs": t.handOvers, "renewals": t.renewals}[pattern]()
+		for _, locker := range t.lockers {
+			locker.Close()
+		}
+		t.printResults()
+	}
+}

@@ -1,0 +1,53 @@
+// One thread acquires and releases a lock that nobody else wants: the cost of each primitive.
+
+#include <tranca/multi_mutex.hpp>
+#include <tranca/shared_mutex.hpp>
+
+#include "support/suite.hpp"
+
+namespace tranca::bench {
+namespace {
+
+// The twin of multi_mutex: two locks, always taken in the same order.
+class two_locks final : public lock {
+public:
+    two_locks(connection& redis, const std::string& name, const client_settings& settings)
+        : first_(redis, name + "a", settings), second_(redis, name + "b", settings) {}
+
+    void acquire() override {
+        first_.acquire();
+        second_.acquire();
+    }
+
+    bool release() override {
+        const bool second_was_held = second_.release();
+        return first_.release() && second_was_held;
+    }
+
+private:
+    set_nx_lock first_;
+    set_nx_lock second_;
+};
+
+acquirable make_multi_mutex(const client& redis, const std::string& name, const client_settings& settings) {
+    return multi_mutex{redis, {name + "a", name + "b"}, {.lease = {.ttl = settings.lease}}};
+}
+
+acquirable make_writer(const client& redis, const std::string& name, const client_settings& settings) {
+    return shared_mutex{redis, name, {.lease = {.ttl = settings.lease}}};
+}
+
+acquirable make_reader(const client& redis, const std::string& name, const client_settings& settings) {
+    return shared_mutex{redis, name, {.lease = {.ttl = settings.lease}}}.shared();
+}
+
+const bool uncontended =
+    add_with_peers("uncontended_mutex", {}, {by_hand<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off)}) &&
+    add("uncontended_semaphore", {.limit = 5}, {by_hand<script_semaphore>(), tranca_semaphore()}) &&
+    add("uncontended_multi_mutex", {}, {by_hand<two_locks>(), with_tranca("tranca", make_multi_mutex)}) &&
+    // The twin is a plain lock, so the ratio shows what sharing costs.
+    add("uncontended_shared_mutex", {},
+        {by_hand<set_nx_lock>(), with_tranca("tranca", make_writer), with_tranca("tranca_reader", make_reader)});
+
+}  // namespace
+}  // namespace tranca::bench

@@ -1,0 +1,92 @@
+#include "support/by_hand.hpp"
+
+#include <sys/random.h>
+
+#include <array>
+#include <cstdint>
+#include <stdexcept>
+#include <thread>
+
+#include <fmt/format.h>
+
+namespace tranca::bench {
+namespace {
+
+// KEYS lock, wake list   ARGV token
+constexpr std::string_view delete_and_wake = R"lua(
+if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
+redis.call('DEL', KEYS[1], KEYS[2])
+redis.call('RPUSH', KEYS[2], '')
+return redis.call('PEXPIRE', KEYS[2], '1000')
+)lua";
+
+// KEYS holders   ARGV token, limit, ttl
+constexpr std::string_view count_and_insert = R"lua(
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
+if redis.call('ZCARD', KEYS[1]) >= tonumber(ARGV[2]) then return 0 end
+redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1])
+return redis.call('PEXPIRE', KEYS[1], ARGV[3])
+)lua";
+
+}  // namespace
+
+std::string random_token() {
+    std::array<std::uint64_t, 2> bits{};
+    if (getrandom(bits.data(), sizeof bits, 0) < 0) throw std::runtime_error("getrandom failed");
+    return fmt::format("{:016x}{:016x}", bits[0], bits[1]);
+}
+
+void sleep_before_retry() { std::this_thread::sleep_for(milliseconds{1}); }
+
+set_nx_lock::set_nx_lock(connection& redis, const std::string& name, const client_settings& settings)
+    : redis_(redis),
+      key_("lock:" + name),
+      ttl_(std::to_string(settings.lease.count())),
+      release_script_(redis.load(compare_and_delete)) {}
+
+void set_nx_lock::acquire() {
+    token_ = random_token();
+    while (!try_acquire())
+        sleep_before_retry();
+}
+
+bool set_nx_lock::try_acquire() { return redis_.call({"SET", key_, token_, "NX", "PX", ttl_}).is_ok(); }
+
+bool set_nx_lock::release() { return redis_.call({"EVALSHA", release_script_, "1", key_, token_}).integer() == 1; }
+
+wake_list_lock::wake_list_lock(connection& redis, const std::string& name, const client_settings& settings)
+    : redis_(redis),
+      key_("lock:" + name),
+      wake_list_(key_ + ":wake"),
+      ttl_(std::to_string(settings.lease.count())),
+      release_script_(redis.load(delete_and_wake)) {}
+
+void wake_list_lock::acquire() {
+    token_ = random_token();
+    // The next SET is pipelined behind BLPOP, so the server runs it as soon as the waiter is woken.
+    while (!redis_.call({"SET", key_, token_, "NX", "PX", ttl_}).is_ok())
+        redis_.send({"BLPOP", wake_list_, "5"});
+}
+
+bool wake_list_lock::release() {
+    return redis_.call({"EVALSHA", release_script_, "2", key_, wake_list_, token_}).integer() == 1;
+}
+
+script_semaphore::script_semaphore(connection& redis, const std::string& name, const client_settings& settings)
+    : redis_(redis),
+      key_("semaphore:" + name),
+      limit_(std::to_string(settings.limit)),
+      ttl_(std::to_string(settings.lease.count())),
+      acquire_script_(redis.load(count_and_insert)) {}
+
+void script_semaphore::acquire() {
+    token_ = random_token();
+    while (redis_.call({"EVALSHA", acquire_script_, "1", key_, token_, limit_, ttl_}).integer() == 0)
+        sleep_before_retry();
+}
+
+bool script_semaphore::release() { return redis_.call({"ZREM", key_, token_}).integer() == 1; }
+
+}  // namespace tranca::bench

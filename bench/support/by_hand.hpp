@@ -1,0 +1,92 @@
+#pragma once
+
+// Locks as a good programmer writes them with hiredis alone: the twins that every ratio refers to.
+//
+// Each thread has one blocking connection, and each acquire a new random token. There is no renewal, no fence, no time
+// limit and no recovery from a lost connection. A twin that only one benchmark needs is in the file of that benchmark.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "support/connection.hpp"
+#include "support/library.hpp"
+
+namespace tranca::bench {
+
+inline constexpr std::string_view compare_and_delete =
+    "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
+
+/// 128 random bits in hexadecimal.
+[[nodiscard]] std::string random_token();
+
+/// The time between the attempts of a waiter that polls: 1 ms, as in the book.
+void sleep_before_retry();
+
+/// SET NX PX, and a script that compares and deletes. A waiter polls.
+class set_nx_lock : public lock {
+public:
+    set_nx_lock(connection& redis, const std::string& name, const client_settings& settings);
+
+    void acquire() override;
+    bool release() override;
+
+protected:
+    /// One attempt with `token_`.
+    virtual bool try_acquire();
+
+    connection& redis_;
+    std::string key_;
+    std::string ttl_;
+    std::string token_;
+
+private:
+    std::string release_script_;
+};
+
+/// The same lock without polling: a waiter blocks on a list, and a release pushes to that list.
+class wake_list_lock final : public lock {
+public:
+    wake_list_lock(connection& redis, const std::string& name, const client_settings& settings);
+
+    void acquire() override;
+    bool release() override;
+
+private:
+    connection& redis_;
+    std::string key_;
+    std::string wake_list_;
+    std::string ttl_;
+    std::string release_script_;
+    std::string token_;
+};
+
+/// A semaphore: one script expires, counts and inserts holders in a sorted set. A waiter polls.
+class script_semaphore final : public lock {
+public:
+    script_semaphore(connection& redis, const std::string& name, const client_settings& settings);
+
+    void acquire() override;
+    bool release() override;
+
+private:
+    connection& redis_;
+    std::string key_;
+    std::string limit_;
+    std::string ttl_;
+    std::string acquire_script_;
+    std::string token_;
+};
+
+/// The library "by_hand" for a lock with a constructor like those above.
+template <class Lock>
+library by_hand() {
+    const auto make_client = [](const client_settings& settings) -> lock_factory {
+        return [settings, redis = std::make_shared<connection>(settings.servers.front())](const std::string& name) {
+            return std::make_unique<Lock>(*redis, name, settings);
+        };
+    };
+    return {.name = "by_hand", .make_client = make_client, .thread_safe = false};
+}
+
+}  // namespace tranca::bench

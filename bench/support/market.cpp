@@ -1,0 +1,166 @@
+#include "support/market.hpp"
+
+#include <stdexcept>
+#include <unordered_set>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <tranca/ladder/locks.hpp>
+
+namespace tranca::bench {
+namespace {
+
+// KEYS market, inventory   ARGV item, offer, price
+constexpr std::string_view list_in_one_script = R"lua(
+if redis.call('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
+return redis.call('ZADD', KEYS[1], ARGV[3], ARGV[2])
+)lua";
+
+// KEYS market, buyer's account, seller's account, buyer's inventory   ARGV item, offer
+constexpr std::string_view purchase_in_one_script = R"lua(
+local price = redis.call('ZSCORE', KEYS[1], ARGV[2])
+if not price or tonumber(price) > tonumber(redis.call('HGET', KEYS[2], 'funds')) then return 0 end
+redis.call('HINCRBY', KEYS[3], 'funds', price)
+redis.call('HINCRBY', KEYS[2], 'funds', '-' .. price)
+redis.call('SADD', KEYS[4], ARGV[1])
+return redis.call('ZREM', KEYS[1], ARGV[2])
+)lua";
+
+std::string item_name(const std::string& maker, std::int64_t serial) { return fmt::format("{}-{}", maker, serial); }
+std::string item_of(std::string_view offer) { return std::string(offer.substr(0, offer.find('.'))); }
+std::string seller_of(const std::string& offer) { return offer.substr(offer.find('.') + 1); }
+std::int64_t number_in(reply_view text) { return std::stoll(std::string(text.text())); }
+
+void require(bool invariant, const std::string& violation) {
+    if (!invariant) throw std::runtime_error("broken invariant: " + violation);
+}
+
+void audit_money(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+    std::int64_t surplus = 0;
+    for (const auto& record : ledgers)
+        surplus += number_in(redis.call({"HGET", keys.account(record.user), "funds"})) - trader::opening_funds;
+    require(surplus == 0, fmt::format("the sum of all funds has changed by {}", surplus));
+}
+
+void audit_items(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+    std::unordered_set<std::string> missing;
+    for (const auto& record : ledgers)
+        for (std::int64_t serial = 0; serial < record.made; ++serial)
+            missing.insert(item_name(record.user, serial));
+
+    const auto account_for = [&missing](reply_view members) {
+        for (std::size_t i = 0; i < members.size(); ++i) {
+            const auto item = item_of(members[i].text());
+            require(missing.erase(item) == 1, item + " is in two places, or was never made");
+        }
+    };
+    account_for(redis.call({"ZRANGE", keys.market(), "0", "-1"}));
+    for (const auto& record : ledgers) {
+        const auto inventory = redis.call({"SMEMBERS", keys.inventory(record.user)});
+        account_for(inventory);
+        require(std::cmp_equal(inventory.size(), record.made - record.listed + record.bought),
+                "the inventory of " + record.user + " does not match its trades");
+    }
+    require(missing.empty(), fmt::format("{} items are nowhere", missing.size()));
+}
+
+}  // namespace
+
+trader::trader(const endpoint& where, market_keys keys, protection mode, const std::string& user)
+    : redis_(where),
+      locks_(where),
+      keys_(std::move(keys)),
+      mode_(mode),
+      record_{user},
+      list_script_(redis_.load(list_in_one_script)),
+      purchase_script_(redis_.load(purchase_in_one_script)) {
+    redis_.call({"HSET", keys_.account(user), "funds", std::to_string(opening_funds)});
+}
+
+void trader::list_item() {
+    if (record_.listed == record_.made) {
+        for (int i = 0; i < 100; ++i)
+            redis_.send({"SADD", keys_.inventory(record_.user), item_name(record_.user, record_.made++)});
+    }
+    if (try_listing(item_name(record_.user, record_.listed), std::to_string(1 + record_.listed % 100)))
+        ++record_.listed;
+}
+
+bool trader::try_listing(const std::string& item, const std::string& price) {
+    const auto offer = item + "." + record_.user;
+    const auto inventory = keys_.inventory(record_.user);
+    if (mode_ == protection::script)
+        return redis_.call({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price}).integer() ==
+               1;
+
+    const guard held = lock_for(offer);
+    if (mode_ == protection::watch) redis_.call({"WATCH", inventory});
+    if (redis_.call({"SISMEMBER", inventory, item}).integer() == 0) return false;
+    redis_.send({"MULTI"});
+    redis_.send({"ZADD", keys_.market(), price, offer});
+    redis_.send({"SREM", inventory, item});
+    return !redis_.call({"EXEC"}).is_nil();
+}
+
+std::optional<std::string> trader::pick_offer() {
+    const auto offer = redis_.call({"ZRANDMEMBER", keys_.market()});
+    if (offer.is_nil()) return std::nullopt;
+    return std::string(offer.text());
+}
+
+trader::purchase trader::buy(const std::string& offer) {
+    const auto result = try_purchase(offer);
+    if (result == purchase::done) ++record_.bought;
+    if (result == purchase::retry) ++record_.retries;
+    return result;
+}
+
+trader::purchase trader::try_purchase(const std::string& offer) {
+    const auto market = keys_.market();
+    const auto buyer = keys_.account(record_.user);
+    const auto seller = keys_.account(seller_of(offer));
+    const auto inventory = keys_.inventory(record_.user);
+    if (mode_ == protection::script) {
+        const auto bought =
+            redis_.call({"EVALSHA", purchase_script_, "4", market, buyer, seller, inventory, item_of(offer), offer});
+        return bought.integer() == 1 ? purchase::done : purchase::gone;
+    }
+
+    const guard held = lock_for(offer);
+    if (mode_ == protection::watch) redis_.call({"WATCH", market, buyer});
+    redis_.send({"ZSCORE", market, offer});
+    redis_.send({"HGET", buyer, "funds"});
+    const auto price = redis_.receive();
+    const auto funds = redis_.receive();
+    if (price.is_nil() || number_in(price) > number_in(funds)) {
+        if (mode_ == protection::watch) redis_.call({"UNWATCH"});
+        return purchase::gone;
+    }
+    redis_.send({"MULTI"});
+    redis_.send({"HINCRBY", seller, "funds", price.text()});
+    redis_.send({"HINCRBY", buyer, "funds", std::to_string(-number_in(price))});
+    redis_.send({"SADD", inventory, item_of(offer)});
+    redis_.send({"ZREM", market, offer});
+    return redis_.call({"EXEC"}).is_nil() ? purchase::retry : purchase::done;
+}
+
+// The guard is empty if the mode has no lock.
+guard trader::lock_for(const std::string& offer) const {
+    if (mode_ != protection::market_lock && mode_ != protection::item_lock) return {};
+    const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
+    return ladder::px_lock{locks_, name, {.lease = {.ttl = std::chrono::seconds{120}}}}.acquire();
+}
+
+void audit_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+    audit_money(redis, keys, ledgers);
+    audit_items(redis, keys, ledgers);
+}
+
+void remove_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+    for (const auto& record : ledgers)
+        redis.send({"DEL", keys.account(record.user), keys.inventory(record.user)});
+    redis.call({"DEL", keys.market()});
+}
+
+}  // namespace tranca::bench

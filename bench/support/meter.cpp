@@ -1,0 +1,62 @@
+#include "support/meter.hpp"
+
+#include <algorithm>
+
+namespace tranca::bench {
+
+meter::meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client)
+    : state_(state), servers_(servers.begin(), servers.end()) {
+    clock_getcpuclockid(client, &client_clock_);
+    created_ = take_snapshot();
+}
+
+// The first call of KeepRunningBatch starts the timer and takes all iterations. The second finds none, and stops it.
+void meter::start() {
+    started_ = take_snapshot();
+    state_.KeepRunningBatch(state_.max_iterations);
+}
+
+void meter::stop() {
+    state_.KeepRunningBatch(state_.max_iterations);
+    stopped_ = take_snapshot();
+}
+
+void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
+    const auto count = static_cast<double>(operations);
+    auto& counters = state_.counters;
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+        const auto& before = started_.servers[i];
+        const auto& after = stopped_.servers[i];
+        const double server_us = (after.seconds - before.seconds) * 1e6 / count;
+        counters["server_us"] += server_us;
+        if (servers_.size() > 1) counters["busiest_us"] = std::max(counters["busiest_us"].value, server_us);
+        // One INFO of the meter lies between the two snapshots.
+        counters["requests"] += (after.reads - before.reads - 1) / count;
+        counters["commands"] += (after.commands - before.commands - 1) / count;
+        counters["connections"] += after.connections - created_.servers[i].connections;
+    }
+    counters["client_us"] = (stopped_.client_seconds - started_.client_seconds) * 1e6 / count;
+
+    if (latencies_us.empty()) return;
+    std::sort(latencies_us.begin(), latencies_us.end());
+    counters["p50_us"] = latencies_us[latencies_us.size() / 2];
+    counters["p99_us"] = latencies_us[latencies_us.size() * 99 / 100];
+}
+
+meter::snapshot meter::take_snapshot() {
+    snapshot result;
+    for (auto& server : servers_) {
+        const auto info = server.call({"INFO"});
+        const auto number = [&](std::string_view name) { return std::atof(info_field(info.text(), name).c_str()); };
+        result.servers.push_back({.seconds = number("used_cpu_user") + number("used_cpu_sys"),
+                                  .reads = number("total_reads_processed"),
+                                  .commands = number("total_commands_processed"),
+                                  .connections = number("total_connections_received")});
+    }
+    timespec time{};
+    clock_gettime(client_clock_, &time);
+    result.client_seconds = static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+    return result;
+}
+
+}  // namespace tranca::bench

@@ -1,0 +1,51 @@
+#pragma once
+
+// Runs Google Benchmark's timer for one run, and sets the counters that bench/README.md explains.
+
+#include <ctime>
+#include <vector>
+
+#include <benchmark/benchmark.h>
+
+#include "support/connection.hpp"
+#include "support/workload.hpp"
+
+namespace tranca::bench {
+
+class meter final : public stopwatch {
+public:
+    /// Connections count from here on. `client` is the process that uses the locks.
+    meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client);
+
+    /// All iterations of the state happen between start() and stop().
+    void start() override;
+    void stop() override;
+
+    /// Sets the counters, most of them per operation.
+    void report(std::int64_t operations, std::vector<double> latencies_us);
+
+private:
+    /// Totals since a server was started.
+    struct server_usage {
+        double seconds;
+        double reads;
+        double commands;
+        double connections;
+    };
+
+    struct snapshot {
+        std::vector<server_usage> servers;
+        double client_seconds = 0;
+    };
+
+    [[nodiscard]] snapshot take_snapshot();
+
+    benchmark::State& state_;
+    std::vector<connection> servers_;
+    clockid_t client_clock_{};
+    snapshot created_;
+    snapshot started_;
+    snapshot stopped_;
+};
+
+}  // namespace tranca::bench

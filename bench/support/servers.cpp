@@ -1,0 +1,144 @@
+#include "support/servers.hpp"
+
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <list>
+#include <optional>
+#include <random>
+#include <stdexcept>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "support/child_process.hpp"
+#include "support/connection.hpp"
+
+namespace tranca::bench {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t cluster_nodes = 3;
+constexpr std::size_t hash_slots = 16'384;
+
+// A busy machine must not make a request fail.
+endpoint with_long_timeouts(endpoint where) {
+    where.connect_timeout = where.command_timeout = 60s;
+    return where;
+}
+
+class private_server {
+public:
+    explicit private_server(bool in_cluster) {
+        if (mkdtemp(directory_.data()) == nullptr) throw std::runtime_error("cannot create " + directory_);
+        // Below the ports of outgoing connections, also with the 10,000 that a Cluster adds for its bus.
+        std::uniform_int_distribution<std::uint16_t> ports{10'000, 22'000};
+        std::random_device random;
+        for (int attempt = 0; attempt < 20; ++attempt) {
+            where_.port = ports(random);
+            if (start(in_cluster)) return;
+        }
+        std::filesystem::remove_all(directory_);
+        throw std::runtime_error("redis-server is not installed, or does not start");
+    }
+
+    ~private_server() {
+        process_.reset();
+        std::error_code ignored;
+        std::filesystem::remove_all(directory_, ignored);
+    }
+
+    [[nodiscard]] const endpoint& where() const { return where_; }
+
+private:
+    // False: the server has ended, probably because its port is taken.
+    bool start(bool in_cluster) {
+        process_.emplace(std::vector<std::string>{"redis-server", "--bind", where_.host, "--port",
+                                                  std::to_string(where_.port), "--dir", directory_, "--save", "",
+                                                  "--tcp-backlog", "4096", "--cluster-enabled",
+                                                  in_cluster ? "yes" : "no", "--cluster-node-timeout", "120000"});
+        while (const auto line = process_->read_line())
+            if (line->find("Ready to accept connections") != std::string::npos) return true;
+        return false;
+    }
+
+    std::string directory_ = std::filesystem::temp_directory_path() / "tranca-bench-XXXXXX";
+    endpoint where_ = with_long_timeouts({});
+    std::optional<child_process> process_;
+};
+
+std::vector<endpoint> start_servers(std::size_t count, bool in_cluster) {
+    static std::list<private_server> running;
+    std::vector<endpoint> servers;
+    while (servers.size() < count)
+        servers.push_back(running.emplace_back(in_cluster).where());
+    return servers;
+}
+
+std::vector<endpoint> single_server() {
+    const char* url = std::getenv("REDIS_URL");
+    if (url == nullptr || *url == '\0') return start_servers(1, false);
+    const auto where = endpoint::parse(url);
+    if (where.kind == endpoint::transport::tls || where.servers != endpoint::deployment::single)
+        throw std::runtime_error("REDIS_URL must name one server without TLS: redis:// or unix://");
+    return {with_long_timeouts(where)};
+}
+
+void await_cluster(connection& node) {
+    const auto deadline = clock::now() + 120s;
+    while (node.call({"CLUSTER", "INFO"}).text().find("cluster_state:ok") == std::string_view::npos) {
+        if (clock::now() > deadline)
+            throw std::runtime_error("the nodes of the private Cluster do not find each other");
+        std::this_thread::sleep_for(20ms);
+    }
+}
+
+std::vector<endpoint> start_cluster() {
+    const auto servers = start_servers(cluster_nodes, true);
+    std::vector<connection> nodes(servers.begin(), servers.end());
+    for (std::size_t slot = 0; slot < hash_slots; ++slot)
+        nodes[cluster_node_of(slot)].send({"CLUSTER", "ADDSLOTS", std::to_string(slot)});
+    for (auto& node : nodes)
+        for (const auto& server : servers)
+            node.call({"CLUSTER", "MEET", server.host, std::to_string(server.port)});
+    for (auto& node : nodes)
+        await_cluster(node);
+    return servers;
+}
+
+}  // namespace
+
+const std::vector<endpoint>& servers_of(deployment kind) {
+    if (kind == deployment::masters) {
+        static const auto masters = start_servers(5, false);
+        return masters;
+    }
+    if (kind == deployment::cluster) {
+        static const auto cluster = start_cluster();
+        return cluster;
+    }
+    static const auto single = single_server();
+    return single;
+}
+
+std::size_t cluster_node_of(std::size_t slot) { return slot * cluster_nodes / hash_slots; }
+
+const std::string& key_prefix() {
+    static const auto prefix = fmt::format("bench-{:08x}:", std::random_device{}());
+    return prefix;
+}
+
+void remove_own_keys() {
+    connection redis{servers_of(deployment::single).front()};
+    std::string cursor = "0";
+    do {
+        const auto page = redis.call({"SCAN", cursor, "MATCH", "*" + key_prefix() + "*", "COUNT", "1000"});
+        cursor = page[0].text();
+        for (std::size_t i = 0; i < page[1].size(); ++i)
+            redis.send({"DEL", page[1][i].text()});
+    } while (cursor != "0");
+    redis.call({"PING"});
+}
+
+}  // namespace tranca::bench

@@ -1,0 +1,117 @@
+#include "support/suite.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <csignal>
+#include <numeric>
+#include <stdexcept>
+
+#include <fmt/format.h>
+
+#include "support/meter.hpp"
+#include "support/peer.hpp"
+
+namespace tranca::bench {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::atomic<bool> signal_received{false};
+
+// A terminal gets one line that is overwritten. A log gets a line every five seconds.
+void show_progress(const std::string& name) {
+    static const auto start = clock::now();
+    static auto next_log_line = start;
+    const auto now = clock::now();
+    if (isatty(STDERR_FILENO) != 0) {
+        fmt::print(stderr, "\r\033[K{:4} s  {}", (now - start) / 1s, name);
+    } else if (now >= next_log_line) {
+        fmt::print(stderr, "{:4} s  {}\n", (now - start) / 1s, name);
+        next_log_line = now + 5s;
+    }
+}
+
+using runner = std::function<outcome(const trial&, stopwatch&)>;
+
+void measure(benchmark::State& state, trial run, pid_t client, const runner& run_trial) {
+    run.work.operations = state.max_iterations;
+    meter timer{state, run.servers, client};
+    const auto start = clock::now();
+    const outcome result = run_trial(run, timer);
+
+    // No lock excludes a holder that was paused beyond its lease, as by Ctrl-Z.
+    if (result.overlaps > 0 && clock::now() - start < run.work.lease)
+        throw std::runtime_error(fmt::format("broken invariant: {} grants of a lock that was full", result.overlaps));
+
+    timer.report(run.work.operations, result.latencies_us);
+    if (run.work.threads > 1)
+        state.counters["most/least"] =
+            static_cast<double>(result.most) / static_cast<double>(std::max<std::int64_t>(result.least, 1));
+    if (run.work.kind == pattern::renewals) state.counters["lost"] = static_cast<double>(result.lost);
+    if (run.work.kind == pattern::hand_overs)
+        state.SetIterationTime(std::accumulate(result.latencies_us.begin(), result.latencies_us.end(), 0.0) / 1e6);
+}
+
+void add_workload(const std::string& name, const workload& work, std::function<pid_t()> client, runner run_trial) {
+    auto* registered = add_function(name, [=](benchmark::State& state, const std::string& prefix) {
+        measure(state, {work, servers_of(work.servers), prefix}, client(), run_trial);
+    });
+    if (work.operations > 0) registered->Iterations(work.operations);
+    if (work.kind == pattern::hand_overs) {
+        registered->UseManualTime();
+    } else {
+        registered->UseRealTime();
+    }
+}
+
+}  // namespace
+
+bool add(const std::string& name, const workload& work, const std::vector<library>& libraries) {
+    for (const auto& subject : libraries)
+        add_workload(name + "/" + subject.name, work, getpid,
+                     [subject](const trial& run, stopwatch& timer) { return run_workload(run, subject, timer); });
+    return true;
+}
+
+bool add_with_peers(const std::string& name, const workload& work, const std::vector<library>& libraries) {
+    add(name, work, libraries);
+    for (auto& subject : peers())
+        add_workload(
+            name + "/" + subject.name(), work, [&subject] { return subject.pid(); },
+            [&subject](const trial& run, stopwatch& timer) { return subject.run_workload(run, timer); });
+    return true;
+}
+
+benchmark::internal::Benchmark* add_function(const std::string& name,
+                                             std::function<void(benchmark::State&, const std::string& prefix)> run) {
+    const auto run_once = [name, run](benchmark::State& state) {
+        static int runs = 0;
+        if (interrupted()) throw std::runtime_error("interrupted");
+        show_progress(name);
+        try {
+            run(state, fmt::format("{}{}:", key_prefix(), ++runs));
+        } catch (const std::exception& failure) {
+            throw std::runtime_error(fmt::format("{}: {}", name, failure.what()));
+        }
+        clear_progress();
+    };
+    return benchmark::RegisterBenchmark(name.c_str(), run_once)->Unit(benchmark::kMicrosecond)->MeasureProcessCPUTime();
+}
+
+void stop_on_signals() {
+    struct sigaction action {};
+    action.sa_handler = [](int) { signal_received = true; };
+    action.sa_flags = static_cast<int>(SA_RESETHAND);  // a second signal ends the program at once
+    sigaction(SIGINT, &action, nullptr);
+    sigaction(SIGTERM, &action, nullptr);
+}
+
+bool interrupted() { return signal_received; }
+
+void clear_progress() {
+    if (isatty(STDERR_FILENO) != 0) fmt::print(stderr, "\r\033[K");
+}
+
+}  // namespace tranca::bench

@@ -1,0 +1,117 @@
+// The suite's checks find a lock that does not exclude, and a market whose money or items are wrong.
+
+#include <gmock/gmock.h>
+
+#include <stdexcept>
+
+#include <tranca/testing.hpp>
+
+#include "support/by_hand.hpp"
+#include "support/deadline.hpp"
+#include "support/market.hpp"
+#include "support/workload.hpp"
+
+namespace tranca::bench {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+using ::testing::ThrowsMessage;
+
+struct no_stopwatch final : stopwatch {
+    void start() override {}
+    void stop() override {}
+};
+
+struct broken_lock final : lock {
+    void acquire() override {}
+    bool release() override { return true; }
+};
+
+lock_factory make_broken_client(const client_settings&) {
+    return [](const std::string&) { return std::make_unique<broken_lock>(); };
+}
+
+class Workload : public ::testing::Test {
+protected:
+    outcome run(const workload& work, const library& subject) {
+        no_stopwatch timer;
+        return run_workload({work, {endpoint::parse(server_.url())}, "test:"}, subject, timer);
+    }
+
+    // The threads of one run may happen to run one after another.
+    bool finds_overlaps(const workload& work) {
+        return testing::eventually(60s, [&] { return run(work, {"broken", make_broken_client}).overlaps > 0; });
+    }
+
+private:
+    testing::temporary_redis server_;
+};
+
+TEST_F(Workload, CyclesFindALockThatDoesNotExclude) {
+    EXPECT_TRUE(finds_overlaps({.threads = 4, .section = 10us, .operations = 2000}));
+}
+
+TEST_F(Workload, HandOversFindALockThatDoesNotExclude) {
+    EXPECT_TRUE(finds_overlaps({.kind = pattern::hand_overs, .operations = 10}));
+}
+
+TEST_F(Workload, ThreadsCompleteExactlyTheOperationsAskedFor) {
+    const auto result = run({.threads = 4, .section = 10us, .operations = 401}, by_hand<wake_list_lock>());
+    EXPECT_EQ(result.overlaps, 0);
+    EXPECT_EQ(result.latencies_us.size(), 401U);
+    EXPECT_GT(result.most, 100);
+    EXPECT_LE(result.least, 100);
+}
+
+TEST_F(Workload, RenewalsCountLocksThatWereNotRenewed) {
+    const workload work{.kind = pattern::renewals, .names = 3, .lease = 30ms, .operations = 12};
+    EXPECT_EQ(run(work, by_hand<set_nx_lock>()).lost, 3);
+}
+
+// A market in which two items were listed, and one of them was bought.
+class MarketAudit : public ::testing::Test {
+protected:
+    void SetUp() override {
+        seller_.list_item();
+        seller_.list_item();
+        ASSERT_EQ(buyer_.buy("seller-0.seller"), trader::purchase::done);
+        ASSERT_NO_THROW(audit());
+    }
+
+    void audit() { audit_market(redis_, keys_, {seller_.record(), buyer_.record()}); }
+
+    void expect_violation(const char* text) {
+        EXPECT_THAT([this] { audit(); }, ThrowsMessage<std::runtime_error>(HasSubstr(text)));
+    }
+
+    testing::temporary_redis server_;
+    endpoint where_ = endpoint::parse(server_.url() + "?command_timeout=30s&connect_timeout=30s");
+    connection redis_{where_};
+    market_keys keys_{"test:"};
+    trader seller_{where_, keys_, protection::watch, "seller"};
+    trader buyer_{where_, keys_, protection::item_lock, "buyer"};
+};
+
+TEST_F(MarketAudit, FindsMoneyThatAppears) {
+    redis_.call({"HINCRBY", keys_.account("seller"), "funds", "1"});
+    expect_violation("funds has changed by 1");
+}
+
+TEST_F(MarketAudit, FindsAnItemThatWasSoldAndIsStillOffered) {
+    redis_.call({"ZADD", keys_.market(), "1", "seller-0.seller"});
+    expect_violation("seller-0 is in two places");
+}
+
+TEST_F(MarketAudit, FindsAnItemThatDisappears) {
+    redis_.call({"ZREM", keys_.market(), "seller-1.seller"});
+    expect_violation("1 items are nowhere");
+}
+
+TEST_F(MarketAudit, FindsAnItemThatMovesWithoutATrade) {
+    redis_.call({"SMOVE", keys_.inventory("seller"), keys_.inventory("buyer"), "seller-2"});
+    expect_violation("does not match its trades");
+}
+
+}  // namespace
+}  // namespace tranca::bench
