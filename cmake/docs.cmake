@@ -17,6 +17,7 @@ set(DOXYGEN_BUILTIN_STL_SUPPORT YES)
 set(DOXYGEN_HIDE_FRIEND_COMPOUNDS YES)
 set(DOXYGEN_HAVE_DOT NO)
 set(DOXYGEN_STRIP_FROM_INC_PATH include)
+set(DOXYGEN_IMAGE_PATH bench/published)
 set(DOXYGEN_QUIET YES)
 # Leaves out special members, what is there for the library itself, and links to pages that are not on the site.
 set(DOXYGEN_INPUT_FILTER

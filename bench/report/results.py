@@ -1,6 +1,7 @@
 """Reads the JSON of Google Benchmark, for the scripts beside this file."""
 
 import json
+import math
 import statistics
 
 TWIN = "by_hand"
@@ -25,8 +26,13 @@ def load(path):
 
 
 def speed(libraries, library, figure):
-    """How many times as fast as the hand-written twin a library is, by a figure that is a time."""
-    return libraries[TWIN][figure] / libraries[library][figure]
+    """How many times as fast as the hand-written twin a library is, by a figure that is a time.
+
+    NaN if the server does not report the figure, or if a library has saved work by losing locks."""
+    subject, twin = libraries[library], libraries[TWIN]
+    if subject[figure] == 0 or subject.get("lost") or twin.get("lost"):
+        return math.nan
+    return twin[figure] / subject[figure]
 
 
 def machine(context):
