@@ -24,7 +24,9 @@ private:
 };
 
 // Each lock opens its own connection, so the threads can share this client.
-library shared_cluster_twin() { return {"by_hand", by_hand<cluster_twin>().make_client}; }
+library shared_cluster_twin() {
+    return {.name = "by_hand", .make_client = by_hand<cluster_twin>().make_client, .thread_safe = true};
+}
 
 const bool three_nodes =
     add("cluster", {.threads = 512, .names = 512, .servers = deployment::cluster, .operations = 25'600},

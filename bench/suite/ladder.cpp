@@ -42,8 +42,8 @@ public:
 protected:
     // The book's scores are seconds of the client's wall clock.
     static std::string seconds_ago(milliseconds time) {
-        const auto moment = std::chrono::system_clock::now() - time;
-        return fmt::format("{:.6f}", std::chrono::duration<double>(moment.time_since_epoch()).count());
+        const auto time_point = std::chrono::system_clock::now() - time;
+        return fmt::format("{:.6f}", std::chrono::duration<double>(time_point.time_since_epoch()).count());
     }
 
     connection& redis_;
@@ -99,16 +99,16 @@ private:
 class guarded_twin final : public fair_twin {
 public:
     guarded_twin(connection& redis, const std::string& name, const client_settings& settings)
-        : fair_twin(redis, name, settings), entrance_(redis, name, settings) {}
+        : fair_twin(redis, name, settings), helper_lock_(redis, name, settings) {}
 
     void acquire() override {
-        entrance_.acquire();
+        helper_lock_.acquire();
         fair_twin::acquire();
-        entrance_.release();
+        helper_lock_.release();
     }
 
 private:
-    set_nx_lock entrance_;
+    set_nx_lock helper_lock_;
 };
 
 acquirable make_naive_lock(const client& redis, const std::string& name, const client_settings&) {

@@ -44,6 +44,15 @@ int report_current_exception() {
     return interrupted() ? 130 : 1;
 }
 
+[[noreturn]] void abort_with_current_exception() {
+    try {
+        if (std::current_exception()) throw;
+    } catch (const std::exception& failure) {
+        abort_suite(failure.what());
+    }
+    abort_suite("std::terminate was called");
+}
+
 int run_benchmarks() try { return benchmark::RunSpecifiedBenchmarks() > 0 ? 0 : 2; } catch (const std::exception&) {
     return report_current_exception();
 }
@@ -57,7 +66,7 @@ int main(int argc, char** argv) try {
     if (benchmark::ReportUnrecognizedArguments(argc, argv)) return 2;
 
     // The threads of a workload catch nothing: if a server is gone, the suite cannot go on.
-    std::set_terminate([] { std::_Exit(std::current_exception() ? report_current_exception() : 1); });
+    std::set_terminate(abort_with_current_exception);
     std::signal(SIGPIPE, SIG_IGN);
     stop_on_signals();
     raise_descriptor_limit();

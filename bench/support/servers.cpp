@@ -40,7 +40,7 @@ public:
             if (start(in_cluster)) return;
         }
         std::filesystem::remove_all(directory_);
-        throw std::runtime_error("redis-server is not installed, or does not start");
+        throw std::runtime_error("redis-server does not start: " + last_log_line_);
     }
 
     ~private_server() {
@@ -58,14 +58,17 @@ private:
                                                   std::to_string(where_.port), "--dir", directory_, "--save", "",
                                                   "--tcp-backlog", "4096", "--cluster-enabled",
                                                   in_cluster ? "yes" : "no", "--cluster-node-timeout", "120000"});
-        while (const auto line = process_->read_line())
+        while (const auto line = process_->read_line()) {
             if (line->find("Ready to accept connections") != std::string::npos) return true;
+            last_log_line_ = *line;
+        }
         return false;
     }
 
     std::string directory_ = std::filesystem::temp_directory_path() / "tranca-bench-XXXXXX";
     endpoint where_ = with_long_timeouts({});
     std::optional<child_process> process_;
+    std::string last_log_line_ = "is it installed?";
 };
 
 std::vector<endpoint> start_servers(std::size_t count, bool in_cluster) {
@@ -139,6 +142,17 @@ void remove_own_keys() {
             redis.send({"DEL", page[1][i].text()});
     } while (cursor != "0");
     redis.call({"PING"});
+}
+
+void abort_suite(std::string_view reason) {
+    fmt::print(stderr, "\nbench: {}\nbench: keys that contain {} may remain\n", reason, key_prefix());
+    std::_Exit(1);
+}
+
+client_options abort_on_outage() {
+    return {.on_event = [](const event& failure) {
+        if (failure.what == event::kind::server_unavailable) abort_suite("a server is gone");
+    }};
 }
 
 }  // namespace tranca::bench

@@ -3,13 +3,14 @@
 // The servers under test. Each deployment starts when a benchmark first needs it, and ends with the program.
 //
 // Private servers listen on loopback TCP and store nothing on disk. REDIS_URL replaces the single server. That server
-// may hold other data: the suite never flushes or configures it, and uses only keys that contain key_prefix().
+// may hold other data: the suite never flushes or configures it, and the names of its locks contain key_prefix().
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/client.hpp>
 
 namespace tranca::bench {
 
@@ -30,5 +31,11 @@ enum class deployment {
 
 /// Deletes the keys that contain key_prefix() from the single server.
 void remove_own_keys();
+
+/// Ends the program from any thread, without cleaning up.
+[[noreturn]] void abort_suite(std::string_view reason);
+
+/// For every tranca::client of the suite. acquire() would wait for ever for a server that is gone.
+[[nodiscard]] client_options abort_on_outage();
 
 }  // namespace tranca::bench

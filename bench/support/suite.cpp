@@ -42,7 +42,8 @@ void measure(benchmark::State& state, trial run, pid_t client, const runner& run
     const outcome result = run_trial(run, timer);
 
     // No lock excludes a holder that was paused beyond its lease, as by Ctrl-Z.
-    if (result.overlaps > 0 && clock::now() - start < run.work.lease)
+    const bool lease_has_expired = result.lost > 0 && clock::now() - start >= run.work.lease;
+    if (result.overlaps > 0 && !lease_has_expired)
         throw std::runtime_error(fmt::format("broken invariant: {} grants of a lock that was full", result.overlaps));
 
     timer.report(run.work.operations, result.latencies_us);
@@ -104,8 +105,8 @@ void stop_on_signals() {
     struct sigaction action {};
     action.sa_handler = [](int) { signal_received = true; };
     action.sa_flags = static_cast<int>(SA_RESETHAND);  // a second signal ends the program at once
-    sigaction(SIGINT, &action, nullptr);
-    sigaction(SIGTERM, &action, nullptr);
+    for (const int number : {SIGINT, SIGTERM, SIGHUP})
+        sigaction(number, &action, nullptr);
 }
 
 bool interrupted() { return signal_received; }

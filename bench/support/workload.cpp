@@ -15,12 +15,18 @@ double microseconds_of(clock::duration time) { return std::chrono::duration<doub
 
 // Locks and their clients. Lock i belongs to client i % client_count, and has the name i % names.
 struct lock_set {
-    lock_set(const trial& run, const library& subject, int lock_count, int client_count, int threads) {
-        if (!subject.thread_safe) client_count = threads;
+    struct sizes {
+        int locks;
+        int clients;
+        int threads;
+    };
+
+    lock_set(const trial& run, const library& subject, sizes count) {
+        const int client_count = subject.thread_safe ? count.clients : count.threads;
         for (int i = 0; i < client_count; ++i)
             clients.push_back(
-                subject.make_client({run.servers, run.work.lease, run.work.limit, threads / client_count}));
-        for (int i = 0; i < lock_count; ++i) {
+                subject.make_client({run.servers, run.work.lease, run.work.limit, count.threads / client_count}));
+        for (int i = 0; i < count.locks; ++i) {
             const auto& make_lock = clients[static_cast<std::size_t>(i % client_count)];
             locks.push_back(make_lock(run.name_prefix + std::to_string(i % run.work.names)));
         }
@@ -51,7 +57,7 @@ public:
     }
 
     outcome join() {
-        timed_.count_down();
+        timer_stopped_.count_down();
         threads_.clear();
         outcome result{.overlaps = overlaps_, .lost = lost_, .least = work_.operations};
         for (const auto& latencies : latencies_us_) {
@@ -74,7 +80,7 @@ private:
             latencies_us_[thread].push_back(microseconds_of(clock::now() - start));
         }
         finished_.count_down();
-        timed_.wait();  // ending 512 threads takes milliseconds, which are not the lock's
+        timer_stopped_.wait();  // ending 512 threads takes milliseconds, which are not the lock's
     }
 
     void cycle(lock& subject, std::atomic<int>& holders) {
@@ -95,12 +101,13 @@ private:
     std::latch ready_;
     std::latch started_{1};
     std::latch finished_;
-    std::latch timed_{1};
+    std::latch timer_stopped_{1};
     std::vector<std::jthread> threads_;
 };
 
 outcome run_cycles(const trial& run, const library& subject, stopwatch& timer) {
-    const lock_set contenders{run, subject, run.work.threads, run.work.clients, run.work.threads};
+    const lock_set contenders{
+        run, subject, {.locks = run.work.threads, .clients = run.work.clients, .threads = run.work.threads}};
     cycle_threads threads{run.work, contenders};
     timer.start();
     threads.run();
@@ -135,8 +142,8 @@ void hand_over_each_lock(const lock_set& holders, const lock_set& waiters, outco
 
 outcome run_hand_overs(const trial& run, const library& subject, stopwatch& timer) {
     const int names = run.work.names;
-    const lock_set holders{run, subject, names, 1, 1};
-    const lock_set waiters{run, subject, names, 1, names};
+    const lock_set holders{run, subject, {.locks = names, .clients = 1, .threads = 1}};
+    const lock_set waiters{run, subject, {.locks = names, .clients = 1, .threads = names}};
     outcome result;
     timer.start();
     while (std::ssize(result.latencies_us) < run.work.operations)
@@ -146,7 +153,7 @@ outcome run_hand_overs(const trial& run, const library& subject, stopwatch& time
 }
 
 outcome run_renewals(const trial& run, const library& subject, stopwatch& timer) {
-    const lock_set holders{run, subject, run.work.names, 1, 1};
+    const lock_set holders{run, subject, {.locks = run.work.names, .clients = 1, .threads = 1}};
     for (const auto& holder : holders.locks)
         holder->acquire();
 

@@ -89,8 +89,9 @@ class GivenServer(unittest.TestCase):
         login = ["redis-cli", "-s", self.socket, "--no-auth-warning", "-a", "s3cret"]
         return subprocess.check_output([*login, *command], text=True).strip()
 
-    def start_long_market(self):
-        suite = self.enterContext(start_suite("marketplace", REDIS_URL=self.url, TRANCA_BENCH_MARKET_SECONDS="300"))
+    def start_long_run(self, pattern, *options):
+        suite = start_suite(pattern, *options, REDIS_URL=self.url, TRANCA_BENCH_MARKET_SECONDS="300")
+        self.enterContext(suite)
         self.addCleanup(suite.kill)
         while self.redis("DBSIZE") == "1":
             self.assertIsNone(suite.poll())
@@ -103,13 +104,18 @@ class GivenServer(unittest.TestCase):
         self.assertNotIn("s3cret", output + errors)
 
     def test_interrupt_removes_the_keys(self):
-        suite = self.start_long_market()
+        suite = self.start_long_run("marketplace")
         suite.send_signal(signal.SIGINT)
         self.assertEqual(suite.wait(60), 130)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
 
     def test_server_that_dies_ends_the_run(self):
-        suite = self.start_long_market()
+        suite = self.start_long_run("marketplace")
+        self.server.kill()
+        self.assertEqual(suite.wait(60), 1)
+
+    def test_server_that_dies_ends_a_wait_of_tranca(self):
+        suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_min_time=300" + "s" * NEEDS_UNIT)
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
