@@ -33,7 +33,7 @@ target_link_libraries(
   PUBLIC Threads::Threads
   PRIVATE Hiredis::hiredis fmt::fmt)
 if(TRANCA_WITH_TLS)
-  target_link_libraries(tranca PRIVATE OpenSSL::SSL)
+  target_link_libraries(tranca PRIVATE OpenSSL::SSL OpenSSL::Crypto)
   target_compile_definitions(tranca PRIVATE TRANCA_WITH_TLS=1)
 endif()
 
