@@ -132,6 +132,7 @@ public:
                 co_await require_majority_rights();
                 std::optional<holding> result;
                 if (tries_all) result = co_await try_all();
+                if (!result && has_overtaken_own_release() && ++overtakings_ <= max_redirects) continue;
                 if (result || (tries_all && clock::now() >= deadline_)) co_return result;
                 retries.on_success();
                 co_await wait_at_first_refusal();
@@ -171,6 +172,12 @@ private:
         return read_vote(lock_, *node.attempt);
     } catch (const std::exception&) {
         return std::nullopt;
+    }
+
+    // A master may have refused a lock whose release, by this very client, was still to be sent again.
+    [[nodiscard]] bool has_overtaken_own_release() const noexcept {
+        return std::ranges::any_of(
+            masters_, [this](const master& node) { return vote_of(node) == 0 && node.attempt->has_overtaken(); });
     }
 
     void end_attempt(master& node) noexcept {
@@ -346,6 +353,7 @@ private:
     const clock::time_point deadline_;
     const clock::time_point begun_ = clock::now();
     std::vector<master> masters_;
+    unsigned overtakings_ = 0;
     bool is_first_request_ = true;
     bool was_handed_over_ = false;  // the last wait ended with a grant
 };
