@@ -5,6 +5,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <exception>
+#include <sstream>
 
 #include <fmt/format.h>
 
@@ -53,7 +54,26 @@ int report_current_exception() {
     abort_suite("std::terminate was called");
 }
 
-int run_benchmarks() try { return benchmark::RunSpecifiedBenchmarks() > 0 ? 0 : 2; } catch (const std::exception&) {
+// Passes Google Benchmark's messages on to stderr, and explains the warning that Debian's build of it prints.
+class explaining_buffer final : public std::stringbuf {
+    int sync() override {
+        const bool is_warning = view().find("Library was built as DEBUG") != std::string_view::npos;
+        fmt::print(stderr, "{}{}", view(), is_warning ? explanation : "");
+        str("");
+        return 0;
+    }
+
+    static constexpr const char* explanation =
+        "This is harmless: it means your system's Google Benchmark, not tranca, and none of its code is timed.\n";
+};
+
+int run_benchmarks() try {
+    explaining_buffer buffer;
+    std::ostream messages{&buffer};
+    auto* const display = benchmark::CreateDefaultDisplayReporter();
+    display->SetErrorStream(&(messages << std::unitbuf));
+    return benchmark::RunSpecifiedBenchmarks(display) > 0 ? 0 : 2;
+} catch (const std::exception&) {
     return report_current_exception();
 }
 
