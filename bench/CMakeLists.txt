@@ -37,6 +37,6 @@ if(REDIS_PLUS_PLUS_INCLUDE_DIR AND REDIS_PLUS_PLUS_LIBRARY)
   tranca_warnings(tranca_bench_redis_plus_plus)
 endif()
 
-if(COMMAND tranca_add_test)
+if(COMMAND tranca_add_tests)
   add_subdirectory(tests)
 endif()

@@ -3,7 +3,7 @@
 //     marketplace [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
 //
 // The lock is the item's, not the buyer's: one who buys two things at once needs his account locked too; see
-// two_items_in_order.
+// transfer_at_once.
 
 #include <chrono>
 #include <cstdlib>

@@ -31,11 +31,11 @@ int main(int argc, char** argv) try {
     const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
     auto numbers = std::make_shared<tranca::counters>();
     tranca::client redis{given != nullptr ? given : "redis://localhost:6379", {.sink = numbers}};
-    const tranca::mutex report{redis, "example:report", {.lease = {.ttl = 300ms}}};
+    const tranca::mutex report{redis, "example:report", {.lease = {.ttl = 1s}}};
 
     {
         const auto held = report.acquire();
-        std::cout << "longer than the ttl, renewed meanwhile: " << (work(held, 800ms) ? "done" : "lost") << '\n';
+        std::cout << "longer than the ttl, renewed meanwhile: " << (work(held, 1500ms) ? "done" : "lost") << '\n';
     }
     {
         const auto held = report.acquire();

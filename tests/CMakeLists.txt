@@ -1,13 +1,4 @@
-# The tests. One binary is one ctest test, so that a redis-server is started once a binary; tests/run counts the
-# GoogleTest cases in the XML each of them leaves in <build>/test-results.
-#
-#   tranca_add_test(NAME sources... [LABELS label...] [TIMEOUT seconds] [SHARDS count] [SERIAL])
-#
-# LABELS: unit (no server), contract, places (the contract behind proxies), ladder, integration, interleave, wire (what hiredis may change), threaded (also run
-# under the thread sanitizer), load, faults, package, guest (slow package tests, only with --all), examples, check, tools
-# (tests of the benchmarks and of the checkers). SHARDS: run as so many ctest tests, NAME_0 and so on,
-# side by side. SERIAL: never beside another test (for those that measure time). The target tranca_tests_LABEL builds those of
-# one label.
+# The tests; README.md says what each folder holds. A test has the names of its folders as labels.
 
 # Debian's python3-redis belongs to Debian's own python3, which need not be the first one in PATH.
 foreach(candidate /usr/bin/python3 python3)
@@ -26,11 +17,9 @@ set(environment
 if(TRANCA_TEST_PYTHON)
   list(APPEND environment "TRANCA_TEST_PYTHON=${TRANCA_TEST_PYTHON}")
 endif()
-set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every folder that calls tranca_add_test")
+set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every folder that adds tests")
 
-foreach(label unit contract places ladder integration interleave wire threaded load faults examples package check tools)
-  add_custom_target(tranca_tests_${label})
-endforeach()
+find_path(ASIO_INCLUDE_DIR asio.hpp)
 
 # Compiling is what the tests cost, not running: the library under test keeps its own flags.
 function(tranca_test_flags target)
@@ -42,58 +31,57 @@ function(tranca_test_flags target)
             $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>)
 endfunction()
 
-# What every test includes, compiled once.
-add_library(tranca_test_headers OBJECT headers.cpp)
-target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt GTest::gmock GTest::gtest)
-tranca_warnings(tranca_test_headers)
-tranca_test_flags(tranca_test_headers)
-target_include_directories(tranca_test_headers PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
-target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/tranca.hpp> <support/internals.hpp>)
+# For a target whose sources are tests or fixtures: they begin with support/internals.hpp.
+function(tranca_test_code target)
+  target_link_libraries(${target} PRIVATE tranca::tranca fmt::fmt tranca_test_support)
+  tranca_warnings(${target})
+  tranca_test_flags(${target})
+  target_precompile_headers(${target} REUSE_FROM tranca_test_headers)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 6) # a change to one test compiles in seconds
+endfunction()
 
-function(tranca_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL" "TIMEOUT;SHARDS" "LABELS")
-  if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 120)
-  endif()
-
-  add_executable(${name} ${arg_UNPARSED_ARGUMENTS})
-  target_link_libraries(${name} PRIVATE tranca::tranca fmt::fmt)
-  if(TARGET tranca_test_support)
-    target_link_libraries(${name} PRIVATE tranca_test_support)
-  endif()
-  target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest GTest::gmock_main)
-  tranca_warnings(${name})
-  tranca_test_flags(${name})
-  target_precompile_headers(${name} REUSE_FROM tranca_test_headers)
-
-  foreach(label IN LISTS arg_LABELS)
-    if(TARGET tranca_tests_${label})
-      add_dependencies(tranca_tests_${label} ${name})
-    endif()
+# Runs a GoogleTest program as the ctest tests NAME_0, NAME_1 and so on, side by side. Each has its own servers.
+# tests/run counts the cases in the XML that they leave in <build>/test-results.
+#
+#   tranca_run_in_shards(NAME COUNT COMMAND program [argument...] [ENVIRONMENT NAME=value...] [PROPERTIES name value...])
+function(tranca_run_in_shards name count)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "COMMAND;ENVIRONMENT;PROPERTIES")
+  math(EXPR last "${count} - 1")
+  foreach(shard RANGE ${last})
+    set(environment ${TRANCA_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} GTEST_TOTAL_SHARDS=${count} GTEST_SHARD_INDEX=${shard}
+                    "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}_${shard}.xml")
+    add_test(NAME ${name}_${shard} COMMAND ${arg_COMMAND})
+    set_tests_properties(${name}_${shard} PROPERTIES TIMEOUT 600 ENVIRONMENT "${environment}" ${arg_PROPERTIES})
   endforeach()
+endfunction()
 
-  set(runs ${name})
-  set(shard "")
-  if(arg_SHARDS)
-    set(runs "")
-    math(EXPR last "${arg_SHARDS} - 1")
-    foreach(i RANGE ${last})
-      list(APPEND runs ${name}_${i})
-    endforeach()
+# A GoogleTest program from all files that match the patterns. Its name ends in _test.
+#
+#   tranca_add_tests(NAME pattern... [SHARDS count] [PROPERTIES name value...])
+function(tranca_add_tests name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "SHARDS" "PROPERTIES")
+  if(NOT arg_SHARDS)
+    set(arg_SHARDS 1)
   endif()
-  foreach(run IN LISTS runs)
-    if(arg_SHARDS)
-      string(REGEX MATCH "[0-9]+$" i "${run}")
-      set(shard ";GTEST_TOTAL_SHARDS=${arg_SHARDS};GTEST_SHARD_INDEX=${i}")
-    endif()
-    set(report "${PROJECT_BINARY_DIR}/test-results/${run}.xml")
-    add_test(NAME ${run} COMMAND ${name})
-    set_tests_properties(
-      ${run}
-      PROPERTIES LABELS "${arg_LABELS}"
-                 TIMEOUT ${arg_TIMEOUT}
-                 RUN_SERIAL "${arg_SERIAL}"
-                 ENVIRONMENT "${TRANCA_TEST_ENVIRONMENT};GTEST_OUTPUT=xml:${report}${shard}")
+  file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
+  add_executable(${name} ${sources})
+  tranca_test_code(${name})
+  tranca_run_in_shards(${name} ${arg_SHARDS} COMMAND ${name} PROPERTIES ${arg_PROPERTIES})
+endfunction()
+
+# Any other test. Exit code 77 counts as skipped.
+#
+#   tranca_add_check(NAME command [argument...])
+function(tranca_add_check name)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${TRANCA_TEST_ENVIRONMENT}")
+endfunction()
+
+# Adds subdirectories, and gives their tests their names as labels.
+function(tranca_add_folders)
+  foreach(folder IN LISTS ARGN)
+    add_subdirectory(${folder})
+    set_property(DIRECTORY ${folder} APPEND PROPERTY LABELS ${folder})
   endforeach()
 endfunction()
 
@@ -103,22 +91,5 @@ if(NOT TRANCA_UNITY)
   add_dependencies(tranca_headers_alone all_verify_interface_header_sets)
 endif()
 
-add_test(NAME check_layers COMMAND "${PROJECT_SOURCE_DIR}/cmake/check_layers")
-set_tests_properties(check_layers PROPERTIES LABELS check TIMEOUT 60)
-
-add_test(NAME mutants_are_current COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/faults/mutants/run" --check)
-set_tests_properties(mutants_are_current PROPERTIES LABELS check TIMEOUT 60)
-
-if(TARGET docs)
-  add_test(NAME docs COMMAND "${CMAKE_COMMAND}" --build "${PROJECT_BINARY_DIR}" --target docs)
-  set_tests_properties(docs PROPERTIES LABELS check TIMEOUT 120)
-endif()
-
-if(TRANCA_BUILD_TOOL)
-  set(tool tool)
-endif()
-foreach(folder support core unit contract ladder integration async mutex semaphore fairness shared_mutex multi_mutex wall_clock quorum sentinel replicas cluster faults interleave ${tool} package)
-  if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt")
-    add_subdirectory(${folder})
-  endif()
-endforeach()
+add_subdirectory(support)
+tranca_add_folders(unit contract features net system timing verify)

@@ -41,7 +41,7 @@ concept owns_clients =
 ///
 /// After its last use each name takes about 250 bytes on each master for 15 minutes, unless fencing is off.
 ///
-/// Source: Redis documentation, "Distributed locks"; tests/models/m9_quorum_fence.pml shows how the fences grow.
+/// Source: Redis documentation, "Distributed locks"; tests/verify/models/m9_quorum_fence.pml shows how the fences grow.
 class quorum_mutex : public acquirable {
 public:
     /// One for each master. Once the first client in this list is destroyed, acquiring throws errc::stopped.

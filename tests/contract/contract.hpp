@@ -1,149 +1,132 @@
-// contract: the base of every test that runs over all models.
+// contract: the base of every test that runs over several models.
 //
-//     SUITE_OVER_EVERY_MODEL(Exclusion);
+//     class Exclusion : public contract {};
+//     OVER_EVERY_MODEL(Exclusion);
 //     TEST_P(Exclusion, KeepsASecondClientOut) { auto held = make().try_acquire(); ... }
 //
-// Gives an empty server, a client whose events are kept, and the model's view of the server for the name "thing".
+// Gives empty masters, clients whose events are kept, and the masters' view of the name "thing".
+// A quorum has three masters, any other model one. A fault hits all of them, and the view is that of their majority.
 #pragma once
+
+#include <deque>
 
 #include "contract/models.hpp"
 #include "contract/place.hpp"
 
 namespace tranca::testing {
 
-/// The events that a client reported.
-class event_log {
-public:
-    [[nodiscard]] client_options options() {
-        client_options made;
-        made.on_event = [all = all_](const event& one) {
-            const std::lock_guard lock{all->mutex};
-            all->events.push_back({one.what, std::string{one.key}, std::string{one.detail}});
-        };
-        return made;
-    }
+/// What one process connects with: a client for each master.
+using clients = std::vector<client>;
 
-    [[nodiscard]] std::ptrdiff_t count(event::kind kind) const {
-        const std::lock_guard lock{all_->mutex};
-        return std::ranges::count(all_->events, kind, &seen::what);
-    }
-    [[nodiscard]] std::size_t size() const {
-        const std::lock_guard lock{all_->mutex};
-        return all_->events.size();
-    }
-    /// All of them in their order: "release_expired lock:thing: why; "
-    [[nodiscard]] std::string text() const {
-        const std::lock_guard lock{all_->mutex};
-        std::string all;
-        for (const auto& one : all_->events)
-            all += std::string{to_string(one.what)} + " " + one.key + ": " + one.detail + "; ";
-        return all;
-    }
-
-private:
-    struct seen {
-        event::kind what;
-        std::string key;
-        std::string detail;
-    };
-
-    struct record {
-        std::mutex mutex;
-        std::vector<seen> events;
-    };
-
-    // The last call may come when the client and its guards are gone; see client_options.
-    std::shared_ptr<record> all_{std::make_shared<record>()};
-};
-
-class contract : public redis_fixture, public ::testing::WithParamInterface<model> {
+class contract : public ::testing::Test, public ::testing::WithParamInterface<model> {
 protected:
+    struct master {
+        master(std::size_t index, const std::string& key) : server{fresh(index)}, where{index, key} {}
+
+        redis_server& server;
+        const place where;
+        raw_client raw{server.raw()};        // has the key of "thing"
+        raw_client any_key{where.by_key()};  // finds other names, too
+    };
+
     [[nodiscard]] acquirable make(const lock_settings& how = {}) const { return of.make(redis, how); }
-    [[nodiscard]] acquirable make_on(const client& other, const lock_settings& how = {}) const {
+    [[nodiscard]] acquirable make_on(const clients& other, const lock_settings& how = {}) const {
         return of.make(other, how);
     }
 
     /// One that a holder of it keeps out: another of its kind, or for readers a writer.
     [[nodiscard]] acquirable rival(const lock_settings& how = {}) const { return of.make_rival(redis, how); }
-    [[nodiscard]] acquirable rival_on(const client& other, const lock_settings& how = {}) const {
+    [[nodiscard]] acquirable rival_on(const clients& other, const lock_settings& how = {}) const {
         return of.make_rival(other, how);
     }
 
-    /// Where clients connect; see place.hpp.
-    [[nodiscard]] std::string url() const { return where.tcp().url(); }
+    /// New clients, as another process would have. `suffix` is appended to each URL.
+    [[nodiscard]] clients connect(const std::string& suffix = "", const client_options& options = {}) const;
 
-    /// A second client, as another process would have.
-    [[nodiscard]] client another_client(const std::string& query = "") const { return client{url() + query}; }
+    // What happens to all masters.
+    void on_each_server(const std::function<void(redis_server&)>& action);
+    fault inject(fault (*begin)(redis_server&));
+    void kill_all_connections();
+    void flush();
+    void reset_stats();
+    void occupy(const std::string& other_name = "thing");
+    void expire();
+    void give_key_another_type();
 
-    // The server's view of "thing".
-    [[nodiscard]] std::int64_t holders() { return of.holders(raw, name); }
-    [[nodiscard]] std::string owner() { return of.owner(raw, name); }
+    // What a majority of the masters knows.
+    [[nodiscard]] std::int64_t holders();
+    [[nodiscard]] std::int64_t holders_of(const std::string& other_name);
+    [[nodiscard]] std::string owner();
+    [[nodiscard]] std::string owner_of(const std::string& other_name);
     [[nodiscard]] bool is_foreign() { return holders() == 1 && owner() == "foreign"; }
-    void occupy() { of.occupy(raw, name); }
-    void expire() { of.expire(any_key, name); }
-    void flush() {
-        for (auto* const shard : where.servers())
-            shard->must({"FLUSHALL"});
-    }
-    [[nodiscard]] std::int64_t milliseconds_left(milliseconds ttl) { return of.milliseconds_left(raw, name, ttl); }
-    [[nodiscard]] std::int64_t attempts() { return raw.calls(of.commands.first) / keys_on_server(); }
+    [[nodiscard]] bool key_has_another_type();
+    [[nodiscard]] std::int64_t milliseconds_left(milliseconds ttl);
+    [[nodiscard]] std::int64_t attempts();  // since reset_stats()
 
     /// Behind twemproxy the second key of a multi_mutex is on the other shard.
     [[nodiscard]] std::int64_t keys_on_server() const { return where.is_sharded() ? 1 : of.key_count; }
 
-    /// Waits until an attempt was made in vain, on a connection of its own: for another thread than the test's.
-    [[nodiscard]] bool wait_for_a_refusal() {
-        auto own = server.raw();
-        return eventually(10s,
-                          [&] { return of.polls ? own.calls(of.commands.refusal) > 0 : !tickets_on(own).empty(); });
-    }
+    /// Waits until an attempt was made in vain. Any thread may call it.
+    [[nodiscard]] bool wait_for_a_refusal() const;
 
-    /// All keys except those that outlive a lease, such as the last fence. A queue must not stay.
-    [[nodiscard]] std::vector<std::string> keys_left() {
-        auto keys = raw.keys();
-        if (where.is_sharded()) std::ranges::copy(where.servers().back()->raw().keys(), std::back_inserter(keys));
-        std::erase_if(keys, [&](const std::string& key) {
-            // twemproxy closes the connection before the test for a plain XADD has cleaned up. Its keys last a second.
-            if (where.is_sharded() && key.starts_with("lock:probe-")) return true;
-            const bool is_of_queue = key.ends_with("queue") || key.ends_with("tickets");
-            return (is_helper_key(key) && !is_of_queue) || key.ends_with(":counter");
-        });
-        return keys;
-    }
+    /// Waits until a waiter sleeps on one of the masters.
+    [[nodiscard]] bool wait_for_a_sleeper();
 
-    /// After this a client has asked for its rights and sent its scripts: what follows is what an operation costs.
-    void warm_up(const acquirable& primitive) {
-        ASSERT_TRUE(primitive.try_acquire());
-        server.must({"CONFIG", "RESETSTAT"});
-    }
+    /// The keys on all masters, except those that outlive a lease, such as the last fence. A queue must not stay.
+    [[nodiscard]] std::vector<std::string> keys_left();
+
+    /// Waits until the clients have sent what they send in the background. A quorum returns before its last master replies.
+    static void drain(const clients& senders);
+
+    /// After this the clients have checked their rights and sent their scripts: what follows is what an operation costs.
+    void warm_up(const acquirable& primitive) { warm_up(primitive, redis); }
+    void warm_up(const acquirable& primitive, const clients& senders);
+
+    /// Starts to record the commands that clients send to the first master. commands_sent() returns and forgets them.
+    void record_commands();
+    [[nodiscard]] std::vector<monitored_command> commands_sent();
 
     const model& of{GetParam()};
     const std::string name{"thing"};
-    const place where{server, of.key_of(name)};
-    raw_client any_key{where.by_key()};  // for other names than "thing"
+    std::deque<master> masters{start_masters()};
+    const place& where{masters.front().where};
     event_log events;
-    client redis{url(), events.options()};
+    clients redis{connect("", events.options())};
+
+private:
+    [[nodiscard]] std::deque<master> start_masters() const;
+    template <class Question>
+    [[nodiscard]] auto ask_majority(const Question& question);
+    [[nodiscard]] std::vector<std::string> keys_left_now();
+
+    std::optional<monitor_reader> monitor_;
 };
 
-[[nodiscard]] inline std::vector<model> models_where(bool (*is_chosen)(const model&)) {
-    std::vector<model> chosen;
-    std::ranges::copy_if(models(), std::back_inserter(chosen), is_chosen);
-    return chosen;
-}
+/// The same with a proxy that can fail in front of each master.
+class contract_with_proxies : public contract {
+protected:
+    [[nodiscard]] clients connect_through_proxies(const std::string& suffix = "",
+                                                  const client_options& options = {}) const;
+
+    /// Waits until `condition` is true for a majority of the proxies.
+    [[nodiscard]] bool eventually_on_majority(const std::function<bool(tcp_proxy&)>& condition);
+
+    std::deque<tcp_proxy> proxies{start_proxies()};
+
+private:
+    [[nodiscard]] std::deque<tcp_proxy> start_proxies() const;
+};
 
 // "Expiry.FreesWhatADeadHolderHeld/px_lock" and so on.
-#define OVER_MODELS(suite, chosen) \
-    INSTANTIATE_TEST_SUITE_P(, suite, ::testing::ValuesIn(chosen), [](const auto& shown) { return shown.param.title; })
-#define OVER_EVERY_MODEL(suite) OVER_MODELS(suite, tranca::testing::models())
-#define OVER_MODELS_WHERE(condition, suite) \
-    OVER_MODELS(suite, tranca::testing::models_where([](const model& of) { return condition; }))
+#define OVER_MODELS_WHERE(condition, suite)                                                                     \
+    INSTANTIATE_TEST_SUITE_P(                                                                                   \
+        , suite, ::testing::ValuesIn(models_where([]([[maybe_unused]] const model& of) { return condition; })), \
+        [](const auto& shown) { return shown.param.title; })
+#define OVER_EVERY_MODEL(suite) OVER_MODELS_WHERE(true, suite)
 
-// The same for a suite without helpers of its own: these declare it, too.
-#define SUITE_OVER_MODELS_WHERE(condition, suite) \
-    class suite : public contract {};             \
-    OVER_MODELS_WHERE(condition, suite)
-#define SUITE_OVER_EVERY_MODEL(suite) \
-    class suite : public contract {}; \
-    OVER_EVERY_MODEL(suite)
+// For tests that take time, of behaviour that the primitives share: only `tests/run --all` runs them over every model.
+#define OVER_SAMPLE_WHERE(condition, suite) \
+    OVER_MODELS_WHERE((condition) && (of.is_sample || wants_every_model()), suite)
+#define OVER_SAMPLE(suite) OVER_SAMPLE_WHERE(true, suite)
 
 }  // namespace tranca::testing

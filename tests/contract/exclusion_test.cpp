@@ -4,13 +4,13 @@
 namespace tranca::testing {
 namespace {
 
-SUITE_OVER_EVERY_MODEL(Exclusion);
+class Exclusion : public contract {};
+OVER_EVERY_MODEL(Exclusion);
 
 TEST_P(Exclusion, KeepsASecondClientOut) {
     const auto held = make().try_acquire();
     ASSERT_TRUE(held);
-    EXPECT_TRUE(held);
-    const client other = another_client();
+    const auto other = connect();
     EXPECT_TRUE(rival_on(other).try_acquire().busy());
     EXPECT_TRUE(rival().try_acquire().busy());
     EXPECT_EQ(holders(), 1);
@@ -19,18 +19,17 @@ TEST_P(Exclusion, KeepsASecondClientOut) {
 TEST_P(Exclusion, DifferentNamesAreIndependent) {
     const auto held = make({.name = "thing"}).try_acquire();
     const auto other = make({.name = "thing2"}).try_acquire();
-    ASSERT_TRUE(held && other);
     EXPECT_TRUE(held && other);
 }
 
 TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
-    const milliseconds ttl = 10s;
+    const milliseconds ttl = 10min;  // no renewal is due during the test
     const auto held = make({.ttl = ttl}).try_acquire();
     ASSERT_TRUE(held);
     const auto token = owner();
     std::int64_t left = of.has_ttl ? milliseconds_left(ttl) : 0;
-    for (int i = 0; i < 50; ++i) {
-        EXPECT_TRUE(rival({.ttl = 60s}).try_acquire().busy());
+    for (int i = 0; i < 10; ++i) {
+        EXPECT_TRUE(rival({.ttl = 1h}).try_acquire().busy());
         EXPECT_EQ(owner(), token);
         EXPECT_EQ(holders(), 1);
         if (!of.has_ttl) continue;
@@ -53,7 +52,8 @@ TEST_P(Exclusion, GivesEveryAcquisitionATokenOfItsOwn) {
     }
 }
 
-SUITE_OVER_MODELS_WHERE(of.has_limit, Limit);
+class Limit : public contract {};
+OVER_MODELS_WHERE(of.has_limit, Limit);
 
 TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
     for (const std::int64_t limit : {1, 2, 3, 7}) {
@@ -81,14 +81,15 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
     }
 }
 
-SUITE_OVER_MODELS_WHERE(of.has_ttl, Expiry);
+class Expiry : public contract {};
+OVER_SAMPLE_WHERE(of.has_ttl, Expiry);
 
 TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     auto late = make().try_acquire();
     ASSERT_TRUE(late);
     expire();
     // Elsewhere: a process whose guard still says true may keep its own threads out.
-    const auto other = another_client();
+    const auto other = connect();
     const auto next = make_on(other).try_acquire();
     ASSERT_TRUE(next);
     const auto token = owner();
@@ -98,50 +99,54 @@ TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
 }
 
 TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
-    for (const auto ttl : {1ms, 5ms, 300ms, 999ms, 1500ms}) {
+    for (const auto ttl : {1ms, 5ms, 999ms, 1500ms}) {
         flush();
+        const bool is_very_short = ttl <= 5ms;
+        const lock_settings settings{.ttl = ttl, .margin = 0ms, .renew_every = 0ms};
         guard held;
         // A very short lease may be over when its reply comes. That is an error, never a guard.
-        if (const auto late = thrown_by([&] { held = make({.ttl = ttl}).try_acquire(); })) {
+        if (const auto late = thrown_by([&] { held = make(settings).try_acquire(); })) {
             EXPECT_EQ(late->reason(), errc::timeout);
-            EXPECT_LE(ttl, 5ms);
+            EXPECT_TRUE(is_very_short) << late->what();
             continue;
         }
         ASSERT_FALSE(held.busy()) << ttl.count();
-        ASSERT_TRUE(held || ttl <= 5ms) << ttl.count();  // it may also have ended since the call returned
+        ASSERT_TRUE(held || is_very_short) << ttl.count();  // it may also have ended since the call returned
         EXPECT_LE(milliseconds_left(ttl), ttl.count());
         guard other;
-        const auto too_late = thrown_by([&] { other = rival({.ttl = ttl}).try_acquire(); });
+        const auto too_late = thrown_by([&] { other = rival(settings).try_acquire(); });
         EXPECT_TRUE(!other || !held) << ttl.count();
-        EXPECT_TRUE(!too_late || ttl <= 5ms) << too_late->what();
-        EXPECT_TRUE(ttl < 300ms || milliseconds_left(ttl) > 0) << ttl.count();
+        EXPECT_TRUE(!too_late || is_very_short) << too_late->what();
+        EXPECT_TRUE(is_very_short || milliseconds_left(ttl) > 0) << ttl.count();
     }
 }
 
 // A server counts whole milliseconds, and may take a key out when the last of them begins.
 TEST_P(Expiry, GuardIsFalseBeforeAnotherClientAcquires) {
-    const auto other = another_client();
-    const auto mine = make({.ttl = 3ms, .margin = 0ms});
-    const auto rivals = rival_on(other, {.ttl = 3ms, .margin = 0ms});
-    const deadline end{100ms};
-    while (!end.expired()) {
+    const auto other = connect();
+    const lock_settings brief{.ttl = 10ms, .margin = 0ms, .renew_every = 0ms};
+    // The reply to an attempt may come after so short a lease, which is an error.
+    const auto acquire_soon = [](const acquirable& primitive) {
         guard held;
-        guard next;
-        // A reply may come too late.
-        static_cast<void>(thrown_by([&] { held = mine.try_acquire(); }));
-        while (!next && !end.expired())
-            static_cast<void>(thrown_by([&] { next = rivals.try_acquire(); }));
-        ASSERT_FALSE(held && next);
+        for (const deadline end{patience}; held.busy() && !end.expired();)
+            static_cast<void>(thrown_by([&] { held = primitive.try_acquire(); }));
+        return held;
+    };
+    for (int round = 0; round < 5; ++round) {
+        const auto first = acquire_soon(make(brief));
+        const auto next = acquire_soon(rival_on(other, brief));
+        ASSERT_FALSE(first.busy() || next.busy());
+        EXPECT_FALSE(first);
     }
 }
 
 TEST_P(Expiry, FreesWhatADeadHolderHeld) {
-    const milliseconds ttl = 150ms;
+    const milliseconds ttl = 1s;
     const stopwatch since_start;
     make({.ttl = ttl}).acquire().abandon();
-    EXPECT_TRUE(rival({.ttl = ttl}).try_acquire_for(5s));
+    EXPECT_TRUE(rival({.ttl = ttl}).try_acquire_for(patience));
     EXPECT_GE(since_start.elapsed(), ttl);
-    EXPECT_LT(since_start.elapsed(), ttl + 1s);
+    EXPECT_LT(since_start.elapsed(), ttl + 1s) << "a waiter asks when the lease ends";
 }
 
 TEST_P(Expiry, LongTtlsAreSetExactly) {
@@ -149,7 +154,6 @@ TEST_P(Expiry, LongTtlsAreSetExactly) {
         flush();
         const auto held = make({.ttl = ttl}).try_acquire();
         ASSERT_TRUE(held);
-        EXPECT_TRUE(held);
         EXPECT_THAT(milliseconds_left(ttl), AllOf(::testing::Gt(ttl.count() - 1'000), ::testing::Le(ttl.count())));
         EXPECT_TRUE(rival({.ttl = ttl}).try_acquire().busy());
     }

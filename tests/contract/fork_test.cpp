@@ -4,12 +4,13 @@
 namespace tranca::testing {
 namespace {
 
-SUITE_OVER_EVERY_MODEL(Fork);
+class Fork : public contract {};
+OVER_SAMPLE(Fork);
 
 TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
     auto held = make().acquire();
     const auto watched = held.lost();
-    monitor_reader monitor{server};
+    record_commands();
     child_process child{[&] {
         EXPECT_FALSE(held);
         EXPECT_FALSE(held.extend());
@@ -20,7 +21,7 @@ TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
         held = guard{};
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_TRUE(held);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
@@ -28,18 +29,18 @@ TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
 }
 
 TEST_P(Fork, LetsTheChildDestroyWhatItInherited) {
-    auto owned = std::make_unique<client>(url());
+    auto owned = std::make_unique<clients>(connect());
     auto primitive = std::make_unique<acquirable>(make_on(*owned));
     auto held = std::make_unique<guard>(primitive->acquire());
     const auto watched = held->lost();  // a timer thread that the child does not have
-    monitor_reader monitor{server};
+    record_commands();
     child_process child{[&] {
         held.reset();
         primitive.reset();
         owned.reset();
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_EQ(held->release(), release_result::released);
 }
 
@@ -61,8 +62,8 @@ TEST_P(Fork, LetsTheChildUseTheClientAsItsOwn) {
 
 TEST_P(Fork, WhileAnotherThreadWaitsDisturbsNobody) {
     auto held = make().acquire();
-    raw.reset_stats();
-    const auto other = another_client();  // whose threads ask the server, whatever ours hold
+    reset_stats();
+    const auto other = connect();  // whose threads ask the server, whatever ours hold
     std::jthread waiter{[&] {
         auto next = rival_on(other).try_acquire_for(20s);
         EXPECT_TRUE(next);

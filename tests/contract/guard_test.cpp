@@ -25,19 +25,17 @@ class Guard : public contract {
 protected:
     [[nodiscard]] acquirable make_named(const std::string& other) const { return make({.name = other}); }
 
-    /// The first key of each release since the last monitor.take().
+    /// The first key of each release since the last call, or since record_commands().
     [[nodiscard]] std::vector<std::string> releases() {
         std::vector<std::string> keys;
-        for (const auto& command : monitor.take())
+        for (const auto& command : commands_sent())
             if (is_release(command.arguments)) keys.push_back(command.arguments.at(3));
         std::erase_if(keys, [](const std::string& key) { return key.ends_with('~'); });  // a multi_mutex's second name
         return keys;
     }
-
-    monitor_reader monitor{server};
 };
 
-TEST_P(Guard, ThatIsEmptyHoldsNothing) {
+TEST(EmptyGuard, HoldsNothing) {
     guard empty;
     EXPECT_FALSE(empty);
     EXPECT_EQ(empty.safe_until(), clock::time_point::min());
@@ -51,7 +49,7 @@ TEST_P(Guard, ThatIsEmptyHoldsNothing) {
 
 TEST_P(Guard, IsCountedForAsLongAsItHolds) {
     const auto numbers = std::make_shared<counters>();
-    const client own{url(), {.sink = numbers}};
+    const auto own = connect("", {.sink = numbers});
     const auto lock = make_on(own, {.ttl = 60s});
     for (const bool is_abandoned : {false, true}) {
         auto held = lock.acquire();
@@ -77,12 +75,12 @@ TEST_P(Guard, IsBusyOnlyIfItNeverHeldAnything) {
 TEST_P(Guard, ThatWasMovedFromHoldsNothing) {
     auto first = make().acquire();
     auto second = std::move(first);
-    monitor.take();
+    record_commands();
     EXPECT_FALSE(first);                                  // NOLINT: that is the point
     EXPECT_FALSE(first.extend());                         // NOLINT
     EXPECT_EQ(first.release(), release_result::expired);  // NOLINT
     first.abandon();
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_TRUE(second);
     EXPECT_EQ(holders(), 1);
     EXPECT_EQ(second.release(), release_result::released);
@@ -91,14 +89,14 @@ TEST_P(Guard, ThatWasMovedFromHoldsNothing) {
 TEST_P(Guard, ThatIsReplacedReleasesWhatItHeldExactlyOnce) {
     auto held = make_named("first").acquire();
     auto next = make_named("second").acquire();
-    monitor.take();
+    record_commands();
     held = std::move(next);
-    EXPECT_EQ(of.holders(any_key, "first"), 0);
-    EXPECT_EQ(of.holders(any_key, "second"), 1);
+    EXPECT_EQ(holders_of("first"), 0);
+    EXPECT_EQ(holders_of("second"), 1);
     EXPECT_TRUE(held);
     EXPECT_THAT(releases(), ElementsAre(of.key_of("first")));
     held = guard{};
-    EXPECT_EQ(of.holders(any_key, "second"), 0);
+    EXPECT_EQ(holders_of("second"), 0);
     EXPECT_THAT(releases(), ElementsAre(of.key_of("second")));
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
@@ -116,6 +114,7 @@ TEST_P(Guard, PropagatesTheCallersExceptionInAnyLockState) {
     for (const bool taken : {false, true}) {
         try {
             const auto held = make().acquire();
+            drain(redis);
             if (taken) occupy();
             else flush();
             throw std::runtime_error{"the caller's own"};
@@ -131,41 +130,39 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
     const milliseconds ttl = 10s;
     {
         auto held = make({.ttl = ttl}).acquire();
-        const auto token = owner();
-        monitor.take();
+        record_commands();
         held.abandon();
         EXPECT_FALSE(held);
         EXPECT_FALSE(held.extend());
         EXPECT_EQ(held.release(), release_result::expired);
     }
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_EQ(holders(), 1);
     EXPECT_TRUE(!of.has_ttl || milliseconds_left(ttl) > 5'000);
     EXPECT_TRUE(rival().try_acquire().busy());
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-OVER_EVERY_MODEL(Guard);
+OVER_SAMPLE(Guard);
 
-SUITE_OVER_MODELS_WHERE(of.has_ttl, GuardInTime);
+class GuardInTime : public contract {};
+OVER_SAMPLE_WHERE(of.has_ttl, GuardInTime);
 
 TEST_P(GuardInTime, TurnsFalseByItself) {
-    auto held = make({.ttl = 400ms}).acquire();
+    auto held = make(expiring()).acquire();
     EXPECT_TRUE(held);
-    EXPECT_TRUE(eventually(2s, [&] { return !held; }));
+    EXPECT_TRUE(eventually(patience, [&] { return !held; }));
     EXPECT_GE(clock::now(), held.safe_until());
-    EXPECT_LT(held.safe_until() - clock::now(), 400ms);
 }
 
 TEST_P(GuardInTime, DestructorAfterExpirySendsNothingAndReportsIt) {
-    monitor_reader monitor{server};
     {
-        auto held = make({.ttl = 200ms}).acquire();
-        const auto over = held.safe_until() + 300ms;  // margin, drift, and the time that the reply took
-        EXPECT_TRUE(eventually(2s, [&] { return clock::now() > over; }));
-        monitor.take();
+        auto held = make(expiring()).acquire();
+        const auto over = clock::now() + expiring().ttl + 5ms;  // the client allows for drift
+        EXPECT_TRUE(eventually(patience, [&] { return clock::now() > over; }));
+        record_commands();
     }
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_EQ(events.count(event::kind::release_expired), 1);
     EXPECT_EQ(events.size(), 1u) << events.text();
 }

@@ -137,9 +137,9 @@ TEST_P(Lockable, DestructorReleasesIfStillLocked) {
     {
         lockable left{make({.name = "other"})};
         std::unique_lock{left}.release();
-        EXPECT_EQ(of.holders(any_key, "other"), 1);
+        EXPECT_EQ(holders_of("other"), 1);
     }
-    EXPECT_EQ(of.holders(any_key, "other"), 0);
+    EXPECT_EQ(holders_of("other"), 0);
 }
 
 TEST_P(Lockable, IsTakenTogetherWithAnother) {
@@ -147,45 +147,41 @@ TEST_P(Lockable, IsTakenTogetherWithAnother) {
     {
         const std::scoped_lock both{lock, other};
         EXPECT_EQ(holders(), 1);
-        EXPECT_EQ(of.holders(any_key, "other"), 1);
+        EXPECT_EQ(holders_of("other"), 1);
     }
     EXPECT_EQ(holders(), 0);
-    EXPECT_EQ(of.holders(any_key, "other"), 0);
+    EXPECT_EQ(holders_of("other"), 0);
 }
 
 TEST_P(Lockable, TakenTogetherGivesTheFirstBackWhenTheSecondIsBusy) {
     lockable other{make({.name = "other"})};
-    of.occupy(any_key, "other");
+    occupy("other");
     EXPECT_EQ(std::try_lock(lock, other), 1);
     EXPECT_EQ(holders(), 0);
 }
 
 TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
-    const client hasty = another_client("?command_timeout=50ms&connect_timeout=50ms");
+    const auto hasty = connect(short_timeouts);
     lockable unlucky{make_on(hasty)};
     {
-        const auto gone = unreachable(server);
+        const auto gone = inject(unreachable);
         EXPECT_THROW(unlucky.lock(), error);
         EXPECT_THROW(static_cast<void>(unlucky.try_lock()), error);
     }
-    // Its short time may not do at once: the server has only just started.
-    EXPECT_TRUE(eventually(5s, [&] {
-        bool locked = false;
-        static_cast<void>(thrown_by([&] { locked = unlucky.try_lock(); }));
-        return locked;
-    }));
+    EXPECT_TRUE(unlucky.try_lock_for(patience));
     unlucky.unlock();
 }
 
 OVER_MODELS_WHERE(of.is_sample, Lockable);
 
-SUITE_OVER_MODELS_WHERE(of.is_sample, LockableInTime);
+class LockableInTime : public contract {};
+OVER_MODELS_WHERE(of.is_sample, LockableInTime);
 
 TEST_P(LockableInTime, RequireThrowsAfterTheLeaseExpires) {
-    lockable lock{make({.ttl = 200ms})};
+    lockable lock{make(expiring())};
     const std::unique_lock held{lock};
     const auto lost = lock.lost();
-    EXPECT_TRUE(eventually(2s, [&] { return lost.stop_requested(); }));
+    EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
     EXPECT_THROW(lock.require(), lease_lost);
     EXPECT_TRUE(held.owns_lock());  // the standard's guard cannot know
 }

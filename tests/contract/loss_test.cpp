@@ -4,82 +4,79 @@
 namespace tranca::testing {
 namespace {
 
-SUITE_OVER_MODELS_WHERE(of.has_ttl, Loss);
+class Loss : public contract {};
+OVER_SAMPLE_WHERE(of.has_ttl, Loss);
 
 TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     const milliseconds ttl = 2s;
-    const auto before = clock::now();
     auto held = make({.ttl = ttl, .margin = 1s}).acquire();
     const loss_watch loss{held};
-    const auto freeze = frozen(server);
+    const auto before = clock::now();
+    const auto expires_after = before + milliseconds{milliseconds_left(ttl)};
+    const auto freeze = inject(frozen);
     EXPECT_TRUE(loss.reported_within(5s));
     EXPECT_GE(loss.time.load(), held.safe_until());
-    EXPECT_LT(loss.time.load(), before + ttl);  // the server began to count later than `before`
+    EXPECT_LT(loss.time.load(), expires_after);
     EXPECT_FALSE(held);
-    EXPECT_TRUE(eventually(1s, [&] { return events.count(event::kind::lease_lost) == 1; }));
+    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::lease_lost) == 1; }));
 }
 
 TEST_P(Loss, IsReportedOnceIfTimerAndExtendBothDetectIt) {
     constexpr int leases = 10;
     std::vector<guard> held;
-    std::vector<std::unique_ptr<loss_watch>> losses;
-    for (int i = 0; i < leases; ++i) {
-        held.push_back(make({.name = std::to_string(i), .ttl = 300ms}).acquire());
-        losses.push_back(std::make_unique<loss_watch>(held.back()));
+    std::deque<loss_watch> losses;
+    for (int i = 0; i < leases; ++i)
+        losses.emplace_back(held.emplace_back(make(expiring(std::to_string(i))).acquire()));
+    for (auto& lease : held) {
+        std::this_thread::sleep_until(lease.safe_until());
+        EXPECT_FALSE(lease.extend());  // while the timer finds it out as well
     }
-    for (auto& each : held) {
-        const auto until = each.safe_until();
-        EXPECT_TRUE(eventually(2s, [&] { return clock::now() >= until; }));
-        EXPECT_FALSE(each.extend());  // while the timer finds it out as well
-    }
-    EXPECT_TRUE(eventually(2s, [&] { return events.count(event::kind::lease_lost) == leases; })) << events.text();
-    for (const auto& loss : losses) {
-        EXPECT_TRUE(eventually(2s, [&] { return loss->calls > 0; }));  // on another thread
-        EXPECT_EQ(loss->calls, 1);
-    }
+    for (const auto& loss : losses)
+        EXPECT_TRUE(loss.reported_within(patience));
+    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::lease_lost) >= leases; }));
+    EXPECT_TRUE(throughout(50ms, [&] { return events.count(event::kind::lease_lost) == leases; })) << events.text();
 }
 
 TEST_P(Loss, IsPostponedByAnExtension) {
-    auto held = make({.ttl = 1s}).acquire();
+    auto held = make(expiring()).acquire();
     const loss_watch loss{held};
     const auto first_end = held.safe_until();
-    EXPECT_TRUE(eventually(2s, [&] { return clock::now() > first_end - 500ms; }));
+    std::this_thread::sleep_until(first_end - 700ms);
     ASSERT_TRUE(held.extend());
-    EXPECT_GT(held.safe_until(), first_end);
-    EXPECT_TRUE(eventually(2s, [&] { return clock::now() > first_end + 50ms; }));
-    const bool is_lost = loss.calls > 0 || !held;
-    EXPECT_TRUE(!is_lost || clock::now() >= held.safe_until()) << "unless the machine stood still";
+    EXPECT_GT(held.safe_until(), first_end + 100ms);
+    EXPECT_TRUE(loss.reported_within(patience));
+    EXPECT_GE(loss.time.load(), held.safe_until());
 }
 
 TEST_P(Loss, IsNotReportedAfterARelease) {
-    auto released = make({.name = "released", .ttl = 300ms}).acquire();
-    auto left = make({.name = "left", .ttl = 300ms}).acquire();
+    auto released = make(expiring("released")).acquire();
+    auto left = make(expiring("left")).acquire();
     const loss_watch loss{released};
     const loss_watch other_loss{left};
     const auto end = left.safe_until();
     released.release();
     left.abandon();
-    EXPECT_TRUE(eventually(2s, [&] { return clock::now() > end + 50ms; }));
+    EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 50ms; }));
     EXPECT_FALSE(loss.calls > 0 || other_loss.calls > 0);
     EXPECT_EQ(events.count(event::kind::lease_lost), 0);
 }
 
 TEST_P(Loss, TokenTakenAfterTheLossIsAlreadyStopped) {
-    auto held = make({.ttl = 200ms}).acquire();
-    EXPECT_TRUE(eventually(2s, [&] { return !held; }));
+    auto held = make(expiring()).acquire();
+    EXPECT_TRUE(eventually(patience, [&] { return !held; }));
     EXPECT_TRUE(held.lost().stop_requested());
 }
 
 TEST_P(Loss, OutlivesTheClient) {
-    std::optional<client> closing{std::in_place, url()};
-    auto held = make_on(*closing, {.ttl = 100ms}).acquire();
+    std::optional closing{connect()};
+    auto held = make_on(*closing, expiring()).acquire();
     const loss_watch loss{held};
     closing.reset();
     EXPECT_TRUE(loss.reported_within(5s));
 }
 
 TEST_P(Loss, CallbackMayUseTheGuard) {
-    auto held = make({.ttl = 200ms}).acquire();
+    auto held = make(expiring()).acquire();
     std::atomic<int> calls{0};
     std::atomic<int> extended{0};
     const std::stop_callback on_loss{held.lost(), [&] {
@@ -88,21 +85,21 @@ TEST_P(Loss, CallbackMayUseTheGuard) {
                                          static_cast<void>(make().try_acquire());  // and released
                                          ++calls;
                                      }};
-    EXPECT_TRUE(eventually(5s, [&] { return calls == 1; }));
+    EXPECT_TRUE(eventually(patience, [&] { return calls == 1; }));
     EXPECT_EQ(extended, 0);
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(Loss, CallbackMayDestroyGuardAndClient) {
-    auto owned = std::make_unique<client>(url());
-    auto held = std::make_unique<guard>(make_on(*owned, {.ttl = 200ms}).acquire());
+    auto owned = std::make_unique<clients>(connect());
+    auto held = std::make_unique<guard>(make_on(*owned, expiring()).acquire());
     std::atomic<bool> done{false};
     const std::stop_callback on_loss{held->lost(), [&] {
                                          held.reset();
                                          owned.reset();
                                          done = true;
                                      }};
-    EXPECT_TRUE(eventually(5s, [&] { return done.load(); }));
+    EXPECT_TRUE(eventually(patience, [&] { return done.load(); }));
 }
 
 TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
@@ -112,15 +109,14 @@ TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
         ++blocked;
         EXPECT_TRUE(eventually(20s, [&] { return go_on.load(); }));
     };
-    const auto first = make({.name = "first", .ttl = 200ms}).acquire();
+    const auto first = make(expiring("first")).acquire();
     const std::stop_callback on_first{first.lost(), block};
-    const auto second = make({.name = "second", .ttl = 200ms}).acquire();
+    const auto second = make(expiring("second")).acquire();
     const std::stop_callback on_second{second.lost(), block};
-    EXPECT_TRUE(eventually(5s, [&] { return blocked == 2; }));
-    const auto other = make({.ttl = 100ms}).acquire();
+    EXPECT_TRUE(eventually(patience, [&] { return blocked == 2; }));
+    const auto other = make(expiring()).acquire();
     const loss_watch loss{other};
     EXPECT_TRUE(loss.reported_within(5s));
-    EXPECT_FALSE(go_on);
     go_on = true;
 }
 

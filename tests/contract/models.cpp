@@ -8,6 +8,8 @@
 namespace tranca::testing {
 namespace {
 
+using client_span = std::span<const client>;
+
 /// Acquires by tranca::async, and waits for the completion: the asynchronous front keeps the same contract.
 class async_lock final : public detail::lock {
 public:
@@ -55,50 +57,52 @@ public:
 
 model through_async(model of) {
     of.title = "async_" + of.title;
-    of.make = [make = of.make](const client& redis, const lock_settings& how) { return async_front{make(redis, how)}; };
+    of.make = [make = of.make](client_span redis, const lock_settings& how) { return async_front{make(redis, how)}; };
     of.is_sample = false;
     return of;
 }
 
 template <class Lock>
-acquirable ladder_lock(const client& redis, const lock_settings& how) {
-    return Lock{redis, how.name, {.lease = how.lease(), .poll = how.poll}};
+acquirable ladder_lock(client_span redis, const lock_settings& how) {
+    return Lock{redis.front(), how.name, {.lease = how.lease(), .poll = how.poll}};
 }
 
 template <class Semaphore>
-acquirable ladder_semaphore(const client& redis, const lock_settings& how) {
-    return Semaphore{redis, how.name, how.limit, {.lease = how.lease(), .poll = how.poll}};
+acquirable ladder_semaphore(client_span redis, const lock_settings& how) {
+    return Semaphore{redis.front(), how.name, how.limit, {.lease = how.lease(), .poll = how.poll}};
 }
 
-acquirable make_naive_lock(const client& redis, const lock_settings& how) {
-    return ladder::naive_lock{redis, how.name, {.poll = how.poll}};
+acquirable make_naive_lock(client_span redis, const lock_settings& how) {
+    return ladder::naive_lock{redis.front(), how.name, {.poll = how.poll}};
 }
 
 template <fairness Fairness>
-acquirable make_mutex(const client& redis, const lock_settings& how) {
-    return mutex{redis, how.name, {.lease = how.lease(), .fairness = Fairness}};
+acquirable make_mutex(client_span redis, const lock_settings& how) {
+    return mutex{redis.front(), how.name, {.lease = how.lease(), .fairness = Fairness}};
 }
 
 template <bool Numbered>
-acquirable make_semaphore(const client& redis, const lock_settings& how) {
-    return semaphore{redis, how.name, how.limit, {.lease = how.lease(), .numbered = Numbered}};
+acquirable make_semaphore(client_span redis, const lock_settings& how) {
+    return semaphore{redis.front(), how.name, how.limit, {.lease = how.lease(), .numbered = Numbered}};
 }
 
-acquirable make_quorum(const client& redis, const lock_settings& how) {
-    const quorum_options options{.lease = how.lease(), .time_limit = redis.where().command_timeout, .drift = 0ms};
-    return quorum_mutex{{redis}, how.name, options};
+// The default time limit is 50 ms at most, which a busy machine exceeds. tests/timing runs that default.
+acquirable make_quorum(client_span redis, const lock_settings& how) {
+    quorum_options options{.lease = how.lease(), .time_limit = redis.front().where().command_timeout};
+    if (how.margin) options.drift = 0ms;  // it would be added to the margin that the test wants
+    return quorum_mutex{redis, how.name, options};
 }
 
-shared_mutex writers(const client& redis, const lock_settings& how) {
-    return {redis, how.name, {.lease = how.lease()}};
+shared_mutex writers(client_span redis, const lock_settings& how) {
+    return {redis.front(), how.name, {.lease = how.lease()}};
 }
-acquirable readers(const client& redis, const lock_settings& how) { return writers(redis, how).shared(); }
+acquirable readers(client_span redis, const lock_settings& how) { return writers(redis, how).shared(); }
 
 /// A multi_mutex takes this name too. The contract looks at the first one only.
 std::string second(const std::string& name) { return name + "~"; }
 
-acquirable make_multi_mutex(const client& redis, const lock_settings& how) {
-    return multi_mutex{redis, {second(how.name), how.name}, {.lease = how.lease()}};
+acquirable make_multi_mutex(client_span redis, const lock_settings& how) {
+    return multi_mutex{redis.front(), {second(how.name), how.name}, {.lease = how.lease()}};
 }
 
 double client_seconds() {
@@ -201,16 +205,23 @@ const std::vector<model>& models() {
             each.has_limit = each.title.find("semaphore") != std::string::npos;
             each.is_exact = !is("clock_semaphore", "fair_semaphore", "shared_side");
             each.polls = is("naive_lock", "timeout_lock", "px_lock") || each.format == start_times;
-            each.is_sample = is("px_lock", "guarded_semaphore", "mutex", "semaphore", "shared_mutex");
+            each.is_sample = is("px_lock", "mutex", "semaphore", "multi_mutex", "quorum");
             // twemproxy has no XADD, so these take a lock and its fence by the script.
             if (chosen_place() == "twemproxy" && is("mutex", "multi_mutex")) each.commands = by_script;
             each.key_count = is("multi_mutex") ? 2 : 1;
+            each.master_count = is("quorum") ? 3 : 1;
         }
         for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})
             made.push_back(through_async(*std::ranges::find(made, title, &model::title)));
         return made;
     }();
     return all;
+}
+
+std::vector<model> models_where(bool (*is_chosen)(const model&)) {
+    std::vector<model> chosen;
+    std::ranges::copy_if(models(), std::back_inserter(chosen), is_chosen);
+    return chosen;
 }
 
 }  // namespace tranca::testing

@@ -1,23 +1,28 @@
 // models: every primitive that keeps the contract: how to make it, and what the server knows of it.
 //
-//     for (const model& each : models()) { auto held = each.make(redis, {.name = "thing"}).acquire(); ... }
+//     for (const model& each : models()) { auto held = each.make(clients, {.name = "thing"}).acquire(); ... }
 //
 // Another primitive joins by an entry in models.cpp; no test changes.
 #pragma once
 
 namespace tranca::testing {
 
-/// What a test may ask of a primitive that is to be made.
+/// What a test may ask of a primitive that is to be made. The lease has the library's defaults.
 struct lock_settings {
     std::string name{"thing"};
-    milliseconds ttl{10'000};
+    milliseconds ttl{lease_options{}.ttl};
     milliseconds poll{1};
     std::int64_t limit{1};
     std::optional<milliseconds> margin{};
+    std::optional<milliseconds> renew_every{};
 
-    // Renewed by hand only, since the contract wants to see a lease end.
-    [[nodiscard]] lease_options lease() const { return {.ttl = ttl, .renew_every = 0ms, .margin = margin}; }
+    [[nodiscard]] lease_options lease() const { return {.ttl = ttl, .renew_every = renew_every, .margin = margin}; }
 };
+
+/// For a test that must see a lease end: it lasts a second, and is not renewed.
+[[nodiscard]] inline lock_settings expiring(const std::string& name = "thing") {
+    return {.name = name, .ttl = 1s, .renew_every = 0ms};
+}
 
 /// How a primitive stores its holders.
 enum class holder_format {
@@ -33,10 +38,13 @@ struct attempt_commands {
     std::string refusal;          // of the ladder: the last one of a refused attempt
     std::string grant;            // makes the client a holder ...
     std::size_t grant_number{1};  // ... if it is the how-manieth of an attempt
+
+    /// Matches that command of the next attempt.
+    [[nodiscard]] command_match next_grant() const { return nth(grant_number, named(grant)); }
 };
 
 struct model {
-    using maker = std::function<acquirable(const client&, const lock_settings&)>;
+    using maker = std::function<acquirable(std::span<const client>, const lock_settings&)>;  // a client for each master
 
     std::string title;
     std::string prefix{};  // of its key
@@ -48,8 +56,9 @@ struct model {
     bool has_limit{false};      // admits one, whatever the lock_settings says
     bool is_exact{true};        // never more holders than allowed, whatever the interleaving
     bool polls{false};          // as those of the ladder do; the others wait in a queue
-    bool is_sample{false};      // one of the few for tests of what does not depend on the primitive
+    bool is_sample{false};      // one of the few that cover all ways to acquire; see OVER_SAMPLE
     std::int64_t key_count{1};  // how many names it locks
+    std::size_t master_count{1};
 
     [[nodiscard]] std::string key_of(const std::string& name) const { return prefix + name; }
     /// Can a release see that the lock is another owner's?
@@ -66,5 +75,6 @@ struct model {
 
 /// Every primitive that keeps the contract.
 [[nodiscard]] const std::vector<model>& models();
+[[nodiscard]] std::vector<model> models_where(bool (*is_chosen)(const model&));
 
 }  // namespace tranca::testing

@@ -34,44 +34,45 @@ TEST_P(Names, ArbitraryBytesGiveDistinctKeys) {
     std::vector<guard> held;
     for (const auto& odd : odd_names()) {
         held.push_back(make({.name = odd}).acquire());
-        EXPECT_EQ(of.holders(any_key, odd), 1) << odd;
-        EXPECT_EQ(of.owner(any_key, odd).size(), 32u) << odd;
+        EXPECT_EQ(holders_of(odd), 1) << odd;
+        EXPECT_EQ(owner_of(odd).size(), 32u) << odd;
         EXPECT_TRUE(rival({.name = odd}).try_acquire().busy()) << odd;
     }
-    EXPECT_EQ(any_key.exists("x"), 0);
+    EXPECT_EQ(masters.front().any_key.exists("x"), 0);
     for (const auto& one : held)
         EXPECT_TRUE(one);
     for (auto& one : held)
         EXPECT_EQ(one.release(), release_result::released);
     for (const auto& odd : odd_names())
-        EXPECT_EQ(of.holders(any_key, odd), 0) << odd;
+        EXPECT_EQ(holders_of(odd), 0) << odd;
 }
 
 TEST_P(Names, MayHaveAValidHashTag) {
     for (const std::string tagged : {"{x}", "a{b}c", "{user:7}:calls"}) {
         auto held = make({.name = tagged}).acquire();
-        EXPECT_EQ(of.holders(any_key, tagged), 1);
+        EXPECT_EQ(holders_of(tagged), 1);
         EXPECT_EQ(held.release(), release_result::released);
     }
 }
 
 TEST_P(Names, AreShortenedAndEscapedInErrors) {
     const std::string odd = "a\r\nb\0c\x1b[31m"s + std::string(5'000, 'z');
-    const auto orphan = make_on(another_client(), {.name = odd});  // its client is gone
+    const auto orphan = make_on(connect(), {.name = odd});  // its client is gone
     const auto failure = error_of([&] { return orphan.acquire(); });
     const std::string text = failure.what();
     EXPECT_LT(text.size(), 600u);
     EXPECT_THAT(text, HasSubstr("a\\x0d\\x0ab\\x00c\\x1b[31mzzz"));
 }
 
-OVER_EVERY_MODEL(Names);
+OVER_SAMPLE(Names);
 
-SUITE_OVER_MODELS_WHERE(of.is_sample, LongNames);
+class LongNames : public contract {};
+OVER_MODELS_WHERE(of.is_sample&& of.master_count == 1, LongNames);
 
 TEST_P(LongNames, MayBeAMegabyteLong) {
     const std::string vast(key::max_size - 16, 'x');
     const std::string other = vast + "y";
-    const client patient = another_client("?command_timeout=20s");
+    const auto patient = connect("?command_timeout=20s");
     auto held = make_on(patient, {.name = vast, .ttl = 60s}).acquire();
     EXPECT_TRUE(make_on(patient, {.name = other, .ttl = 60s}).try_acquire());
     EXPECT_TRUE(rival_on(patient, {.name = vast, .ttl = 60s}).try_acquire().busy());
@@ -79,12 +80,13 @@ TEST_P(LongNames, MayBeAMegabyteLong) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-SUITE_OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
+class AnyNames : public contract {};
+OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
 
 TEST_P(AnyNames, MayHaveUnmatchedBraces) {
     for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {
         auto held = make({.name = odd}).acquire();
-        EXPECT_EQ(raw.exists(of.key_of(odd)), 1);
+        EXPECT_EQ(holders_of(odd), 1);
         EXPECT_EQ(held.release(), release_result::released);
     }
 }

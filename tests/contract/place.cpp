@@ -9,23 +9,20 @@ void skip_all_tests_without(const std::string& program) {
     std::exit(77);
 }
 
-redis_server& fresh_second_server() {
-    static redis_server server;
-    server.clear();
-    return server;
-}
+constexpr std::size_t first_extra_shard = 100;  // an index that no master has
 
 }  // namespace
 
-place::place(redis_server& server, const std::string& key) : servers_{&server} {
+place::place(std::size_t master, const std::string& key) : servers_{&shared_server(master)} {
     const auto name = chosen_place();
     if (name == "twemproxy") {
         skip_all_tests_without("nutcracker");
-        start_twemproxy(key);
+        start_twemproxy(fresh(first_extra_shard + master), key);
     } else if (name == "haproxy") {
         skip_all_tests_without("haproxy");
-        static const std::shared_ptr<real_proxy> haproxy{new real_proxy{real_proxy::haproxy(server.tcp())}};
-        proxy_ = haproxy;  // it is slow to start, and keeps nothing from one test to the next
+        static std::map<std::size_t, std::shared_ptr<real_proxy>> running;  // slow to start, and without state
+        if (!running[master]) running[master].reset(new real_proxy{real_proxy::haproxy(servers_.front()->tcp())});
+        proxy_ = running[master];
     } else if (!name.empty() && name != "no_channels") {
         throw std::invalid_argument{"TRANCA_TEST_PLACE names no place: " + name};
     }
@@ -39,9 +36,9 @@ errc place::reported(errc direct) const {
 }
 
 // Tries both orders of the shards, until `key` goes to the first server.
-void place::start_twemproxy(const std::string& key) {
+void place::start_twemproxy(redis_server& second, const std::string& key) {
     auto& server = *servers_.front();
-    auto& second = *servers_.emplace_back(&fresh_second_server());
+    servers_.push_back(&second);
     server.must({"SET", key, ""});
     for (const auto& shards : {std::vector{second.tcp(), server.tcp()}, std::vector{server.tcp(), second.tcp()}}) {
         proxy_.reset(new real_proxy{real_proxy::twemproxy(shards)});

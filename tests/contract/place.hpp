@@ -1,7 +1,7 @@
-// place: what stands between the contract's clients and its server. TRANCA_TEST_PLACE selects it.
+// place: what stands between the contract's clients and one of its masters. TRANCA_TEST_PLACE selects it.
 //
 //     (unset)       nothing
-//     no_channels   nothing, but the account may use no channel; see fresh()
+//     no_channels   nothing, but the account may use no channel; see shared_server()
 //     haproxy       HAProxy
 //     twemproxy     twemproxy, over that server and a second one
 //
@@ -14,8 +14,8 @@ namespace tranca::testing {
 
 class place {
 public:
-    /// Exits with 77, which ctest counts as skipped, if the proxy is not installed.
-    place(redis_server& server, const std::string& key);
+    /// In front of shared_server(master). Exits with 77, which ctest counts as skipped, if the proxy is not installed.
+    place(std::size_t master, const std::string& key);
 
     [[nodiscard]] address tcp() const { return proxy_ ? proxy_->tcp() : servers_.front()->tcp(); }
     [[nodiscard]] bool is_sharded() const { return servers_.size() > 1; }
@@ -28,7 +28,7 @@ public:
     [[nodiscard]] errc reported(errc direct) const;
 
 private:
-    void start_twemproxy(const std::string& key);
+    void start_twemproxy(redis_server& second, const std::string& key);
 
     std::vector<redis_server*> servers_;
     std::shared_ptr<real_proxy> proxy_;

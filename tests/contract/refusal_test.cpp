@@ -20,9 +20,8 @@ protected:
         EXPECT_FALSE(failure->temporary());
     }
 
-    void TearDown() override { EXPECT_THAT(monitor.take_names(), IsEmpty()); }
-
-    monitor_reader monitor{server};
+    void SetUp() override { record_commands(); }
+    void TearDown() override { EXPECT_THAT(commands_sent(), IsEmpty()); }
 };
 
 TEST_P(Refusal, OfABadName) {
@@ -36,7 +35,7 @@ TEST_P(Refusal, OfABadName) {
         refuses({.name = "thing" + other}, other);
 }
 
-// core/lease_times_test has every bound of a lease.
+// unit/lease_times_test.cpp has every bound of a lease.
 TEST_P(Refusal, OfANumberOutOfRange) {
     if (of.has_ttl) {
         refuses({.ttl = 0ms}, "ttl");

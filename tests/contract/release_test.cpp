@@ -4,7 +4,8 @@
 namespace tranca::testing {
 namespace {
 
-SUITE_OVER_EVERY_MODEL(Release);
+class Release : public contract {};
+OVER_EVERY_MODEL(Release);
 
 TEST_P(Release, ReturnsReleasedExactlyOnce) {
     auto held = make().acquire();
@@ -18,15 +19,14 @@ TEST_P(Release, ReturnsReleasedExactlyOnce) {
 TEST_P(Release, IsOneCommandForEachKeyAndNothingAfterwards) {
     const auto primitive = make();
     warm_up(primitive);
-    monitor_reader monitor{server};
     {
         auto held = primitive.acquire();
-        monitor.take();
+        record_commands();
         held.release();
-        EXPECT_EQ(std::ssize(monitor.take_names()), keys_on_server());
+        EXPECT_EQ(std::ssize(commands_sent()), keys_on_server());
         held.release();
     }
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
 }
 
 TEST_P(Release, ReturnsExpiredIfTheKeyIsGone) {
@@ -51,49 +51,30 @@ TEST_P(Release, KeepsTheLockOfAnotherOwner) {
 
 TEST_P(Release, ReturnsTakenIfTheKeyHasAnotherType) {
     auto held = make().acquire();
-    make_wrong_type(server, of.key_of(name));
+    give_key_another_type();
     EXPECT_EQ(held.release(), release_result::taken);
-    EXPECT_EQ(raw.must({"LLEN", of.key_of(name)}), 1);
+    EXPECT_TRUE(key_has_another_type());
     EXPECT_EQ(events.count(event::kind::release_taken), 1);
-}
-
-TEST_P(Release, ByAFrozenServerIsUnknownAndCanBeRepeated) {
-    event_log log;
-    const client hasty{url() + "?command_timeout=150ms&connect_timeout=150ms", log.options()};
-    auto held = make_on(hasty, {.ttl = 30s}).acquire();
-    const stopwatch since_start;
-    {
-        const auto freeze = frozen(server);
-        EXPECT_EQ(held.release(), release_result::unknown);
-        EXPECT_FALSE(held);
-        EXPECT_LT(since_start.elapsed(), 1s);
-    }
-    EXPECT_EQ(log.count(event::kind::release_unknown), 1) << log.text();
-    // What was sent first runs when the server goes on, so that the second finds nothing left: once a reply comes in
-    // so short a time.
-    EXPECT_TRUE(eventually(5s, [&] { return held.release() == release_result::released; }));
-    EXPECT_THAT(keys_left(), IsEmpty());
-    EXPECT_TRUE(make().try_acquire());
 }
 
 TEST_P(Release, SurvivesConnectionsThatTheServerClosed) {
     for (int i = 0; i < 5; ++i) {
         auto held = make().acquire();
-        kill_connections(server);
+        kill_all_connections();
         EXPECT_TRUE(held.extend());
-        kill_connections(server);
+        kill_all_connections();
         EXPECT_EQ(held.release(), release_result::released);
-        kill_connections(server);
+        kill_all_connections();
     }
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
 TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
-    const client elsewhere{url() + "/5"};
+    const auto elsewhere = connect("/5");
     auto held = make_on(elsewhere).acquire();
-    kill_connections(server);
+    kill_all_connections();
     EXPECT_TRUE(held.extend());
-    kill_connections(server);
+    kill_all_connections();
     EXPECT_TRUE(rival_on(elsewhere).try_acquire().busy());
     EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_EQ(held.release(), release_result::released);
@@ -113,13 +94,106 @@ TEST_P(Release, EventHandlerMayUseTheGuard) {
             held.abandon();
             throw std::runtime_error{"of the sink"};
         };
-        const client own{url(), options};
+        const auto own = connect("", options);
         held = make_on(own).acquire();
         flush();
         EXPECT_EQ(held.release(), release_result::expired);
         EXPECT_EQ(calls, 1);
     }};
     EXPECT_EQ(child.wait(10s), exited(0));
+}
+
+class ReleaseOnAFrozenServer : public contract {};
+OVER_SAMPLE(ReleaseOnAFrozenServer);
+
+TEST_P(ReleaseOnAFrozenServer, IsUnknownAndCanBeRepeated) {
+    const auto hasty = connect(short_timeouts, events.options());
+    auto held = make_on(hasty, {.ttl = 30s}).acquire();
+    {
+        const auto freeze = inject(frozen);
+        const stopwatch since_start;
+        EXPECT_EQ(held.release(), release_result::unknown);
+        EXPECT_FALSE(held);
+        EXPECT_LT(since_start.elapsed(), 2s);
+    }
+    EXPECT_EQ(events.count(event::kind::release_unknown), 1) << events.text();
+    // The first release runs when the server goes on, so the second finds nothing left.
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_THAT(keys_left(), IsEmpty());
+    EXPECT_TRUE(make().try_acquire());
+}
+
+// A container that is asked to stop has 10 s. Each release alone would wait for a second.
+TEST_P(ReleaseOnAFrozenServer, WaitsOnlyOnceForManyGuards) {
+    std::vector<guard> guards;
+    std::deque<lockable> lockables;
+    for (int i = 0; i < 30; ++i) {
+        guards.push_back(make({.name = "guard " + std::to_string(i), .ttl = 60s}).acquire());
+        lockables.emplace_back(make({.name = "lockable " + std::to_string(i), .ttl = 60s})).lock();
+    }
+    {
+        const auto freeze = inject(frozen);
+        const stopwatch since_start;
+        guards.clear();
+        for (auto& locked : lockables)
+            locked.unlock();
+        EXPECT_LT(since_start.elapsed(), 8s);
+    }
+    // What was sent without waiting arrives when the server goes on.
+    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
+}
+
+// A release in the background comes before the same client's next try, also if it has to be sent again.
+class TryAfterOwnRelease : public contract_with_proxies {
+protected:
+    void SetUp() override { warm_up(primitive, patient); }
+
+    static void release_in_background(guard held) { const async::guard released{std::move(held)}; }
+
+    const clients patient = connect_through_proxies("?command_timeout=30s");
+    const acquirable primitive = make_on(patient, {.ttl = 60s});
+};
+OVER_MODELS_WHERE(of.is_sample || of.title == "fair_mutex" || of.title == "shared_mutex", TryAfterOwnRelease);
+
+TEST_P(TryAfterOwnRelease, Succeeds) {
+    for (int i = 0; i < 50; ++i) {
+        auto held = primitive.try_acquire();
+        ASSERT_TRUE(held) << i;
+        release_in_background(std::move(held));
+    }
+}
+
+// The try is written behind the release, and executed before the release is sent again with its script.
+TEST_P(TryAfterOwnRelease, SucceedsDespiteNoscript) {
+    auto held = primitive.acquire();
+    drain(patient);
+    on_each_server(flush_scripts);
+    for (auto& proxy : proxies) {
+        proxy.forget_commands();
+        proxy.hold_reply("EVALSHA");
+    }
+    release_in_background(std::move(held));
+    auto next = std::async(std::launch::async, [&] { return primitive.try_acquire(); });
+    const auto about_lock = text_like(of.key_of(name) + "( |$)");
+    EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands(about_lock) >= 2; }));
+    for (auto& proxy : proxies)
+        proxy.let_go();
+    EXPECT_EQ(next.get().release(), release_result::released);
+}
+
+// The pauses between the repeats of the release have grown by the time that the server recovers.
+TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseAwaitsItsRepeat) {
+    auto held = primitive.acquire();
+    drain(patient);
+    {
+        const auto refuses_writes = inject(no_replicas);
+        for (auto& proxy : proxies)
+            proxy.forget_commands();
+        release_in_background(std::move(held));
+        const auto repeats = 12 * static_cast<std::size_t>(of.key_count);
+        ASSERT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVALSHA") >= repeats; }));
+    }
+    EXPECT_TRUE(primitive.try_acquire());
 }
 
 }  // namespace

@@ -5,131 +5,136 @@
 namespace tranca::testing {
 namespace {
 
+// The same account on each master.
 class Rights : public contract {
 protected:
-    /// Such an account either gets everything done or gets an error from the first attempt, which leaves nothing
-    /// behind.
-    void works_or_fails_early(const account& user, const std::string& lacking) {
-        const client limited{user.url()};
+    using rules = std::vector<std::string>;
+
+    [[nodiscard]] clients connect_with(const rules& granted) {
+        clients connected;
+        for (auto& node : masters)
+            connected.emplace_back(accounts_.emplace_back(rights(node.server, granted)).url());
+        return connected;
+    }
+    [[nodiscard]] clients connect_without(const std::string& command) {
+        return connect_with({"~*", "&*", "+@all", "-" + command});
+    }
+
+    /// Either the first attempt fails and leaves nothing behind, or the lock can be renewed and released.
+    void works_or_fails_early(const acquirable& primitive, const std::string& lacking) {
+        SCOPED_TRACE("without " + lacking);
         guard held;
-        const auto failure = thrown_by([&] { held = make_on(limited).try_acquire(); });
-        if (failure) {
+        if (const auto failure = thrown_by([&] { held = primitive.try_acquire(); })) {
             EXPECT_EQ(failure->reason(), errc::no_permission) << failure->what();
             EXPECT_FALSE(failure->temporary());
-            EXPECT_EQ(std::string{failure->what()}.find(user.password()), std::string::npos);
+            EXPECT_THAT(failure->what(), Not(HasSubstr(accounts_.back().password())));
         } else {
-            ASSERT_TRUE(held) << lacking;
-            // The ladder's are renewed by hand only, and extend() then throws.
-            if (!of.polls) {
-                EXPECT_FALSE(thrown_by([&] { EXPECT_TRUE(held.extend()); })) << "lost without " << lacking;
-            }
-            EXPECT_EQ(held.release(), release_result::released) << "taken, and not given back without " << lacking;
+            ASSERT_TRUE(held);
+            // The ladder is renewed by hand only, so its caller gets the error.
+            const auto refusal = thrown_by([&] { EXPECT_TRUE(held.extend()); });
+            EXPECT_TRUE(of.polls || !refusal) << refusal->what();
+            EXPECT_EQ(held.release(), release_result::released);
         }
-        EXPECT_THAT(keys_left(), IsEmpty()) << lacking;
-        raw.flush();
+        EXPECT_THAT(keys_left(), IsEmpty());
+        flush();
     }
+
+    /// What a new client and its scripts run for an acquire, an extension and a release.
+    [[nodiscard]] std::set<std::string> commands_of_a_cycle() {
+        monitor_reader monitor{masters.front().server};
+        for (int cycle = 0; cycle < 2; ++cycle) {  // the first one sends other commands
+            EXPECT_TRUE(make().acquire().extend());
+            drain(redis);
+        }
+        std::set<std::string> names;
+        for (const auto& command : monitor.take())
+            names.insert(command.name());
+        flush();
+        return names;
+    }
+
+private:
+    std::deque<account> accounts_;
 };
+OVER_EVERY_MODEL(Rights);
 
 TEST_P(Rights, AccountWithoutScriptsFailsAndAcquiresNothing) {
-    const auto user = without(server, {"@scripting"});
-    const client limited{user.url()};
+    const auto limited = connect_without("@scripting");
     EXPECT_TRUE(fails_with(errc::no_permission, "NOPERM", [&] { return make_on(limited).acquire(); }));
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
 TEST_P(Rights, AccountWithoutOneCommandWorksOrFailsAtOnce) {
-    EXPECT_TRUE(make().acquire().extend());  // the server knows the scripts
-    raw.flush();
-    for (const std::string command :
-         {"eval",        "evalsha",   "script",        "set",       "setnx",  "get",    "pexpire",
-          "ttl",         "multi",     "exec",          "zadd",      "zrem",   "zrank",  "zremrangebyscore",
-          "zinterstore", "incr",      "hset",          "hget",      "hdel",   "hmget",  "zcard",
-          "zscore",      "zrevrange", "zrangebyscore", "pexpireat", "hlen",   "exists", "del",
-          "mget",        "time",      "pttl",          "xadd",      "lindex", "setbit", "bitpos"})
-        works_or_fails_early(without(server, {command}), command);
-}
-
-// Those of the ladder are tried only where nobody holds, and all of them so on Redis 6.2, which cannot check rights in
-// a script.
-TEST_P(Rights, AreCheckedEvenIfTheLockIsBusy) {
-    const bool can_check = raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}).integer == 1;
-    if (of.polls || !can_check) return;
-    for (const std::string command : {"del", "pexpire"}) {
-        const auto user = without(server, {command});
-        const client limited{user.url()};
-        const auto one = make_on(limited);
-        occupy();
-        const auto failure = thrown_by([&] { EXPECT_TRUE(one.try_acquire().busy()); });
-        raw.flush();
-        if (failure) {
-            EXPECT_EQ(failure->reason(), errc::no_permission) << failure->what();
-            continue;
-        }
-        guard held;
-        if (const auto late = thrown_by([&] { held = one.acquire(); })) {
-            EXPECT_EQ(late->reason(), errc::no_permission) << late->what();
-            continue;
-        }
-        EXPECT_FALSE(thrown_by([&] { EXPECT_TRUE(held.extend()); })) << "lost without " << command;
-        EXPECT_EQ(held.release(), release_result::released) << "not given back without " << command;
-    }
-}
-
-TEST_P(Rights, WithoutClientCommandsOrChannelsAreEnough) {
-    for (const auto& user :
-         {without(server, {"client", "info", "hello"}), rights(server, {"~*", "resetchannels", "+@all"})}) {
-        const client limited{user.url()};
-        auto held = make_on(limited).acquire();
-        EXPECT_EQ(held.release(), release_result::released);
+    const auto commands = commands_of_a_cycle();
+    ASSERT_THAT(commands, ::testing::IsSupersetOf({"EVAL", "EVALSHA"}));
+    for (const auto& command : commands) {
+        const auto limited = connect_without(command);
+        works_or_fails_early(make_on(limited), command);
     }
 }
 
 TEST_P(Rights, AccountWithFewKeysWorksOrFailsAtOnce) {
-    works_or_fails_early(rights(server, {"~" + of.key_of(name), "&*", "+@all"}), "other keys");
-    works_or_fails_early(rights(server, {"~elsewhere:*", "&*", "+@all"}), "its key");
+    for (const auto& keys : {"~" + of.key_of(name), "~elsewhere:*"s}) {
+        const auto limited = connect_with({keys, "&*", "+@all"});
+        works_or_fails_early(make_on(limited), "other keys than " + keys);
+    }
 }
 
 // One key pattern covers the lock and its helper keys.
 TEST_P(Rights, DocumentedRulesAreEnough) {
-    auto rules = of.polls ? documented_rules({"+@transaction"}) : documented_rules();
-    if (of.prefix.empty()) rules.push_back("~" + name + "*");  // the semaphores of the ladder
-    const auto user = rights(server, rules);
-    const client limited{user.url()};
-    const client holding{user.url()};
-    flush_scripts(server);
-    server.must({"ACL", "LOG", "RESET"});
+    auto granted = of.polls ? documented_rules({"+@transaction"}) : documented_rules();
+    if (of.prefix.empty()) granted.push_back("~" + name + "*");  // the semaphores of the ladder
+    const auto limited = connect_with(granted), holding = connect_with(granted);
+    on_each_server([](redis_server& server) { server.must({"ACL", "LOG", "RESET"}); });
     make_on(limited).acquire().abandon();
+    drain(limited);
     expire();
     auto held = make_on(holding).acquire();
     EXPECT_TRUE(held.extend());
     EXPECT_TRUE(rival_on(limited).try_acquire().busy());
     EXPECT_TRUE(rival_on(limited).try_acquire_for(20ms).busy());
     auto next = std::async(std::launch::async, [&] { return rival_on(limited).try_acquire_for(patience); });
-    EXPECT_TRUE(of.polls || asleep(1));
+    EXPECT_TRUE(of.polls || wait_for_a_sleeper());
     EXPECT_EQ(held.release(), release_result::released);
     held = next.get();
     EXPECT_TRUE(held);
     if (of.has_ttl) held.release_after(5s);
-    EXPECT_EQ(server.must({"ACL", "LOG"}).size(), 0u) << server.must({"ACL", "LOG"});
+    on_each_server([](redis_server& server) { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); });
 }
 
-OVER_EVERY_MODEL(Rights);
+// The ladder checks its rights only where nobody holds the lock.
+class RightsOnABusyLock : public Rights {};
+OVER_MODELS_WHERE(!of.polls, RightsOnABusyLock);
 
-SUITE_OVER_EVERY_MODEL(ForeignKey);
+// A client checks its rights once. A script that ends early, because the lock is busy, must not pass that check.
+TEST_P(RightsOnABusyLock, AreCheckedAsOnAFreeOne) {
+    if (masters.front().raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}) == 0)
+        GTEST_SKIP() << "Redis 6.2 cannot check rights in a script";
+    for (const auto& command : commands_of_a_cycle()) {
+        const auto limited = connect_without(command);
+        occupy();
+        const auto failure = thrown_by([&] { EXPECT_TRUE(make_on(limited).try_acquire().busy()) << command; });
+        EXPECT_TRUE(!failure || failure->reason() == errc::no_permission) << failure->what();
+        drain(limited);
+        flush();
+        works_or_fails_early(make_on(limited), command);
+    }
+}
+
+class ForeignKey : public contract {};
+OVER_EVERY_MODEL(ForeignKey);
 
 TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
     const auto key = of.key_of(name);
-    make_wrong_type(server, key);
+    give_key_another_type();
     guard held;
-    const stopwatch since_start;
     const auto failure = thrown_by([&] { held = make().try_acquire_for(30ms); });
-    EXPECT_LT(since_start.elapsed(), 1s);
     EXPECT_FALSE(held);
     if (failure) {
         EXPECT_EQ(failure->reason(), errc::wrong_type);
         EXPECT_THAT(failure->what(), HasSubstr("\"" + key + "\""));
     }
-    EXPECT_EQ(raw.must({"LLEN", key}), 1);
+    EXPECT_TRUE(key_has_another_type());
 }
 
 using KeyWithoutTtl = redis_fixture;

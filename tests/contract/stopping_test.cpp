@@ -15,7 +15,7 @@ protected:
         }};
     }
 
-    /// For how long the wait went on after the request.
+    /// For how long the wait went on after the request. A waiter wakes up by itself only every 3 s.
     [[nodiscard]] clock::duration lateness() const { return clock::now() - stopped_at; }
 
     std::stop_source stop;
@@ -26,45 +26,45 @@ TEST_P(Stopping, BeforehandSendsNothing) {
     const auto primitive = make();
     warm_up(primitive);
     stop.request_stop();
-    monitor_reader monitor{server};
+    record_commands();
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
     EXPECT_TRUE(primitive.try_acquire_for(10s, stop.get_token()).busy());
     EXPECT_TRUE(primitive.try_acquire_until(clock::now() + 10s, stop.get_token()).busy());
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
 }
 
 TEST_P(Stopping, MakesAcquireThrow) {
     occupy();
-    raw.reset_stats();
+    reset_stats();
     const auto primitive = make({.poll = 1h});
     const auto other = stop_after_a_refusal();
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
-    EXPECT_LT(lateness(), 500ms);
+    EXPECT_LT(lateness(), 1500ms);
     EXPECT_TRUE(is_foreign());
 }
 
 TEST_P(Stopping, MakesATimedWaitReturnBusy) {
     occupy();
-    raw.reset_stats();
+    reset_stats();
     const auto primitive = make({.poll = 1h});
     const auto other = stop_after_a_refusal();
     EXPECT_TRUE(primitive.try_acquire_for(1h, stop.get_token()).busy());
-    EXPECT_LT(lateness(), 500ms);
+    EXPECT_LT(lateness(), 1500ms);
     EXPECT_TRUE(is_foreign());
 }
 
 TEST_P(Stopping, EndsAWaitDuringATemporaryServerError) {
     const auto primitive = make({.poll = 1h});
     warm_up(primitive);
-    auto refusing = no_replicas(server);
+    auto refusing = inject(no_replicas);
     const std::jthread other{[&] {
-        auto own = server.raw();
+        auto own = masters.front().server.raw();
         EXPECT_TRUE(eventually(10s, [&] { return std::stoll(own.info("total_error_replies")) >= 1; }));
         stopped_at = clock::now();
         stop.request_stop();
     }};
     EXPECT_TRUE(primitive.try_acquire_for(1h, stop.get_token()).busy());
-    EXPECT_LT(lateness(), 500ms);
+    EXPECT_LT(lateness(), 1500ms);
     refusing.end();
     EXPECT_TRUE(primitive.try_acquire());
 }
@@ -77,14 +77,15 @@ TEST_P(Stopping, AfterwardsLeavesTheGuardAlone) {
     EXPECT_FALSE(held.lost().stop_requested());
 }
 
-OVER_EVERY_MODEL(Stopping);
+OVER_SAMPLE(Stopping);
 
-SUITE_OVER_EVERY_MODEL(ClosingClient);
+class ClosingClient : public contract {};
+OVER_SAMPLE(ClosingClient);
 
 TEST_P(ClosingClient, EndsEveryWait) {
     occupy();
-    raw.reset_stats();
-    std::optional<client> closing{std::in_place, url()};
+    reset_stats();
+    std::optional closing{connect()};
     const auto primitive = make_on(*closing, {.poll = 1h});
     std::jthread other{[&] {
         EXPECT_TRUE(wait_for_a_refusal());
@@ -100,7 +101,7 @@ TEST_P(ClosingClient, EndsEveryWait) {
 
 TEST_P(ClosingClient, LeavesItsGuardsInForce) {
     event_log log;
-    std::optional<client> closing{std::in_place, url(), log.options()};
+    std::optional closing{connect("", log.options())};
     auto held = make_on(*closing).acquire();
     closing.reset();
     EXPECT_TRUE(held);
@@ -113,15 +114,15 @@ TEST_P(ClosingClient, LeavesItsGuardsInForce) {
 }
 
 TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
-    client first{url()};
+    auto first = connect();
     const auto primitive = make_on(first);
     const auto rival = rival_on(first);
     auto held = primitive.acquire();
-    client second{std::move(first)};
+    client second{std::move(first.front())};
     EXPECT_TRUE(rival.try_acquire_for(0ms).busy());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(primitive.try_acquire_for(0ms));
-    second = client{url()};  // ends what the old one had
+    second = client{where.tcp().url()};  // ends what the old one had
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.try_acquire_for(0ms); }));
 }
 

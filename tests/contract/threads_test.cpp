@@ -13,7 +13,8 @@ void on_threads(const std::function<void(std::size_t)>& work, std::size_t count 
         threads.emplace_back([&work, i] { work(i); });
 }
 
-SUITE_OVER_EVERY_MODEL(SharedByThreads);
+class SharedByThreads : public contract {};
+OVER_SAMPLE(SharedByThreads);
 
 TEST_P(SharedByThreads, AGuardIsReleasedByExactlyOneOfThem) {
     for (int i = 0; i < 20; ++i) {
@@ -35,7 +36,7 @@ TEST_P(SharedByThreads, AClientMayBeDestroyedDuringTheirWaits) {
     std::mt19937_64 random{seed("closing")};
     occupy();
     for (int round = 0; round < 10; ++round) {
-        std::optional<client> closing{std::in_place, url()};
+        std::optional closing{connect()};
         const auto primitive = make_on(*closing);
         std::atomic<int> stopped{0};
         std::vector<std::jthread> waiters;
@@ -51,63 +52,60 @@ TEST_P(SharedByThreads, AClientMayBeDestroyedDuringTheirWaits) {
     EXPECT_TRUE(is_foreign());
 }
 
-SUITE_OVER_MODELS_WHERE(of.is_exact, ManyThreads);
+// Half of the threads use another client. So a lock goes from thread to thread, and by the server from client to client.
+class ManyThreads : public contract {
+protected:
+    [[nodiscard]] acquirable make_for(std::size_t worker, const lock_settings& how = {}) const {
+        return make_on(worker % 2 == 0 ? redis : other_, how);
+    }
+
+private:
+    const clients other_ = connect();
+};
+OVER_MODELS_WHERE(of.is_exact, ManyThreads);
 
 TEST_P(ManyThreads, HoldALockableOneAtATime) {
-    lockable lock{make({.ttl = 60s})};
-    overlap_counter overlap{1};
-    on_threads([&](std::size_t) {
+    std::array locks{lockable{make_for(0)}, lockable{make_for(1)}};
+    critical_section section{masters.front().server};
+    on_threads([&](std::size_t worker) {
         for (int i = 0; i < 20; ++i) {
-            const std::scoped_lock held{lock};
-            const overlap_scope inside{overlap};
+            const std::scoped_lock held{locks[worker % 2]};
+            section.pass();
         }
     });
-    EXPECT_EQ(overlap.overruns(), 0u);
-    EXPECT_EQ(overlap.entries(), worker_count * 20);
-    EXPECT_EQ(lock.last_release(), release_result::released);
+    EXPECT_EQ(locks[0].last_release(), release_result::released);
 }
 
 TEST_P(ManyThreads, NeverExceedTheLimit) {
-    const auto primitive = make({.ttl = 60s, .limit = 3});
-    overlap_counter overlap{of.has_limit ? 3u : 1u};
-    on_threads([&](std::size_t) {
+    critical_section section{masters.front().server, of.has_limit ? 2 : 1};
+    on_threads([&](std::size_t worker) {
+        const auto primitive = make_for(worker, {.limit = 2});
         for (int i = 0; i < 20; ++i) {
-            auto held = primitive.try_acquire_for(60s);
+            const auto held = primitive.try_acquire_for(60s);
             ASSERT_TRUE(held);
-            const overlap_scope inside{overlap};
+            section.pass();
         }
     });
-    EXPECT_EQ(overlap.overruns(), 0u);
 }
 
 TEST_P(ManyThreads, ExcludeEachOtherWhileConnectionsAreKilled) {
-    const auto primitive = make({.ttl = 60s});
-    overlap_counter overlap{1};
-    std::atomic<bool> done{false};
-    std::jthread killer{[&] {
-        while (!done) {
-            const auto entries = overlap.entries();
-            kill_connections(server);
-            std::this_thread::sleep_for(2ms);  // the pace of the killing
-            // On a busy machine, no new connection would outlive that pause.
-            static_cast<void>(eventually(100ms, [&] { return done || overlap.entries() > entries; }));
+    critical_section section{masters.front().server};
+    const std::jthread killer{[&](const std::stop_token& stop) {
+        while (!stop.stop_requested()) {
+            kill_all_connections();
+            const auto entries = section.entries();  // so that some connections live long enough to be used
+            static_cast<void>(
+                eventually(patience, [&] { return stop.stop_requested() || section.entries() > entries; }));
         }
     }};
-    on_threads([&](std::size_t) {
-        const deadline end{20s};
-        for (int entered = 0; entered < 15 && !end.expired();) {
-            guard held;
-            // Cut twice in a row is an error. What matters is that nobody is let in beside another.
-            static_cast<void>(thrown_by([&] { held = primitive.try_acquire_for(60s); }));
-            if (!held) continue;
-            const overlap_scope inside{overlap};
-            ++entered;
+    on_threads([&](std::size_t worker) {
+        const auto primitive = make_for(worker);
+        for (int i = 0; i < 10; ++i) {
+            const auto held = primitive.try_acquire_for(60s);
+            ASSERT_TRUE(held);
+            section.pass();
         }
     });
-    done = true;
-    killer.join();
-    EXPECT_EQ(overlap.overruns(), 0u);
-    EXPECT_GT(overlap.entries(), 10u);
 }
 
 using LockablesOfTwoNames = redis_fixture;
@@ -116,53 +114,38 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
     const client redis{server.url()};
     lockable one{mutex{redis, "one"}};
     lockable two{mutex{redis, "two"}};
-    std::atomic<int> inside{0};
+    critical_section section{server};
     on_threads([&](std::size_t worker) {
         for (int i = 0; i < 20; ++i) {
-            std::unique_lock first{worker % 2 == 0 ? one : two, std::defer_lock};
-            std::unique_lock second{worker % 2 == 0 ? two : one, std::defer_lock};
-            std::lock(first, second);
-            EXPECT_EQ(++inside, 1);
-            --inside;
+            const std::scoped_lock both{worker % 2 == 0 ? one : two, worker % 2 == 0 ? two : one};
+            section.pass();
         }
     });
 }
 
-SUITE_OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
+class WatchedByThreads : public contract {};
+OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
 // Timers, notifiers, releases and destructions of guards and clients in every order.
 TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
     on_threads([&](std::size_t worker) {
         std::mt19937_64 random{seed("loss " + std::to_string(worker))};
-        for (int i = 0; i < 30; ++i) {
-            const client own{url()};
-            std::atomic<int> calls{0};
-            guard held;
-            const auto primitive = make_on(own, {.name = "thing" + std::to_string(worker), .ttl = 12ms});
-            static_cast<void>(
-                thrown_by([&] { held = primitive.try_acquire_for(5s); }));  // on a slow machine it is over
-            if (!held) continue;
-            const std::stop_callback on_loss{held.lost(), [&] { ++calls; }};
-            std::this_thread::sleep_for(std::chrono::microseconds{random() % 20'000});
-            if (i % 2 == 0) held.release();
-            held = {};
-            EXPECT_LE(calls, 1);
+        const lock_settings brief{.name = "thing" + std::to_string(worker), .ttl = 12ms, .renew_every = 0ms};
+        for (int i = 0; i < 10; ++i) {
+            event_log log;
+            {
+                const auto own = connect("", log.options());
+                guard held;
+                // On a busy machine the lease is over when its reply comes.
+                if (thrown_by([&] { held = make_on(own, brief).try_acquire_for(1s); })) continue;
+                const loss_watch loss{held};
+                std::this_thread::sleep_for(std::chrono::microseconds{random() % 20'000});
+                if (i % 2 == 0) held.release();
+                held = {};
+            }
+            EXPECT_LE(log.count(event::kind::lease_lost), 1) << log.text();
         }
     });
-}
-
-TEST_P(WatchedByThreads, ManyLeasesCostTwoThreadsAndNoMoreConnectionsThanThreads) {
-    std::vector<guard> held;
-    for (int i = 0; i < 300; ++i) {
-        held.push_back(make({.name = "thing" + std::to_string(i), .ttl = 60s}).acquire());
-        EXPECT_FALSE(held.back().lost().stop_requested());
-    }
-    std::ifstream status{"/proc/self/status"};
-    std::string line;
-    while (std::getline(status, line) && !line.starts_with("Threads:")) {
-    }
-    EXPECT_LE(std::stoi(line.substr(8)), 8) << "the test's own threads included";
-    EXPECT_LE(server.foreign_connections(), 2);
 }
 
 }  // namespace

@@ -4,18 +4,16 @@
 namespace tranca::testing {
 namespace {
 
-class UnknownOutcome : public contract {
+class UnknownOutcome : public contract_with_proxies {
 protected:
     void SetUp() override {
-        // On a busy machine its short time limits may not do at once.
-        ASSERT_TRUE(eventually(10s, [&] {
-            return !thrown_by([&] {
-                warm_up(primitive);
-                proxy.forget_commands();
-                const auto held = primitive.try_acquire();
-                commands = proxy.commands().size();
-            });
-        }));
+        warm_up(primitive, through);
+        proxies.front().forget_commands();
+        auto held = primitive.try_acquire();
+        drain(through);
+        commands = proxies.front().commands().size();
+        held.release();
+        drain(through);
     }
 
     /// One attempt that something goes wrong with; then the server must have nothing left.
@@ -24,17 +22,18 @@ protected:
         const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
         EXPECT_TRUE(held || failure) << "busy, though nobody holds it: " << trouble;
         if (held) {
-            EXPECT_TRUE(held) << trouble;
             EXPECT_EQ(holders(), 1) << trouble;
             EXPECT_EQ(held.release(), release_result::released) << trouble;
         }
-        proxy.pass();
-        EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }))
-            << trouble << ": " << ::testing::PrintToString(keys_left());
+        for (auto& proxy : proxies)
+            proxy.pass();
         EXPECT_TRUE(!failure || failure->in_doubt() || keys_left().empty()) << trouble;
+        EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }))
+            << trouble << ": " << ::testing::PrintToString(keys_left());
         EXPECT_TRUE(!failure || !contains_token(failure->what())) << failure->what();
         EXPECT_TRUE(!failure || !repeats_itself(failure->what())) << failure->what();
         EXPECT_FALSE(contains_token(events.text())) << events.text();
+        drain(through);
         flush();
     }
 
@@ -57,53 +56,61 @@ protected:
         return false;
     }
 
-    [[nodiscard]] command_match granting() const { return nth(of.commands.grant_number, named(of.commands.grant)); }
-
-    tcp_proxy proxy{where.tcp()};
-    client through{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms", events.options()};
+    const clients through = connect_through_proxies(short_timeouts, events.options());
     acquirable primitive{make_on(through, {.ttl = 60s})};
     std::size_t commands{0};  // of one attempt that succeeds
 };
 
 // Retries contain releases. The network may deliver one of them after a later retry has won.
 TEST_P(UnknownOutcome, LateRetryDoesNotReleaseTheGrant) {
-    proxy.black_hole(direction::to_client);
-    proxy.forget_commands();
-    guard held;
-    std::jthread waiter{[&] { held = primitive.try_acquire_for(30s); }};
-    EXPECT_TRUE(eventually(patience, [&] { return proxy.commands(named("EVAL|EVALSHA")) >= (of.polls ? 2U : 6U); }));
-    const auto unconfirmed = proxy.commands();
-    proxy.cut();
-    proxy.pass();
-    waiter.join();
-    for (const auto& late : unconfirmed) {
-        if (late.arguments.front().starts_with("EVAL")) raw.command(late.arguments);
-        ASSERT_GE(holders(), 1) << late.text();
+    for (auto& proxy : proxies) {
+        proxy.black_hole(direction::to_client);
+        proxy.forget_commands();
     }
+    auto waiter = std::async(std::launch::async, [&] { return primitive.try_acquire_for(30s); });
+    const std::size_t scripts = of.polls ? 2 : 4;
+    EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVAL|EVALSHA") >= scripts; }));
+    std::vector<std::vector<seen_command>> unconfirmed;
+    for (auto& proxy : proxies)
+        unconfirmed.push_back(proxy.commands());
+    for (auto& proxy : proxies) {
+        proxy.cut();
+        proxy.pass();
+    }
+    const auto held = waiter.get();
+    for (std::size_t index = 0; index < masters.size(); ++index)
+        for (const auto& late : unconfirmed[index]) {
+            if (late.arguments.front().starts_with("EVAL")) masters[index].raw.command(late.arguments);
+            ASSERT_GE(holders(), 1) << late.text();
+        }
     EXPECT_TRUE(held);
 }
 
 TEST_P(UnknownOutcome, AnyReplyLostWithItsConnectionLeavesNothing) {
     for (const auto how : {ending::reset, ending::close})
         for (std::size_t i = 1; i <= commands; ++i) {
-            proxy.swallow_reply(nth(i, any_command()), how);
+            for (auto& proxy : proxies)
+                proxy.swallow_reply(nth(i, any_command()), how);
             attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
         }
 }
 
 TEST_P(UnknownOutcome, AnyReplyThatTimesOutLeavesNothing) {
     for (std::size_t i = 1; i <= commands; ++i) {
-        proxy.swallow_reply(nth(i, any_command()), ending::keep_open);
+        for (auto& proxy : proxies)
+            proxy.swallow_reply(nth(i, any_command()), ending::keep_open);
         attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
     }
 }
 
 TEST_P(UnknownOutcome, AnyLostRequestLeavesNothing) {
     for (std::size_t i = 1; i <= commands; ++i) {
-        proxy.hold(nth(i, any_command()));
+        for (auto& proxy : proxies)
+            proxy.hold(nth(i, any_command()));
         const std::jthread cutter{[&] {
-            EXPECT_TRUE(proxy.wait_until_held(5s));
-            proxy.cut_held();
+            EXPECT_TRUE(eventually_on_majority([](tcp_proxy& proxy) { return proxy.wait_until_held(0ms); }));
+            for (auto& proxy : proxies)
+                proxy.cut_held();
         }};
         attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
     }
@@ -111,48 +118,53 @@ TEST_P(UnknownOutcome, AnyLostRequestLeavesNothing) {
 
 TEST_P(UnknownOutcome, TruncatedRequestLeavesNothing) {
     for (std::size_t bytes = 1; bytes < 200; bytes += 23) {
-        proxy.cut_after(bytes, direction::to_server);
+        for (auto& proxy : proxies)
+            proxy.cut_after(bytes, direction::to_server);
         attempt("after " + std::to_string(bytes) + " bytes");
     }
 }
 
 TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
-    proxy.hold(granting());
+    for (auto& proxy : proxies)
+        proxy.hold(of.commands.next_grant());
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_TRUE(failure.in_doubt());
 }
 
 TEST_P(UnknownOutcome, IsInDoubtIfTheCleanupGetsNoReply) {
-    proxy.swallow_reply(granting(), ending::keep_open);
-    proxy.swallow_reply("EVAL|EVALSHA", ending::keep_open);
+    for (auto& proxy : proxies) {
+        proxy.swallow_reply(of.commands.next_grant(), ending::keep_open);
+        proxy.swallow_reply("EVAL|EVALSHA", ending::keep_open);
+    }
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_TRUE(failure.in_doubt());
-    EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
 }
 
 TEST_P(UnknownOutcome, AttemptOnAFrozenServerFailsAndIsUndoneLater) {
     {
-        const auto freeze = frozen(server);
+        const auto freeze = inject(frozen);
         const stopwatch since_start;
         const auto failure = error_of([&] { return primitive.try_acquire(); });
-        EXPECT_LT(since_start.elapsed(), 2s);
+        EXPECT_LT(since_start.elapsed(), 3s);
         EXPECT_EQ(failure.reason(), errc::timeout);
         EXPECT_TRUE(failure.in_doubt());
     }
-    EXPECT_TRUE(eventually(2s, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
     EXPECT_TRUE(primitive.try_acquire_for(5s));
 }
 
 TEST_P(UnknownOutcome, WaitOnAFrozenServerEndsInTime) {
-    const auto freeze = frozen(server);
+    const auto freeze = inject(frozen);
     const stopwatch since_start;
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire_for(300ms); }));
-    EXPECT_LT(since_start.elapsed(), 2s);
+    EXPECT_LT(since_start.elapsed(), 3s);
 }
 
 TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
-    auto freeze = frozen(server);
+    auto freeze = inject(frozen);
+    const auto& proxy = proxies.front();
     const auto connections = proxy.connections_seen();
     auto waiter = std::async(std::launch::async, [&] { return primitive.acquire(); });
     EXPECT_TRUE(eventually(patience, [&] {
@@ -164,62 +176,72 @@ TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
     EXPECT_TRUE(held);
 }
 
-TEST_P(UnknownOutcome, TimeoutWhileAScriptIsSentAgainIsNoFinalError) {
-    if (of.polls) return;
-    auto held = primitive.try_acquire_for(patience);
-    flush_scripts(server);
-    proxy.hold(named("EVAL"));
-    EXPECT_TRUE(fails_with(errc::timeout, [&] { held.extend(); }));
-    proxy.pass();
-}
-
 // Nothing was asked for yet but whether the account may release: that can have no effect.
 TEST_P(UnknownOutcome, TimeoutOfTheRightsCheckIsNotInDoubt) {
-    const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
+    const auto newcomer = connect_through_proxies(short_timeouts);
     const auto first = make_on(newcomer);
-    const auto freeze = frozen(server);
+    const auto freeze = inject(frozen);
     const auto failure = error_of([&] { return first.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_FALSE(failure.in_doubt());
 }
 
 TEST_P(UnknownOutcome, WaitRepeatsTheRightsCheck) {
-    const client newcomer{proxy.url() + "?command_timeout=200ms&connect_timeout=200ms"};
-    auto freeze = frozen(server);
-    const auto thaw = call_after(450ms, [&] { freeze.end(); });  // longer than the time limit
+    const auto newcomer = connect_through_proxies(short_timeouts);
+    auto freeze = inject(frozen);
+    const auto thaw = call_after(700ms, [&] { freeze.end(); });  // longer than the time limit
     EXPECT_TRUE(make_on(newcomer).try_acquire_for(10s));
 }
 
 TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
-    auto freeze = frozen(server);
-    const auto thaw = call_after(600ms, [&] { freeze.end(); });  // longer than the limits of two attempts
+    auto freeze = inject(frozen);
+    const auto thaw = call_after(1200ms, [&] { freeze.end(); });  // longer than the limits of two attempts
     {
         const auto held = primitive.try_acquire_for(20s);
         ASSERT_TRUE(held);
     }
-    EXPECT_TRUE(eventually(5s, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
 }
 
 TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
-    of.occupy(any_key, "other");
+    occupy("other");
     const auto other = make_on(through, {.name = "other"});
-    auto freeze = frozen(server);
+    auto freeze = inject(frozen);
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire(); }));
     freeze.end();
     EXPECT_TRUE(other.try_acquire_for(0ms).busy());
-    EXPECT_EQ(of.owner(any_key, "other"), "foreign");
+    EXPECT_EQ(owner_of("other"), "foreign");
 }
 
-OVER_EVERY_MODEL(UnknownOutcome);
+OVER_SAMPLE(UnknownOutcome);
 
-SUITE_OVER_MODELS_WHERE(of.has_ttl, LateGrant);
+class ResentScript : public UnknownOutcome {};
+OVER_SAMPLE_WHERE(!of.polls, ResentScript);
+
+TEST_P(ResentScript, ThatTimesOutIsNoFinalError) {
+    auto held = primitive.try_acquire_for(patience);
+    drain(through);
+    on_each_server(flush_scripts);
+    for (auto& proxy : proxies)
+        proxy.hold(named("EVAL"));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { held.extend(); }));
+    for (auto& proxy : proxies)
+        proxy.pass();
+}
+
+// The lease is over when the reply comes.
+class LateGrant : public contract_with_proxies {
+protected:
+    void SetUp() override { warm_up(make_on(through), through); }
+
+    const clients through = connect_through_proxies("?command_timeout=5s");
+    const acquirable primitive = make_on(through, {.ttl = 600ms});
+};
+OVER_SAMPLE_WHERE(of.has_ttl, LateGrant);
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
-    tcp_proxy proxy{where.tcp()};
-    const client through{proxy.url()};
-    const auto primitive = make_on(through, {.ttl = 100ms});
-    make_on(through, {.ttl = 60s}).acquire().release();
-    proxy.delay_replies(200ms, named(of.commands.grant));
+    for (auto& proxy : proxies)
+        proxy.delay_replies(700ms, of.commands.next_grant());
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_FALSE(failure.in_doubt());
@@ -228,21 +250,21 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
 
 // Whatever comes after the grant (giving an entrance back, for one) takes time off the lease.
 TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
-    tcp_proxy proxy{where.tcp()};
-    const client through{proxy.url()};
-    const auto primitive = make_on(through, {.ttl = 100ms});
-    make_on(through, {.ttl = 60s}).acquire().release();
-    proxy.forget_commands();
-    { const auto held = make_on(through, {.ttl = 60s}).acquire(); }
-    const auto commands = proxy.commands().size();
+    proxies.front().forget_commands();
+    make_on(through).acquire().release();
+    drain(through);
+    const auto commands = proxies.front().commands().size();
     for (std::size_t i = 1; i <= commands; ++i) {
         flush();
-        proxy.delay_replies(200ms, nth(i, any_command()));
+        for (auto& proxy : proxies)
+            proxy.delay_replies(700ms, nth(i, any_command()));
         guard held;
         static_cast<void>(thrown_by([&] { held = primitive.try_acquire(); }));
         EXPECT_TRUE(held.busy() || held) << "command " << i << " of " << commands;
         held = {};
-        proxy.pass();
+        for (auto& proxy : proxies)
+            proxy.pass();
+        drain(through);
     }
 }
 
@@ -250,6 +272,7 @@ class LateCleanup : public UnknownOutcome {};
 
 TEST_P(LateCleanup, DoesNotReleaseTheGrant) {
     auto held = make({.ttl = 60s}).acquire();
+    auto& proxy = proxies.front();
     proxy.hold(named("ZREM"));
     guard next;
     std::jthread waiter{[&] { next = primitive.try_acquire_for(30s); }};
@@ -259,11 +282,11 @@ TEST_P(LateCleanup, DoesNotReleaseTheGrant) {
     proxy.cut_held();
     waiter.join();
     for (const auto& late : unconfirmed)
-        if (late.arguments.front() == "ZREM") raw.command(late.arguments);
+        if (late.arguments.front() == "ZREM") masters.front().raw.command(late.arguments);
     EXPECT_EQ(holders(), 1);
 }
 
-OVER_MODELS_WHERE(of.polls&& of.has_limit, LateCleanup);
+OVER_MODELS_WHERE(of.has_limit&& of.polls, LateCleanup);
 
 }  // namespace
 }  // namespace tranca::testing

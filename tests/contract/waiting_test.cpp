@@ -6,19 +6,18 @@ namespace {
 
 class Waiting : public contract {
 protected:
-    /// Held by another process until somebody was refused because of it; `then` is called after the release.
-    [[nodiscard]] std::jthread held_until_a_refusal(std::function<void()> then = [] {}) {
+    /// Held by another process until somebody was refused because of it.
+    [[nodiscard]] std::jthread held_until_a_refusal() {
         auto held = rival_on(elsewhere, {.ttl = 60s}).acquire();
-        raw.reset_stats();
-        return std::jthread{[this, held = std::move(held), then = std::move(then)]() mutable {
+        reset_stats();
+        return std::jthread{[this, held = std::move(held)]() mutable {
             EXPECT_TRUE(wait_for_a_refusal());
             EXPECT_EQ(held.release(), release_result::released);
-            then();
         }};
     }
 
 private:
-    const client elsewhere{another_client()};
+    const clients elsewhere = connect();
 };
 
 using WaitingAtRest = Waiting;
@@ -26,15 +25,11 @@ using WaitingAtRest = Waiting;
 TEST_P(Waiting, WithNoTimeIsExactlyOneAttempt) {
     const auto primitive = make();
     warm_up(primitive);
-    for (int i = 1; i <= 20; ++i) {
-        EXPECT_TRUE(primitive.try_acquire_for(0ms));
-        ASSERT_EQ(attempts(), i);
-    }
-    occupy();
-    raw.reset_stats();
-    for (int i = 1; i <= 20; ++i) {
-        EXPECT_TRUE(primitive.try_acquire_for(0ms).busy());
-        ASSERT_EQ(attempts(), i);
+    for (const bool is_busy : {false, false, true, true}) {
+        if (is_busy) occupy();
+        reset_stats();
+        EXPECT_EQ(primitive.try_acquire_for(0ms).busy(), is_busy);
+        EXPECT_EQ(attempts(), 1);
     }
 }
 
@@ -42,12 +37,12 @@ TEST_P(Waiting, UntilAPointInThePastIsExactlyOneAttempt) {
     const auto primitive = make();
     warm_up(primitive);
     for (const auto past : {clock::time_point::min(), clock::time_point{}, clock::now() - 1s, clock::now()}) {
-        raw.reset_stats();
+        reset_stats();
         EXPECT_TRUE(primitive.try_acquire_until(past));
         EXPECT_EQ(attempts(), 1);
     }
     occupy();
-    raw.reset_stats();
+    reset_stats();
     EXPECT_TRUE(primitive.try_acquire_until(clock::time_point::min()).busy());
     EXPECT_EQ(attempts(), 1);
 }
@@ -55,7 +50,7 @@ TEST_P(Waiting, UntilAPointInThePastIsExactlyOneAttempt) {
 TEST_P(Waiting, ForANegativeTimeIsRefusedBeforeAnythingIsSent) {
     const auto primitive = make();
     warm_up(primitive);
-    monitor_reader monitor{server};
+    record_commands();
     for (const milliseconds wait : {-1ms, milliseconds{-24h}, milliseconds::min()})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return primitive.try_acquire_for(wait); }));
     using limits = std::numeric_limits<double>;
@@ -63,7 +58,7 @@ TEST_P(Waiting, ForANegativeTimeIsRefusedBeforeAnythingIsSent) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] {
             return primitive.try_acquire_for(std::chrono::duration<double>{wait});
         })) << wait;
-    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    EXPECT_THAT(commands_sent(), IsEmpty());
 }
 
 TEST_P(Waiting, HugeDurationsDoNotOverflow) {
@@ -88,20 +83,8 @@ TEST_P(Waiting, ForLessThanAMillisecondIsRoundedUp) {
 TEST_P(WaitingAtRest, EndsAtItsDeadlineWithALastAttempt) {
     const auto primitive = make({.poll = 1h});
     warm_up(primitive);
-    bool acquired = false;
-    // The last attempt comes before the end of the first slice. Where the machine stood still for so long that the
-    // holder did not go in time, once more.
-    EXPECT_TRUE(eventually(10s, [&] {
-        clock::time_point released{};
-        auto other = held_until_a_refusal([&] { released = clock::now(); });
-        const auto start = clock::now();
-        acquired = !primitive.try_acquire_for(400ms).busy();
-        EXPECT_GE(clock::now(), start + 400ms);
-        EXPECT_LT(clock::now(), start + 2s);
-        other.join();
-        return acquired || released < start + 350ms;
-    }));
-    EXPECT_TRUE(acquired);
+    const auto other = held_until_a_refusal();
+    EXPECT_TRUE(takes_between(1s, 3s, [&] { EXPECT_TRUE(primitive.try_acquire_for(1s)); }));
     EXPECT_EQ(attempts(), 2);
 }
 
@@ -124,20 +107,19 @@ TEST_P(Waiting, GetsItWhenItComesFree) {
     EXPECT_EQ(holders(), 1);
 }
 
-OVER_EVERY_MODEL(Waiting);
+OVER_SAMPLE(Waiting);
 
-SUITE_OVER_MODELS_WHERE(of.has_ttl, WaitingWithTtl);
+class WaitingWithTtl : public contract {};
+OVER_SAMPLE_WHERE(of.has_ttl, WaitingWithTtl);
 
 TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
-    const milliseconds ttl = 800ms;
     const auto start = clock::now();
     make({.ttl = 1s}).acquire().abandon();
-    auto held = rival({.ttl = ttl}).try_acquire_for(10s);
+    auto held = rival().try_acquire_for(patience);
     ASSERT_TRUE(held);
-    // Sent when the first lease had ended, or a moment before, also as far as the server stood still then; less drift
-    // and margin. If it counted from the start of the wait, a second would be missing.
-    EXPECT_GE(held.safe_until(), start + 1s + ttl - 82ms - 500ms);
-    EXPECT_LE(held.safe_until(), clock::now() + ttl - 80ms);
+    // The request was sent about when the first lease ended. From the start of the wait, a second would be missing.
+    EXPECT_GE(held.safe_until(), start + 9s + 400ms);
+    EXPECT_LE(held.safe_until(), clock::now() + 9s);
     EXPECT_TRUE(held.extend());
 }
 
@@ -146,12 +128,13 @@ TEST_P(WaitingWithTtl, CountsTheLeaseFromBeforeTheRequest) {
     const auto held = make({.ttl = 10s}).try_acquire();
     const auto after = clock::now();
     ASSERT_TRUE(held);
-    const auto lease = 10s - 1ms - 10ms - 1s;  // less precision, drift and margin
+    const auto drift_of_quorum = of.master_count > 1 ? 102ms : 0ms;
+    const auto lease = 10s - 1ms - 10ms - 1s - drift_of_quorum;  // less precision, drift and margin
     EXPECT_GE(held.safe_until(), before + lease);
     EXPECT_LE(held.safe_until(), after + lease);
 }
 
-OVER_MODELS_WHERE(of.polls, WaitingAtRest);
+OVER_SAMPLE_WHERE(of.polls, WaitingAtRest);
 
 }  // namespace
 }  // namespace tranca::testing

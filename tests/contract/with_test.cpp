@@ -4,7 +4,8 @@
 namespace tranca::testing {
 namespace {
 
-SUITE_OVER_MODELS_WHERE(of.is_sample, With);
+class With : public contract {};
+OVER_MODELS_WHERE(of.is_sample, With);
 
 TEST_P(With, RunsTheBodyWhileHeldAndReleases) {
     bool ran = false;
@@ -79,31 +80,32 @@ TEST_P(With, LetsABodyKeepTheGuard) {
 
 TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
     bool ran = false;
-    const client hasty = another_client("?command_timeout=100ms&connect_timeout=100ms");
+    const auto hasty = connect(short_timeouts);
     const auto primitive = make_on(hasty);
-    const auto gone = unreachable(server);
+    const auto gone = inject(unreachable);
     EXPECT_THROW(with(primitive, [&] { ran = true; }), error);
     EXPECT_FALSE(ran);
 }
 
-SUITE_OVER_MODELS_WHERE(of.is_sample, WithTtl);
+class WithTtl : public contract {};
+OVER_MODELS_WHERE(of.is_sample, WithTtl);
 
 TEST_P(WithTtl, ThrowsWhenTheLeaseRanOutMeanwhile) {
     bool ran = false;
-    EXPECT_THROW(with(make({.ttl = 200ms}),
+    EXPECT_THROW(with(make(expiring()),
                       [&](guard& held) {
                           ran = true;
-                          EXPECT_TRUE(eventually(2s, [&] { return !held; }));
+                          EXPECT_TRUE(eventually(patience, [&] { return !held; }));
                       }),
                  lease_lost);
     EXPECT_TRUE(ran);
 }
 
 TEST_P(WithTtl, DoesNotThrowIfTheBodyReleasedInTime) {
-    with(make({.ttl = 500ms}), [&](guard& held) {
+    with(make(expiring()), [&](guard& held) {
         const auto until = held.safe_until();
         EXPECT_EQ(held.release(), release_result::released);
-        EXPECT_TRUE(eventually(2s, [&] { return clock::now() > until; }));
+        EXPECT_TRUE(eventually(patience, [&] { return clock::now() > until; }));
     });
 }
 

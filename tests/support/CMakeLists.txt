@@ -4,6 +4,7 @@ add_library(
   cluster_set.cpp
   documented_rights.cpp
   faults.cpp
+  holders.cpp
   poll_thread.cpp
   process.cpp
   raw_client.cpp
@@ -15,16 +16,19 @@ add_library(
   tcp_proxy.cpp
   test_main.cpp)
 target_compile_features(tranca_test_support PUBLIC cxx_std_20)
+target_compile_definitions(tranca_test_support PRIVATE "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/examples/reference.md\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads PRIVATE Hiredis::hiredis)
-set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${TRANCA_UNITY})
+set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 # main() is linked only into programs that have none.
 set_source_files_properties(test_main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_source_files_properties(documented_rights.cpp PROPERTIES COMPILE_DEFINITIONS "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/examples/reference.md\"")
 tranca_test_flags(tranca_test_support)
-if(COMMAND tranca_warnings)
-  tranca_warnings(tranca_test_support)
-endif()
-if(COMMAND tranca_sanitize)
-  tranca_sanitize(tranca_test_support)
-endif()
+tranca_warnings(tranca_test_support)
+tranca_sanitize(tranca_test_support)
+
+# What every test includes, compiled once.
+add_library(tranca_test_headers OBJECT headers.cpp)
+target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca_test_support)
+tranca_warnings(tranca_test_headers)
+tranca_test_flags(tranca_test_headers)
+target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/tranca.hpp> <support/internals.hpp>)

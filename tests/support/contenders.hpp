@@ -61,13 +61,12 @@ public:
         EXPECT_EQ(fences_out_of_order(), 0u);
     }
 
-    /// After finish(): pairs that held it at the same moment.
+    /// After finish(): how many holds began while another one lasted.
     [[nodiscard]] std::size_t overlaps() const {
-        std::size_t found = 0;
-        for (auto one = holds_.begin(); one != holds_.end(); ++one)
-            for (auto other = one + 1; other != holds_.end() && other->first <= one->last; ++other)
-                ++found;
-        return found;
+        std::vector<recorded_hold> recorded;
+        for (const auto& held : holds_)
+            recorded.push_back({held.first.time_since_epoch().count(), held.last.time_since_epoch().count() + 1});
+        return find_conflicts(recorded).size();
     }
 
 private:

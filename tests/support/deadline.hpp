@@ -19,6 +19,9 @@ using std::chrono::milliseconds;
 
 inline constexpr milliseconds patience{10'000};  // for what happens at once unless something is broken
 
+// Time limits for a client whose request is meant to time out. Shorter ones fail other requests on a busy machine.
+inline constexpr const char* short_timeouts = "?command_timeout=500ms&connect_timeout=500ms";
+
 class stopwatch {
 public:
     [[nodiscard]] steady::duration elapsed() const { return steady::now() - start_; }
@@ -50,7 +53,7 @@ template <typename Predicate>
         const bool last_try = end.expired();
         if (predicate()) return true;
         if (last_try) return false;
-        std::this_thread::sleep_for(milliseconds{since_start.elapsed() < milliseconds{100} ? 1 : 5});
+        std::this_thread::sleep_for(milliseconds{since_start.elapsed() < milliseconds{20} ? 1 : 5});
     }
 }
 
@@ -64,17 +67,6 @@ void wait_or_throw(steady::duration limit, const char* failure, Predicate&& pred
 template <typename Predicate>
 [[nodiscard]] bool throughout(steady::duration span, Predicate&& predicate) {
     return !eventually(span, [&] { return !predicate(); });
-}
-
-inline constexpr int attempts_at_a_bound = 5;
-
-// True if `measured`, which returns how long it took, was below `limit` in one of some attempts. For bounds so close
-// that a machine that stands still for a moment breaks them: what is at fault is too slow every time.
-template <typename Measured>
-[[nodiscard]] bool once_below(steady::duration limit, Measured&& measured) {
-    for (int attempt = 0; attempt < attempts_at_a_bound; ++attempt)
-        if (measured() < limit) return true;
-    return false;
 }
 
 }  // namespace tranca::testing

@@ -15,4 +15,11 @@ namespace tranca::testing {
     return rights(server, documented_rules(additions));
 }
 
+/// Adds such an account as "app" with the password "password", until the server ends.
+inline void add_documented_account(redis_server& server, const std::vector<std::string>& additions) {
+    command_text words{"ACL", "SETUSER", "app", "on", ">password"};
+    std::ranges::copy(documented_rules(additions), std::back_inserter(words));
+    server.must(words);
+}
+
 }  // namespace tranca::testing

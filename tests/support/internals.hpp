@@ -45,10 +45,11 @@
 
 #include "support/deadline.hpp"
 #include "support/errors.hpp"
+#include "support/event_log.hpp"
 #include "support/fake_server.hpp"
 #include "support/faults.hpp"
+#include "support/holders.hpp"
 #include "support/monitor_reader.hpp"
-#include "support/overlap_counter.hpp"
 #include "support/process_usage.hpp"
 #include "support/redis_fixture.hpp"
 #include "support/replica_pair.hpp"

@@ -26,6 +26,10 @@ struct monitored_command {
     std::vector<std::string> arguments{};  // the name in upper case; bytes that are not printable stay escaped
 
     [[nodiscard]] const std::string& name() const { return arguments.at(0); }
+
+    friend std::ostream& operator<<(std::ostream& out, const monitored_command& command) {
+        return out << ::testing::PrintToString(command.arguments);
+    }
 };
 
 class monitor_reader {

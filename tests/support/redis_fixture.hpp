@@ -15,6 +15,10 @@
 
 namespace tranca::testing {
 
+// Of a mutex named "thing".
+inline const std::string lock_key = "lock:thing";
+inline const std::string fence_key = detail::helper_key(lock_key, "fences");
+
 /// The tickets in all queues of a server: "<expiry> <stamp> <life of the fence key> <channel>".
 [[nodiscard]] inline std::vector<std::string> tickets_on(raw_client& raw) {
     std::vector<std::string> tickets;
@@ -86,15 +90,14 @@ private:
     }};
 }
 
-/// `body` never takes less than `least`, and takes less than `most` in one of some attempts.
-[[nodiscard]] inline bool takes_between(milliseconds least, milliseconds most, const std::function<void()>& body) {
-    return once_below(most, [&] {
-        const stopwatch since_start;
-        body();
-        const auto took = since_start.elapsed();
-        EXPECT_GE(took, least);
-        return took;
-    });
+/// Runs `body` once. It must take at least `least`, and less than `most`.
+[[nodiscard]] inline ::testing::AssertionResult takes_between(milliseconds least, milliseconds most,
+                                                              const std::function<void()>& body) {
+    const stopwatch since_start;
+    body();
+    const auto took = since_start.elapsed_ms();
+    if (least <= took && took < most) return ::testing::AssertionSuccess();
+    return ::testing::AssertionFailure() << "it took " << took.count() << " ms";
 }
 
 }  // namespace tranca::testing

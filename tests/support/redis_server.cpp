@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
+#include <map>
 #include <sstream>
 #include <stdexcept>
 
@@ -200,12 +201,21 @@ void redis_server::keep_log() const noexcept {
     }
 }
 
-redis_server& fresh() {
+redis_server& shared_server(std::size_t index) {
     static const command_text without_channels{"--user", "default", "on", "nopass", "~*", "resetchannels", "+@all"};
-    static redis_server server{{.arguments = chosen_place() == "no_channels" ? without_channels : command_text{}}};
+    static std::map<std::size_t, redis_server> servers;
+    const redis_server::options settings{.arguments =
+                                             chosen_place() == "no_channels" ? without_channels : command_text{}};
+    return servers.try_emplace(index, settings).first->second;
+}
+
+redis_server& fresh(std::size_t index) {
+    auto& server = shared_server(index);
     server.clear();
     return server;
 }
+
+bool wants_every_model() { return std::getenv("TRANCA_TEST_EVERY_MODEL") != nullptr; }
 
 std::string chosen_place() {
     const char* const chosen = std::getenv("TRANCA_TEST_PLACE");

@@ -91,8 +91,14 @@ private:
     std::optional<raw_client> control_;
 };
 
-// The one server of the test binary, emptied: no keys, no scripts, counters at zero, running.
-redis_server& fresh();
+// One of the servers that the tests of a program share. It starts at the first call.
+redis_server& shared_server(std::size_t index);
+
+// The same, emptied: no keys, no scripts, counters at zero, running.
+redis_server& fresh(std::size_t index = 0);
+
+// Are slow tests to run over every primitive, and not over a sample? `tests/run --all` sets TRANCA_TEST_EVERY_MODEL.
+[[nodiscard]] bool wants_every_model();
 
 // `redis-server`, or what TRANCA_TEST_SERVER names.
 [[nodiscard]] std::string chosen_server();

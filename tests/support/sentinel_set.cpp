@@ -216,6 +216,11 @@ void sentinel_set::wait_in_sync() {
     wait_or_throw(60s, "a replica does not follow its master", in_sync);
 }
 
+void sentinel_set::call_dead_after(milliseconds silence) {
+    for (std::size_t i = 0; i < size; ++i)
+        ask(i, {"SENTINEL", "SET", std::string{name}, "down-after-milliseconds", std::to_string(silence.count())});
+}
+
 void sentinel_set::fail_over() {
     const auto old = master_port();
     wait_or_throw(20s, "the sentinel will not fail over", [&] {

@@ -68,6 +68,8 @@ public:
     void wait_until_whole();
     // Returns when the replicas that follow have every write done before the call.
     void wait_in_sync();
+    // Sets the silence after which the sentinels take a server for dead.
+    void call_dead_after(milliseconds silence);
     // Has the sentinels replace a live master.
     void fail_over();
 

@@ -91,6 +91,8 @@ void tcp_proxy::reply_with(responder reply, fake_reply greeting) {
     thread_.run([&] {
         responder_ = std::move(reply);
         greeting_ = std::move(greeting);
+        for (auto& connection : connections_)  // an invented reply would overtake the server's
+            if (!connection.pending.empty()) connection.end(ending::reset);
     });
 }
 
@@ -165,7 +167,7 @@ void tcp_proxy::cut_held() {
         for (auto& connection : connections_)
             if (std::ranges::count(faults_.holds, connection.number, &hold_rule::connection) > 0)
                 connection.end(ending::reset);
-        faults_.holds.clear();
+        std::erase_if(faults_.holds, [](const hold_rule& hold) { return hold.connection != 0; });
     });
 }
 

@@ -64,6 +64,9 @@ private:
     temporary_directory home_;
 };
 
+// Options of a URL that trust only the system's authorities. Reading them takes long on a busy machine.
+inline constexpr const char* system_authorities = "?connect_timeout=20s";
+
 // The certificates of this test binary, made at the first call.
 [[nodiscard]] inline const tls_certificates& certificates() {
     static const tls_certificates made;

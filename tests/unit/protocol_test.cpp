@@ -1,5 +1,5 @@
 // Replies that a server should not send: none of them is taken for a grant, and none that may stand for a grant is
-// taken for a refusal. What an acquisition then does: core/acquisition_test.cpp.
+// taken for a refusal. What an acquisition then does: acquisition_test.cpp.
 #include <tranca/detail/runtime/lock.hpp>
 
 namespace tranca::testing {

@@ -1,0 +1,183 @@
+#include "contract/contract.hpp"
+
+#include <tranca/detail/runtime/client_state.hpp>
+
+namespace tranca::testing {
+
+std::deque<contract::master> contract::start_masters() const {
+    std::deque<master> started;
+    while (started.size() < of.master_count)
+        started.emplace_back(started.size(), of.key_of(name));
+    return started;
+}
+
+clients contract::connect(const std::string& suffix, const client_options& options) const {
+    clients connected;
+    for (const auto& node : masters)
+        connected.emplace_back(node.where.tcp().url() + suffix, options);
+    return connected;
+}
+
+void contract::on_each_server(const std::function<void(redis_server&)>& action) {
+    for (auto& node : masters)
+        action(node.server);
+}
+
+fault contract::inject(fault (*begin)(redis_server&)) {
+    const auto faults = std::make_shared<std::vector<fault>>();
+    on_each_server([&](redis_server& server) { faults->push_back(begin(server)); });
+    return fault{[faults] { faults->clear(); }};
+}
+
+void contract::kill_all_connections() {
+    on_each_server([](redis_server& server) { kill_connections(server); });
+}
+
+void contract::flush() {
+    for (const auto& node : masters)
+        for (auto* const shard : node.where.servers())
+            shard->must({"FLUSHALL"});
+}
+
+void contract::reset_stats() {
+    drain(redis);
+    on_each_server([](redis_server& server) { server.must({"CONFIG", "RESETSTAT"}); });
+}
+
+void contract::occupy(const std::string& other_name) {
+    for (auto& node : masters)
+        of.occupy(other_name == name ? node.raw : node.any_key, other_name);
+}
+
+void contract::expire() {
+    for (auto& node : masters)
+        of.expire(node.any_key, name);
+}
+
+void contract::give_key_another_type() {
+    on_each_server([&](redis_server& server) { make_wrong_type(server, of.key_of(name)); });
+}
+
+// If a majority gives the same answer, that is the median.
+template <class Question>
+auto contract::ask_majority(const Question& question) {
+    std::vector<std::invoke_result_t<Question, master&>> answers;
+    for (auto& node : masters)
+        answers.push_back(question(node));
+    std::ranges::sort(answers);
+    return answers[answers.size() / 2];
+}
+
+std::int64_t contract::holders() {
+    return ask_majority([&](master& node) { return of.holders(node.raw, name); });
+}
+
+std::int64_t contract::holders_of(const std::string& other_name) {
+    return ask_majority([&](master& node) { return of.holders(node.any_key, other_name); });
+}
+
+std::string contract::owner() {
+    return ask_majority([&](master& node) { return of.owner(node.raw, name); });
+}
+
+std::string contract::owner_of(const std::string& other_name) {
+    return ask_majority([&](master& node) { return of.owner(node.any_key, other_name); });
+}
+
+bool contract::key_has_another_type() {
+    return std::ranges::all_of(masters, [&](master& node) { return node.raw.command({"LLEN", of.key_of(name)}) == 1; });
+}
+
+std::int64_t contract::milliseconds_left(milliseconds ttl) {
+    return ask_majority([&](master& node) { return of.milliseconds_left(node.raw, name, ttl); });
+}
+
+std::int64_t contract::attempts() {
+    return ask_majority([&](master& node) { return node.raw.calls(of.commands.first) / keys_on_server(); });
+}
+
+bool contract::wait_for_a_refusal() const {
+    std::vector<raw_client> observers;
+    for (const auto& node : masters)
+        observers.push_back(node.server.raw());
+    const auto has_refused = [&](raw_client& raw) {
+        return of.polls ? raw.calls(of.commands.refusal) > 0 : !tickets_on(raw).empty();
+    };
+    return eventually(patience, [&] { return std::ranges::any_of(observers, has_refused); });
+}
+
+bool contract::wait_for_a_sleeper() {
+    const auto has_sleeper = [](master& node) { return sleepers_on(node.raw) > 0; };
+    return eventually(patience, [&] { return std::ranges::any_of(masters, has_sleeper); });
+}
+
+std::vector<std::string> contract::keys_left_now() {
+    std::vector<std::string> keys;
+    for (auto& node : masters) {
+        std::ranges::copy(node.raw.keys(), std::back_inserter(keys));
+        if (where.is_sharded()) std::ranges::copy(node.where.servers().back()->raw().keys(), std::back_inserter(keys));
+    }
+    std::erase_if(keys, [&](const std::string& key) {
+        // twemproxy closes the connection before the test for a plain XADD has cleaned up. Its keys last a second.
+        if (where.is_sharded() && key.starts_with("lock:probe-")) return true;
+        const bool is_of_queue = key.ends_with("queue") || key.ends_with("tickets");
+        return (is_helper_key(key) && !is_of_queue) || key.ends_with(":counter");
+    });
+    return keys;
+}
+
+// A quorum's last master gets its release in the background. The wait for that is shorter than the default ttl.
+std::vector<std::string> contract::keys_left() {
+    std::vector<std::string> keys;
+    static_cast<void>(eventually(masters.size() > 1 ? 3s : 0s, [&] { return (keys = keys_left_now()).empty(); }));
+    return keys;
+}
+
+void contract::drain(const clients& senders) {
+    for (const auto& sender : senders) {
+        const auto& state = sender.state();
+        EXPECT_TRUE(eventually(patience, [&] { return !state->transport().is_connecting(); }));
+        state->drain();
+    }
+}
+
+void contract::warm_up(const acquirable& primitive, const clients& senders) {
+    auto held = primitive.try_acquire();
+    ASSERT_TRUE(held);
+    drain(senders);
+    held.release();
+    drain(senders);
+    reset_stats();
+}
+
+void contract::record_commands() {
+    drain(redis);
+    monitor_.emplace(masters.front().server);
+}
+
+std::vector<monitored_command> contract::commands_sent() {
+    drain(redis);
+    auto commands = monitor_->take();
+    std::erase_if(commands, [](const monitored_command& command) { return command.is_of_script; });
+    return commands;
+}
+
+std::deque<tcp_proxy> contract_with_proxies::start_proxies() const {
+    std::deque<tcp_proxy> started;
+    for (const auto& node : masters)
+        started.emplace_back(node.where.tcp());
+    return started;
+}
+
+clients contract_with_proxies::connect_through_proxies(const std::string& suffix, const client_options& options) const {
+    clients connected;
+    for (const auto& proxy : proxies)
+        connected.emplace_back(proxy.url() + suffix, options);
+    return connected;
+}
+
+bool contract_with_proxies::eventually_on_majority(const std::function<bool(tcp_proxy&)>& condition) {
+    return eventually(patience, [&] { return 2 * std::ranges::count_if(proxies, condition) > std::ssize(proxies); });
+}
+
+}  // namespace tranca::testing

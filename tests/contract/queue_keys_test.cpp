@@ -1,0 +1,87 @@
+// The keys of a lock: their names, how long they last, and what their loss or a late request does.
+#include <tranca/detail/net/slot_map.hpp>
+
+#include "contract/queue_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+OVER_QUEUED_PRIMITIVES(QueueKeys);
+
+TEST_P(QueueKeys, ExpireByThemselves) {
+    const auto held = hold();
+    auto killed = waiting_process(1h);
+    ASSERT_TRUE(asleep(1));
+    killed.kill_hard();
+    for (const auto& key : {primitive.queue_key(), primitive.tickets_key()})
+        EXPECT_THAT(raw.pttl(key), AllOf(::testing::Gt(0), ::testing::Le(10'000))) << key;
+}
+
+TEST_P(QueueKeys, WaitersSurviveTheLossOfEither) {
+    for (const auto& key : {primitive.queue_key(), primitive.tickets_key()}) {
+        SCOPED_TRACE(key);
+        auto held = hold();
+        waiting_client first{server.url(), primitive, brief_ttl}, second{server.url(), primitive, brief_ttl};
+        ASSERT_TRUE(asleep(2));
+        raw.del(key);
+        ASSERT_TRUE(eventually(patience, [&] {
+            return raw.must({"LLEN", primitive.queue_key()}).integer >= 2 && sleepers_on(raw) == 2;
+        }));
+        held.release();
+        ASSERT_TRUE(eventually(at_once, [&] { return first.is_granted_within(0ms) || second.is_granted_within(0ms); }));
+        auto& loser = first.held ? second : first;
+        EXPECT_FALSE(loser.is_granted_within(20ms));
+        (first.held ? first : second).held.release();
+        EXPECT_TRUE(loser.is_granted_within(at_once));
+    }
+}
+
+TEST_P(QueueKeys, BeginWithTheKeyShareItsSlotAndAreNoValidNames) {
+    const auto held = hold();
+    const waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    for (const auto& key : raw.keys()) {
+        if (key == primitive.key || key.starts_with("lock:thing2")) continue;
+        EXPECT_TRUE(key.starts_with(primitive.key)) << key;
+        EXPECT_EQ(hash_slot(key), hash_slot(primitive.key)) << key;
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return mutex(redis, key, {.prefix = ""}); })) << key;
+    }
+}
+
+// Programs lock millions of names once each. Only a quorum keeps its last fence for longer.
+TEST_P(QueueKeys, OfANameUsedOnceAreGoneWithinAMinute) {
+    auto held = make(10s).acquire();
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    held.release();
+    ASSERT_TRUE(next.is_granted_within(at_once));
+    next.held.release();
+    for (const auto& key : raw.keys()) {
+        const auto most = primitive.title == "QuorumMutex" && key.ends_with(":fences") ? 900'000 : 60'000;
+        EXPECT_TRUE(is_helper_key(key)) << key;
+        EXPECT_THAT(raw.pttl(key), AllOf(::testing::Gt(0), ::testing::Le(most))) << key;
+    }
+}
+
+// An old connection may deliver any earlier request once more.
+TEST_P(QueueKeys, LateAcquireOrRenewalDoesNotChangeReleaseAfter) {
+    tcp_proxy proxy{server.tcp()};
+    auto held = hold();
+    waiting_client next{proxy.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    held.release();
+    ASSERT_TRUE(next.is_granted_within(at_once));
+    EXPECT_TRUE(next.held.extend());
+    const auto earlier = proxy.commands();
+    next.held.release_after(1h);
+    for (const auto& late : earlier) {
+        if (late.arguments.front() == "SUBSCRIBE") continue;
+        raw.command(late.arguments);
+        const auto state = inspect(redis, primitive.key);
+        ASSERT_EQ(state.holders.size(), 1u) << late.text();
+        ASSERT_GT(state.remaining(), 59min) << late.text();
+    }
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,148 @@
+// A notice only saves time. Waiters do not poll where notices work, and keep their guarantees where they do not.
+#include "contract/queue_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+OVER_QUEUED_PRIMITIVES(Notices);
+
+// A waiter that polls asks every 4 ms. That of a quorum tries all masters again after 0.25 s and after 0.5 s.
+TEST_P(Notices, WaiterDoesNotPollInLongOrShortWaits) {
+    auto held = hold();
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    raw.reset_stats();
+    EXPECT_FALSE(next.is_granted_within(500ms));
+    EXPECT_LE(raw.calls("evalsha"), primitive.title == "QuorumMutex" ? 9 : 1);
+    next.give_up();
+    ASSERT_TRUE(queued(0));
+    EXPECT_FALSE(next.is_granted_within(patience));
+    raw.reset_stats();
+    EXPECT_TRUE(next.lock().try_acquire_for(150ms).busy());
+    EXPECT_LE(raw.calls("evalsha"), 5);
+}
+
+TEST_P(Notices, WaiterWithoutChannelsPollsAndKeepsItsPlace) {
+    for (const auto& user : {rights(server, {"~*", "resetchannels", "+@all"}), without(server, {"subscribe"}),
+                             without(server, {"publish"})}) {
+        auto held = hold();
+        waiting_client polling{user.url(), primitive};
+        ASSERT_TRUE(queued(1));
+        waiting_client sleeping{server.url(), primitive, brief_ttl};
+        ASSERT_TRUE(asleep(1));
+        EXPECT_TRUE(first_waiter_asks_again());  // its ticket lasts only a second
+        held.release();
+        ASSERT_TRUE(polling.is_granted_within(at_once)) << user.name();
+        EXPECT_TRUE(polling.held.extend());
+        polling.held.release();
+        EXPECT_TRUE(sleeping.is_granted_within(1s + at_once)) << user.name();
+    }
+}
+
+TEST_P(Notices, HolderThatMayNotPublishHandsOverInSilence) {
+    const auto user = without(server, {"publish", "pubsub"});
+    const client silent{user.url()};
+    auto held = primitive.make(silent, {}).acquire();
+    waiting_client next{server.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(1));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(make().try_acquire().busy());
+    EXPECT_TRUE(next.is_granted_within(1s + at_once));
+}
+
+TEST_P(Notices, LostSubscriptionIsReplaced) {
+    for (const bool is_released_meanwhile : {true, false}) {
+        auto held = hold();
+        waiting_client next{server.url(), primitive};
+        ASSERT_TRUE(asleep(1));
+        EXPECT_EQ(raw.must({"CLIENT", "KILL", "TYPE", "pubsub"}), 1);
+        EXPECT_TRUE(is_released_meanwhile || (has_subscribers(1) && asleep(1)));
+        held.release();
+        EXPECT_TRUE(next.is_granted_within(at_once));
+    }
+}
+
+TEST_P(Notices, LostNoticeOnlyCostsTime) {
+    tcp_proxy proxy{server.tcp()};
+    auto held = hold();
+    waiting_client next{proxy.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(1));
+    proxy.black_hole(direction::to_client, 2);  // the subscription
+    held.release();
+    ASSERT_TRUE(next.is_granted_within(1s + at_once));
+    proxy.pass();
+    EXPECT_TRUE(next.held.extend());
+}
+
+// Its grant has expired since, and the waiter has a new ticket.
+TEST_P(Notices, LateNoticeGrantsNothing) {
+    const auto held = hold();
+    waiting_client next{server.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(1));
+    const auto old = read_first_ticket();
+    ASSERT_TRUE(first_waiter_asks_again());
+    const auto fence = primitive.is_string() ? fence_id(0s) : "12345";
+    EXPECT_EQ(raw.must({"PUBLISH", old.channel, old.token + " " + old.stamp + " " + fence}), 1);
+    EXPECT_FALSE(next.is_granted_within(100ms));
+}
+
+TEST_P(Notices, RepeatedNoticeGrantsNothing) {
+    auto held = hold();
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    const auto channel = read_first_ticket().channel;
+    auto eavesdropper = server.raw();
+    eavesdropper.must({"SUBSCRIBE", channel});
+    held.release();
+    const auto notice = eavesdropper.receive()[2].text;
+    ASSERT_TRUE(next.is_granted_within(at_once));
+    raw.must({"PUBLISH", channel, notice});
+    EXPECT_EQ(next.held.release(), release_result::released);
+    held = hold();
+    next.wait_again();
+    ASSERT_TRUE(asleep(1));
+    raw.must({"PUBLISH", channel, notice});
+    EXPECT_FALSE(next.is_granted_within(100ms));
+}
+
+TEST_P(Notices, ForgedAndGarbledNoticesGrantNothing) {
+    auto held = hold();
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    const auto [owner, stamp, channel] = read_first_ticket();
+    const auto fence = primitive.is_string() ? fence_id(0s) : "12345";
+    for (const auto& message :
+         {""s, " "s, "test"s, "\0\xff\r\n"s, owner, owner + " ", owner + " x " + fence, owner + " 0 " + fence,
+          owner + " -1 " + fence, owner + " " + std::string(30, '9') + " " + fence,
+          std::string(token::size, 'f') + " " + stamp + " " + fence, std::string(100'000, 'x')})
+        raw.must({"PUBLISH", channel, message});
+    EXPECT_FALSE(next.is_granted_within(100ms));
+    held.release();
+    EXPECT_TRUE(next.is_granted_within(at_once));
+}
+
+class ForeignLock : public queue_fixture {};
+
+[[nodiscard]] std::vector<queued_primitive> string_locks() {
+    auto locks = queued_primitives();
+    std::erase_if(locks, std::not_fn(&queued_primitive::is_string));
+    return locks;
+}
+
+INSTANTIATE_TEST_SUITE_P(, ForeignLock, ::testing::ValuesIn(string_locks()),
+                         [](const auto& shown) { return shown.param.title; });
+
+// Another program releases by DEL, which sends no notice.
+TEST_P(ForeignLock, MakesWaitersPoll) {
+    raw.must({"SET", primitive.key, "another program", "NX", "PX", "60000"});
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(has_subscribers(1));
+    raw.reset_stats();
+    EXPECT_TRUE(eventually(at_once, [&] { return raw.calls("evalsha") > 10; }));
+    EXPECT_EQ(sleepers_on(raw), 0u);
+    raw.del(primitive.key);
+    EXPECT_TRUE(next.is_granted_within(at_once));
+}
+
+}  // namespace
+}  // namespace tranca::testing

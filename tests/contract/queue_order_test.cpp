@@ -1,0 +1,234 @@
+// Waiters are served in the order of their arrival, and no waiter holds up the others for long.
+#include <list>
+
+#include "contract/queue_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+OVER_QUEUED_PRIMITIVES(Fairness);
+
+TEST_P(Fairness, ServesWaitersInTheOrderOfTheirArrival) {
+    auto held = hold();
+    std::list<waiting_client> waiters;
+    while (waiters.size() < 5) {
+        waiters.emplace_back(server.url(), primitive, waiters.empty() ? brief_ttl : 10s);
+        ASSERT_TRUE(asleep(waiters.size()));
+    }
+    EXPECT_TRUE(first_waiter_asks_again());
+    auto last_fence = held.fence("thing");
+    held.release();
+    for (; !waiters.empty(); waiters.pop_front()) {
+        ASSERT_TRUE(waiters.front().is_granted_within(at_once)) << waiters.size() << " are left";
+        const auto fence = waiters.front().held.fence("thing");
+        EXPECT_TRUE(!last_fence || fence > last_fence);
+        last_fence = fence;
+    }
+}
+
+TEST_P(Fairness, NewcomerDoesNotOvertakeASlowWaiter) {
+    auto held = hold();
+    auto slow = waiting_process();
+    ASSERT_TRUE(asleep(1));
+    slow.freeze();
+    held.release();
+    EXPECT_TRUE(make().try_acquire().busy());
+}
+
+TEST_P(Fairness, KilledWaitersDelayNobody) {
+    auto held = hold();
+    std::array killed{waiting_process(), waiting_process(), waiting_process()};
+    ASSERT_TRUE(asleep(3));
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(4));
+    for (auto& process : killed)
+        process.kill_hard();
+    ASSERT_TRUE(has_subscribers(1));
+    held.release();
+    EXPECT_TRUE(next.is_granted_within(at_once));
+    EXPECT_TRUE(queued(0));
+}
+
+TEST_P(Fairness, FrozenWaiterDelaysOthersOnlyUntilItsTicketEnds) {
+    auto held = hold();
+    auto frozen = waiting_process(1s);
+    ASSERT_TRUE(asleep(1));
+    waiting_client next{server.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(2));
+    frozen.freeze();
+    held.release();
+    ASSERT_TRUE(next.is_granted_within(1s + at_once));
+    frozen.resume();
+    EXPECT_TRUE(queued(1)) << "it must not accept its old notice";
+    EXPECT_TRUE(next.held.extend());
+}
+
+TEST_P(Fairness, TicketOfALongLeaseLastsTenSeconds) {
+    auto held = hold();
+    auto frozen = waiting_process(1h);
+    ASSERT_TRUE(asleep(1));
+    frozen.freeze();
+    held.release();
+    const auto state = inspect(redis, primitive.key);
+    ASSERT_TRUE(state.held());
+    EXPECT_LE(state.remaining(), 10s);
+}
+
+TEST_P(Fairness, WaiterThatGivesUpPassesItsGrantOn) {
+    for (int round = 0; round < 10; ++round) {
+        auto held = hold();
+        waiting_client first{server.url(), primitive};
+        ASSERT_TRUE(asleep(1));
+        waiting_client second{server.url(), primitive};
+        ASSERT_TRUE(asleep(2));
+        const std::jthread stopper{[&] { first.give_up(); }};
+        held.release();
+        if (first.is_granted_within(patience)) first.held.release();
+        EXPECT_TRUE(second.is_granted_within(at_once)) << "in round " << round;
+    }
+}
+
+using FairMutex = redis_fixture;
+
+// The lease has expired, and the waiter has not noticed yet.
+TEST_F(FairMutex, NewcomerDoesNotOvertakeAfterAnExpiry) {
+    const client redis{server.url()};
+    const mutex press{redis, "press", {.lease = {.ttl = 60s}, .fairness = fairness::on}};
+    const auto held = press.acquire();
+    waiting_client next{server.url(), [](const client& own) { return mutex(own, "press"); }};
+    ASSERT_TRUE(asleep(1));
+    raw.del("lock:press");
+    EXPECT_TRUE(press.try_acquire().busy());
+    EXPECT_TRUE(next.is_granted_within(at_once));
+}
+
+TEST_F(FairMutex, EveryThreadHasATicket) {
+    const client redis{server.url()};
+    const mutex press{redis, "press", {.fairness = fairness::on}};
+    auto held = press.acquire();
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 3; ++i)
+        threads.emplace_back([&] { EXPECT_TRUE(press.acquire()); });
+    EXPECT_TRUE(asleep(3));
+    held.release();
+}
+
+class MixedQueue : public redis_fixture {
+protected:
+    using maker = std::function<acquirable(const client&)>;
+
+    [[nodiscard]] static maker permits(std::int64_t weight) {
+        return [weight](const client& own) { return semaphore(own, "calls", 4).weighted(weight); };
+    }
+    [[nodiscard]] static acquirable writer(const client& own) { return shared_mutex(own, "prices"); }
+    [[nodiscard]] static acquirable reader(const client& own) { return shared_mutex(own, "prices").shared(); }
+
+    waiting_client& enqueue(const maker& make) {
+        const auto before = sleepers_on(raw);
+        auto& waiter = waiters_.emplace_back(server.url(), make);
+        EXPECT_TRUE(asleep(before + 1));
+        return waiter;
+    }
+
+    /// Each steady client asks again as soon as it has released.
+    void expect_served_beside(const std::vector<maker>& steady, const maker& rare) {
+        std::atomic<std::size_t> started{0};
+        std::vector<std::jthread> threads;
+        for (const auto& make : steady)
+            threads.emplace_back([&](const std::stop_token& stop) {
+                const client own{server.url()};
+                const auto lock = make(own);
+                for (++started; const auto held = lock.try_acquire_for(1h, stop);)
+                    std::this_thread::sleep_for(5ms);  // its work
+            });
+        ASSERT_TRUE(eventually(patience, [&] { return started == steady.size(); }));
+        for (int i = 0; i < 5; ++i)
+            EXPECT_TRUE(rare(redis).try_acquire_for(patience));
+    }
+
+    client redis{server.url()};
+
+private:
+    std::list<waiting_client> waiters_;
+};
+
+TEST_F(MixedQueue, HeavyWaiterIsServedInItsTurn) {
+    auto first_half = permits(2)(redis).acquire();
+    auto second_half = permits(2)(redis).acquire();
+    auto& heavy = enqueue(permits(3));
+    auto& light = enqueue(permits(2));
+    first_half.release();
+    EXPECT_EQ(sleepers_on(raw), 2u) << "two are free, but the first waiter wants three";
+    EXPECT_TRUE(permits(1)(redis).try_acquire().busy());
+    second_half.release();
+    ASSERT_TRUE(heavy.is_granted_within(at_once));
+    EXPECT_EQ(sleepers_on(raw), 1u);
+    heavy.held.release();
+    EXPECT_TRUE(light.is_granted_within(at_once));
+}
+
+TEST_F(MixedQueue, ReleaseAdmitsAsManyWaitersAsFit) {
+    auto all = permits(4)(redis).acquire();
+    const std::array admitted{&enqueue(permits(1)), &enqueue(permits(2)), &enqueue(permits(1))};
+    enqueue(permits(1));
+    all.release();
+    for (auto* const waiter : admitted)
+        EXPECT_TRUE(waiter->is_granted_within(at_once));
+    EXPECT_EQ(sleepers_on(raw), 1u);
+}
+
+TEST_F(MixedQueue, HeavyWaiterThatGivesUpAdmitsTheNext) {
+    const auto held = permits(1)(redis).acquire();
+    auto& heavy = enqueue(permits(4));
+    auto& light = enqueue(permits(1));
+    heavy.give_up();
+    EXPECT_TRUE(light.is_granted_within(at_once));
+}
+
+TEST_F(MixedQueue, ReadersAndWritersTakeTurns) {
+    auto held = writer(redis).acquire();
+    const std::array first_readers{&enqueue(reader), &enqueue(reader)};
+    auto& next_writer = enqueue(writer);
+    auto& last_reader = enqueue(reader);
+    held.release();
+    for (auto* const waiter : first_readers)
+        ASSERT_TRUE(waiter->is_granted_within(at_once));
+    EXPECT_EQ(sleepers_on(raw), 2u);
+    for (auto* const waiter : first_readers)
+        waiter->held.release();
+    ASSERT_TRUE(next_writer.is_granted_within(at_once));
+    EXPECT_EQ(sleepers_on(raw), 1u);
+    next_writer.held.release();
+    EXPECT_TRUE(last_reader.is_granted_within(at_once));
+}
+
+TEST_F(MixedQueue, HeavyWaiterDoesNotStarve) { expect_served_beside(std::vector(8, permits(1)), permits(4)); }
+TEST_F(MixedQueue, ReaderDoesNotStarve) { expect_served_beside(std::vector<maker>(3, writer), reader); }
+TEST_F(MixedQueue, WriterDoesNotStarve) { expect_served_beside(std::vector<maker>(6, reader), writer); }
+
+TEST_F(MixedQueue, MultiMutexDoesNotStarve) {
+    std::vector<maker> steady;
+    for (const auto* const name : {"a", "a", "b", "b", "c", "c"})
+        steady.emplace_back([name](const client& own) { return mutex(own, name); });
+    expect_served_beside(steady, [](const client& own) { return multi_mutex(own, {"a", "b", "c"}); });
+}
+
+// std::lock() holds one lock and tries the other. That could go round for ever, since a release passes a lock on.
+TEST_F(MixedQueue, ScopedLocksInOppositeOrdersMakeProgressOnASlowNetwork) {
+    tcp_proxy proxy{server.tcp()};
+    proxy.delay_replies({5ms, 10ms});
+    std::atomic<int> turns{0};
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 8; ++i)
+        threads.emplace_back([&, i] {
+            const client own{proxy.url() + "?command_timeout=20s&connect_timeout=20s"};
+            lockable first{mutex{own, i % 2 == 0 ? "a" : "b"}}, second{mutex{own, i % 2 == 0 ? "b" : "a"}};
+            for (int turn = 0; turn < 3; ++turn, ++turns)
+                const std::scoped_lock both{first, second};
+        });
+    EXPECT_TRUE(eventually(30s, [&] { return turns == 8 * 3; })) << turns;
+    proxy.pass();
+}
+
+}  // namespace
+}  // namespace tranca::testing

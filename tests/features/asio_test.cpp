@@ -1,0 +1,346 @@
+// Locks with Asio: completion tokens, and what cancellation reaches.
+#include <tranca/asio.hpp>
+#include <tranca/testing.hpp>
+
+#include <asio/experimental/awaitable_operators.hpp>
+
+namespace tranca::testing {
+namespace {
+
+using namespace asio::experimental::awaitable_operators;
+using asio::awaitable;
+using asio::use_awaitable;
+
+[[maybe_unused]] const auto plain_callback = [](const std::exception_ptr&, const async::guard&) {};
+static_assert(!has_executor<decltype(plain_callback)>);
+static_assert(!has_executor<decltype(asio::bind_cancellation_slot(asio::cancellation_slot{}, plain_callback))>);
+static_assert(has_executor<decltype(asio::bind_executor(asio::system_executor{}, plain_callback))>);
+
+bool is_aborted(const std::exception_ptr& failure) {
+    try {
+        if (failure) std::rethrow_exception(failure);
+    } catch (const std::system_error& thrown) {
+        return thrown.code() == asio::error::operation_aborted;
+    }
+    return false;
+}
+
+class Asio : public redis_fixture {
+protected:
+    /// Runs a coroutine to its end, and throws what it throws.
+    void run(awaitable<void> body) {
+        std::exception_ptr failure;
+        asio::co_spawn(loop, std::move(body), [&](std::exception_ptr thrown) { failure = std::move(thrown); });
+        loop.run();
+        loop.restart();
+        if (failure) std::rethrow_exception(failure);
+    }
+
+    static awaitable<void> pause(std::chrono::milliseconds time) {
+        asio::steady_timer timer{co_await asio::this_coro::executor, time};
+        co_await timer.async_wait(use_awaitable);
+    }
+
+    /// Waits for a minute under the lock.
+    static awaitable<void> hold(acquirable primitive, std::atomic<int>& bodies_started) {
+        const auto body = [&](async::guard&) {
+            ++bodies_started;
+            return pause(60s);
+        };
+        co_await with(primitive, 60s, body);
+    }
+
+    void run_on_threads() {
+        std::vector<std::jthread> threads(4);
+        for (auto& thread : threads)
+            thread = std::jthread{[&] { loop.run_for(30s); }};
+    }
+
+    const client redis{server.url()};
+    asio::io_context loop;
+    const mutex lock{redis, "thing"};
+};
+
+TEST_F(Asio, TakesAnyCompletionToken) {
+    run([&]() -> awaitable<void> {
+        const async::guard held = co_await async_acquire(lock, 5s, use_awaitable);
+        EXPECT_TRUE(held);
+    }());
+    std::optional<std::uint64_t> fence;
+    const auto on_completion = [&](const std::exception_ptr& failure, const async::guard& held) {
+        EXPECT_TRUE(loop.get_executor().running_in_this_thread());
+        EXPECT_FALSE(failure);
+        fence = held.fence();
+    };
+    async_acquire(lock, 5s, asio::bind_executor(loop, on_completion));
+    loop.run();
+    EXPECT_TRUE(fence);
+    EXPECT_TRUE(async_acquire(lock, 5s, asio::use_future).get());
+}
+
+TEST_F(Asio, RunsABodyWhileTheLockIsHeld) {
+    run([&]() -> awaitable<void> {
+        const bool done = co_await with(lock, 5s, [&](async::guard& held) -> awaitable<void> {
+            co_await pause(1ms);
+            EXPECT_TRUE(held);
+            EXPECT_EQ(raw.exists("lock:thing"), 1);
+        });
+        EXPECT_TRUE(done);
+    }());
+    EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
+    raw.must({"SET", "lock:thing", "theirs"});
+    run([&]() -> awaitable<void> {
+        const bool done = co_await with(lock, 10ms, [](async::guard&) -> awaitable<void> {
+            ADD_FAILURE() << "it is taken";
+            co_return;
+        });
+        EXPECT_FALSE(done);
+    }());
+}
+
+TEST_F(Asio, PassesOnWhatTheBodyThrows) {
+    EXPECT_THROW(run([&]() -> awaitable<void> {
+                     co_await with(lock, 5s, [](async::guard&) -> awaitable<void> {
+                         co_await pause(1ms);
+                         throw std::runtime_error{"no paper"};
+                     });
+                 }()),
+                 std::runtime_error);
+}
+
+TEST_F(Asio, ALossCancelsTheBodyBeforeTheKeyCanExpire) {
+    const mutex brief{redis, "brief", {.lease = {.ttl = 3s, .margin = 1s}}};
+    const stopwatch since_start;
+    EXPECT_THROW(run([&]() -> awaitable<void> {
+                     co_await with(brief, 5s, [&](async::guard&) -> awaitable<void> {
+                         server.freeze();
+                         co_await pause(60s);
+                     });
+                 }()),
+                 lease_lost);
+    EXPECT_LT(since_start.elapsed(), 3s);
+    server.resume();
+}
+
+TEST_F(Asio, AnOuterCancellationReachesTheBodyAndTheWait) {
+    run([&]() -> awaitable<void> {
+        bool is_cancelled = false;
+        asio::steady_timer until_started{loop, 60s};
+        const auto body = [&](async::guard&) -> awaitable<void> {
+            try {
+                until_started.cancel();
+                co_await pause(60s);
+            } catch (const std::system_error&) {
+                is_cancelled = true;
+                throw;
+            }
+        };
+        asio::error_code ignored;
+        co_await (with(lock, 5s, body) || until_started.async_wait(asio::redirect_error(use_awaitable, ignored)));
+        EXPECT_TRUE(is_cancelled);
+    }());
+    EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
+
+    raw.must({"SET", "lock:thing", "theirs", "PX", "60000"});
+    run([&]() -> awaitable<void> {
+        for (int i = 0; i < 30; ++i)
+            co_await (async_acquire(lock, 60s, use_awaitable) || pause(std::chrono::milliseconds{i % 7}));
+    }());
+    EXPECT_TRUE(queued(0));
+    raw.del("lock:thing");
+    EXPECT_TRUE(lock.try_acquire_for(1s));
+}
+
+// A server that ends: its connections still wait for locks.
+TEST_F(Asio, ALoopMayBeDestroyedWhileItsCoroutinesWait) {
+    const client other{server.url()};
+    guard theirs = mutex{other, "thing"}.acquire();
+    for (int i = 0; i < 20; ++i) {
+        asio::io_context brief{1};
+        const auto wait = [&]() -> awaitable<void> {
+            asio::steady_timer of_this_loop{co_await asio::this_coro::executor};
+            co_await with(lock, 60s, [](async::guard&) -> awaitable<void> { co_return; });
+        };
+        asio::co_spawn(brief, wait(), asio::detached);
+        brief.run_for(std::chrono::milliseconds{i});
+    }
+    theirs.release();
+    EXPECT_TRUE(lock.try_acquire_for(10s));
+}
+
+// On a strand that several threads serve.
+TEST_F(Asio, ALossEndsEveryBodyOnSeveralThreads) {
+    const mutex_options brief{.lease = {.ttl = 60ms, .renew_every = 0ms, .margin = 40ms}};
+    std::atomic<int> lost = 0;
+    constexpr int count = 24;
+    const auto work = [&](int i) -> awaitable<void> {
+        const mutex own{redis, std::to_string(i), brief};
+        for (int round = 0; round < 20; ++round)
+            try {
+                co_await with(own, 5s, [&](async::guard&) -> awaitable<void> { co_await pause(60s); });
+            } catch (const lease_lost&) {
+                ++lost;
+            } catch (const error& failure) {  // a busy machine: the lease was over when the reply came
+                EXPECT_EQ(failure.reason(), errc::timeout) << failure.what();
+                --round;
+            }
+    };
+    for (int i = 0; i < count; ++i)
+        asio::co_spawn(asio::make_strand(loop), work(i), asio::detached);
+    run_on_threads();
+    EXPECT_EQ(lost, count * 20);
+}
+
+TEST_F(Asio, ALoopMayBeDestroyedWhileACompletionArrives) {
+    std::minstd_rand random{1};
+    for (int i = 0; i < 500; ++i) {
+        asio::io_context brief{1};
+        const auto use = [&]() -> awaitable<void> {
+            const async::guard held = co_await async_acquire(lock, 5s, use_awaitable);
+        };
+        asio::co_spawn(brief, use(), asio::detached);
+        brief.poll();
+        std::this_thread::sleep_for(std::chrono::microseconds{random() % 150});
+    }
+    EXPECT_TRUE(lock.try_acquire_for(10s));
+}
+
+TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
+    constexpr int count = 100;
+    const auto events = std::make_shared<counters>();
+    const client counted{server.url(), {.sink = events}};
+    std::atomic<int> started = 0, failed = 0;
+    for (int i = 0; i < count; ++i) {
+        const mutex brief{counted, std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
+        // On a busy machine the acquire itself may time out.
+        asio::co_spawn(loop, hold(brief, started),
+                       [&](const std::exception_ptr& failure) { failed += failure ? 1 : 0; });
+    }
+    for (int i = 0; i < count; ++i)
+        loop.run_one();  // starts each acquire; the completions queue behind them
+    ASSERT_TRUE(eventually(patience, [&] {
+        using kind = event::kind;
+        const auto ended = events->count(kind::acquired) + events->count(kind::failed) + events->count(kind::in_doubt);
+        return ended == count && raw.keys("lock:*[0-9]").empty();
+    }));
+    run_on_threads();
+    EXPECT_EQ(started, 0);
+    EXPECT_EQ(failed, count);
+}
+
+TEST_F(Asio, CancelledWaitFailsWithOperationAborted) {
+    raw.must({"SET", "lock:thing", "theirs"});
+    asio::cancellation_signal signal;
+    std::atomic<int> started = 0;
+    std::exception_ptr failure;
+    const auto on_completion = [&](std::exception_ptr thrown) { failure = std::move(thrown); };
+    asio::co_spawn(loop, hold(lock, started), asio::bind_cancellation_slot(signal.slot(), on_completion));
+    loop.poll();
+    signal.emit(asio::cancellation_type::terminal);
+    loop.run();
+    EXPECT_TRUE(is_aborted(failure));
+}
+
+TEST_F(Asio, CancellationAfterTheGrantReleasesTheLock) {
+    asio::cancellation_signal signal;
+    std::exception_ptr failure;
+    const auto on_completion = [&](std::exception_ptr thrown, const async::guard& held) {
+        failure = std::move(thrown);
+        EXPECT_TRUE(held.busy());
+    };
+    async_acquire(lock, 5s, asio::bind_cancellation_slot(signal.slot(), asio::bind_executor(loop, on_completion)));
+    ASSERT_TRUE(eventually(patience, [&] { return raw.exists("lock:thing") == 1; }));
+    signal.emit(asio::cancellation_type::total);
+    loop.run();
+    EXPECT_TRUE(is_aborted(failure));
+    EXPECT_FALSE(lock.try_acquire().busy());
+}
+
+TEST_F(Asio, BodyGetsEveryTypeOfCancellationThatTheCallerAllows) {
+    asio::cancellation_signal signal;
+    std::atomic<int> started = 0;
+    std::exception_ptr failure;
+    const auto allow_total = [&]() -> awaitable<void> {
+        co_await asio::this_coro::reset_cancellation_state(asio::enable_total_cancellation{});
+        co_await hold(lock, started);
+    };
+    const auto on_completion = [&](std::exception_ptr thrown) { failure = std::move(thrown); };
+    asio::co_spawn(loop, allow_total(), asio::bind_cancellation_slot(signal.slot(), on_completion));
+    ASSERT_TRUE(eventually(patience, [&] { return loop.poll(), started == 1; }));
+    signal.emit(asio::cancellation_type::total);
+    loop.run_for(patience);
+    EXPECT_TRUE(is_aborted(failure));
+}
+
+TEST_F(Asio, NoCancellationIsLostOnSeveralThreads) {
+    constexpr int count = 200;
+    std::vector<asio::cancellation_signal> signals(count);
+    std::atomic<int> started = 0, aborted = 0;
+    const auto cancel_soon = [](asio::cancellation_signal& signal, int delay) -> awaitable<void> {
+        co_await pause(std::chrono::milliseconds{delay});
+        signal.emit(asio::cancellation_type::terminal);
+    };
+    const auto on_completion = [&](const std::exception_ptr& failure) { aborted += is_aborted(failure) ? 1 : 0; };
+    for (int i = 0; auto& signal : signals) {
+        const auto strand = asio::make_strand(loop);
+        asio::co_spawn(strand, hold(mutex{redis, std::to_string(++i)}, started),
+                       asio::bind_cancellation_slot(signal.slot(), on_completion));
+        asio::co_spawn(strand, cancel_soon(signal, i / 2), asio::detached);
+    }
+    run_on_threads();
+    EXPECT_EQ(aborted, count);
+    EXPECT_TRUE(eventually(patience, [&] { return raw.keys("lock:*[0-9]").empty(); }));
+}
+
+enum class phase { waiting, granted, in_body };
+
+class AsioShutdown : public Asio, public ::testing::WithParamInterface<phase> {};
+INSTANTIATE_TEST_SUITE_P(, AsioShutdown, ::testing::Values(phase::waiting, phase::granted, phase::in_body));
+
+// The sanitizers find what goes wrong here.
+TEST_P(AsioShutdown, LoopClientAndSignalMayEndInAnyOrder) {
+    enum step { cancel, run_loop, destroy_client, destroy_loop, destroy_signal };
+    int round = 0;
+    const auto reached = GetParam();
+    std::array steps{cancel, run_loop, destroy_client, destroy_loop, destroy_signal};
+    do {
+        const auto name = std::to_string(++round);
+        if (reached == phase::waiting) raw.must({"SET", "lock:" + name, "theirs"});
+        std::atomic<int> started = 0;
+        auto own_client = std::make_unique<client>(server.url());
+        auto own_loop = std::make_unique<asio::io_context>();
+        auto signal = std::make_unique<asio::cancellation_signal>();
+        asio::co_spawn(*own_loop, hold(mutex{*own_client, name}, started),
+                       asio::bind_cancellation_slot(signal->slot(), asio::detached));
+        own_loop->run_one();
+        ASSERT_TRUE(eventually(patience, [&] {
+            if (reached == phase::in_body) own_loop->poll();
+            return reached == phase::in_body ? started == 1 : raw.exists("lock:" + name) == 1;
+        }));
+        for (const auto next : steps) {
+            if (next == cancel && signal) signal->emit(asio::cancellation_type::terminal);
+            if (next == run_loop && signal && own_loop) own_loop->poll();
+            if (next == destroy_client) own_client.reset();
+            if (next == destroy_loop) own_loop.reset();
+            if (next == destroy_signal) signal.reset();
+        }
+        if (reached == phase::waiting) continue;
+        ASSERT_TRUE(eventually(patience, [&] { return raw.exists("lock:" + name) == 0; })) << "round " << round;
+    } while (std::ranges::next_permutation(steps).found);
+}
+
+TEST_F(Asio, LoopMayBeDestroyedWhileALossIsReported) {
+    for (int i = 0; i < 200; ++i) {
+        const fake_lock fake;
+        std::atomic<int> started = 0;
+        auto own_loop = std::make_unique<asio::io_context>();
+        asio::co_spawn(*own_loop, hold(fake, started), asio::detached);
+        ASSERT_TRUE(eventually(patience, [&] { return own_loop->poll(), started == 1; }));
+        const std::jthread reporter{[&] { fake.expire(); }};
+        std::this_thread::sleep_for(std::chrono::microseconds{i % 50});
+        own_loop.reset();
+    }
+}
+
+}  // namespace
+}  // namespace tranca::testing

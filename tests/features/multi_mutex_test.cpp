@@ -1,0 +1,194 @@
+// All names or none: whom they keep out, their fences, and what is left once one of them is lost.
+#include <tranca/detail/protocol/fence.hpp>
+
+#include "features/multi_mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using MultiMutex = multi_fixture;
+
+TEST_F(MultiMutex, TakesAllNamesOrNone) {
+    for (const std::string busy : {"a", "b"}) {
+        const auto held = others({busy}).acquire();
+        EXPECT_TRUE(both().try_acquire().busy());
+        EXPECT_TRUE(both().try_acquire_for(20ms).busy());
+        EXPECT_THAT(locked_keys(), ElementsAre("lock:" + busy));
+    }
+    const auto held = both().acquire();
+    for (const names& some : {names{"a"}, {"b"}, {"b", "c"}, {"c", "a"}})
+        EXPECT_TRUE(others(some).try_acquire().busy());
+    EXPECT_TRUE(others({"c", "d"}).try_acquire());
+}
+
+TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
+    const auto held = both().acquire();
+    for (const std::string name : {"a", "b"}) {
+        const auto seen = mutex{stranger, name}.inspect();
+        EXPECT_TRUE(seen.held());
+        EXPECT_EQ(seen.label(), "me");
+        EXPECT_GT(seen.remaining(), 5s);
+    }
+    EXPECT_EQ(find_locks(redis).size(), 2u);
+}
+
+TEST_F(MultiMutex, HasAGrowingFenceForEachName) {
+    std::map<std::string, std::uint64_t> last;
+    const auto expect_next = [&](const names& some) {
+        const auto held = others(some).acquire();
+        EXPECT_EQ(held.fence().has_value(), some.size() == 1);
+        EXPECT_FALSE(held.fence("another name"));
+        for (const auto& name : some) {
+            const auto next = held.fence(name).value_or(0);
+            EXPECT_GT(next, std::exchange(last[name], next)) << name << " of " << ::testing::PrintToString(some);
+        }
+    };
+    for (int i = 0; i < 5; ++i)
+        for (const names& some : {names{"a", "b"}, {"a"}, {"b", "c"}, {"c", "a"}, {"b"}})
+            expect_next(some);
+    // The last fence of one name is an hour ahead, as after a failover to a server whose clock is behind.
+    const auto id = fence_id(1h);
+    raw.must({"XADD", helper_key("lock:b", "fences"), id, "f", "1"});
+    last["b"] = fence_of(id);
+    expect_next({"a", "b"});
+    expect_next({"a"});
+}
+
+TEST_F(MultiMutex, CountsANameGivenTwiceOnce) {
+    for (const names& some : {names{"a", "a", "b", "a"}, {"a", "a"}}) {
+        auto held = multi_mutex{redis, some}.acquire();
+        EXPECT_TRUE(held.extend());
+        EXPECT_EQ(held.release(), release_result::released);
+        EXPECT_THAT(locked_keys(), IsEmpty());
+    }
+}
+
+TEST_F(MultiMutex, TakesUpToAHundredNames) {
+    names all;
+    for (int i = 0; i < 100; ++i)
+        all.push_back("n" + std::to_string(i));
+    all.push_back("n0");
+    auto held = multi_mutex{redis, all}.acquire();
+    EXPECT_EQ(locked_keys().size(), 100u);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_THAT(locked_keys(), IsEmpty());
+    all.push_back("n100");
+    for (const names& bad : {all, {}, {"a", ""}, {"a", "b{"}}) {
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { multi_mutex{redis, bad}; })) << bad.size();
+    }
+}
+
+// Whatever has become of one name, the others are neither kept nor left behind, and what is there now stays.
+TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
+    struct loss {
+        const char* how;
+        std::function<void(const std::string& name)> take;
+        release_result release;
+        std::int64_t exists;
+    };
+    const std::vector<loss> losses{
+        {"expired", [&](const auto& name) { raw.del("lock:" + name); }, release_result::expired, 0},
+        {"released by force",
+         [&](const auto& name) {
+             mutex{stranger, name}.force_release();
+         },
+         release_result::expired, 0},
+        {"taken", [&](const auto& name) { raw.set("lock:" + name, "foreign", 60s); }, release_result::taken, 1},
+        {"of another type", [&](const auto& name) { make_wrong_type(server, "lock:" + name); }, release_result::taken,
+         1},
+    };
+    for (const auto& [how, take, result, exists] : losses)
+        for (const std::string gone : {"a", "b"}) {
+            SCOPED_TRACE(gone + " was " + how);
+            auto held = both({.ttl = 30s}).acquire();
+            const auto lost = held.lost();
+            take(gone);
+            EXPECT_FALSE(held.extend());
+            EXPECT_FALSE(held);
+            EXPECT_TRUE(lost.stop_requested());
+            EXPECT_EQ(held.release(), result);
+            EXPECT_EQ(raw.exists("lock:" + gone), exists);
+            EXPECT_EQ(locked_keys().size(), static_cast<std::size_t>(exists)) << "the other one was left behind";
+            raw.flush();
+        }
+}
+
+TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
+    const auto held = both({.ttl = 30s, .renew_every = 50ms}).acquire();
+    const auto lost = held.lost();
+    for (const std::string key : {"lock:a", "lock:b"}) {
+        raw.must({"PEXPIRE", key, "15000"});
+        EXPECT_TRUE(eventually(patience, [&] { return raw.pttl(key) > 20'000; })) << key;
+    }
+    raw.del("lock:b");
+    EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+    EXPECT_EQ(raw.exists("lock:b"), 0);
+}
+
+TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
+    for (const auto& key : {"lock:b"s, helper_key("lock:b", "fences")}) {
+        make_wrong_type(server, key);
+        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(patience); })) << key;
+        EXPECT_EQ(raw.exists("lock:a"), 0);
+        EXPECT_EQ(raw.must({"LLEN", key}).integer, 1);
+        raw.del(key);
+    }
+}
+
+TEST_F(MultiMutex, FencesOfManyGrantsStillGrowAfterTheirKeysAreLost) {
+    const auto lock = both();
+    std::optional<std::uint64_t> last;
+    for (int i = 0; i < 1'000; ++i)
+        last = lock.acquire().fence("b");
+    run_slowly(server, {"FLUSHALL"});
+    EXPECT_GT(lock.acquire().fence("b"), last);
+}
+
+TEST_F(MultiMutex, KeepsOnlyEarlierNamesWhileItWaits) {
+    auto blocker = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return multi_mutex{redis, {"c", "b", "a"}}.acquire(); });
+    EXPECT_TRUE(eventually(patience, [&] {
+        return sleepers_on(raw) == 1 && locked_keys() == names{"lock:a", "lock:b"};
+    }));
+    blocker.release();
+    const auto held = waiter.get();
+    EXPECT_THAT(locked_keys(), ElementsAre("lock:a", "lock:b", "lock:c"));
+}
+
+// The multi_mutex keeps "a" and waits for "b". The holder of "b" waits for "a".
+TEST_F(MultiMutex, DoesNotDeadlockWithAHolderOfSingleLocks) {
+    auto second = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
+    EXPECT_TRUE(asleep(1));
+    EXPECT_TRUE(others({"a"}).try_acquire_for(patience));
+    second.release();
+    EXPECT_FALSE(waiter.get().busy());
+}
+
+TEST_F(MultiMutex, StartsAnewIfAKeptNameWasLostDuringTheWait) {
+    auto blocker = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
+    EXPECT_TRUE(asleep(1));
+    raw.set("lock:a", "foreign", 60s);
+    blocker.release();
+    EXPECT_EQ(waiter.wait_for(200ms), std::future_status::timeout);
+    raw.del("lock:a");
+    auto held = waiter.get();
+    EXPECT_TRUE(held.extend());
+}
+
+TEST_F(MultiMutex, LeaseOfEveryNameLastsAsLongAsTheGuardSays) {
+    auto blocker = others({"b"}).acquire();
+    auto waiter = std::async(std::launch::async, [&] { return both({.ttl = 60s, .margin = 0ms}).acquire(); });
+    EXPECT_TRUE(asleep(1));
+    blocker.release();
+    const auto held = waiter.get();
+    for (const std::string key : {"lock:a", "lock:b"}) {
+        const milliseconds time_left{raw.pttl(key)};
+        EXPECT_GE(clock::now() + time_left, held.safe_until()) << key;
+    }
+}
+
+}  // namespace
+}  // namespace tranca::testing

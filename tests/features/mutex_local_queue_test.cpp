@@ -1,0 +1,229 @@
+// Threads of one process queue inside it: one waiter on the server, first come first served, and a lock that is passed
+// on costs no command. A server failure reaches every queued thread.
+#include "features/mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class LocalQueue : public mutex_fixture {
+protected:
+    using threads = std::vector<std::unique_ptr<sleeping_thread>>;
+
+    /// So many threads, each in the queue before the next one comes.
+    template <class Body>
+    void queue(threads& all, std::size_t count, Body body) {
+        for (std::size_t i = 0; i < count; ++i) {
+            all.push_back(std::make_unique<sleeping_thread>([i, body] { body(i); }));
+            ASSERT_TRUE(all.back()->sleeps());
+        }
+    }
+
+    /// How many of eight threads that ask at once get an exception.
+    [[nodiscard]] static int count_failures(const mutex& lock, milliseconds wait) {
+        std::atomic<int> failed{0}, ready{0};
+        {
+            std::vector<std::jthread> all;
+            for (int i = 0; i < 8; ++i)
+                all.emplace_back([&] {
+                    ++ready;
+                    while (ready < 8)
+                        std::this_thread::yield();
+                    if (thrown_by([&] { return lock.try_acquire_for(wait); })) ++failed;
+                });
+        }
+        return failed;
+    }
+};
+
+TEST_F(LocalQueue, CostsOneWaiterOnTheServer) {
+    const auto lock = lock_with();
+    occupy();
+    std::atomic<int> granted{0};
+    threads all;
+    queue(all, 12, [&](std::size_t) {
+        const auto held = lock.acquire();
+        ++granted;
+    });
+    EXPECT_TRUE(throughout(300ms, [&] { return tickets_on(raw).size() <= 1; }));
+    EXPECT_LE(server.foreign_connections(), 2);
+    vacate();
+    EXPECT_TRUE(eventually(10s, [&] { return granted == 12; }));
+}
+
+TEST_F(LocalQueue, IsFirstComeFirstServed) {
+    const auto lock = lock_with(lasting(60s));
+    auto held = lock.acquire();
+    std::vector<std::size_t> order;  // written by the holder only
+    {
+        threads all;
+        queue(all, 8, [&](std::size_t i) {
+            const auto mine = lock.acquire();
+            order.push_back(i);
+        });
+        held.release();
+    }
+    EXPECT_THAT(order, ElementsAre(0, 1, 2, 3, 4, 5, 6, 7));
+}
+
+TEST_F(LocalQueue, PassesOnALeaseThatIsRenewedAndCanBeLost) {
+    const auto lock = lock_with(lasting(1s));
+    const auto next = passed_on(lock.acquire(), lock);
+    EXPECT_TRUE(throughout(1500ms, [&] { return exists() && !!next; }));
+    const loss_watch loss{next};
+    raw.del(lock_key);
+    EXPECT_TRUE(loss.reported_within(5s));
+}
+
+TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
+    auto plain = lasting(5s);
+    plain.fencing = fencing::off;
+    auto wanted = lasting(60s);
+    wanted.label = "the second";
+    const auto second = lock_with(wanted);
+    const auto next = passed_on(lock_with(plain).acquire(), second);
+    ASSERT_TRUE(next);
+    EXPECT_TRUE(next.fence());
+    EXPECT_GT(next.safe_until() - clock::now(), 20s);
+    EXPECT_EQ(second.inspect().label(), "the second");
+}
+
+// Its reply would come seconds later, when the first thread asks again.
+TEST_F(LocalQueue, AttemptReturnsInTimeWhileAnotherThreadSleeps) {
+    const auto lock = lock_with();
+    occupy();
+    const waiter sleeping{lock};
+    ASSERT_TRUE(asleep(1));
+    for (const auto wait : {0ms, 100ms})
+        EXPECT_TRUE(takes_between(0ms, wait + woken, [&] { EXPECT_TRUE(lock.try_acquire_for(wait).busy()); }));
+}
+
+// The last reply to the sleeping thread says nothing about a server that froze afterwards.
+TEST_F(LocalQueue, AttemptFailsOnAFrozenServerWhileAnotherThreadSleeps) {
+    const client own{server.url() + short_timeouts};
+    const mutex lock{own, "thing"};
+    occupy();
+    const waiter sleeping{lock};
+    ASSERT_TRUE(asleep(1));
+    const auto freeze = frozen(server);
+    for (const auto wait : {0ms, 100ms})
+        EXPECT_EQ(count_failures(lock, wait), 8) << wait.count() << " ms";
+}
+
+class LocalQueueTurns : public LocalQueue, public ::testing::WithParamInterface<fencing> {};
+INSTANTIATE_TEST_SUITE_P(Mutex, LocalQueueTurns, ::testing::Values(fencing::on, fencing::off));
+
+TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
+    auto options = lasting(60s);
+    options.fencing = GetParam();
+    const auto lock = lock_with(options);
+    std::atomic<std::uint64_t> turns{0};
+    std::vector<std::jthread> greedy;
+    for (int i = 0; i < 4; ++i)
+        greedy.emplace_back([&](const std::stop_token& stop) {
+            while (!stop.stop_requested()) {
+                const auto held = lock.acquire();
+                ++turns;
+                std::this_thread::sleep_for(200us);  // its work
+            }
+        });
+    const auto other = another();
+    ASSERT_TRUE(eventually(10s, [&] { return turns > 0; }));
+    for (int round = 0; round < 10; ++round) {
+        std::atomic<std::uint64_t> at_grant{0};
+        sleeping_thread next{[&] {
+            const auto held = other->lock.acquire();
+            at_grant = turns.load();
+        }};
+        EXPECT_TRUE(eventually(10s, [&] { return next.done() || !tickets_on(raw).empty(); }));
+        const auto at_sleep = turns.load();
+        EXPECT_TRUE(next.done_within(20s));
+        // 64 passed on, the one before them, and the thread that acquires first after them.
+        EXPECT_LE(at_grant - std::min(at_grant.load(), at_sleep), 2u * 65);
+    }
+}
+
+// A listener may be waiting for the very thread that is next.
+TEST_F(LocalQueue, IsNotBlockedByALostLeaseOrItsCallback) {
+    for (const bool is_renewed : {false, true}) {
+        const auto lock = lock_with(is_renewed ? lasting(60s, 200ms) : lasting(1500ms, 0ms));
+        const auto lost = lock.acquire();
+        const waiter next{lock};
+        ASSERT_TRUE(next.is_queued());
+        std::atomic<bool> is_granted{false};
+        const std::stop_callback listener{lost.lost(), [&] { is_granted = next.granted_within(10s); }};
+        if (is_renewed) raw.del(lock_key);
+        EXPECT_TRUE(eventually(20s, [&] { return is_granted.load(); }));
+    }
+}
+
+// The one that waits on the server for all of them gives up: the next in the queue takes its place there.
+TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
+    const auto lock = lock_with();
+    occupy();
+    waiter first{lock};
+    ASSERT_TRUE(asleep(1));
+    const waiter second{lock};
+    ASSERT_TRUE(second.is_queued());
+    first.stop.request_stop();
+    EXPECT_TRUE(first.done_within(10s));
+    ASSERT_TRUE(asleep(1));
+    vacate();
+    EXPECT_TRUE(second.granted_within(woken));
+}
+
+TEST_F(LocalQueue, IsEmptyInAForkedChild) {
+    const auto lock = lock_with(lasting(60s));
+    auto held = lock.acquire();
+    waiter next{lock};
+    ASSERT_TRUE(next.is_queued());
+    child_process child{[&] {
+        EXPECT_TRUE(lock.try_acquire().busy());
+        EXPECT_TRUE((mutex{redis, "of the child"}.try_acquire()));
+        EXPECT_TRUE(lock.try_acquire_for(20s));  // it waits for its parent like any other process
+    }};
+    ASSERT_TRUE(asleep(1));
+    EXPECT_FALSE(next.is_done());
+    held.release();
+    ASSERT_TRUE(next.granted_within(10s));
+    next.held.release();
+    EXPECT_EQ(child.wait(20s), exited(0));
+}
+
+TEST_F(LocalQueue, EveryThreadFailsIfTheServerIsDownOrFrozen) {
+    const client own{server.url() + short_timeouts};
+    const mutex lock{own, "thing"};
+    occupy();
+    EXPECT_EQ(count_failures(lock, 0ms) + count_failures(lock, 100ms), 0) << "it is only taken";
+    for (const auto& begin : {unreachable, frozen}) {
+        const auto state = begin(server);
+        for (const auto wait : {0ms, 100ms, 500ms})
+            EXPECT_EQ(count_failures(lock, wait), 8) << wait.count() << " ms";
+    }
+}
+
+TEST_F(LocalQueue, IsNotBlockedByAReleaseWithoutAReply) {
+    const client own{server.url() + short_timeouts};
+    const mutex lock{own, "thing", lasting(60s)};
+    auto held = lock.acquire();
+    auto freeze = frozen(server);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    freeze.end();
+    EXPECT_TRUE(lock.try_acquire_for(10s));
+}
+
+TEST_F(LocalQueue, DoesNotPassOnALockThatAnotherProcessTook) {
+    const auto lock = lock_with(lasting(60s));
+    auto first = lock.acquire();
+    std::atomic<bool> is_granted{false};
+    std::jthread second{[&](const std::stop_token& stop) { is_granted = !lock.try_acquire_for(60s, stop).busy(); }};
+    EXPECT_TRUE(throughout(200ms, [&] { return !is_granted; }));
+    const client theirs{server.url()};
+    const mutex same{theirs, "thing"};
+    EXPECT_TRUE(same.force_release());
+    const auto held = same.acquire();
+    EXPECT_EQ(first.release(), release_result::taken);
+    EXPECT_TRUE(throughout(200ms, [&] { return !is_granted; }));
+}
+
+}  // namespace
+}  // namespace tranca::testing

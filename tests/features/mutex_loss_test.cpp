@@ -1,0 +1,171 @@
+// The loss of a lease that is renewed: found by the next renewal, and reported with its reason.
+#include "features/mutex_fixture.hpp"
+
+#include <tranca/detail/runtime/lease.hpp>
+
+namespace tranca::testing {
+namespace {
+
+class MutexLoss : public mutex_fixture {
+protected:
+    /// All events of `own`, once there is one of this kind.
+    [[nodiscard]] static std::string events_until(event::kind what, const event_log& own) {
+        EXPECT_TRUE(eventually(10s, [&] { return own.count(what) > 0; }));
+        return own.text();
+    }
+
+    event_log log;
+};
+
+// So long a lease that only a renewal can find out in time.
+TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
+    const std::vector<std::pair<std::string, std::function<void()>>> cases{
+        {"key was gone", [&] { raw.del(lock_key); }},
+        {"another owner", [&] { occupy(); }},
+        {"key was gone", [&] { make_wrong_type(server, lock_key); }}};
+    for (const auto& [reason, take] : cases) {
+        log = {};
+        const client own{server.url(), log.options()};
+        auto held = mutex{own, "thing", lasting(60s, 200ms)}.acquire();
+        const loss_watch loss{held};
+        take();
+        const auto seen = raw.must({"TYPE", lock_key}).text;
+        EXPECT_TRUE(loss.reported_within(5s)) << reason;
+        EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(reason));
+        EXPECT_EQ(held.release(), seen == "none" ? release_result::expired : release_result::taken);
+        EXPECT_EQ(raw.must({"TYPE", lock_key}), seen) << "it was touched";
+        raw.del(lock_key);
+    }
+}
+
+// Nothing watches a lease that has neither renewals nor listeners.
+TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
+    const client own{server.url(), log.options()};
+    const auto held = mutex{own, "thing", {.lease = {.ttl = 1s, .renew_every = 0ms}}}.acquire();
+    ASSERT_TRUE(eventually(5s, [&] { return !held; }));
+    for (int call = 0; call < 2; ++call) {
+        EXPECT_TRUE(held.lost().stop_requested());
+        EXPECT_EQ(log.count(event::kind::lease_lost), 1);
+    }
+    EXPECT_THAT(log.text(), HasSubstr("the lease ended"));
+}
+
+using MutexWait = MutexLoss;
+
+TEST_F(MutexWait, SelfDeadlockIsReported) {
+    const client own{server.url(), log.options()};
+    const mutex lock{own, "thing", lasting(60s)};
+    std::jthread stuck{[&] {
+        guard held = lock.acquire();
+        held = lock.acquire();
+    }};
+    EXPECT_THAT(events_until(event::kind::waits_for_itself, log), HasSubstr("this thread already holds it"));
+    EXPECT_TRUE(lock.force_release());
+}
+
+// The key may be there, with other holders.
+TEST_F(MutexLoss, LostPermitIsReportedAsNoLongerHeld) {
+    const client own{server.url(), log.options()};
+    const auto held = semaphore{own, "thing", 2, {.lease = {.ttl = 60s, .renew_every = 200ms}}}.acquire();
+    raw.del("semaphore:thing");
+    EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr("no longer held"));
+}
+
+TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
+    const client own{server.url() + short_timeouts, log.options()};
+    const auto held = mutex{own, "thing", lasting(2s)}.acquire();
+    const auto freeze = frozen(server);
+    EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(std::to_string(server.port())));
+}
+
+TEST_F(MutexLoss, RefusedRenewalIsReportedBeforeTheLoss) {
+    const auto other = rights(server, {"~*", "&*", "+@all"});
+    const client own{other.url(), log.options()};
+    const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
+    server.must({"ACL", "SETUSER", other.name(), "-evalsha", "-eval"});
+    EXPECT_THAT(events_until(event::kind::renewal_refused, log), HasSubstr("NOPERM"));
+    EXPECT_TRUE(held);
+    EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr("NOPERM"));
+    EXPECT_EQ(log.count(event::kind::renewal_refused), 1) << "it is tried again and again, and reported once";
+}
+
+// Holders that leave the lock taken.
+using Holder = mutex_fixture;
+
+TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
+    const auto lock = lock_with(lasting(1s));
+    auto held = lock.acquire();
+    const loss_watch loss{held};
+    held.release_after(2500ms);
+    EXPECT_TRUE(held.is_released());
+    EXPECT_TRUE(throughout(1500ms, [&] { return exists() && lock.try_acquire().busy(); })) << "longer than its ttl";
+    EXPECT_TRUE(another()->lock.try_acquire_for(5s));
+    EXPECT_EQ(loss.calls, 0);
+
+    auto late = lock.acquire();
+    ASSERT_TRUE(throughout(60ms, [&] { return !!late; }));
+    late.release_after(50ms);  // that is over
+    EXPECT_FALSE(exists());
+}
+
+TEST_F(Holder, ReleaseAfterReportsADeletedKey) {
+    auto held = lock_with(lasting(60s)).acquire();
+    const loss_watch loss{held};
+    raw.del(lock_key);
+    held.release_after(60s);
+    EXPECT_TRUE(loss.reported_within(5s));
+    EXPECT_FALSE(exists());
+}
+
+TEST_F(Holder, ReleaseAfterReportsAnExpiredLease) {
+    auto held = lock_with({.lease = {.ttl = 1s, .renew_every = 0ms}}).acquire();
+    ASSERT_TRUE(eventually(5s, [&] { return !held; }));
+    const auto lost = held.lost();
+    held.release_after(60s);
+    EXPECT_TRUE(lost.stop_requested());
+
+    const ladder::naive_lock endless{redis, "endless"};
+    auto holder = endless.acquire();
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { holder.release_after(60s); }));
+    EXPECT_TRUE(holder);
+}
+
+TEST_F(Holder, KeepsTheLockIfReleaseAfterFails) {
+    const client own{server.url() + short_timeouts};
+    auto held = mutex{own, "thing", lasting(30s)}.acquire();
+    {
+        const auto freeze = frozen(server);
+        EXPECT_TRUE(thrown_by([&] { held.release_after(60s); }));
+    }
+    EXPECT_TRUE(held);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+// As when the process is paused between the reply and its use.
+TEST_F(MutexLoss, LateReplyToAnExtensionDoesNotReviveTheGuard) {
+    const auto held = lock_with({.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59s}}).acquire();
+    ASSERT_TRUE(eventually(10s, [&] { return !held; }));
+    EXPECT_TRUE(held.lease()->on_extension(1, clock::now())) << "it reports the loss";
+    EXPECT_FALSE(held);
+}
+
+using ReleaseAfter = mutex_fixture;
+
+TEST_F(ReleaseAfter, IsNotOverwrittenByAResentRenewal) {
+    tcp_proxy proxy{server.tcp()};
+    const client through{proxy.url() + "?command_timeout=20s"};
+    auto held = mutex{through, "thing", lasting(60s, 200ms)}.acquire();
+    flush_scripts(server);
+    proxy.hold_reply(extension());
+    ASSERT_TRUE(proxy.wait_until_held(10s));
+    raw.must({"SCRIPT", "LOAD", std::string{scripts::expire_mutex.text}});
+    std::jthread releasing{[&] { held.release_after(1h); }};
+    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(calling(scripts::expire_mutex)) > 0; }));
+    proxy.let_go();
+    releasing.join();
+    through.state()->drain();
+    EXPECT_GT(raw.pttl(lock_key), 60'000);
+}
+
+}  // namespace
+}  // namespace tranca::testing

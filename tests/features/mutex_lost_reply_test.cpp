@@ -1,0 +1,73 @@
+// Lost replies during a wait and during a release. contract/unknown_outcome_test.cpp covers single attempts.
+#include "features/mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class LostReply : public mutex_fixture {
+protected:
+    void SetUp() override { ASSERT_TRUE(lock.acquire()); }  // the scripts and the rights are known then
+
+    tcp_proxy proxy{server.tcp()};
+    client through{proxy.url() + short_timeouts};
+    mutex lock{through, "thing", lasting(60s)};
+};
+
+// The notice is lost, and so are the replies to the next two requests.
+TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
+    occupy();
+    waiter next{lock};
+    ASSERT_TRUE(asleep(1));
+    proxy.black_hole(direction::to_client);
+    vacate();
+    const auto owner = raw.get(lock_key);
+    proxy.forget_commands();
+    proxy.cut();
+    EXPECT_TRUE(eventually(patience, [&] { return proxy.commands(text_like(" acquire ")) >= 2; }));
+    proxy.cut();
+    proxy.pass();
+    ASSERT_TRUE(next.granted_within(20s));
+    EXPECT_EQ(raw.get(lock_key), owner);
+    EXPECT_EQ(next.held.release(), release_result::released);
+    EXPECT_FALSE(exists());
+}
+
+// However often it is cut off in flight, and whether the server has run it or not.
+TEST_F(LostReply, ReleaseIsSentAgain) {
+    const client patient{proxy.url() + "?command_timeout=20s", {.sink = events}};
+    const mutex mine{patient, "thing", lasting(60s)};
+    for (const auto how : {ending::reset, ending::close}) {
+        auto held = mine.acquire();
+        proxy.swallow_reply(release(), how);
+        EXPECT_EQ(held.release(), release_result::released);
+        EXPECT_FALSE(exists());
+    }
+    auto held = mine.acquire();
+    for (int cut = 0; cut < 3; ++cut)
+        proxy.hold(release());
+    const std::jthread cutter{[&] {
+        for (int cut = 0; cut < 3; ++cut) {
+            ASSERT_TRUE(proxy.wait_until_held(patience));
+            proxy.cut_held();
+        }
+    }};
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_FALSE(exists());
+    EXPECT_EQ(events->count(event::kind::release_expired), 0u);
+}
+
+// Whether this one or an earlier expiry had ended it cannot be known.
+TEST_F(LostReply, ReleaseIsUnknownIfAnotherOwnerHasTheLock) {
+    auto held = lock.acquire();
+    proxy.hold_reply(release());
+    const std::jthread other{[&] {
+        ASSERT_TRUE(proxy.wait_until_held(5s));
+        raw.set(lock_key, "foreign", 60s);
+        proxy.cut_held();
+    }};
+    EXPECT_EQ(held.release(), release_result::unknown);
+    EXPECT_EQ(raw.get(lock_key), "foreign");
+}
+
+}  // namespace
+}  // namespace tranca::testing

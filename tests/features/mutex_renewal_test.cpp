@@ -1,0 +1,128 @@
+// A lease is renewed while its guard lives, whatever goes wrong once.
+#include "features/mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class Renewal : public mutex_fixture {
+protected:
+    tcp_proxy proxy{server.tcp()};
+    client through{proxy.url() + short_timeouts, {.sink = events}};
+};
+
+TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
+    struct rule {
+        milliseconds ttl;
+        std::optional<milliseconds> renew_every;
+        milliseconds period;
+    };
+    for (const auto& [ttl, renew_every, period] : {rule{1200ms, {}, 400ms}, rule{10s, 50ms, 50ms}}) {
+        monitor_reader monitor{server};
+        const auto start = std::chrono::system_clock::now().time_since_epoch();
+        const auto held = lock_with(lasting(ttl, renew_every)).acquire();
+        EXPECT_TRUE(renewed(4));
+        EXPECT_LE(raw.pttl(lock_key), ttl.count()) << "it was added";
+        int count = 0;
+        for (const auto& command : monitor.take()) {
+            if (command.name() != "PEXPIRE" || command.arguments.at(1) != lock_key) continue;
+            // The first may come a sixteenth earlier, together with those of other leases.
+            EXPECT_GE(command.time - start, ++count * period - period / 16 - 1ms) << "before its time";
+        }
+        EXPECT_GE(count, 4);
+        EXPECT_TRUE(held);
+    }
+}
+
+TEST_F(Renewal, SurvivesAReplyThatNeverComes) {
+    const auto held = mutex{through, "thing", lasting(3s)}.acquire();
+    proxy.swallow_reply(extension(), ending::keep_open);
+    ASSERT_TRUE(proxy.wait_until_swallowed(5s));
+    EXPECT_TRUE(throughout(2500ms, [&] { return exists() && !!held; }));
+}
+
+// At any moment of a renewal the lock is released once, and never again by a renewal that finds it gone.
+TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
+    proxy.delay_replies({0ms, 3ms});
+    const client patient{proxy.url() + "?command_timeout=20s", {.sink = events}};
+    static_cast<void>(mutex{patient, "rights"}.acquire());  // the first one tries its rights by a release
+    monitor_reader monitor{server};
+    std::vector<std::jthread> workers;
+    for (int worker = 0; worker < 8; ++worker)
+        workers.emplace_back([&, worker] {
+            std::mt19937_64 random{seed("cycles " + std::to_string(worker))};
+            const mutex lock{patient, "cycle " + std::to_string(worker), lasting(60s, 4ms)};
+            for (int i = 0; i < 40; ++i) {
+                auto held = lock.acquire();
+                std::this_thread::sleep_for(std::chrono::microseconds{random() % 12'000});
+                EXPECT_EQ(held.release(), release_result::released);
+            }
+        });
+    workers.clear();
+    std::map<std::string, int> releases;
+    for (const auto& command : monitor.take())
+        if (std::ranges::count(command.arguments, "release") == 1)
+            ++releases[command.arguments.back()];  // by their token
+    EXPECT_EQ(releases.size(), 8u * 40);
+    EXPECT_TRUE(std::ranges::all_of(releases, [](const auto& each) { return each.second == 1; }));
+    EXPECT_GT(events->count(event::kind::renewed), 100u);
+    EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
+    EXPECT_TRUE(throughout(50ms, [&] { return raw.keys("lock:*[0-9]").empty(); }));
+}
+
+// They give up sooner, and must not take the connection away from the others.
+TEST_F(Renewal, IsNotDisturbedByShortLeases) {
+    const client slow{proxy.url()};
+    const auto held = mutex{slow, "thing", lasting(3s)}.acquire();
+    std::atomic<bool> done{false};
+    std::vector<std::jthread> neighbours;
+    proxy.delay_replies(100ms);
+    for (int i = 0; i < 5; ++i)
+        neighbours.emplace_back([&, i] {
+            const mutex brief{slow, "brief " + std::to_string(i), lasting(400ms)};
+            while (!done)
+                static_cast<void>(thrown_by([&] {
+                    const auto own = brief.acquire();
+                    std::this_thread::sleep_for(200ms);  // at work; one or two renewals are due meanwhile
+                }));
+        });
+    EXPECT_TRUE(throughout(4s, [&] { return static_cast<bool>(held); }));
+    done = true;
+}
+
+TEST_F(Renewal, OfManyLocksTakesNoMoreThreadsThanOfOne) {
+    const auto first = lock_with(lasting(2s)).acquire();
+    ASSERT_TRUE(renewed());
+    const auto threads = thread_count();
+    const auto descriptors = open_descriptors();
+    std::vector<guard> all;
+    for (int i = 0; i < 500; ++i)
+        all.push_back(mutex{redis, "of many " + std::to_string(i), lasting(2s)}.acquire());
+    EXPECT_TRUE(renewed(2 * all.size()));
+    EXPECT_EQ(thread_count(), threads);
+    EXPECT_LE(open_descriptors(), descriptors + 1);
+    EXPECT_TRUE(std::ranges::all_of(all, [](const guard& each) { return static_cast<bool>(each); }));
+}
+
+// A sharding proxy sends a script to the server of its first key, which does not have the other locks.
+TEST_F(Renewal, FailureInABatchIsConfirmedSingly) {
+    const fake_server sharded{after_handshake([&](const seen_command& command) {
+        if (command.arguments.front() == "SET") return fake_reply{"+OK\r\n"};
+        if (command.arguments.at(1) != scripts::extend_mutex.sha1()) return fake_reply{":1\r\n"};
+        std::string results = "*" + command.arguments.at(2) + "\r\n:1\r\n";
+        for (int i = 1; i < std::stoi(command.arguments[2]); ++i)
+            results += ":0\r\n";
+        return fake_reply{results};
+    })};
+    const client behind_proxy{sharded.url(), {.sink = events}};
+    const mutex_options options{.lease = {.ttl = 60s, .renew_every = 100ms}, .fencing = fencing::off};
+    std::vector<guard> held;
+    for (int i = 0; i < 20; ++i)
+        held.push_back(mutex{behind_proxy, std::to_string(i), options}.acquire());
+    const auto batch = text_like("^EVALSHA " + std::string{scripts::extend_mutex.sha1()} + " (?!1 )");
+    EXPECT_TRUE(eventually(patience, [&] { return sharded.commands(batch) >= 2; }));
+    EXPECT_TRUE(renewed(2 * held.size()));
+    EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
+}
+
+}  // namespace
+}  // namespace tranca::testing

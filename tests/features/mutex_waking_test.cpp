@@ -1,0 +1,50 @@
+// A release wakes exactly one waiter, and no waiter starves.
+#include "features/mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class Waking : public mutex_fixture {
+protected:
+    [[nodiscard]] std::vector<std::unique_ptr<other_process>> several(std::size_t count) {
+        std::vector<std::unique_ptr<other_process>> all;
+        while (all.size() < count)
+            all.push_back(another());
+        return all;
+    }
+};
+
+TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
+    const auto others = several(5);
+    auto held = lock_with(lasting(60s)).acquire();
+    std::vector<std::unique_ptr<waiter>> waiters;
+    for (const auto& each : others) {
+        waiters.push_back(std::make_unique<waiter>(each->lock));
+        ASSERT_TRUE(asleep(waiters.size()));
+    }
+    held.release();
+    while (!waiters.empty()) {
+        const auto is_awake = [](const auto& each) { return each->is_done(); };
+        EXPECT_TRUE(eventually(woken, [&] { return std::ranges::any_of(waiters, is_awake); }));
+        EXPECT_TRUE(asleep(waiters.size() - 1));
+        EXPECT_EQ(std::ranges::count_if(waiters, is_awake), 1);
+        std::erase_if(waiters, is_awake);  // and releases
+    }
+}
+
+TEST_F(Waking, ClientsThatAcquireInALoopDoNotStarveAWaiter) {
+    std::vector<std::jthread> greedy;
+    for (int i = 0; i < 3; ++i)
+        greedy.emplace_back([own = another()](const std::stop_token& stop) {
+            while (!stop.stop_requested()) {
+                const auto held = own->lock.acquire();
+                std::this_thread::sleep_for(2ms);  // its work
+            }
+        });
+    const auto polite = another();
+    for (int i = 0; i < 20; ++i)
+        EXPECT_TRUE(polite->lock.try_acquire_for(10s)) << i;
+}
+
+}  // namespace
+}  // namespace tranca::testing

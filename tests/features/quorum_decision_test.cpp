@@ -1,0 +1,146 @@
+// A client gets the lock if more than half of the masters grant it. Its fence is larger than every earlier one.
+#include <tranca/detail/protocol/fence.hpp>
+
+#include "features/quorum_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class QuorumMutex : public quorum_fixture {
+protected:
+    /// What a client whose clock is ahead left on a master: the last id of its stream.
+    static void store_fence(std::size_t number, std::chrono::seconds ahead) {
+        node(number).must({"XADD", fence_key, "MAXLEN", "0", fence_id(ahead), "f", "1"});
+    }
+};
+
+TEST_F(QuorumMutex, IsAMutexOnEachMaster) {
+    const auto before = clock::now();
+    const auto held = held_on_all(mine.lock(), 3);
+    EXPECT_GE(held.safe_until(),
+              before + 10s - 1s - 102ms - 10ms - 1ms);  // less margin, drift of the quorum and of the lease
+    for (std::size_t i = 0; i < 3; ++i) {
+        EXPECT_EQ(value(i).substr(32), "-me");
+        EXPECT_EQ(value(i).substr(0, 32), value(0).substr(0, 32));
+        const auto left = node(i).must({"PTTL", lock_key}).integer;
+        EXPECT_GT(left, 5'000);
+        EXPECT_LE(left, 10'000);
+    }
+}
+
+class QuorumOf : public quorum_fixture, public ::testing::WithParamInterface<std::size_t> {};
+
+// With one master too few it is busy and leaves nothing, with as many as needed it is granted.
+TEST_P(QuorumOf, GrantNeedsMoreThanHalfOfTheMasters) {
+    const auto nodes = GetParam();
+    const auto most_taken = nodes - (nodes / 2 + 1);
+    const voters own{urls(nodes)};
+    for (std::size_t i = 0; i <= most_taken; ++i)
+        occupy(i);
+    EXPECT_TRUE(own.lock().try_acquire().busy());
+    EXPECT_TRUE(eventually(patience, [&] { return holding(nodes) == most_taken + 1; }));  // the foreign ones
+    EXPECT_TRUE(throughout(50ms, [&] { return holding(nodes) == most_taken + 1; }));
+    node(0).must({"DEL", lock_key});
+    const auto held = own.lock().try_acquire();
+    ASSERT_TRUE(held);
+    EXPECT_EQ(held.replicas(), static_cast<std::int64_t>(nodes / 2 + 1));
+}
+INSTANTIATE_TEST_SUITE_P(Of, QuorumOf, ::testing::Values(1, 2, 3, 4, 5));
+
+TEST_F(QuorumMutex, IsBusyWithoutWaitingForASilentMaster) {
+    const voters own{urls(4)};
+    static_cast<void>(held_on_all(own.lock(), 4).release());  // connected
+    occupy(0);
+    occupy(1);
+    const auto silence = frozen(node(3));
+    const stopwatch since_start;
+    EXPECT_TRUE(own.lock(quorum_lasting(10s, 3s)).try_acquire().busy());  // two of four have refused
+    EXPECT_LT(since_start.elapsed(), 1s);
+}
+
+TEST_F(QuorumMutex, CountsAKeyOfAnotherTypeAsARefusal) {
+    node(0).must({"RPUSH", lock_key, "a list"});
+    EXPECT_EQ(mine.lock().try_acquire().replicas(), 2);
+    ASSERT_TRUE(eventually(patience, [&] { return holding(3) == 1; }));
+    node(1).must({"RPUSH", lock_key, "a list"});
+    EXPECT_TRUE(mine.lock().try_acquire().busy());
+}
+
+TEST_F(QuorumMutex, GivesLargerFencesToLaterHolders) {
+    const voters others{{node(1).url(), node(2).url(), node(0).url()}};
+    std::uint64_t last = *mutex(mine[0], "thing").acquire().fence();  // of a mutex on one of the masters, too
+    for (int i = 0; i < 60; ++i) {
+        if (i % 20 == 10) {  // one that only two masters know
+            last = fence_of(fence_id(60s * i));
+            store_fence(0, 60s * i);
+            store_fence(1, 60s * i + 1s);
+        }
+        const auto held = (i % 2 == 0 ? mine : others).lock().acquire();
+        ASSERT_GT(held.fence(), last) << i;
+        last = *held.fence();
+    }
+}
+
+TEST_F(QuorumMutex, GivesLargerFencesThoughAMinorityForgets) {
+    const voters own{urls(5)};
+    std::uint64_t last = 0;
+    for (std::size_t i = 0; i < 10; ++i) {
+        auto held = own.lock().acquire();
+        EXPECT_GT(held.fence(), last);
+        last = *held.fence();
+        held.release();
+        node(i % 5).must({"FLUSHALL"});
+        node((i + 1) % 5).must({"FLUSHALL"});
+    }
+}
+
+// What a clock that was an hour ahead has left costs each client a second request, but not every time.
+TEST_F(QuorumMutex, FenceAheadOfTheClockCostsFewExtraRequests) {
+    const voters others{urls(3)};
+    const std::array locks{mine.lock(), others.lock()};
+    for (const auto& lock : locks)
+        static_cast<void>(held_on_all(lock, 3).release());
+    for (std::size_t i = 0; i < 3; ++i)
+        store_fence(i, 3'600s);
+    node(0).must({"CONFIG", "RESETSTAT"});
+    constexpr int grants = 60;
+    for (int i = 0; i < grants; ++i)
+        EXPECT_TRUE(locks[static_cast<std::size_t>(i % 2)].acquire());
+    EXPECT_LT(node(0).raw().calls("xadd"), 2 * grants);  // a grant has one, or three with a second request
+}
+
+TEST_F(QuorumMutex, StoresNoFenceIfNoneIsWanted) {
+    auto options = quorum_lasting();
+    options.fencing = fencing::off;
+    EXPECT_FALSE(held_on_all(mine.lock(options), 3).fence());
+    EXPECT_EQ(node(0).must({"EXISTS", fence_key}).integer, 0);
+}
+
+TEST_F(QuorumMutex, RefusesBadMastersAndOptions) {
+    const client a{"redis://127.0.0.1:7001"};
+    const client b{"redis://localhost:7001/3"};
+    const client c{"redis://127.0.0.1:7002"};
+    const client by_sentinel{"redis-sentinel://127.0.0.1:1/mymaster"};
+    const client cluster{"redis-cluster://127.0.0.1:1"};
+    const auto refusal = [](const quorum_mutex::clients& masters, const quorum_options& options = quorum_lasting(),
+                            const std::string& name = "thing") {
+        const auto failure = thrown_by([&] { quorum_mutex{masters, name, options}; });
+        return failure && failure->reason() == errc::invalid_argument ? failure->text() : "";
+    };
+    EXPECT_EQ(refusal({a, c}), "");
+    EXPECT_THAT(refusal({a, c, b}), HasSubstr("localhost:7001"));
+    EXPECT_THAT(refusal({cluster}), HasSubstr("Cluster"));
+    EXPECT_THAT(refusal({by_sentinel}), HasSubstr("Sentinel"));
+    EXPECT_NE(refusal({}), "");
+    EXPECT_NE(refusal({a}, quorum_lasting(), "we}ird{"), "");
+    EXPECT_NE(refusal({a}, quorum_lasting(1s, 0ms)), "");
+    EXPECT_THAT(refusal({a}, quorum_lasting(3ms, 1ms)), HasSubstr("ttl"));  // nothing is left of it
+    auto options = quorum_lasting();
+    options.drift = 9'500ms;
+    EXPECT_THAT(refusal({a}, options), HasSubstr("9500"));
+    options.drift = -1ms;
+    EXPECT_NE(refusal({a}, options), "");
+}
+
+}  // namespace
+}  // namespace tranca::testing

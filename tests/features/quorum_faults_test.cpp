@@ -1,0 +1,129 @@
+// Dead, silent, slow or refusing masters. A faulty minority is tolerated; a faulty majority causes an error, not a
+// hang.
+#include "features/quorum_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+/// Acquires and releases five times. The longest time it took; the time limit is 2 s.
+milliseconds longest_cycle(const voters& mine) {
+    milliseconds longest{0};
+    const auto lock = mine.lock(quorum_lasting(4s, 2s));
+    for (int i = 0; i < 5; ++i) {
+        const stopwatch since_start;
+        auto held = lock.try_acquire();
+        EXPECT_TRUE(held);
+        EXPECT_EQ(held.release(), release_result::released);
+        longest = std::max(longest, since_start.elapsed_ms());
+    }
+    return longest;
+}
+
+constexpr milliseconds short_time = 1s;
+
+/// As if an administrator had forgotten them for this server.
+fault without_scripts(redis_server& server) {
+    server.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+    return fault{[&server] { server.must({"ACL", "SETUSER", "default", "+eval", "+evalsha"}); }};
+}
+
+struct master_state {
+    const char* name;
+    fault (*begin)(redis_server&);
+};
+
+class MinorityOfAQuorum : public quorum_fixture, public ::testing::WithParamInterface<master_state> {};
+
+TEST_P(MinorityOfAQuorum, FaultyMasterIsToleratedAndVotesAgainAfterRecovery) {
+    EXPECT_LT(longest_cycle(mine), short_time);
+    {
+        const auto sick = GetParam().begin(node(0));
+        EXPECT_LT(longest_cycle(mine), short_time);
+        EXPECT_LT(longest_cycle(voters{urls(3)}), short_time);
+    }
+    EXPECT_TRUE(eventually(patience, [&] { return !exists(0); }));
+    node(1).kill_hard();  // now it is needed
+    EXPECT_TRUE(mine.lock().try_acquire_for(patience));
+}
+
+// The contract has every error that a server can reply with.
+INSTANTIATE_TEST_SUITE_P(That, MinorityOfAQuorum,
+                         ::testing::Values(master_state{"IsDead", unreachable}, master_state{"IsFrozen", frozen},
+                                           master_state{"HasNoReplicas", no_replicas},
+                                           master_state{"RefusesScripts", without_scripts},
+                                           master_state{"HasTooManyClients",
+                                                        [](redis_server& server) {
+                                                            kill_connections(server);
+                                                            return too_many_clients(server);
+                                                        }}),
+                         [](const auto& shown) { return shown.param.name; });
+
+using QuorumFaults = quorum_fixture;
+
+TEST_F(QuorumFaults, OneSlowOrInvalidMasterCausesNoDelay) {
+    tcp_proxy slow{node(0).tcp()};
+    slow.delay_replies(2'000ms);
+    tcp_proxy closed{node(0).tcp()};
+    closed.refuse_connections();
+    const full_listener unresponsive;
+    const fake_server web{always("HTTP/1.1 400 Bad Request\r\n\r\n")};
+    const fake_server parrot{always("*2\r\n:1\r\n:1\r\n")};
+    for (const auto& url : {slow.url(), closed.url(), unresponsive.url(), web.url(), parrot.url()})
+        EXPECT_LT(longest_cycle(voters{{url, node(1).url(), node(2).url()}}), short_time) << url;
+}
+
+TEST_F(QuorumFaults, BrokenIdleConnectionsAreHarmless) {
+    EXPECT_LT(longest_cycle(mine), short_time);
+    for (std::size_t i = 0; i < 3; ++i)
+        node(i).restart();
+    EXPECT_LT(longest_cycle(mine), short_time);
+}
+
+// A majority that cannot be asked is a failure, not "busy", and it says why.
+TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
+    node(0).kill_hard();
+    node(1).kill_hard();
+    const auto failure = error_of([&] { return mine.lock().try_acquire_for(500ms); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_FALSE(failure.in_doubt());
+    EXPECT_THAT(failure.text(),
+                ::testing::ContainsRegex(std::to_string(node(0).port()) + "|" + std::to_string(node(1).port())));
+    EXPECT_THAT(failure.text(), HasSubstr("of 3 servers replied"));
+    EXPECT_TRUE(eventually(patience, [&] { return !exists(2); }));
+}
+
+TEST_F(QuorumFaults, SilentMajorityIsAnErrorInDoubt) {
+    static_cast<void>(held_on_all(mine.lock(), 3).release());
+    {
+        const std::array silence{frozen(node(0)), frozen(node(1))};
+        const stopwatch since_start;
+        const auto failure = error_of([&] { return mine.lock(quorum_lasting(30s, 200ms)).try_acquire(); });
+        EXPECT_LT(since_start.elapsed(), 2s);
+        EXPECT_EQ(failure.reason(), errc::timeout);
+        EXPECT_TRUE(failure.in_doubt());
+    }
+    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));  // it was released behind the acquire
+}
+
+TEST_F(QuorumFaults, WaitSurvivesABrieflyFrozenMajority) {
+    static_cast<void>(held_on_all(mine.lock(), 3).release());
+    std::array silence{frozen(node(0)), frozen(node(1))};
+    const std::jthread end{[&] {
+        std::this_thread::sleep_for(300ms);  // longer than some time limits, shorter than that of a command
+        for (auto& each : silence)
+            each.end();
+    }};
+    EXPECT_TRUE(mine.lock(quorum_lasting(30s, 50ms)).acquire());
+}
+
+// Most likely the account lacks the right on all masters: nobody is to wait for that.
+TEST_F(QuorumFaults, MajorityThatRefusesScriptsFailsAtOnce) {
+    const std::array refusals{without_scripts(node(0)), without_scripts(node(1))};
+    const stopwatch since_start;
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return mine.lock().try_acquire_for(60s); }));
+    EXPECT_LT(since_start.elapsed(), 10s);
+    EXPECT_EQ(holding(3), 0u);
+}
+
+}  // namespace
+}  // namespace tranca::testing

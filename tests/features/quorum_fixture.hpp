@@ -1,0 +1,82 @@
+// quorum_fixture: the base of the tests of tranca::quorum_mutex: five masters, of which a test uses the first n.
+//
+//     using QuorumMutex = quorum_fixture;
+//     TEST_F(QuorumMutex, NeedsAMajority) { node(1).kill_hard(); EXPECT_TRUE(mine.lock().try_acquire()); }
+//
+// The servers are started once for the test binary and emptied before each test.
+#pragma once
+
+namespace tranca::testing {
+
+/// The default time limit is 50 ms at most, which a busy machine exceeds.
+[[nodiscard]] inline quorum_options quorum_lasting(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
+    return {.lease = {.ttl = ttl}, .time_limit = time_limit, .label = "me"};
+}
+
+/// Clients of some servers, as one process has them.
+class voters {
+public:
+    explicit voters(const std::vector<std::string>& urls) {
+        for (const auto& url : urls)
+            clients_.emplace_back(url);
+    }
+
+    [[nodiscard]] quorum_mutex lock(const quorum_options& options = quorum_lasting(),
+                                    std::string_view name = "thing") const {
+        return {std::span<const client>{clients_}, name, options};
+    }
+    [[nodiscard]] const client& operator[](std::size_t node) const { return clients_.at(node); }
+
+private:
+    std::vector<client> clients_;
+};
+
+class quorum_fixture : public ::testing::Test {
+public:
+    static redis_server& node(std::size_t number) { return shared_server(number); }
+
+protected:
+    quorum_fixture() {
+        for (std::size_t i = 0; i < most; ++i)
+            node(i).clear();
+    }
+
+    [[nodiscard]] static std::vector<std::string> urls(std::size_t count) {
+        std::vector<std::string> made;
+        for (std::size_t i = 0; i < count; ++i)
+            made.push_back(node(i).url());
+        return made;
+    }
+
+    [[nodiscard]] static std::string value(std::size_t number) { return node(number).command({"GET", lock_key}).text; }
+    [[nodiscard]] static bool exists(std::size_t number) {
+        return node(number).must({"EXISTS", lock_key}).integer == 1;
+    }
+    /// On how many of the first `count` nodes there is a lock.
+    [[nodiscard]] static std::size_t holding(std::size_t count) {
+        std::size_t found = 0;
+        for (std::size_t i = 0; i < count; ++i)
+            if (exists(i)) ++found;
+        return found;
+    }
+    /// A guard that stands on each of the first `count` nodes: one acquired before every connection was made may not.
+    [[nodiscard]] static guard held_on_all(const quorum_mutex& lock, std::size_t count) {
+        guard held;
+        EXPECT_TRUE(eventually(patience, [&] {
+            held = guard{};
+            held = lock.acquire();
+            return eventually(200ms, [&] { return holding(count) == count; });
+        }));
+        return held;
+    }
+    static void occupy(std::size_t number, milliseconds ttl = 60s) {
+        node(number).must({"SET", lock_key, "foreign", "PX", std::to_string(ttl.count())});
+    }
+
+    const voters mine{urls(3)};  // connects at its first use
+
+private:
+    static constexpr std::size_t most = 5;
+};
+
+}  // namespace tranca::testing

@@ -1,0 +1,129 @@
+// A majority renews the lease, a loss is reported in time, and a release reaches every master.
+#include "features/quorum_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using QuorumHolder = quorum_fixture;
+
+TEST_F(QuorumHolder, IsRenewedByAMajority) {
+    auto held = held_on_all(mine.lock(quorum_lasting(2s)), 3);
+    node(0).kill_hard();
+    const auto end = held.safe_until();
+    EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 1s; }));
+    EXPECT_TRUE(held);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+// One master after another forgets, with a renewal in between: nobody else can ever have a majority.
+TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
+    const voters others{urls(3)};
+    auto held = held_on_all(mine.lock(quorum_lasting(3s)), 3);
+    for (std::size_t i = 0; i < 3; ++i) {
+        node(i).must({"FLUSHALL"});
+        EXPECT_TRUE(others.lock().try_acquire().busy());
+        EXPECT_TRUE(eventually(patience, [&] { return value(i).substr(0, 32) == value((i + 1) % 3).substr(0, 32); }));
+    }
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+}
+
+TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {
+    auto held = held_on_all(mine.lock(), 3);
+    const auto lost = held.lost();
+    node(0).must({"FLUSHALL"});
+    EXPECT_TRUE(held.extend());  // two of three remember
+    node(1).must({"FLUSHALL"});
+    EXPECT_FALSE(held.extend());
+    EXPECT_FALSE(held);
+    EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+    EXPECT_EQ(held.release(), release_result::expired);
+    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+    auto next = held_on_all(mine.lock(), 3);
+    occupy(0);
+    occupy(1);
+    EXPECT_EQ(next.release(), release_result::taken);
+    EXPECT_TRUE(exists(0));
+}
+
+// Frozen masters of a quorum do not keep another lock of the same client from being renewed.
+TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
+    auto options = quorum_lasting(10s);
+    options.lease.renew_every = 10ms;
+    const auto slow = mine.lock(options).acquire();
+    const auto watched = mutex{mine[0], "other", {.lease = {.ttl = 1'500ms}}}.acquire();
+    const auto end = watched.safe_until();
+    const std::array silence{frozen(node(1)), frozen(node(2))};
+    EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 500ms; }));
+    EXPECT_TRUE(watched);
+}
+
+TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
+    tcp_proxy proxy{node(0).tcp()};
+    const voters own{{proxy.url(), node(1).url(), node(2).url()}};
+    struct trouble {
+        const char* name;
+        std::function<void()> begin;
+        std::function<void()> end;
+    };
+    for (const auto& [name, begin, end] : {
+             trouble{"frozen", [&] { node(0).freeze(); }, [&] { node(0).resume(); }},
+             trouble{"unreachable", [&] { proxy.refuse_connections(), proxy.cut(); },
+                     [&] { proxy.accept_connections(); }},
+             trouble{"request is lost", [&] { proxy.hold("EVALSHA|EVAL"); },
+                     [&] { EXPECT_TRUE(proxy.wait_until_held(patience)), proxy.cut_held(); }},
+         }) {
+        auto held = held_on_all(own.lock(quorum_lasting(60s)), 3);
+        begin();
+        EXPECT_EQ(held.release(), release_result::released);
+        end();
+        EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; })) << name;
+    }
+}
+
+TEST_F(QuorumHolder, ReleaseIsUnknownIfAMajorityIsFrozen) {
+    auto held = mine.lock().acquire();
+    {
+        const std::array silence{frozen(node(0)), frozen(node(1))};
+        const stopwatch since_start;
+        EXPECT_EQ(held.release(), release_result::unknown);
+        EXPECT_LT(since_start.elapsed(), 3s);  // the time limit of a command is a second
+    }
+    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+}
+
+// A lease is passed on from thread to thread only where both want the same one.
+TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
+    const voters own{urls(1)};
+    auto careful = quorum_lasting(30s);
+    careful.lease.renew_every = 5s;
+    const auto usual = careful;
+    careful.lease.margin = 20s;
+    auto held = own.lock(usual).acquire();
+    std::atomic<bool> is_granted{false};
+    guard next;
+    std::jthread waiter{[&] {
+        next = own.lock(careful).acquire();
+        is_granted = true;
+    }};
+    EXPECT_TRUE(throughout(50ms, [&] { return !is_granted; }));
+    held.release();
+    waiter.join();
+    EXPECT_LT(next.safe_until(), clock::now() + 10s);
+}
+
+TEST_F(QuorumHolder, ReleaseSucceedsThoughOneMasterFailsFirst) {
+    tcp_proxy slow{node(1).tcp()};
+    const voters own{{node(0).url(), slow.url(), node(2).url()}};
+    async::guard held{held_on_all(own.lock(), 3)};
+    const auto busy = busy_script(node(0));
+    slow.delay_replies(200ms);
+    std::promise<release_result> result;
+    held.release([](const std::function<void()>& report) { report(); },
+                 [&](release_result found) { result.set_value(found); });
+    EXPECT_EQ(result.get_future().get(), release_result::released);
+}
+
+}  // namespace
+}  // namespace tranca::testing

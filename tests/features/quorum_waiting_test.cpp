@@ -1,0 +1,151 @@
+// Waiting for a quorum: sleeps, stop requests, split votes, and bounded resources.
+#include "features/quorum_fixture.hpp"
+#include "support/event_loop.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class QuorumWait : public quorum_fixture {
+protected:
+    static std::size_t sleepers_at(std::size_t number) {
+        auto raw = node(number).raw();
+        return sleepers_on(raw);
+    }
+
+    /// Waits until one of three masters has so many sleeping waiters, and returns its number.
+    static std::size_t master_with_sleepers(std::size_t count) {
+        std::size_t number = 0;
+        EXPECT_TRUE(eventually(patience, [&] { return sleepers_at(++number %= 3) == count; }));
+        return number;
+    }
+};
+
+// Two threads and a coroutine. All sleep on the only master, so each holder must wake the next.
+TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
+    const voters holder{urls(1)}, third{urls(1)};
+    auto held = holder.lock(quorum_lasting(60s)).acquire();
+    std::atomic<int> served = 0;
+    const auto wait = [&] { served += voters{urls(1)}.lock().try_acquire_for(30s).busy() ? 0 : 1; };
+    const std::jthread first{wait}, second{wait};
+    event_loop events;
+    async::acquire(third.lock(), 30s, events.executor(), [&](auto, async::guard got) { served += got ? 1 : 0; });
+    auto raw = node(0).raw();
+    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 3; }));
+    raw.reset_stats();
+    EXPECT_TRUE(throughout(2s, [&] { return served == 0; }));
+    EXPECT_LT(raw.calls("evalsha"), 3 * 15);  // it tries all masters again after 0.25, 0.5, 1 and 2 s
+    held.release();
+    EXPECT_TRUE(events.run_until(1'500ms, [&] { return served == 3; }));
+}
+
+TEST_F(QuorumWait, GoesOnIfTheMasterOnWhichItSleepsFreezes) {
+    const voters others{urls(3)};
+    auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
+    std::jthread waiter{[&] { EXPECT_TRUE(mine.lock().try_acquire_for(60s)); }};
+    const auto silence = frozen(node(master_with_sleepers(1)));
+    const stopwatch since_release;
+    held.release();
+    waiter.join();
+    EXPECT_LT(since_release.elapsed(), 10s);
+}
+
+// Not after its time limit.
+TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
+    auto own = std::make_unique<voters>(urls(3));
+    const auto lock = own->lock(quorum_lasting(30s, 20s));
+    static_cast<void>(held_on_all(lock, 3).release());
+    const std::array silence{frozen(node(0)), frozen(node(1))};
+    std::stop_source stop;
+    const stopwatch since_start;
+    {
+        const auto stopping = call_after(100ms, [&] { stop.request_stop(); });  // it waits by now, or has not begun
+        EXPECT_TRUE(lock.try_acquire_for(60s, stop.get_token()).busy());
+    }
+    const auto closing = call_after(100ms, [&] { own.reset(); });
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return lock.acquire(); }));
+    EXPECT_LT(since_start.elapsed(), 5s);
+}
+
+// Eight that begin together get it one after another: no round of split votes goes on for ever.
+TEST_F(QuorumWait, OutlivesSplitVotes) {
+    constexpr int contenders = 8;
+    constexpr int rounds = 10;
+    critical_section section{node(4)};
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < contenders; ++i)
+        threads.emplace_back([&] {
+            const voters own{urls(4)};  // an even number splits more often
+            for (int round = 0; round < rounds; ++round) {
+                const auto held = own.lock(quorum_lasting(30s)).try_acquire_for(60s);
+                if (!held) return;
+                section.pass();
+            }
+        });
+    threads.clear();
+    EXPECT_EQ(section.entries(), std::size_t{contenders * rounds});
+}
+
+TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
+    const auto descriptors_before = open_descriptors();
+    {
+        const voters own{urls(3)};
+        const auto cycle = [lock = own.lock()] { EXPECT_TRUE(lock.try_acquire_for(patience)); };
+        for (int i = 0; i < 10; ++i)
+            cycle();
+        const auto silence = frozen(node(0));
+        const auto descriptors = open_descriptors();
+        const auto threads = thread_count();
+        for (int i = 0; i < 500; ++i)
+            cycle();
+        EXPECT_LE(open_descriptors(), descriptors + 20);
+        EXPECT_LE(thread_count(), threads + 2);
+    }
+    EXPECT_TRUE(eventually(patience, [&] { return open_descriptors() <= descriptors_before; }));
+}
+
+TEST_F(QuorumWait, FirstWaitOfAClientSurvivesAShortSilence) {
+    auto all = urls(3);
+    for (auto& url : all)
+        url += "?command_timeout=20s";
+    const voters own{all};
+    std::optional silence{std::array{frozen(node(0)), frozen(node(1))}};
+    const auto thawing = call_after(400ms, [&] { silence.reset(); });
+    EXPECT_TRUE(own.lock(quorum_lasting(30s, 50ms)).acquire());
+}
+
+// A waiter that tries all masters during a hand-over may overtake. So this looks at the queue, and not at the grants.
+TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
+    const std::array<voters, 4> processes{voters{urls(3)}, voters{{node(2).url(), node(1).url(), node(0).url()}},
+                                          voters{{node(1).unix_url(), node(2).unix_url(), node(0).unix_url()}},
+                                          voters{{node(2).unix_url(), node(0).url(), node(1).unix_url()}}};
+    auto held = held_on_all(mine.lock(quorum_lasting(60s)), 3);
+    std::vector<std::jthread> waiters;
+    std::size_t master = 0;
+    for (const auto& process : processes) {
+        auto options = quorum_lasting();
+        options.label = std::to_string(waiters.size());
+        waiters.emplace_back([lock = process.lock(options)] { EXPECT_TRUE(lock.try_acquire_for(60s)); });
+        master = master_with_sleepers(waiters.size());
+    }
+    std::string labels;
+    for (const auto& ticket : node(master).must({"LRANGE", helper_key(lock_key, "queue"), "0", "-1"}).items)
+        labels += ticket.text.back();
+    EXPECT_EQ(labels, "0123");
+    held.release();
+}
+
+TEST_F(QuorumWait, StaleKeyOnTheFirstMasterBlocksNobody) {
+    const voters others{urls(3)};
+    auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
+    auto waiter = std::async(std::launch::async, [&] { return mine.lock().try_acquire_for(patience); });
+    const auto first = master_with_sleepers(1);
+    node(first).must({"SET", lock_key, std::string(token::size, 'f') + "-crashed", "PX", "60000"});
+    const stopwatch since_release;
+    held.release();
+    EXPECT_FALSE(waiter.get().busy());
+    EXPECT_LT(since_release.elapsed(), 5s);
+    EXPECT_TRUE(mine.lock().try_acquire_for(patience));
+}
+
+}  // namespace
+}  // namespace tranca::testing

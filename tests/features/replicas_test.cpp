@@ -1,0 +1,172 @@
+// Grants that replicas must acknowledge. With too few acknowledgements, no lock stays held.
+#include "support/sleeping_thread.hpp"
+
+namespace tranca::testing {
+namespace {
+
+constexpr lease_options long_lease{.ttl = 30s};
+constexpr replicas one_replica{.count = 1, .within = 10s};
+constexpr replicas one_at_once{.count = 1, .within = 50ms};
+
+const std::vector<std::string> replicated_primitives{"mutex",  "unfenced", "fair", "semaphore",
+                                                     "writer", "reader",   "multi"};
+
+acquirable make_replicated(const std::string& title, const client& redis, const replicas& wanted) {
+    if (title == "mutex") return mutex{redis, "a", {.lease = long_lease, .replicas = wanted}};
+    if (title == "unfenced")
+        return mutex{redis, "b", {.lease = long_lease, .fencing = fencing::off, .replicas = wanted}};
+    if (title == "fair") return mutex{redis, "c", {.lease = long_lease, .fairness = fairness::on, .replicas = wanted}};
+    if (title == "semaphore") return semaphore{redis, "d", 2, {.lease = long_lease, .replicas = wanted}}.weighted(2);
+    if (title == "writer") return shared_mutex{redis, "e", {.lease = long_lease, .replicas = wanted}};
+    if (title == "reader") return shared_mutex{redis, "f", {.lease = long_lease, .replicas = wanted}}.shared();
+    return multi_mutex{redis, {"g", "h"}, {.lease = long_lease, .replicas = wanted}};
+}
+
+class Replicas : public ::testing::Test {
+protected:
+    [[nodiscard]] mutex lock_with(const replicas& wanted) const {
+        return {redis, "thing", {.lease = long_lease, .replicas = wanted}};
+    }
+
+    static void expect_too_few(const std::function<void()>& body) {
+        const auto failure = error_of(body);
+        EXPECT_EQ(failure.reason(), errc::too_few_replicas) << failure.what();
+        EXPECT_FALSE(failure.in_doubt());
+        EXPECT_THAT(failure.what(), HasSubstr("0 of 1"));
+    }
+
+    [[nodiscard]] bool is_one_blocked() {
+        return eventually(10s, [raw = pair.master().raw()]() mutable { return raw.info("blocked_clients") == "1"; });
+    }
+
+    replica_pair pair;
+    client redis{pair.url()};
+};
+
+TEST_F(Replicas, HaveTheLockWhenItsHolderGetsIt) {
+    for (const auto& title : replicated_primitives) {
+        SCOPED_TRACE(title);
+        const auto lock = make_replicated(title, redis, one_replica);
+        const auto held = lock.try_acquire();
+        EXPECT_EQ(held.replicas(), 1);
+        EXPECT_EQ(pair.replica().raw().exists(lock.main_key().bytes()), 1);
+    }
+}
+
+TEST_F(Replicas, AreNotAskedUnlessWanted) {
+    for (const auto& title : replicated_primitives)
+        EXPECT_EQ(make_replicated(title, redis, {}).acquire().replicas(), 0) << title;
+    EXPECT_EQ(pair.master().raw().calls("wait"), 0);
+}
+
+TEST_F(Replicas, TooFewUndoTheGrant) {
+    pair.stop_replication();
+    ASSERT_TRUE(eventually(10s, [&] { return pair.master().raw().info("connected_slaves") == "0"; }));
+    for (const auto& title : replicated_primitives) {
+        SCOPED_TRACE(title);
+        const auto lock = make_replicated(title, redis, one_at_once);
+        expect_too_few([&] { static_cast<void>(lock.try_acquire()); });
+        expect_too_few([&] { static_cast<void>(lock.try_acquire_for(10s)); });
+        expect_too_few([&] { static_cast<void>(lock.acquire()); });
+        EXPECT_TRUE(make_replicated(title, redis, {}).try_acquire()) << "something was left behind";
+    }
+}
+
+// WAIT may take longer than any other command.
+TEST_F(Replicas, AreWaitedForBeyondTheCommandTimeout) {
+    const client hasty{pair.url() + short_timeouts};
+    const mutex lock{hasty, "thing", {.lease = long_lease, .replicas = {.count = 1, .within = 20s}}};
+    lock.acquire().release();
+    pair.wait_in_sync();
+    pair.replica().freeze();
+    guard held;
+    {
+        const sleeping_thread waiter{[&] { held = lock.try_acquire(); }};
+        EXPECT_TRUE(is_one_blocked());
+        EXPECT_FALSE(waiter.done_within(1s));
+        pair.replica().resume();
+    }
+    EXPECT_EQ(held.replicas(), 1);
+}
+
+TEST_F(Replicas, AreAskedAfterAWaitToo) {
+    const client other{pair.url()};
+    const mutex same{other, "thing"};
+    for (const bool is_replicated : {true, false}) {
+        auto first = same.acquire();
+        guard next;
+        std::optional<error> failure;
+        {
+            const std::jthread waiter{[&] {
+                failure = thrown_by(
+                    [&] { next = lock_with(is_replicated ? one_replica : one_at_once).try_acquire_for(30s); });
+            }};
+            EXPECT_TRUE(eventually(10s, [raw = pair.master().raw()]() mutable { return sleepers_on(raw) == 1; }));
+            if (!is_replicated) pair.stop_replication();
+            first.release();
+        }
+        EXPECT_EQ(next.replicas(), is_replicated ? 1 : 0);
+        EXPECT_EQ(failure ? failure->reason() : errc{}, is_replicated ? errc{} : errc::too_few_replicas);
+    }
+    EXPECT_TRUE(same.try_acquire());
+}
+
+TEST_F(Replicas, LeaveNothingWhenTheirReplyIsLost) {
+    const auto lock = lock_with(one_replica);
+    lock.acquire().release();
+    for (const auto wait : {0s, 10s}) {
+        pair.proxy().swallow_reply(named("WAIT"));
+        const auto held = lock.try_acquire_for(wait);  // WAIT is sent once more
+        EXPECT_EQ(held.replicas(), 1);
+    }
+    EXPECT_EQ(pair.master().raw().exists("lock:thing"), 0);
+}
+
+TEST_F(Replicas, KeepTheLockWhenTheMasterDies) {
+    auto held = lock_with(one_replica).acquire();
+    pair.fail_over();
+    EXPECT_TRUE(eventually(10s, [&] {
+        bool is_extended = false;
+        return !thrown_by([&] { is_extended = held.extend(); }) && is_extended;
+    }));
+    EXPECT_TRUE(mutex(redis, "thing").try_acquire().busy());
+}
+
+TEST_F(Replicas, InvalidOptionsAreRefused) {
+    const std::vector<replicas> nonsense{{.count = -1},
+                                         {.count = 1'001},
+                                         {.count = 1, .within = 0ms},
+                                         {.count = 1, .within = -1ms},
+                                         {.count = 1, .within = 30s}};
+    for (const auto& title : replicated_primitives)
+        for (const auto& bad : nonsense) {
+            EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { make_replicated(title, redis, bad); }))
+                << title << bad.count;
+        }
+}
+
+// WAIT counts only the writes of its own connection.
+TEST_F(Replicas, WaitFollowsARenewalOnAConnectionOfItsOwn) {
+    const auto held = lock_with(one_replica).acquire();
+    const auto commands = pair.proxy().commands();
+    const auto grant = std::ranges::find_if(commands, named("SET"));
+    const auto wait = std::ranges::find_if(commands, named("WAIT"));
+    ASSERT_TRUE(grant < wait && wait != commands.end());
+    const auto& renewal = *std::prev(wait);
+    EXPECT_NE(wait->connection, grant->connection);
+    EXPECT_EQ(renewal.connection, wait->connection);
+    EXPECT_THAT(renewal.text(), AllOf(HasSubstr("PEXPIRE"), HasSubstr("lock:thing")));
+}
+
+TEST_F(Replicas, WaitDoesNotDelayOtherLocks) {
+    pair.wait_in_sync();
+    pair.replica().freeze();
+    const std::jthread waiter{[&] { EXPECT_TRUE(lock_with({.count = 1, .within = 20s}).try_acquire()); }};
+    EXPECT_TRUE(is_one_blocked());
+    EXPECT_EQ(mutex(redis, "other").try_acquire().release(), release_result::released);
+    EXPECT_TRUE(is_one_blocked());
+    pair.replica().resume();
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,74 @@
+// shared_fixture: the base of the tests of tranca::shared_mutex: an empty server, a client, and the lock "thing".
+//
+//     using Readers = shared_fixture;
+//     TEST_F(Readers, Share) { auto reading = readers.acquire(); ... }
+#pragma once
+
+#include <list>
+
+namespace tranca::testing {
+
+inline constexpr milliseconds long_wait = 20s;  // for what happens at once unless something is broken
+inline constexpr milliseconds soon = 2500ms;    // a waiter that nobody wakes sleeps for 3 seconds
+
+[[nodiscard]] inline shared_options shared_lasting(milliseconds ttl) { return {.lease = {.ttl = ttl}, .label = "me"}; }
+
+/// Something that waits on a thread of its own. It gets a stop request when this is destroyed.
+template <class Result>
+class pending {
+public:
+    explicit pending(std::function<Result(const std::stop_token&)> wait)
+        : result_(std::async(std::launch::async, std::move(wait), stop_.get_token())) {}
+    ~pending() { stop(); }
+
+    void stop() { stop_.request_stop(); }
+    [[nodiscard]] bool is_done(milliseconds limit = 0ms) {
+        return result_.wait_for(limit) == std::future_status::ready;
+    }
+    [[nodiscard]] Result result() { return result_.get(); }
+
+private:
+    std::stop_source stop_;
+    std::future<Result> result_;
+};
+
+class shared_fixture : public redis_fixture {
+protected:
+    [[nodiscard]] shared_mutex lock_for(milliseconds ttl) const { return {redis, "thing", shared_lasting(ttl)}; }
+
+    /// The same lock as another process has it.
+    [[nodiscard]] shared_mutex another(const std::string& url = {}) {
+        return {others_.emplace_back(url.empty() ? server.url() : url), "thing", shared_lasting(60s)};
+    }
+
+    /// Waits for a lock, or for a reader to become the writer.
+    [[nodiscard]] static pending<guard> wait_for(const acquirable& side) {
+        return pending<guard>{[=](const std::stop_token& stop) { return side.try_acquire_for(long_wait, stop); }};
+    }
+    [[nodiscard]] static pending<upgrade_result> wait_to_upgrade(const shared_mutex& of, guard& held) {
+        return pending<upgrade_result>{
+            [of, &held](const std::stop_token& stop) { return of.try_upgrade_for(held, long_wait, stop); }};
+    }
+
+    [[nodiscard]] std::vector<std::string> holders() {
+        std::vector<std::string> all;
+        for (const auto& one : raw.must({"ZRANGE", "lock:thing", "0", "-1"}).items)
+            all.push_back(one.text);
+        return all;
+    }
+    /// As if the lease had ended.
+    void let_lapse(const std::string& holder) { raw.must({"ZADD", "lock:thing", "XX", "1", holder}); }
+    void let_all_lapse() {
+        for (const auto& holder : holders())
+            let_lapse(holder);
+    }
+
+    client redis{server.url()};
+    const shared_mutex lock{lock_for(60s)};
+    const shared_side readers{lock.shared()};
+
+private:
+    std::list<client> others_;
+};
+
+}  // namespace tranca::testing

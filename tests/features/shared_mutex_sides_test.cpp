@@ -1,0 +1,209 @@
+// Readers beside each other, or one writer: who gets in, with which fence, and what the server keeps of them.
+#include <shared_mutex>
+
+#include "features/shared_mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using ::testing::MatchesRegex;
+
+// What must be true whatever happens in whatever order.
+class SharedModel : public shared_fixture {
+protected:
+    struct holder {
+        guard held;
+        lock_mode mode;
+    };
+
+    void acquire(lock_mode mode) {
+        const bool writes = mode == lock_mode::exclusive;
+        const bool fits = inside.empty() || (!writes && inside.front().mode == lock_mode::shared);
+        auto one = writes ? lock.try_acquire() : readers.try_acquire();
+        EXPECT_EQ(!one.busy(), fits);
+        if (!one) return;
+        check_fence(one, writes || !readers_have_fence);
+        inside.push_back({std::move(one), mode});
+        readers_have_fence = !writes;
+    }
+
+    /// A writer's is larger than all before; the readers after it share one, also if all of them have left in between.
+    void check_fence(const guard& one, bool is_new) {
+        EXPECT_TRUE(is_new ? *one.fence() > last_fence : *one.fence() == last_fence) << *one.fence();
+        last_fence = *one.fence();
+    }
+
+    void change_side(holder& one) {
+        if (one.mode == lock_mode::exclusive) {
+            EXPECT_TRUE(lock.downgrade(one.held));
+            one.mode = lock_mode::shared;
+        } else {
+            const bool fits = inside.size() == 1;
+            EXPECT_EQ(lock.try_upgrade(one.held), fits ? upgrade_result::upgraded : upgrade_result::busy);
+            if (!fits) return;
+            one.mode = lock_mode::exclusive;
+        }
+        check_fence(one.held, true);
+        readers_have_fence = one.mode == lock_mode::shared;
+    }
+
+    /// All leases end, or the server loses its memory.
+    void lose_all(bool forgets) {
+        if (forgets) {
+            raw.flush();
+            readers_have_fence = false;
+            std::this_thread::sleep_for(2ms);  // the next fence is made of the server's clock in milliseconds
+        } else {
+            let_all_lapse();
+        }
+        for (auto& one : inside) {
+            EXPECT_FALSE(one.held.extend());
+            EXPECT_EQ(one.held.release(), release_result::expired);
+        }
+        inside.clear();
+    }
+
+    void do_something() {
+        const auto what = random() % 24;
+        if (what < 7) return acquire(lock_mode::shared);
+        if (what < 10) return acquire(lock_mode::exclusive);
+        if (what == 10) return lose_all(random() % 4 == 0);
+        if (inside.empty()) return;
+        const auto which = inside.begin() + static_cast<std::ptrdiff_t>(random() % inside.size());
+        if (what < 13) return static_cast<void>(which->held.extend());
+        if (what < 17) return change_side(*which);
+        EXPECT_EQ(which->held.release(), release_result::released);
+        inside.erase(which);
+    }
+
+    std::vector<holder> inside;
+    bool readers_have_fence = false;
+    std::uint64_t last_fence = 0;
+    std::mt19937_64 random{seed("sides of a shared_mutex")};
+};
+
+TEST_F(SharedModel, AgreesWithTheServerUnderRandomOperations) {
+    for (int step = 0; step < 2'000 && !HasFailure(); ++step) {
+        SCOPED_TRACE(step);
+        do_something();
+        const auto listed = lock.holders();
+        EXPECT_EQ(listed.size(), inside.size());
+        for (const auto& one : listed)
+            EXPECT_EQ(one.mode, inside.front().mode);
+        for (const auto& one : inside)
+            EXPECT_TRUE(one.held);
+    }
+}
+
+class SharedState : public shared_fixture {
+protected:
+    /// Roles of keys, and after how many seconds without use each is gone at the latest.
+    void expect_keys(std::map<std::string, int> expected) {
+        for (const auto& key : raw.keys()) {
+            const auto role = key == "lock:thing" ? "holders" : key.substr(key.rfind(':') + 1);
+            const auto most = expected[role];
+            EXPECT_TRUE(raw.pttl(key) > 0 && raw.pttl(key) <= 1'000 * most) << key << ": " << raw.pttl(key);
+            expected.erase(role);
+        }
+        EXPECT_TRUE(expected.empty()) << expected.begin()->first;
+    }
+};
+
+TEST_F(SharedState, KeysHaveTheDocumentedFormatAndTtl) {
+    auto reading = readers.acquire();
+    EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|r\\|me")));
+    expect_keys({{"holders", 60}, {"state", 90}});
+    {
+        const auto writer = wait_for(another());
+        ASSERT_TRUE(asleep(1));
+        expect_keys({{"holders", 60}, {"state", 90}, {"permit-queue", 10}, {"permit-tickets", 10}});
+        const auto reader = wait_for(another().shared());
+        ASSERT_TRUE(asleep(2));
+        expect_keys({{"holders", 60}, {"state", 90}, {"permit-queue", 10}, {"permit-tickets", 10}});
+        EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
+        EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|w\\|me")));
+    }
+    expect_keys({{"holders", 60}, {"state", 90}});  // both have given up
+    reading.release();
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+}
+
+TEST_F(SharedState, ShowsItsHolders) {
+    const shared_mutex labelled{redis, "thing", {.lease = {.ttl = 20s}, .label = "a|label"}};
+    const auto one = labelled.shared().acquire();
+    const auto two = readers.acquire();
+    const auto all = lock.holders();
+    ASSERT_EQ(all.size(), 2u);
+    EXPECT_EQ(all[0].label, "a|label");
+    EXPECT_EQ(all[0].mode, lock_mode::shared);
+    EXPECT_GT(all[0].remaining, 10s);
+    EXPECT_LE(all[0].remaining, 20s);
+    let_all_lapse();
+    EXPECT_TRUE(lock.holders().empty());
+}
+
+TEST_F(SharedState, HasALeaseForEachReader) {
+    auto lasting_reader = readers.acquire();
+    const auto lease_end = raw.must({"ZSCORE", "lock:thing", holders().front()}).text;
+    lock_for(1s).shared().acquire().abandon();
+    EXPECT_TRUE(lock_for(10ms).try_acquire_for(20ms).busy());
+    EXPECT_EQ(lock.holders().size(), 2u);
+    EXPECT_TRUE(eventually(long_wait, [&] { return lock.holders().size() == 1; }));  // the one that died
+    EXPECT_EQ(raw.must({"ZSCORE", "lock:thing", holders().back()}).text, lease_end);
+    EXPECT_GT(raw.pttl("lock:thing"), 30'000);
+    EXPECT_TRUE(lock.try_acquire().busy());
+    EXPECT_EQ(lasting_reader.release(), release_result::released);
+    EXPECT_TRUE(lock.try_acquire());
+}
+
+// A resource that checks reads, too, refuses a writer that is late once a reader was there.
+TEST_F(SharedState, HasFencesThatRefuseALateWriter) {
+    auto late = lock.acquire();
+    ASSERT_TRUE(fenced_write(redis, "ledger", *late.fence(), "old"));
+    let_all_lapse();
+    const auto one = readers.acquire();
+    const auto two = readers.acquire();
+    EXPECT_FALSE(fenced_read(redis, "ledger", *two.fence()).refused);
+    EXPECT_FALSE(fenced_read(redis, "ledger", *one.fence()).refused);
+    EXPECT_FALSE(fenced_write(redis, "ledger", *late.fence(), "late"));
+    EXPECT_EQ(fenced_read(redis, "ledger", *one.fence()).value, "old");
+}
+
+// std::shared_lock.
+class SharedLockable : public shared_fixture {
+protected:
+    /// Each thread holds for itself.
+    static void elsewhere(const std::function<void()>& body) { std::thread{body}.join(); }
+
+    lockable both{lock};
+};
+
+TEST_F(SharedLockable, IsSharedByThreadsAndKeepsWritersOut) {
+    const std::shared_lock reading{both};
+    const auto lost = both.lost();
+    elsewhere([&] {
+        EXPECT_THROW(both.require(), lease_lost);  // this one holds nothing
+        EXPECT_FALSE(both.try_lock());
+        const std::shared_lock beside{both};
+        EXPECT_NO_THROW(both.require());
+        EXPECT_NE(both.lost(), lost);
+        EXPECT_EQ(holders().size(), 2u);
+    });
+    EXPECT_NO_THROW(both.require());
+    EXPECT_EQ(holders().size(), 1u);
+    EXPECT_EQ(both.last_release(), release_result::released);
+}
+
+TEST_F(SharedLockable, IsKeptOutByAWriter) {
+    const std::scoped_lock writing{both};
+    elsewhere([&] {
+        EXPECT_FALSE(both.try_lock_shared());
+        EXPECT_FALSE(both.try_lock_shared_for(20ms));
+        EXPECT_FALSE(both.try_lock_shared_until(std::chrono::system_clock::now() + 20ms));
+        both.unlock_shared();  // no reader has locked: nothing
+    });
+    EXPECT_EQ(holders().size(), 1u);
+}
+
+}  // namespace
+}  // namespace tranca::testing

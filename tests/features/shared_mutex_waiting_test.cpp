@@ -1,0 +1,163 @@
+// A release admits the waiters. A waiting writer keeps new readers out until it gives up or dies.
+#include "features/shared_mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+// Puts a ticket at the front of the queue.
+void add_dead_writer(raw_client& raw, std::int64_t expiry) {
+    const auto owner = std::string(token::size, 'f') + "|w|dead";
+    raw.must({"HSET", helper_key("lock:thing", "permit-tickets"), owner, std::to_string(expiry) + " 1 1000 "});
+    raw.must({"LPUSH", helper_key("lock:thing", "permit-queue"), owner});
+}
+
+class WaitingWriter : public shared_fixture {};
+
+TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
+    auto held = readers.acquire();
+    auto writer = wait_for(another());
+    ASSERT_TRUE(asleep(1));
+    EXPECT_TRUE(readers.try_acquire().busy());
+    auto reader = wait_for(another().shared());
+    ASSERT_TRUE(asleep(2));
+    held.release();
+    ASSERT_TRUE(writer.is_done(soon));
+    EXPECT_FALSE(reader.is_done());
+    EXPECT_EQ(writer.result().release(), release_result::released);
+    EXPECT_TRUE(reader.is_done(soon));
+    EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's ticket
+}
+
+TEST_F(WaitingWriter, ThatGivesUpLeavesTheTicketOfAnother) {
+    auto held = readers.acquire();
+    auto first = wait_for(another());
+    ASSERT_TRUE(asleep(1));
+    auto second = wait_for(another());
+    ASSERT_TRUE(asleep(2));
+    first.stop();
+    EXPECT_TRUE(first.result().busy());
+    EXPECT_TRUE(readers.try_acquire().busy());
+    held.release();
+    EXPECT_TRUE(second.is_done(soon));
+}
+
+// A ticket that stayed would keep readers out for 10 seconds.
+class WritersTicket : public shared_fixture {
+protected:
+    tcp_proxy proxy{server.tcp()};
+    const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
+};
+
+TEST_F(WritersTicket, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
+    auto held = far.shared().acquire();
+    const auto other = readers.acquire();
+    EXPECT_TRUE(far.try_acquire().busy());
+    proxy.delay_replies(100ms);
+    for (const auto wait : {50ms, 150ms, 250ms}) {
+        EXPECT_TRUE(far.try_acquire_for(wait).busy());
+        EXPECT_TRUE(readers.try_acquire()) << "a writer waited for " << wait.count() << " ms";
+        EXPECT_EQ(far.try_upgrade_for(held, wait), upgrade_result::busy);
+        EXPECT_TRUE(readers.try_acquire()) << "an upgrade waited for " << wait.count() << " ms";
+    }
+}
+
+TEST_F(WritersTicket, IsWithdrawnAfterLostConnections) {
+    auto held = far.shared().acquire();
+    const auto other = readers.acquire();
+    for (const bool upgrades : {false, true}) {
+        std::stop_source stop;
+        std::jthread waiting{[&] {
+            if (upgrades) EXPECT_EQ(far.try_upgrade_for(held, long_wait, stop.get_token()), upgrade_result::busy);
+            else EXPECT_TRUE(far.try_acquire_for(long_wait, stop.get_token()).busy());
+        }};
+        for (int i = 0; i < 3; ++i) {
+            ASSERT_TRUE(asleep(1));
+            const auto seen = proxy.connections_seen();
+            proxy.cut();
+            ASSERT_TRUE(eventually(long_wait, [&] { return proxy.connections_seen() > seen; }));
+        }
+        // A ticket whose subscription is gone does not count until its waiter has asked again.
+        EXPECT_TRUE(eventually(long_wait, [&] { return readers.try_acquire().busy(); }));
+        stop.request_stop();
+        waiting.join();
+        EXPECT_TRUE(readers.try_acquire());
+    }
+}
+
+TEST_F(WritersTicket, OfAProcessThatDiedKeepsNobodyOut) {
+    const auto held = readers.acquire();
+    const auto upgrading = shared_mutex{redis, "upgrading"};
+    const auto beside = upgrading.shared().acquire();
+    child_process writer{[&] { static_cast<void>(another().acquire()); }};
+    child_process upgrader{[&] {
+        const client own{server.url()};
+        const shared_mutex its{own, "upgrading", shared_lasting(60s)};
+        auto reading = its.shared().acquire();
+        static_cast<void>(its.try_upgrade_for(reading, 60s));
+    }};
+    ASSERT_TRUE(asleep(2));
+    writer.kill_hard();
+    upgrader.kill_hard();
+    ASSERT_TRUE(eventually(long_wait, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+    EXPECT_TRUE(readers.try_acquire());
+    EXPECT_TRUE(upgrading.shared().try_acquire());
+}
+
+// It ends an hour from now, and nobody renews it.
+TEST_F(WritersTicket, IsIgnoredAfterTheClockIsSetBack) {
+    add_dead_writer(raw, wall_time() + 3'600'000);
+    auto reading = readers.try_acquire();
+    ASSERT_TRUE(reading);
+    EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
+    EXPECT_TRUE(lock.downgrade(reading));
+    auto writer = wait_for(another());
+    ASSERT_TRUE(asleep(1));
+    reading.release();
+    EXPECT_TRUE(writer.is_done(soon));
+    auto reader = wait_for(another().shared());
+    ASSERT_TRUE(asleep(1));
+    EXPECT_EQ(writer.result().release(), release_result::released);
+    EXPECT_TRUE(reader.is_done(soon));
+}
+
+class SharedWaiting : public shared_fixture {};
+
+TEST_F(SharedWaiting, OneReleaseWakesAllReaders) {
+    constexpr int count = 40;
+    auto held = lock.acquire();
+    std::atomic<int> inside{0};
+    std::vector<std::jthread> all;
+    for (int i = 0; i < count; ++i)
+        all.emplace_back([&] {
+            const auto mine = readers.acquire();
+            ++inside;
+            EXPECT_TRUE(eventually(long_wait, [&] { return inside == count; }));
+        });
+    ASSERT_TRUE(asleep(count));
+    const stopwatch since_then;
+    held.release();
+    all.clear();
+    EXPECT_LT(since_then.elapsed(), soon);
+}
+
+// Dead clients release nothing, so the last living holder must wake the next waiter.
+TEST_F(SharedWaiting, IgnoresExpiredHoldersAndTickets) {
+    readers.acquire().abandon();
+    const auto dead = holders().front();
+    auto held = readers.acquire();
+    auto writer = wait_for(another());
+    ASSERT_TRUE(asleep(1));
+    let_lapse(dead);
+    held.release();
+    ASSERT_TRUE(writer.is_done(soon));
+    held = writer.result();
+
+    auto reader = wait_for(another().shared());
+    ASSERT_TRUE(asleep(1));
+    add_dead_writer(raw, 1);
+    held.release();
+    EXPECT_TRUE(reader.is_done(soon));
+}
+
+}  // namespace
+}  // namespace tranca::testing

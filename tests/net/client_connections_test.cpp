@@ -1,0 +1,300 @@
+// A client opens connections when it needs them, keeps them for a while, and replaces dead ones.
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/runtime/client_state.hpp>
+
+namespace tranca::testing {
+namespace {
+
+class ClientConnections : public redis_fixture {
+protected:
+    [[nodiscard]] static std::int64_t id_of(client& redis) { return redis.command("CLIENT", "ID").integer(); }
+
+    /// Leaves so many idle connections for command() behind. `admin` is connected to the same server.
+    static void open_connections(client& redis, int count, raw_client& admin) {
+        std::vector<std::jthread> threads;
+        for (int i = 0; i < count; ++i)
+            threads.emplace_back([&] { EXPECT_FALSE(thrown_by([&] { redis.command("BLPOP", "gate", 0); })); });
+        EXPECT_TRUE(eventually(patience, [&] { return admin.info("blocked_clients") == std::to_string(count); }));
+        for (int i = 0; i < count; ++i)
+            admin.must({"LPUSH", "gate", "open"});
+    }
+    void open_connections(client& redis, int count) { open_connections(redis, count, raw); }
+
+    tcp_proxy proxy{server.tcp()};
+};
+
+TEST_F(ClientConnections, ConnectsWhenFirstAskedAndOnlyOnce) {
+    const auto before = raw.connections_received();
+    client redis{server.url()};
+    EXPECT_EQ(raw.connections_received(), before);
+    for (int i = 0; i < 50; ++i)
+        redis.command("PING");
+    EXPECT_EQ(raw.connections_received(), before + 1);
+    EXPECT_NO_THROW(client{address::tcp(1).url()}) << "it needs no server to be made";
+}
+
+TEST_F(ClientConnections, KeepsNoMoreIdleConnectionsThanAskedFor) {
+    for (const std::size_t limit : {0U, 3U}) {
+        client redis{server.url(), {.max_idle_connections = limit}};
+        open_connections(redis, 5);
+        EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() == static_cast<std::int64_t>(limit); }));
+        EXPECT_EQ(redis.command("PING").text(), "PONG");
+    }
+}
+
+// No later round of the poller finds this connection open.
+TEST_F(ClientConnections, ClosesASurplusConnectionAfterItsOnlyCommand) {
+    client redis{server.url(), {.max_idle_connections = 0}};
+    redis.command("PING");
+    EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() == 0; }));
+}
+
+TEST_F(ClientConnections, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
+    constexpr int threads = 40;
+    client redis{server.url(), {.max_idle_connections = 2}};
+    const auto before = raw.connections_received();
+    {
+        std::vector<std::jthread> all;
+        for (int i = 0; i < threads; ++i)
+            all.emplace_back([&] {
+                for (int round = 0; round < 100; ++round) {
+                    redis.command("PING");
+                    std::this_thread::sleep_for(1ms);  // at work
+                }
+            });
+    }
+    // A thread that stood still for a second may have found its connection closed.
+    EXPECT_LT(raw.connections_received() - before, 5 * threads);
+    EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; }));
+}
+
+TEST_F(ClientConnections, ClosesConnectionsWithItsClientAndStaysUsable) {
+    const auto before = open_sockets();
+    auto redis = std::optional<client>{std::in_place, server.url()};
+    auto held = mutex{*redis, "a"}.acquire();
+    open_connections(*redis, 2);
+    EXPECT_EQ(open_sockets(), before + 3);
+    redis.reset();
+    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+}
+
+TEST_F(ClientConnections, MovesWithItsClient) {
+    client first{server.url()};
+    const auto id = id_of(first);
+    client second{server.url(3)};
+    const auto closed = second.state();
+    second.command("PING");
+    second = std::move(first);
+    EXPECT_TRUE(closed->closing().stop_requested());
+    auto& itself = second;
+    second = std::move(itself);
+    EXPECT_EQ(id_of(second), id);
+    EXPECT_EQ(second.where().database, 0);
+}
+
+TEST_F(ClientConnections, ReplacesConnectionsThatTheServerHasClosed) {
+    client redis{server.url()};
+    for (const auto& close : std::vector<std::function<void()>>{
+             [&] { close_idle_connections(server); }, [&] { server.restart(); }, [&] { kill_connections(server); }}) {
+        open_connections(redis, 3);
+        close();
+        for (int i = 0; i < 3; ++i)
+            EXPECT_EQ(redis.command("INCR", "counter").integer(), i + 1);
+        redis.command("DEL", "counter");
+    }
+}
+
+TEST_F(ClientConnections, NeverRepeatsACommandWhoseReplyIsLost) {
+    for (const bool was_idle : {false, true}) {
+        client redis{proxy.url()};
+        if (was_idle) redis.command("PING");
+        proxy.swallow_reply("INCR");
+        const auto failure = error_of([&] { return redis.command("INCR", "counter"); });
+        EXPECT_EQ(failure.code(), errc::connection_lost);
+        EXPECT_TRUE(failure.in_doubt());
+        EXPECT_EQ(redis.command("GETDEL", "counter").text(), "1");
+    }
+}
+
+// Nobody who comes later may find a connection in another database, or in a transaction.
+TEST_F(ClientConnections, LeavesNoStateOfACommandBehind) {
+    client redis{server.url() + "?client_name=mine"};
+    for (const auto& command : {request{"SELECT", 5}, request{"select", 5}, request{"MULTI"}, request{"WATCH", "a"},
+                                request{"CLIENT", "SETNAME", "other"}, request{"CLIENT", "NO-EVICT", "ON"},
+                                request{"SUBSCRIBE", "news"}, request{"RESET"}}) {
+        static_cast<void>(redis.run(command));
+        EXPECT_EQ(redis.command("CLIENT", "GETNAME").text(), "mine") << command.describe();
+        raw.set("a", "changed");
+        EXPECT_FALSE(redis.transaction(request{"SET", "b", "1"}).is_nil()) << command.describe();
+        EXPECT_EQ(raw.del("b"), 1) << command.describe() << ": it went into another database";
+    }
+    const auto id = id_of(redis);
+    redis.command("SET", "SELECT", "MULTI");
+    redis.command("CLIENT", "LIST");
+    EXPECT_EQ(error_of([&] { return redis.command("LPUSH", "SELECT", "y"); }).code(), errc::wrong_type);
+    EXPECT_EQ(id_of(redis), id) << "none of these leaves a state";
+}
+
+TEST_F(ClientConnections, SaysThatTheServerHasTooManyClientsAndRecovers) {
+    const auto before = open_sockets();
+    {
+        const fault full = too_many_clients(server);
+        for (const auto& url : {server.url(), server.url(5) + "?client_name=worker"}) {
+            client redis{url};
+            const auto failure = error_of([&] { return redis.command("PING"); });
+            EXPECT_EQ(failure.code(), errc::max_clients);
+            EXPECT_FALSE(failure.in_doubt());
+        }
+        // The reason lies in the socket although nothing can be sent on it any more.
+        connection redis{endpoint::parse(server.unix_url())};
+        ASSERT_TRUE(eventually(5s, [&] { return redis.is_stale(); }));
+        EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::max_clients);
+    }
+    EXPECT_EQ(open_sockets(), before);
+    EXPECT_EQ(client{server.url()}.command("PING").text(), "PONG");
+}
+
+TEST_F(ClientConnections, DropsAConnectionToADemotedServer) {
+    client redis{server.url()};
+    for (const auto& write : {request{"SET", "a", "1"}, request{"EVAL", "return redis.call('SET', 'a', 1)", 0}}) {
+        const auto id = id_of(redis);
+        {
+            const fault replica = demoted(server);
+            EXPECT_EQ(error_of([&] { return redis.run(write); }).code(), errc::read_only);
+        }
+        EXPECT_NE(id_of(redis), id);
+    }
+}
+
+// Behind one name there is another server after a failover; the old one refuses to write.
+TEST_F(ClientConnections, IdleConnectionsToADemotedServerCauseNoError) {
+    replica_pair pair;
+    client redis{pair.url()};
+    auto admin = pair.master().raw();
+    const mutex lock{redis, "a"};
+    lock.acquire().release();
+    open_connections(redis, 8, admin);
+    pair.wait_in_sync();
+    pair.switch_over();
+    for (int i = 0; i < 8; ++i)
+        EXPECT_TRUE(lock.try_acquire());
+}
+
+// A firewall has forgotten them: they lead nowhere, and nobody says so. One caller at most pays for that.
+TEST_F(ClientConnections, SilentlyDeadConnectionsFailAtMostOneCall) {
+    const client redis{proxy.url() + "?command_timeout=500ms"};
+    const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
+    lock.acquire().release();
+    const auto forget_connections = [&] {
+        for (std::size_t i = 1; i <= proxy.connections_seen(); ++i) {
+            proxy.black_hole(direction::to_server, i);
+            proxy.black_hole(direction::to_client, i);
+        }
+    };
+    forget_connections();
+    int failures = 0;
+    for (int i = 0; i < 8; ++i)
+        if (thrown_by([&] { EXPECT_TRUE(lock.try_acquire()); })) ++failures;
+    EXPECT_LE(failures, 1);
+    forget_connections();
+    auto held = lock.acquire();  // it has time
+    forget_connections();
+    held.release();  // no reply in time: it is repeated in the background
+    EXPECT_TRUE(eventually(10s, [&] { return raw.exists("lock:a") == 0; }));
+}
+
+TEST_F(ClientConnections, UsesNoConnectionThatWasIdleForTooLong) {
+    client redis{server.url(), {.max_idle_time = 50ms}};
+    const auto id = id_of(redis);
+    std::this_thread::sleep_for(60ms);
+    EXPECT_NE(id_of(redis), id);
+}
+
+TEST_F(ClientConnections, NeedsNoFreeDescriptorForAWait) {
+    raw.set("lock:a", "foreign", 60s);
+    child_process hungry{[&] {
+        const rlimit few{.rlim_cur = 64, .rlim_max = 64};
+        ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &few), 0);
+        client redis{server.url()};
+        const mutex lock{redis, "a"};
+        EXPECT_TRUE(lock.try_acquire().busy());
+        std::vector<unique_fd> taken;
+        for (int fd = ::dup(0); fd >= 0; fd = ::dup(0))
+            taken.emplace_back(fd);
+        EXPECT_TRUE(lock.try_acquire_for(300ms).busy());
+        std::stop_source stop;
+        const auto stopper = call_after(100ms, [&] { stop.request_stop(); });
+        EXPECT_EQ(error_of([&] { return lock.acquire(stop.get_token()); }).code(), errc::stopped);
+        const auto failure = error_of([&] { return redis.command("PING"); });
+        EXPECT_EQ(failure.code(), errc::no_resources);
+        EXPECT_THAT(failure.text(), HasSubstr("Too many open files"));
+        taken.clear();
+        EXPECT_EQ(redis.command("PING").text(), "PONG");
+    }};
+    EXPECT_EQ(hungry.wait(30s), exited(0));
+}
+
+TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
+    client redis{proxy.url() + short_timeouts};
+    const auto is_open = [&](std::size_t count) {
+        return eventually(patience, [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
+    };
+    const auto gets_reply = [&] { return redis.command("PING").text() == "PONG"; };
+    EXPECT_TRUE(gets_reply() && is_open(1));
+    const auto before = open_sockets();
+    for (int i = 0; i < 3; ++i) {
+        proxy.black_hole(direction::to_client);
+        EXPECT_EQ(error_of([&] { return redis.command("PING"); }).code(), errc::timeout);
+        proxy.pass();
+        EXPECT_TRUE(gets_reply());
+        proxy.cut();
+        EXPECT_TRUE(is_open(0) && gets_reply() && is_open(1));
+    }
+    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+}
+
+TEST_F(ClientConnections, WaitersForManyNamesShareTheirAttemptsToConnect) {
+    constexpr std::size_t waiters = 50;
+    const auto down = fake_server::greeting({.then = ending::close});
+    const client redis{down.url() + "?client_name=me"};
+    std::vector<std::jthread> all;
+    for (std::size_t i = 0; i < waiters; ++i)
+        all.emplace_back([&, i] {
+            EXPECT_TRUE(thrown_by([&] { return mutex{redis, std::to_string(i)}.try_acquire_for(3s); }));
+        });
+    all.clear();
+    EXPECT_LT(down.connections_seen(), 5 * waiters);
+}
+
+// A descriptor that is readable while the flag is clear would make the I/O thread spin.
+TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
+    interrupt flag;
+    for (int i = 0; i < 1'000; ++i) {
+        std::jthread raising{[&] { flag.raise(); }};
+        for (int spins = 0; spins < 1'000'000 && !flag.raised(); ++spins) {
+        }
+        flag.clear();
+        raising.join();
+        pollfd entry{flag.descriptor(), POLLIN, 0};
+        ASSERT_EQ(::poll(&entry, 1, 0) == 1, flag.raised());
+        flag.clear();
+    }
+}
+
+TEST_F(ClientConnections, SelectInATransactionEndsWithIt) {
+    client redis{server.url()};
+    const auto steps = request{"PING"}.add("SELECT", 5);
+    redis.transaction(steps);
+    redis.command("INCR", "a");
+    EXPECT_TRUE(thrown_by([&] { return redis.transaction(request{steps}.add("INCRBY", "b", "no number")); }));
+    redis.command("INCR", "a");
+    EXPECT_EQ(raw.get("a"), "2");
+}
+
+}  // namespace
+}  // namespace tranca::testing

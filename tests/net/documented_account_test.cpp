@@ -1,0 +1,68 @@
+// The ACL line of examples/reference.md and its additions. contract/rights_test.cpp runs each primitive with it.
+#include "support/documented_rights.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class DocumentedAccount : public redis_fixture {
+protected:
+    DocumentedAccount() { server.must({"ACL", "LOG", "RESET"}); }
+    void TearDown() override { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); }
+};
+
+TEST_F(DocumentedAccount, ElectsALeader) {
+    const auto user = documented_account(server);
+    const client redis{user.url()};
+    const elector candidate{redis, "a", "here:1"};
+    candidate.run({}, [&](const term& current, const std::stop_token&) { EXPECT_EQ(candidate.leader(), current); });
+}
+
+TEST_F(DocumentedAccount, FindsLocksAndReleasesThemByForce) {
+    const auto user = documented_account(server);
+    const client redis{user.url()};
+    multi_mutex{redis, {"a", "{tag}b"}}.acquire().abandon();
+    semaphore{redis, "c", 2, {.numbered = true}}.acquire().abandon();
+    const auto abandoned = find_locks(redis, "*");
+    EXPECT_EQ(abandoned.size(), 3U);
+    for (const auto& state : abandoned)
+        EXPECT_TRUE(force_release(redis, state, state.holders.at(0))) << state.name;
+}
+
+TEST_F(DocumentedAccount, UpgradesAndDowngrades) {
+    const auto user = documented_account(server);
+    const client redis{user.url()};
+    const shared_mutex lock{redis, "a"};
+    auto held = lock.shared().acquire();
+    auto other = lock.shared().acquire();
+    auto upgrade = std::async(std::launch::async, [&] { return lock.try_upgrade_for(held, patience); });
+    EXPECT_TRUE(asleep(1));
+    auto reader = std::async(std::launch::async, [&] { return lock.shared().try_acquire_for(patience); });
+    EXPECT_TRUE(asleep(2));
+    other.release();
+    EXPECT_EQ(upgrade.get(), upgrade_result::upgraded);
+    EXPECT_TRUE(lock.downgrade(held));
+    EXPECT_TRUE(reader.get());
+}
+
+TEST_F(DocumentedAccount, SelectsADatabaseWithItsAddition) {
+    const auto user = documented_account(server, {"+@connection"});
+    const client redis{user.url() + "/5?client_name=billing"};
+    EXPECT_TRUE(mutex(redis, "a").acquire());
+}
+
+using AccountWithFewKeys = redis_fixture;
+
+TEST_F(AccountWithFewKeys, ErrorForAnotherPrefixNamesTheKey) {
+    const auto user = documented_account(server);
+    const client redis{user.url()};
+    const auto names = [](const std::string& key, const acquirable& lock) {
+        return fails_with(errc::no_permission, key, [&] { return lock.acquire(); });
+    };
+    EXPECT_TRUE(names("other:a", mutex{redis, "a", {.prefix = "other:"}}));
+    EXPECT_TRUE(names("other:b", semaphore{redis, "b", 1, {.prefix = "other:"}}));
+    EXPECT_TRUE(mutex(redis, "a").acquire());
+    EXPECT_TRUE(names("other:c", mutex{redis, "c", {.prefix = "other:"}})) << "also after the rights were checked";
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,62 @@
+// Servers that lack a command: the client falls back, or its error names the cure.
+
+namespace tranca::testing {
+namespace {
+
+redis_server::options lacking(const std::string& command) { return {.arguments = {"--rename-command", command, ""}}; }
+
+void expect_scripts_are_sent_as_text(redis_server& server, const std::string& account) {
+    tcp_proxy proxy{server.tcp()};
+    const client redis{"redis://" + account + proxy.where().text()};
+    const auto use = [&](const acquirable& lock) {
+        auto held = lock.acquire();
+        EXPECT_TRUE(held.extend());
+        EXPECT_EQ(held.release(), release_result::released);
+    };
+    use(mutex{redis, "a"});
+    proxy.forget_commands();
+    use(mutex{redis, "a"});
+    use(semaphore{redis, "b", 2});
+    use(shared_mutex{redis, "c"});
+    use(multi_mutex{redis, {"d", "e"}});
+    EXPECT_EQ(proxy.commands(named("EVALSHA")), 0U) << "the client finds it out once";
+}
+
+TEST(MissingCommand, WithoutEvalshaScriptsAreSentAsText) {
+    redis_server server{lacking("EVALSHA")};
+    expect_scripts_are_sent_as_text(server, "");
+}
+
+TEST(MissingCommand, WithoutTheRightToEvalshaScriptsAreSentAsText) {
+    auto& server = fresh();
+    const auto user = without(server, {"evalsha"});
+    expect_scripts_are_sent_as_text(server, user.name() + ":" + user.password() + "@");
+}
+
+TEST(MissingCommand, WithoutStreamsTheErrorNamesFencingOff) {
+    redis_server server{lacking("XADD")};
+    const client redis{server.url()};
+    EXPECT_TRUE(fails_with(errc::server, "fencing::off", [&] { return mutex(redis, "a").acquire(); }));
+    EXPECT_TRUE(mutex(redis, "a", {.fencing = fencing::off}).try_acquire()) << "the failure has left the lock free";
+    EXPECT_TRUE(semaphore(redis, "b", 2).try_acquire());
+    EXPECT_TRUE(shared_mutex(redis, "c").try_acquire());
+}
+
+TEST(MissingCommand, WithoutWaitTheErrorNamesReplicas) {
+    redis_server server{lacking("WAIT")};
+    const client redis{server.url()};
+    const mutex replicated{redis, "a", {.replicas = {.count = 1}}};
+    EXPECT_TRUE(fails_with(errc::server, "`replicas`", [&] { return replicated.acquire(); }));
+    EXPECT_TRUE(mutex(redis, "a").try_acquire_for(2s)) << "the grant is undone";
+}
+
+TEST(MissingCommand, WithoutScanTheErrorNamesInspect) {
+    redis_server server{lacking("SCAN")};
+    const client redis{server.url()};
+    const auto held = mutex(redis, "a").acquire();
+    EXPECT_TRUE(fails_with(errc::server, "inspect()", [&] { return find_locks(redis); }));
+    EXPECT_TRUE(inspect(redis, "lock:a").held());
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,221 @@
+// All locks of a client share one pipelined connection. These tests use only the public API.
+
+namespace tranca::testing {
+namespace {
+
+constexpr lease_options long_lease{.ttl = 10min};  // no renewal is due during a test
+
+// Starts acquisitions without a thread for each, and keeps their guards.
+class async_acquisitions {
+public:
+    void start(const acquirable& lock) {
+        async::acquire(lock, 0ms, events_.executor(), [this](const std::exception_ptr& failure, async::guard held) {
+            EXPECT_TRUE(!failure && held);
+            guards_.push_back(std::move(held));
+        });
+    }
+
+    /// Waits until so many have ended.
+    [[nodiscard]] bool have_ended(std::size_t count) {
+        return eventually(30s, [&] { return events_.run(), guards_.size() == count; });
+    }
+
+    /// Waits until the I/O thread of this lock's client has run once more.
+    [[nodiscard]] bool has_io_thread_run(const acquirable& lock) {
+        std::stop_source stop;
+        stop.request_stop();
+        const auto ignore = [](const std::exception_ptr&, async::guard) {};
+        async::acquire(lock, 0ms, events_.executor(), ignore, stop.get_token());
+        return eventually(30s, [&] { return events_.run() > 0; });
+    }
+
+private:
+    async::event_queue events_;
+    std::vector<async::guard> guards_;
+};
+
+class Transport : public redis_fixture {
+protected:
+    /// Connects, and checks the rights for mutexes.
+    static void warm_up(const client& redis) { EXPECT_TRUE(mutex(redis, "warm-up").try_acquire_for(patience)); }
+
+    [[nodiscard]] bool is_free_soon(const std::string& key) {
+        return eventually(patience, [&] { return raw.exists(key) == 0; });
+    }
+
+    tcp_proxy proxy{server.tcp()};
+    const std::string patient_url = proxy.url() + "?command_timeout=30s";
+};
+
+TEST_F(Transport, ManyThreadsAndWaitersShareTwoConnections) {
+    constexpr std::size_t count = 40;
+    const client holder{server.url()};
+    const client redis{patient_url};
+    std::vector<guard> held;
+    std::vector<std::jthread> waiters;
+    for (std::size_t i = 0; i < count; ++i) {
+        const auto make = [i](const client& owner) -> acquirable {
+            if (i % 2 == 0) return mutex{owner, std::to_string(i)};
+            return semaphore{owner, std::to_string(i), 1};
+        };
+        held.push_back(make(holder).acquire());
+        waiters.emplace_back([lock = make(redis)] { EXPECT_TRUE(lock.try_acquire_for(60s)); });
+    }
+    EXPECT_TRUE(asleep(count));
+    held.clear();
+    waiters.clear();
+    EXPECT_EQ(proxy.connections_seen(), 2U);
+}
+
+// They arrive while the connection is still being made.
+TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
+    constexpr std::size_t count = 100;
+    const client redis{patient_url + "&connect_timeout=30s&client_name=worker", {.max_idle_time = 0ms}};
+    warm_up(redis);
+    proxy.hold_reply("CLIENT");
+    async_acquisitions acquisitions;
+    for (std::size_t i = 0; i < count; ++i)
+        acquisitions.start(mutex{redis, std::to_string(i), {.lease = long_lease}});
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    const auto reads = [&] { return std::stoul(raw.info("total_reads_processed")); };
+    const auto before = reads();
+    proxy.let_go();
+    EXPECT_TRUE(acquisitions.have_ended(count));
+    EXPECT_LT(reads() - before, count / 4);
+    EXPECT_EQ(raw.keys("lock:*[0-9]").size(), count);
+}
+
+// A resent acquire would be executed after the release, and nobody would release its grant.
+TEST_F(Transport, OnlyTheReleaseIsResentForAnEndedToken) {
+    const client redis{patient_url};
+    const semaphore permits{redis, "a", 1, {.lease = long_lease}};
+    permits.acquire().release();
+    flush_scripts(server);
+    proxy.hold_reply("EVALSHA");
+    proxy.forget_commands();
+    std::jthread waiter{[&](const std::stop_token& stop) { EXPECT_TRUE(permits.try_acquire_for(60s, stop).busy()); }};
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    waiter = {};
+    proxy.let_go();
+    const auto resent = [&](std::string_view operation) {
+        return std::ranges::count_if(proxy.commands(), [&](const seen_command& command) {
+            return command.arguments[0] == "EVAL" && std::ranges::count(command.arguments, operation) == 1;
+        });
+    };
+    EXPECT_TRUE(eventually(patience, [&] { return resent("release") == 1; }));
+    EXPECT_EQ(resent("acquire"), 0);
+    EXPECT_TRUE(permits.try_acquire());
+}
+
+TEST_F(Transport, ReleaseIsRepeatedUntilItIsAnswered) {
+    const client redis{proxy.url() + short_timeouts};
+    auto held = mutex{redis, "a", {.lease = long_lease}}.try_acquire_for(patience);
+    ASSERT_TRUE(held);
+    proxy.black_hole(direction::to_server);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    EXPECT_TRUE(eventually(patience, [&] { return proxy.connections_seen() >= 3; }));
+    proxy.refuse_connections();
+    proxy.cut();
+    EXPECT_TRUE(throughout(100ms, [&] { return raw.exists("lock:a") == 1; }));
+    proxy.pass();
+    EXPECT_TRUE(is_free_soon("lock:a"));
+}
+
+TEST_F(Transport, RenewalReplacesASilentConnectionBehindAPatientRequest) {
+    const client redis{patient_url};
+    const auto held = mutex{redis, "a", {.lease = {.ttl = 3s}}}.acquire();
+    proxy.hold(text_like("lock:b"));
+    const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(patience)); }};
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_TRUE(throughout(3s, [&] { return static_cast<bool>(held); }));
+    proxy.cut_held();
+}
+
+TEST_F(Transport, GuardReleasesAKeyThatARenewalWithoutAReplyHasKept) {
+    const client redis{patient_url};
+    auto held = mutex{redis, "a", {.lease = {.ttl = 3s, .renew_every = 2s}}}.acquire();
+    const auto first_lease_ends = clock::now() + 3100ms;
+    proxy.black_hole(direction::to_client);
+    ASSERT_TRUE(eventually(patience, [&] { return clock::now() > first_lease_ends; }));
+    proxy.cut();
+    proxy.pass();
+    held = {};
+    EXPECT_TRUE(eventually(1s, [&] { return raw.exists("lock:a") == 0; }));
+}
+
+TEST_F(Transport, QuorumWaitGoesOnIfAResendAfterNoscriptIsLate) {
+    const client redis{patient_url};
+    const quorum_mutex lock{{redis}, "a", {.lease = long_lease, .time_limit = 200ms}};
+    lock.acquire().release();
+    raw.must({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});  // the next fence needs a script
+    proxy.hold("EVAL");
+    auto next = std::async(std::launch::async, [&] { return lock.try_acquire_for(patience); });
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_EQ(next.wait_for(500ms), std::future_status::timeout);
+    proxy.let_go();
+    EXPECT_TRUE(next.get().fence());
+}
+
+TEST_F(Transport, RenewalGoesBeforeABacklog) {
+    constexpr std::size_t in_flight = 2'048, backlog = in_flight + 200;
+    const client redis{patient_url};
+    warm_up(redis);
+    async_acquisitions acquisitions;
+    proxy.hold_reply(text_like("^SET lock:0 "));
+    const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 4s}}}.acquire();
+    const auto renewal_due = clock::now() + 4'200ms;
+    for (std::size_t i = 0; i < backlog; ++i)
+        acquisitions.start(mutex{redis, std::to_string(i), {.lease = long_lease, .fencing = fencing::off}});
+    ASSERT_TRUE(eventually(30s, [&] { return raw.calls("set") >= std::int64_t{in_flight}; }));
+    std::this_thread::sleep_until(renewal_due);
+    EXPECT_TRUE(acquisitions.has_io_thread_run(mutex{redis, "unused"}));
+    proxy.let_go();
+    ASSERT_TRUE(acquisitions.have_ended(backlog));
+    const auto commands = proxy.commands();
+    const auto is_renewal = [](const seen_command& command) {
+        return command.arguments[0] == "EVALSHA" && command.arguments[3] == "lock:renewed";
+    };
+    const auto renewal = std::ranges::find_if(commands, is_renewal);
+    EXPECT_GE(commands.end() - renewal, 100) << "most of the backlog went first";
+}
+
+TEST_F(Transport, SlowConnectDoesNotHoldAWaiterBeyondItsDeadline) {
+    const full_listener never_accepts;
+    const fake_server never_replies{never_replying()};
+    for (const auto& url : {never_accepts.url(), never_replies.tls_url(), never_replies.url() + "/5"}) {
+        EXPECT_TRUE(takes_between(300ms, 2s, [&] {
+            const client redis{url +
+                               "?connect_timeout=30s&command_timeout=30s"};  // its destructor must not wait, either
+            const auto failure = error_of([&] { return mutex{redis, "a"}.try_acquire_for(300ms); });
+            EXPECT_THAT(failure.reason(), AnyOf(errc::connect_failed, errc::timeout)) << failure.what();
+            EXPECT_FALSE(failure.in_doubt());
+        })) << url;
+    }
+}
+
+TEST_F(Transport, BlockingCommandDoesNotDelayLocks) {
+    client redis{patient_url};
+    const std::jthread blocked{[&] { EXPECT_EQ(redis.command("BLPOP", "list", 0)[1].text(), "x"); }};
+    EXPECT_TRUE(eventually(patience, [&] { return raw.info("blocked_clients") == "1"; }));
+    EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
+    EXPECT_EQ(redis.command("PING").text(), "PONG");
+    EXPECT_EQ(raw.info("blocked_clients"), "1");
+    raw.must({"LPUSH", "list", "x"});
+}
+
+TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
+    client redis{patient_url};
+    const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 20ms}}}.acquire();
+    proxy.throttle_requests(1'024, 1ms);
+    auto large = std::async(std::launch::async, [&] { redis.command("SET", "large", std::string(8 << 20, 'x')); });
+    EXPECT_TRUE(eventually(patience, [&] { return proxy.connections_seen() == 2; }));
+    const auto until = held.safe_until() + 300ms;
+    EXPECT_TRUE(eventually(patience, [&] { return held.safe_until() > until; }));
+    EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
+    EXPECT_EQ(large.wait_for(0s), std::future_status::timeout);
+    proxy.cut();
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { large.get(); }));
+}
+
+}  // namespace
+}  // namespace tranca::testing

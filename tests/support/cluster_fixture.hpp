@@ -1,0 +1,73 @@
+// cluster_fixture: the base of tests with a real Cluster: one set a test binary, whole, empty and running at the start
+// of each.
+//
+//     using ClusterSlots = cluster_fixture;
+//     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... }
+#pragma once
+
+#include <tranca/detail/net/slot_map.hpp>
+
+#include "support/cluster_set.hpp"
+
+namespace tranca::testing {
+
+/// Renewed soon, and not lost to a busy machine.
+inline constexpr lease_options renewed_often{.ttl = 10s, .renew_every = 150ms};
+
+/// True once it has been renewed twice, since one renewal may have been under way.
+[[nodiscard]] inline bool is_renewed(const guard& held) {
+    const auto end = held.safe_until() + 200ms;
+    return eventually(20s, [&] { return held.safe_until() > end || !held; }) && held;
+}
+
+class cluster_fixture : public ::testing::Test {
+protected:
+    cluster_fixture() : cluster_fixture{shared_set()} {}
+    explicit cluster_fixture(cluster_set& another) : set{another} { set.clear(); }
+
+    /// A name that lives at the master number `which`, 0 to 2, with whatever prefix; another one for every `salt`.
+    [[nodiscard]] std::string name_at(std::size_t which, int salt = 0) {
+        const auto& owner = set.server(set.master_indices().at(which));
+        for (int i = 0;; ++i) {
+            auto name = "{n" + std::to_string(salt) + "-" + std::to_string(i) + "}";
+            if (&owner_of(name) == &owner) return name;
+        }
+    }
+    [[nodiscard]] redis_server& owner_of(const std::string& name) { return set.owner_of(hash_slot(name)); }
+
+    /// A master that does not own it.
+    [[nodiscard]] redis_server& another_than(const redis_server& owner) {
+        const auto first = set.master_indices().at(0);
+        return set.server(&set.server(first) == &owner ? set.master_indices().at(1) : first);
+    }
+    void move_elsewhere(const std::string& name) {
+        set.move_slot(hash_slot(name), set.index_of(another_than(owner_of(name))));
+    }
+
+    [[nodiscard]] static bool has_a_waiter(const redis_server& server) {
+        auto raw = server.raw();
+        return raw.keys("*}:*tickets").size() == 1;
+    }
+
+    cluster_set& set;
+    const std::string url{set.url() + "?command_timeout=1s&connect_timeout=1s"};
+
+private:
+    [[nodiscard]] static cluster_set& shared_set() {
+        static cluster_set set{6s};
+        return set;
+    }
+};
+
+/// A name, its hash slot, the master that owns it, and another master.
+class slot_fixture : public cluster_fixture {
+protected:
+    explicit slot_fixture(int salt = 0) : name{name_at(0, salt)} {}
+
+    const std::string name;
+    const unsigned slot = hash_slot(name);
+    redis_server* const from = &owner_of(name);
+    redis_server* const to = &another_than(*from);
+};
+
+}  // namespace tranca::testing

@@ -1,0 +1,79 @@
+#include "support/holders.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <tuple>
+
+namespace tranca::testing {
+
+std::optional<std::string> holder_set::enter(std::size_t holder, const claim& claimed) {
+    leave(holder);
+    std::optional<std::string> conflict;
+    for (const auto& name : claimed.names)
+        if (!conflict) conflict = conflict_on(name, claimed);
+    claims_.emplace(holder, claimed);
+    return conflict;
+}
+
+std::optional<std::string> holder_set::conflict_on(const std::string& name, const claim& claimed) const {
+    auto used = claimed.weight;
+    for (const auto& [holder, other] : claims_) {
+        if (std::ranges::find(other.names, name) == other.names.end()) continue;
+        if (claimed.mode == mode::exclusive || other.mode == mode::exclusive)
+            return "two hold " + name + ", and one of them should be alone";
+        if (std::ranges::find_first_of(claimed.permit_numbers, other.permit_numbers) != claimed.permit_numbers.end())
+            return "two have the same permit of " + name;
+        used += other.weight;
+    }
+    if (claimed.mode != mode::counted || used <= limit_) return std::nullopt;
+    return std::to_string(used) + " hold " + name + ", and the limit is " + std::to_string(limit_);
+}
+
+void critical_section::pass(const std::vector<std::string>& names) {
+    const auto entry = enter(names);
+    server_.must({"PING"});
+    leave(entry);
+}
+
+std::size_t critical_section::enter(const std::vector<std::string>& names) {
+    const std::lock_guard lock{mutex_};
+    const auto conflict = holders_.enter(++entries_, {.names = names, .mode = mode_});
+    most_inside_ = std::max(most_inside_, holders_.size());
+    if (conflict && !std::exchange(has_failed_, true)) ADD_FAILURE() << "exclusion is broken: " << *conflict;
+    return entries_;
+}
+
+void critical_section::leave(std::size_t entry) {
+    const std::lock_guard lock{mutex_};
+    holders_.leave(entry);
+}
+
+std::size_t critical_section::entries() const {
+    const std::lock_guard lock{mutex_};
+    return entries_;
+}
+
+std::size_t critical_section::most_inside() const {
+    const std::lock_guard lock{mutex_};
+    return most_inside_;
+}
+
+std::vector<hold_conflict> find_conflicts(const std::vector<recorded_hold>& holds, std::int64_t limit) {
+    std::vector<std::tuple<std::int64_t, bool, std::size_t>> changes;  // at the same time, ends come first
+    for (std::size_t index = 0; index < holds.size(); ++index) {
+        if (holds[index].end <= holds[index].begin) continue;
+        changes.emplace_back(holds[index].begin, true, index);
+        changes.emplace_back(holds[index].end, false, index);
+    }
+    std::ranges::sort(changes);
+    holder_set holders{limit};
+    std::vector<hold_conflict> conflicts;
+    for (const auto& [time, is_begin, index] : changes) {
+        if (!is_begin) holders.leave(index);
+        else if (const auto text = holders.enter(index, holds[index].claimed)) conflicts.push_back({index, *text});
+    }
+    return conflicts;
+}
+
+}  // namespace tranca::testing

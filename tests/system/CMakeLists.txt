@@ -1,0 +1,30 @@
+# The library among other programs. Each shard starts a Cluster or sentinels of its own, so these have their own programs.
+tranca_add_tests(cluster_test cluster_*_test.cpp SHARDS 5 PROPERTIES PROCESSORS 6)
+target_link_libraries(cluster_test PRIVATE contract_models)
+
+tranca_add_tests(sentinel_test sentinel_*_test.cpp SHARDS 4 PROPERTIES PROCESSORS 6)
+target_link_libraries(sentinel_test PRIVATE contract_models)
+
+tranca_add_tests(twemproxy_test twemproxy_test.cpp)
+
+# The thread sanitizer replaces the same functions of the C library, and slows the command's many processes down.
+if(NOT TRANCA_SANITIZE STREQUAL "thread")
+  tranca_add_tests(libc_test libc_*_test.cpp SHARDS 3)
+  target_link_libraries(libc_test PRIVATE ${CMAKE_DL_LIBS})
+  set_target_properties(libc_test PROPERTIES UNITY_BUILD OFF)
+
+  if(TRANCA_BUILD_TOOL)
+    tranca_add_tests(tool_test tool_*_test.cpp SHARDS 3 PROPERTIES PROCESSORS 6)
+    add_dependencies(tool_test tranca_tool)
+    target_compile_definitions(tool_test PRIVATE TRANCA_TOOL="$<TARGET_FILE:tranca_tool>")
+    tranca_add_check(tool_pages "${CMAKE_CURRENT_SOURCE_DIR}/check_tool_pages" "$<TARGET_FILE:tranca_tool>")
+  endif()
+endif()
+
+tranca_add_folders(places)
+if(TRANCA_BUILD_EXAMPLES)
+  tranca_add_folders(examples)
+endif()
+if(TRANCA_INSTALL AND NOT TRANCA_SANITIZE)
+  tranca_add_folders(package)
+endif()

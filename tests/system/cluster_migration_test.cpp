@@ -1,0 +1,201 @@
+// Slots that move while their locks are held, waited for, renewed and released.
+#include "support/cluster_fixture.hpp"
+#include "support/contenders.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class ClusterMigration : public slot_fixture {
+protected:
+    ClusterMigration() : slot_fixture{5} {}
+
+    /// With clients at work in each half-way state.
+    void move_slowly() {
+        auto& source = owner_of(name);
+        auto& target = another_than(source);
+        const auto let_them_meet_it = [&] {
+            const auto sent_away = [&] { return set.error_count("ASK") + set.error_count("TRYAGAIN"); };
+            const auto before = sent_away();
+            static_cast<void>(eventually(150ms, [&] { return sent_away() > before + 8; }));
+        };
+        set.begin_move(slot, source, target);
+        let_them_meet_it();
+        set.move_keys(slot, source, target, "lock:" + name);
+        let_them_meet_it();
+        set.move_keys(slot, source, target);
+        let_them_meet_it();
+        set.end_move(slot, source, target);
+    }
+
+    const client redis{url};
+    const client other{url};
+};
+
+TEST_F(ClusterMigration, HoldersSurvive) {
+    auto held = mutex{redis, name, {.lease = renewed_often}}.acquire();
+    const semaphore permits{redis, name, 1, {.lease = renewed_often}};
+    auto permit = permits.acquire();
+    set.begin_move(slot, *from, *to);
+    set.move_keys(slot, *from, *to);
+    EXPECT_TRUE(is_renewed(held) && is_renewed(permit));  // half-way, by ASK
+    EXPECT_EQ(set.error_count("MOVED"), 0);
+    set.end_move(slot, *from, *to);
+    EXPECT_TRUE(is_renewed(held) && is_renewed(permit));
+    EXPECT_TRUE(permits.try_acquire().busy());
+    EXPECT_EQ(permit.release(), release_result::released);
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_EQ(to->raw().exists("lock:" + name), 0);
+}
+
+// The old node aborts a script that uses a key after deleting it. That must not cost a holder its lock.
+TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
+    const lease_options lease{.ttl = 60s};
+    const std::vector<acquirable> locks{mutex{redis, name, {.lease = lease}},
+                                        semaphore{redis, name + "permits", 1, {.lease = lease}},
+                                        shared_mutex{redis, name + "sides", {.lease = lease}},
+                                        ladder::clock_semaphore{redis, name + "ladder", 1, {.lease = lease}}};
+    std::vector<guard> held;
+    for (const auto& lock : locks)
+        held.push_back(lock.acquire());
+    set.begin_move(slot, *from, *to);
+    for (auto& holder : held) {
+        EXPECT_TRUE(holder.extend());
+        holder.release_after(30s);
+    }
+    set.move_keys(slot, *from, *to);
+    set.end_move(slot, *from, *to);
+    for (const auto& lock : locks)
+        EXPECT_TRUE(lock.try_acquire().busy()) << lock.main_key().bytes();
+}
+
+TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
+    auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
+    guard next;
+    std::jthread waiter{[&] { next = mutex{other, name, {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
+    ASSERT_TRUE(eventually(10s, [&] { return has_a_waiter(*from); }));
+    set.move_slot(slot, set.index_of(*to));
+    EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(*to); }));  // at the latest when it has slept for 3 s
+    EXPECT_FALSE(next);
+    EXPECT_EQ(held.release(), release_result::released);
+    waiter.join();
+    ASSERT_TRUE(next);
+    EXPECT_GT(next.fence(), held.fence());
+}
+
+// The new node refuses its script, since the keys of the queue exist on neither node yet.
+TEST_F(ClusterMigration, WaiterCanBeStoppedMidway) {
+    auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
+    set.begin_move(slot, *from, *to);
+    set.move_keys(slot, *from, *to);
+    std::stop_source stop;
+    std::optional<error> failure;
+    std::jthread waiter{[&] {
+        failure = thrown_by([&] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s, stop.get_token()).busy()); });
+    }};
+    EXPECT_TRUE(eventually(10s, [&] { return set.error_count("TRYAGAIN") > 0; }));
+    EXPECT_EQ(set.error_count("MOVED"), 0);
+    const stopwatch since_request;
+    stop.request_stop();
+    waiter.join();
+    EXPECT_LT(since_request.elapsed(), 1s);
+    EXPECT_TRUE(!failure || failure->in_doubt());  // what it may have left there cannot be released half-way
+    set.end_move(slot, *from, *to);
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(mutex(other, name).try_acquire_for(10s));
+}
+
+// The keys of a lock are here and there, which no script can use. Nobody hammers on the nodes meanwhile.
+TEST_F(ClusterMigration, ReleaseIsUnknownMidwayAndSucceedsAfterwards) {
+    const client hasty{set.url() + short_timeouts};
+    auto held = mutex{hasty, name, {.lease = {.ttl = 60s}}}.acquire();
+    set.begin_move(slot, *from, *to);
+    set.move_keys(slot, *from, *to, "lock:" + name);
+    const auto before = set.error_count("TRYAGAIN");
+    const stopwatch since;
+    EXPECT_EQ(held.release(), release_result::unknown);
+    EXPECT_GE(since.elapsed(), 250ms);
+    EXPECT_LT(since.elapsed(), 2s);
+    EXPECT_LE(set.error_count("TRYAGAIN") - before, since.elapsed_ms().count() / 10 + 1);
+    set.move_keys(slot, *from, *to);
+    set.end_move(slot, *from, *to);
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(mutex(redis, name).try_acquire());
+}
+
+class RepeatedMigration : public ClusterMigration, public ::testing::WithParamInterface<std::string> {};
+INSTANTIATE_TEST_SUITE_P(, RepeatedMigration, ::testing::Values("mutex", "unfenced", "semaphore"),
+                         [](const auto& shown) { return shown.param; });
+
+TEST_P(RepeatedMigration, KeepsExclusion) {
+    const std::map<std::string, contenders::taking> primitives{
+        {"mutex", [&](const client& own) { return mutex(own, name).try_acquire_for(60s); }},
+        {"unfenced",
+         [&](const client& own) { return mutex(own, name, {.fencing = fencing::off}).try_acquire_for(60s); }},
+        {"semaphore",
+         [&](const client& own) { return semaphore(own, name, 1, {.numbered = true}).try_acquire_for(60s); }}};
+    contenders all{primitives.at(GetParam()), {url}};
+    for (int i = 0; i < 6; ++i) {
+        EXPECT_TRUE(all.all_progress());
+        move_slowly();
+    }
+    EXPECT_TRUE(all.all_progress());
+    all.finish();
+    EXPECT_EQ(all.overlaps(), 0u);
+}
+
+// The old node aborts a script that uses a key after deleting it.
+TEST_F(ClusterMigration, FairLockWithAWaiterCanBeReleased) {
+    const mutex lock{redis, name, {.fairness = fairness::on}};
+    auto held = lock.acquire();
+    const std::jthread waiter{[&](const std::stop_token& stop) { const auto next = lock.try_acquire_for(60s, stop); }};
+    ASSERT_TRUE(eventually(10s, [&] { return has_a_waiter(*from); }));
+    set.begin_move(slot, *from, *to);
+    EXPECT_EQ(held.release(), release_result::released);
+    set.move_keys(slot, *from, *to);
+    set.end_move(slot, *from, *to);
+}
+
+// The release gets MOVED or ASK. The try is written behind it, and must stay there.
+TEST_F(ClusterMigration, TryAfterOwnReleaseSucceedsDespiteARedirect) {
+    for (const bool is_moved : {true, false}) {
+        const mutex lock{redis, name, {.lease = {.ttl = 60s}}};
+        auto held = lock.acquire();
+        auto& source = owner_of(name);
+        auto& target = another_than(source);
+        set.begin_move(slot, source, target);
+        set.move_keys(slot, source, target);
+        if (is_moved) set.end_move(slot, source, target);
+        { const async::guard released_in_background{std::move(held)}; }
+        guard next;
+        const auto failure = thrown_by([&] { next = lock.try_acquire(); });
+        // In the middle of a migration Redis may refuse both, but the try must not find the lock busy.
+        EXPECT_TRUE(next || (failure && failure->reason() == errc::try_again && !is_moved)) << is_moved;
+        if (!is_moved) set.end_move(slot, source, target);
+    }
+}
+
+// The redirect arrives after the waiter has given up.
+TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectForAnEndedToken) {
+    const client patient{set.url() + "?command_timeout=30s"};
+    const semaphore permits{patient, name, 1, {.lease = {.ttl = 60s}}};
+    permits.acquire().release();
+    set.move_slot(slot, set.index_of(*to));
+    monitor_reader monitor{*to};
+    {
+        const fault silence = frozen(*from);
+        std::stop_source stop;
+        const auto stopper = call_after(500ms, [&] { stop.request_stop(); });
+        EXPECT_TRUE(permits.try_acquire_for(60s, stop.get_token()).busy());
+    }
+    std::vector<std::string> arguments;
+    EXPECT_TRUE(eventually(patience, [&] {
+        for (const auto& command : monitor.take())
+            arguments.insert(arguments.end(), command.arguments.begin(), command.arguments.end());
+        return std::ranges::count(arguments, "release") > 0;
+    }));
+    EXPECT_EQ(std::ranges::count(arguments, "acquire"), 0);
+    EXPECT_TRUE(permits.try_acquire());
+}
+
+}  // namespace
+}  // namespace tranca::testing

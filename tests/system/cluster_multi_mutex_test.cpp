@@ -1,0 +1,134 @@
+// Names in several hash slots of a Cluster: one at each of its nodes.
+
+#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/protocol/fence.hpp>
+
+#include "features/multi_mutex_fixture.hpp"
+#include "support/cluster_fixture.hpp"
+#include "support/sleeping_thread.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class Slots : public cluster_fixture {
+protected:
+    [[nodiscard]] acquirable all(const lease_options& lease = {.ttl = 30s}) { return lock_on(redis, wanted, lease); }
+    [[nodiscard]] acquirable others(const names& some) const { return lock_on(stranger, some); }
+    [[nodiscard]] bool is_there(const std::string& name) { return owner_of(name).raw().exists("lock:" + name) == 1; }
+    /// Soon: what an attempt in vain had taken is released in the background.
+    [[nodiscard]] bool are_free(const names& some) {
+        return eventually(patience,
+                          [&] { return std::ranges::none_of(some, [&](auto& name) { return is_there(name); }); });
+    }
+
+    [[nodiscard]] names without(const std::string& name) const {
+        auto others = wanted;
+        std::erase(others, name);
+        return others;
+    }
+
+    client redis{url};
+    client stranger{url};
+    const names wanted{name_at(0), name_at(1), name_at(2)};
+};
+
+TEST_F(Slots, AreTakenAllOrNoneWithAFenceForEachName) {
+    std::map<std::string, std::uint64_t> last;
+    for (const auto& busy : wanted) {
+        const auto held = others({busy}).acquire();
+        last[busy] = held.fence().value();
+        EXPECT_TRUE(all().try_acquire().busy());
+        EXPECT_TRUE(all().try_acquire_for(20ms).busy());
+        EXPECT_TRUE(are_free(without(busy)));
+    }
+    // The clock of one node is ahead.
+    const auto id = fence_id(1h);
+    owner_of(wanted[1]).must({"XADD", helper_key("lock:" + wanted[1], "fences"), id, "f", "1"});
+    last[wanted[1]] = fence_of(id);
+    auto held = all().acquire();
+    for (const auto& name : wanted) {
+        EXPECT_GT(held.fence(name), last[name]);
+        EXPECT_TRUE(others({name}).try_acquire().busy());
+    }
+    EXPECT_EQ(held.release(), release_result::released);
+    for (const auto& name : wanted)
+        EXPECT_GT(others({name}).try_acquire().fence(), held.fence(name));
+}
+
+TEST_F(Slots, AreWaitedForWithoutHoldingLaterNames) {
+    for (const auto& busy : wanted) {
+        auto held = others({busy}).acquire();
+        guard got;
+        const sleeping_thread waiter{[&] { got = all().try_acquire_for(30s); }};
+        auto raw = owner_of(busy).raw();
+        EXPECT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 1; }));
+        auto later = wanted;
+        std::erase_if(later, [&](const std::string& name) { return name <= busy; });
+        EXPECT_TRUE(are_free(later));
+        held.release();
+        EXPECT_TRUE(waiter.done_within(1500ms)) << "it was not woken";
+        EXPECT_TRUE(got);
+    }
+}
+
+TEST_F(Slots, AreRenewedAndLostTogether) {
+    for (const auto& gone : wanted) {
+        auto held = all({.ttl = 30s, .renew_every = 50ms}).acquire();
+        const auto lost = held.lost();
+        for (const auto& name : wanted) {
+            owner_of(name).must({"PEXPIRE", "lock:" + name, "15000"});
+            EXPECT_TRUE(eventually(patience, [&] { return owner_of(name).raw().pttl("lock:" + name) > 20'000; }));
+        }
+        move_elsewhere(gone);
+        EXPECT_TRUE(held.extend());
+        owner_of(gone).must({"DEL", "lock:" + gone});
+        EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+        EXPECT_EQ(held.release(), release_result::expired);
+        EXPECT_TRUE(are_free(wanted));
+    }
+}
+
+TEST_F(Slots, FrozenNodeDoesNotBlockTheReleaseOfOtherNames) {
+    auto held = all().acquire();
+    for (const bool is_held : {true, false}) {
+        auto& silent = owner_of(wanted[1]);
+        silent.freeze();
+        if (is_held) EXPECT_EQ(held.release(), release_result::unknown);
+        else EXPECT_TRUE(thrown_by([&] { return all().try_acquire(); }));
+        EXPECT_TRUE(are_free(without(wanted[1])));
+        silent.resume();
+        EXPECT_TRUE(are_free(wanted));
+    }
+    EXPECT_TRUE(all().try_acquire());
+}
+
+TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
+    constexpr std::uint64_t rounds = 40;
+    critical_section section{set.server(0)};
+    const auto work = [&](std::size_t one, std::size_t other) {
+        const client own{url};
+        const auto lock = lock_on(own, {wanted[one], wanted[other]});
+        for (std::uint64_t i = 0; i < rounds; ++i) {
+            const auto held = lock.try_acquire_for(60s);
+            ASSERT_TRUE(held);
+            section.pass({wanted[one], wanted[other]});
+        }
+    };
+    {
+        const std::jthread one{work, 0, 1};
+        const std::jthread two{work, 1, 2};
+        const std::jthread three{work, 2, 0};
+        const std::jthread four{work, 1, 0};
+    }
+    EXPECT_EQ(section.entries(), 4 * rounds);
+}
+
+TEST_F(Slots, TooFewReplicasEndAWait) {
+    const multi_mutex lock{redis, wanted, {.replicas = {.count = 9, .within = 1ms}}};
+    const stopwatch since_start;
+    EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return lock.try_acquire_for(patience); }));
+    EXPECT_LT(since_start.elapsed(), patience);
+}
+
+}  // namespace
+}  // namespace tranca::testing

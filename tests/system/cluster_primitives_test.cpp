@@ -1,0 +1,148 @@
+// Every primitive, with names that live at every node.
+#include <tranca/detail/runtime/client_state.hpp>
+
+#include "contract/models.hpp"
+#include "support/cluster_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class ClusterPrimitives : public cluster_fixture {
+protected:
+    client redis{url};
+    const client other{url};
+};
+
+TEST_F(ClusterPrimitives, WorkAtEveryNode) {
+    for (std::size_t node = 0; node < cluster_set::masters; ++node)
+        for (const auto& primitive : models()) {
+            if (primitive.master_count > 1) continue;
+            const auto name = name_at(node) + primitive.title;
+            SCOPED_TRACE(name);
+            auto held = primitive.make({&redis, 1}, {.name = name, .ttl = 60s}).try_acquire();
+            ASSERT_TRUE(held);
+            const auto rival = primitive.make_rival({&other, 1}, {.name = name, .ttl = 60s});
+            EXPECT_TRUE(rival.try_acquire().busy());
+            EXPECT_TRUE(held.extend());
+            guard next;
+            std::jthread waiter{[&] { next = rival.try_acquire_for(60s); }};
+            EXPECT_TRUE(primitive.polls || eventually(10s, [&] { return has_a_waiter(owner_of(name)); }));
+            EXPECT_EQ(held.release(), release_result::released);
+            waiter.join();
+            EXPECT_TRUE(next);
+        }
+    EXPECT_EQ(set.error_count("MOVED"), 0);
+}
+
+TEST_F(ClusterPrimitives, AreFoundAtEveryNode) {
+    std::vector<guard> held;
+    std::vector<std::string> keys;
+    for (std::size_t node = 0; node < cluster_set::masters; ++node) {
+        const mutex lock{redis, name_at(node)};
+        held.push_back(lock.acquire());
+        keys.push_back("lock:" + name_at(node));
+        EXPECT_TRUE(lock.inspect().held());
+        EXPECT_TRUE(fenced_write(redis, name_at(node), 5, "five"));
+        EXPECT_FALSE(fenced_write(redis, name_at(node), 4, "four"));
+        EXPECT_EQ(fenced_read(redis, name_at(node), 6).value, "five");
+    }
+    std::vector<std::string> names;
+    for (const auto& state : find_locks(redis))
+        names.push_back(state.name);
+    EXPECT_THAT(names, ::testing::UnorderedElementsAreArray(keys));
+    EXPECT_TRUE(mutex(redis, name_at(0)).force_release());
+    EXPECT_EQ(held.front().release(), release_result::expired);
+}
+
+// Silent for less than it takes to be called dead.
+TEST_F(ClusterPrimitives, AreRenewedThoughOneNodeIsSilent) {
+    const client patient{set.url() + "?command_timeout=3s"};
+    std::vector<guard> held;
+    for (std::size_t node = 0; node < cluster_set::masters; ++node)
+        held.push_back(mutex{patient, name_at(node), {.lease = renewed_often}}.acquire());
+    {
+        const auto silence = frozen(owner_of(name_at(0)));
+        EXPECT_TRUE(is_renewed(held[1]));
+        EXPECT_TRUE(is_renewed(held[2]));
+    }
+    EXPECT_TRUE(is_renewed(held[0]));
+}
+
+// Without any reply the wait ends in time, with an error and not with "busy".
+TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
+    const client hasty{set.url() + short_timeouts};
+    const mutex lock{hasty, name_at(0), {.lease = {.ttl = 60s}}};
+    EXPECT_TRUE(lock.try_acquire());
+    {
+        std::vector<fault> silence;
+        for (std::size_t i = 0; i < cluster_set::size; ++i)
+            silence.push_back(frozen(set.server(i)));
+        const stopwatch since_start;
+        const auto failure = thrown_by([&] { return lock.try_acquire_for(700ms); });
+        EXPECT_TRUE(failure && failure->in_doubt());
+        EXPECT_GE(since_start.elapsed(), 700ms);
+        EXPECT_LT(since_start.elapsed(), 4s);
+    }
+    EXPECT_TRUE(eventually(20s, [&] { return owner_of(name_at(0)).raw().exists("lock:" + name_at(0)) == 0; }));
+    EXPECT_TRUE(lock.try_acquire_for(20s));
+}
+
+// The parent's threads lock the router, make it search, and use the transport.
+TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
+    std::vector<std::string> names;
+    std::vector<guard> held;
+    for (std::size_t node = 0; node < cluster_set::masters; ++node) {
+        names.push_back(name_at(node));
+        held.push_back(mutex{redis, names.back(), {.lease = renewed_often}}.acquire());
+    }
+    {
+        std::vector<std::jthread> threads;
+        const auto busy_with = [&](const auto& what) {
+            threads.emplace_back([what](const std::stop_token& stop) {
+                while (!stop.stop_requested())
+                    what();
+            });
+        };
+        busy_with([&] { redis.state()->transport().servers().suspect(); });
+        busy_with([&] { static_cast<void>(redis.state()->transport().servers().masters()); });
+        busy_with([&] { static_cast<void>(mutex(redis, names[0] + "parent").try_acquire()); });
+        for (int i = 0; i < 10; ++i) {
+            child_process child{[&] {
+                EXPECT_TRUE(redis.server("lock:" + names[0]).host.empty());  // it has no map yet
+                held.clear();
+                for (const auto& name : names) {
+                    EXPECT_TRUE(mutex(redis, name).try_acquire().busy());
+                    EXPECT_TRUE(mutex(redis, name + "child").try_acquire());
+                }
+            }};
+            ASSERT_EQ(child.wait(20s), exited(0));
+        }
+    }
+    for (auto& lease : held) {
+        EXPECT_TRUE(is_renewed(lease));
+        EXPECT_EQ(lease.release(), release_result::released);
+    }
+}
+
+// PUBLISH reaches all nodes, but NUMSUB counts on one. With one channel each notice would arrive several times.
+TEST_F(ClusterPrimitives, ClientSubscribesAtEachNodeWithAnotherChannel) {
+    std::vector<std::jthread> waiters;
+    std::vector<guard> held;
+    std::set<std::string> channels;
+    for (std::size_t node = 0; node < cluster_set::masters; ++node) {
+        const auto name = name_at(node);
+        auto raw = owner_of(name).raw();
+        EXPECT_TRUE(eventually(patience, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+        held.push_back(mutex{redis, name}.acquire());
+        waiters.emplace_back([this, name] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s)); });
+        ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 1; }));
+        const auto subscribed = raw.must({"PUBSUB", "CHANNELS"});
+        ASSERT_EQ(subscribed.size(), 1U);
+        EXPECT_THAT(tickets_on(raw), ElementsAre(::testing::EndsWith(subscribed[0].text)));
+        channels.insert(subscribed[0].text);
+    }
+    EXPECT_EQ(channels.size(), cluster_set::masters);
+}
+
+}  // namespace
+}  // namespace tranca::testing

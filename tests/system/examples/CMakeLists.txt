@@ -1,0 +1,14 @@
+# Runs each example against a server of its own, and compares what it prints with NAME.txt.
+file(GLOB examples CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/examples/*.cpp")
+list(TRANSFORM examples REPLACE ".*/(.*)[.]cpp$" "\\1")
+list(REMOVE_ITEM examples first_lock) # ../../features runs it
+
+add_custom_target(tested_examples ALL)
+foreach(example IN LISTS examples)
+  if(example MATCHES "^asio_" AND NOT ASIO_INCLUDE_DIR)
+    tranca_add_check(example_${example} sh -c "exit 77")
+    continue()
+  endif()
+  add_dependencies(tested_examples tranca_example_${example})
+  tranca_add_check(example_${example} "${CMAKE_CURRENT_SOURCE_DIR}/run" "$<TARGET_FILE:tranca_example_${example}>")
+endforeach()

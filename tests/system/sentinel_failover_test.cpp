@@ -1,0 +1,91 @@
+// Real sentinels replace the master: killed, frozen, or demoted by an operator. Waits continue.
+// A holder keeps its lock if the new master has it, and is notified of the loss otherwise.
+#include "support/sentinel_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+/// A way to lose a master; returns at once.
+struct loss {
+    const char* name;
+    void (*begin)(sentinel_set&, redis_server& master);
+};
+
+class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInterface<loss> {
+protected:
+    void lose_the_master() {
+        old = set.master_port();
+        // Only one replica may be promoted. Otherwise another sentinel may promote the second, and there are two
+        // masters.
+        const auto successor = set.port(set.port(0) == old ? 1 : 0);
+        for (std::size_t i = 0; i < sentinel_set::size; ++i)
+            if (set.port(i) != successor) set.server(i).must({"CONFIG", "SET", "replica-priority", "0"});
+        GetParam().begin(set, set.server_at(old));
+    }
+    /// Returns once the next master is there, and alone.
+    void wait_for_the_next() {
+        auto& master = set.server_at(old);
+        set.wait_for_another_master(old);
+        master.resume();
+        EXPECT_TRUE(!master.running() || eventually(60s, [&] { return set.role_of(old) == "slave"; }));
+    }
+
+    std::uint16_t old = 0;
+};
+
+TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
+    // A lease outlasts a failover that takes its time: sentinels of a machine that stood still for two seconds wait for
+    // half a minute.
+    const lease_options lasting{.ttl = 90s, .renew_every = 1s};
+    client redis{url};
+    const client other{url};
+    auto held = mutex{redis, "thing", {.lease = lasting}}.acquire();
+    auto forgotten = mutex{redis, "forgotten", {.lease = lasting}}.acquire();
+    const semaphore permits{redis, "places", 1, {.lease = lasting}};
+    auto permit = permits.acquire();
+    guard next;
+    std::optional<error> failure;
+    std::jthread waiter{[&] {
+        failure = thrown_by([&] { next = mutex{other, "thing", {.lease = {.ttl = 20s}}}.try_acquire_for(120s); });
+    }};
+    EXPECT_TRUE(gets_a_waiter(set.master()));
+    set.wait_in_sync();
+    lose_the_master();
+    const client late{url};  // starts during the failover
+    EXPECT_TRUE(mutex(late, "late").try_acquire_for(120s));
+    wait_for_the_next();
+    const auto end = forgotten.safe_until();
+    EXPECT_TRUE(eventually(30s, [&] {
+        static_cast<void>(
+            at_master([](auto& raw) { return raw.del("lock:forgotten"); }));  // as if it had not been replicated
+        return forgotten.lost().stop_requested();
+    }));
+    EXPECT_LT(clock::now(), end);  // the server's reply caused the loss, not the timer
+    for (auto* const lease : {&held, &permit}) {
+        const auto until = lease->safe_until();
+        EXPECT_TRUE(eventually(30s, [&] { return lease->safe_until() > until; }));
+        EXPECT_TRUE(*lease);
+    }
+    EXPECT_TRUE(permits.try_acquire().busy());
+    EXPECT_FALSE(next);
+    EXPECT_EQ(permit.release(), release_result::released);
+    EXPECT_EQ(held.release(), release_result::released);
+    waiter.join();
+    EXPECT_FALSE(failure) << failure->what();
+    EXPECT_EQ(next.release(), release_result::released);
+    // On a busy machine the sentinels may replace the master once more, and a client learns that only from its next
+    // command.
+    EXPECT_TRUE(eventually(30s, [&] {
+        static_cast<void>(thrown_by([&] { redis.command("PING"); }));
+        return redis.server().port == set.master_port();
+    }));
+}
+
+INSTANTIATE_TEST_SUITE_P(OfAMaster, SentinelFailover,
+                         ::testing::Values(loss{"Killed", [](auto&, auto& master) { master.kill_hard(); }},
+                                           loss{"Frozen", [](auto&, auto& master) { master.freeze(); }},
+                                           loss{"Replaced", [](auto& set, auto&) { set.fail_over(); }}),
+                         [](const auto& shown) { return shown.param.name; });
+
+}  // namespace
+}  // namespace tranca::testing

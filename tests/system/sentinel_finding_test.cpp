@@ -1,0 +1,222 @@
+// Who is asked for the master, in which order, for how long, and what is reported when there is none.
+#include "contract/models.hpp"
+#include "support/sentinel_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using SentinelSearch = sentinel_fixture;
+
+TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
+    client redis{url + "&client_name=mine"};
+    EXPECT_TRUE(redis.server().host.empty());
+    for (const auto& primitive : models()) {
+        if (primitive.master_count > 1) continue;
+        const auto lock = primitive.make({&redis, 1}, {.name = primitive.title, .ttl = 60s});
+        auto held = lock.try_acquire();
+        ASSERT_TRUE(held) << primitive.title;
+        EXPECT_TRUE(primitive.make_rival({&redis, 1}, {.name = primitive.title, .ttl = 60s}).try_acquire().busy())
+            << primitive.title;
+        EXPECT_TRUE(held.extend()) << primitive.title;
+        EXPECT_EQ(held.release(), release_result::released) << primitive.title;
+    }
+    EXPECT_EQ(redis.server().port, set.master_port());
+    client elsewhere{set.url() + "/3"};
+    elsewhere.command("SET", "here", "1");
+    EXPECT_EQ(set.master().must({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
+}
+
+TEST_F(SentinelSearch, SkipsDeadSentinelsAndRemembersTheWorkingOne) {
+    fake_server working{always(naming(set.master_port()))};
+    fake_server silent{never_replying()};
+    auto where = asking({silent.where().port, free_port(), working.where().port});
+    where.sentinel_timeout = 200ms;
+    where.command_timeout = 300ms;
+    client redis{where};
+    redis.command("PING");
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // reason to ask again
+    EXPECT_EQ(redis.command("PING").text(), "PONG");
+    EXPECT_GE(working.commands().size(), 2u);
+    EXPECT_EQ(silent.connections_seen(), 1u);
+}
+
+TEST_F(SentinelSearch, SkipsAnOutdatedSentinel) {
+    const auto master = set.master_port();
+    const auto replica = set.server(set.server(0).port() == master ? 1 : 0).port();
+    fake_server behind{always(naming(replica))};
+    fake_server knows{always(naming(master))};
+    client redis{asking({behind.where().port, knows.where().port})};
+    EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
+    const auto failure = error_of([&] { client{asking({behind.where().port})}.command("PING"); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_THAT(failure.what(), AllOf(HasSubstr(std::to_string(replica)), HasSubstr("slave")));
+}
+
+TEST_F(SentinelSearch, SkipsASentinelWithAnInvalidReply) {
+    fake_server knows{always(naming(set.master_port()))};
+    for (const auto* nonsense :
+         {"+OK\r\n", "*0\r\n", "*2\r\n$1\r\nh\r\n$1\r\nx\r\n", "*2\r\n$1\r\nh\r\n$5\r\n99999\r\n",
+          "*2\r\n$0\r\n\r\n$1\r\n1\r\n", ":1\r\n", "-IDONTKNOW I have not enough information\r\n", "rubbish\r\n"}) {
+        fake_server confused{always(nonsense)};
+        client redis{asking({confused.where().port, knows.where().port})};
+        EXPECT_EQ(redis.command("PING").text(), "PONG") << nonsense;
+    }
+}
+
+TEST_F(SentinelSearch, UnknownMasterNameIsAPermanentError) {
+    auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
+    where.master_name = "nobody";
+    const client redis{where};
+    const stopwatch since_start;
+    EXPECT_TRUE(fails_with(errc::unknown_master, "nobody", [&] { return mutex(redis, "thing").try_acquire_for(60s); }));
+    EXPECT_LT(since_start.elapsed(), 20s);
+}
+
+TEST_F(SentinelSearch, ErrorNamesAllDeadSentinelsButNoPassword) {
+    const auto one = free_port();
+    const auto two = free_port();
+    auto where = asking({one, two});
+    where.sentinel_password = "hunter2";
+    where.password = "hunter3";
+    const client redis{where};
+    const auto failure = error_of([&] { return mutex(redis, "thing").acquire(); });
+    EXPECT_EQ(failure.reason(), errc::connect_failed);
+    EXPECT_FALSE(failure.in_doubt());
+    EXPECT_THAT(failure.what(), AllOf(HasSubstr(std::to_string(one)), HasSubstr(std::to_string(two)),
+                                      HasSubstr(std::string{sentinel_set::name}), Not(HasSubstr("hunter"))));
+}
+
+TEST_F(SentinelSearch, TimesOutOnUnresponsiveSentinelsAndMasters) {
+    const full_listener unresponsive;
+    fake_server frozen{never_replying()};
+    fake_server misled{always(naming(frozen.where().port))};
+    fake_server too{always(naming(frozen.where().port))};
+    auto where = asking({unresponsive.where().port, misled.where().port, too.where().port});
+    where.sentinel_timeout = 100ms;
+    where.connect_timeout = 200ms;
+    const stopwatch since_start;
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { client{where}.command("PING"); }));
+    EXPECT_LT(since_start.elapsed(), 2s);
+    EXPECT_EQ(frozen.connections_seen(), 1u);  // the same address is not tried twice
+}
+
+TEST_F(SentinelSearch, IsSharedByThreadsAndRateLimited) {
+    fake_server sentinel{always(naming(set.master_port()))};
+    client redis{asking({sentinel.where().port})};
+    fake_server ignorant{always_error("IDONTKNOW yet")};
+    const client lost{asking({ignorant.where().port})};
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 16; ++i)
+        threads.emplace_back([&, i] {
+            redis.command("PING");
+            const mutex lock{lost, "thing" + std::to_string(i)};
+            EXPECT_TRUE(fails_with(errc::unavailable, [&] { return lock.try_acquire_for(1s); }));
+        });
+    threads.clear();
+    EXPECT_LE(sentinel.connections_seen(), 3u);  // one, and a check every second
+    EXPECT_GE(ignorant.connections_seen(), 2u);
+    EXPECT_LE(ignorant.connections_seen(), 100u);  // one in 50 ms
+}
+
+// The sentinel may begin to know only while somebody waits.
+TEST_F(SentinelSearch, IsRepeatedUntilTheDeadline) {
+    fake_server sentinel{always_error("IDONTKNOW yet")};
+    const client redis{asking({sentinel.where().port})};
+    const std::jthread teacher{[&] {
+        EXPECT_TRUE(eventually(30s, [&] { return sentinel.connections_seen() >= 3; }));
+        sentinel.reply_with(always(naming(set.master_port())));
+    }};
+    EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(60s));
+}
+
+// Whatever the threads of its parent were doing at that moment: one of them asks all the time, one waits for a silent
+// sentinel.
+TEST_F(SentinelSearch, IsDoneAnewByAChild) {
+    auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
+    where.check_every = 1ms;
+    client redis{where};
+    const auto held = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.acquire();
+    std::jthread busy{[&](const std::stop_token& stop) {
+        while (!stop.stop_requested())
+            redis.command("PING");
+    }};
+    auto sentinel = std::make_optional<fake_server>(never_replying());
+    auto patient = asking({sentinel->where().port});
+    patient.sentinel_timeout = 60s;
+    client searching{patient};
+    std::jthread waiting{[&] { EXPECT_TRUE(thrown_by([&] { searching.command("PING"); })); }};
+    ASSERT_TRUE(eventually(10s, [&] { return !sentinel->commands().empty(); }));
+    sentinel->reply_with(always(naming(set.master_port())));
+    for (int i = 0; i < 10; ++i) {
+        child_process child{[&] {
+            EXPECT_TRUE(redis.server().host.empty());
+            EXPECT_TRUE(mutex(redis, "thing").try_acquire().busy());
+            EXPECT_TRUE(mutex(redis, "other").try_acquire());
+            EXPECT_EQ(searching.command("PING").text(), "PONG");
+        }};
+        ASSERT_EQ(child.wait(20s), exited(0));
+    }
+    sentinel.reset();
+    EXPECT_TRUE(held);
+}
+
+TEST(SentinelPasswords, SentinelsAndServersGetTheirOwn) {
+    sentinel_set guarded{{.server_password = "server-secret", .sentinel_password = "sentinel-secret"}};
+    client redis{guarded.url(":server-secret@") + "?sentinel_password=sentinel-secret"};
+    EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
+    for (const auto& url :
+         {guarded.url(":server-secret@"), guarded.url(":wrong@") + "?sentinel_password=sentinel-secret"}) {
+        const auto failure = error_of([&] { client{url}.command("PING"); });
+        EXPECT_EQ(failure.reason(), errc::authentication);
+        EXPECT_THAT(failure.what(), Not(HasSubstr("secret")));
+    }
+}
+
+TEST(SentinelPasswords, ChangingCredentialsServeTheMasterButNotTheSentinels) {
+    sentinel_set guarded{{.server_password = "of-the-servers"}};
+    const auto calls = std::make_shared<std::atomic<int>>();
+    const auto ask = [calls] {
+        ++*calls;
+        return credentials{.password = "of-the-servers", .expires_at = std::chrono::system_clock::now() + 300ms};
+    };
+    const client redis{guarded.url(), {.credentials = ask}};
+    auto held = mutex(redis, "a").acquire();
+    const int before = *calls;
+    EXPECT_TRUE(eventually(patience, [&] { return *calls > before + 1; }));
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+// An account that may not ask for the role is taken at its sentinels' word.
+TEST_F(SentinelSearch, WorksForAnAccountThatMayNotAskForTheRole) {
+    for (std::size_t i = 0; i < sentinel_set::size; ++i)
+        set.server(i).must({"ACL", "SETUSER", "narrow", "on", ">pw", "~*", "+@all", "-role"});
+    const client redis{set.url("narrow:pw@")};
+    EXPECT_TRUE(mutex(redis, "thing").try_acquire());
+}
+
+// A master that is not well, and not dead to the sentinels: what passes is waited out where it is.
+class SentinelStates : public sentinel_fixture {
+protected:
+    void SetUp() override {
+        sentinel_fixture::SetUp();
+        set.call_dead_after(std::chrono::minutes{1});
+    }
+    void TearDown() override { set.call_dead_after(300ms); }
+};
+
+TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
+    client redis{url + "&client_name=to-be-killed"};
+    const mutex lock{redis, "thing"};
+    EXPECT_TRUE(lock.try_acquire());
+    auto& master = set.master();
+    for (auto* const begin : {no_replicas, out_of_memory, loading}) {
+        auto state = begin(master);
+        EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }).value().temporary());
+        const auto ending = call_after(100ms, [&] { state.end(); });  // how long it lasts
+        EXPECT_TRUE(lock.try_acquire_for(30s));
+        EXPECT_EQ(redis.server().port, master.port());
+    }
+}
+
+}  // namespace
+}  // namespace tranca::testing

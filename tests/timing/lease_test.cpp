@@ -1,0 +1,127 @@
+// Rules of the library that count in tens or hundreds of milliseconds.
+#include "features/mutex_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class RenewalInTime : public mutex_fixture {
+protected:
+    tcp_proxy proxy{server.tcp()};
+    client through{proxy.url() + "?command_timeout=300ms", {.sink = events}};
+};
+
+// A worker that hangs, or a guard that is leaked, holds for max_hold + ttl at most. A renewal that failed before is not
+// repeated after.
+TEST_F(RenewalInTime, StopsAtMaxHold) {
+    auto options = lasting(1500ms, 300ms);
+    options.lease.max_hold = 400ms;
+    const auto held = mutex{through, "thing", options}.acquire();
+    const loss_watch loss{held};
+    const auto end = expires_at();
+    proxy.hold(extension());
+    ASSERT_TRUE(proxy.wait_until_held(5s));
+    EXPECT_TRUE(throughout(200ms, [&] { return !!held; }));
+    proxy.cut_held();
+    ASSERT_TRUE(loss.reported_within(10s));
+    EXPECT_LT(loss.at, end);
+    EXPECT_TRUE(another()->lock.try_acquire_for(5s));
+}
+
+TEST_F(RenewalInTime, SurvivesALinkThatIsDownForAWhile) {
+    const mutex lock{through, "thing", lasting(1500ms)};
+    for (int round = 0; round < 2; ++round) {  // a later lock of the same name, too
+        auto held = lock.acquire();
+        ASSERT_TRUE(renewed());
+        proxy.refuse_connections();
+        proxy.cut();
+        EXPECT_TRUE(throughout(600ms, [&] { return exists(); }));
+        proxy.accept_connections();
+        EXPECT_TRUE(throughout(1s, [&] { return exists() && !!held; }));
+        EXPECT_EQ(held.release(), release_result::released);
+    }
+    EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
+}
+
+// A renewal that was due while the holder asked by itself comes when that has failed.
+TEST_F(RenewalInTime, GoesOnAfterAnExtensionThatFailed) {
+    auto held = mutex{through, "thing", lasting(1500ms)}.acquire();
+    ASSERT_TRUE(renewed(2));
+    EXPECT_TRUE(throughout(350ms, [&] { return !!held; }));
+    proxy.swallow_reply(extension(), ending::keep_open);
+    EXPECT_TRUE(thrown_by([&] { held.extend(); }));  // 350 to 650 ms after a renewal; the next one is due after 500
+    EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
+}
+
+// A lock is passed on only within 100 ms of a reply of the server.
+using PassingOn = mutex_fixture;
+
+TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
+    const auto lock = lock_with(lasting(60s));
+    auto held = lock.acquire();
+    const auto before = held.fence();
+    monitor_reader monitor{server};
+    EXPECT_TRUE(lock.try_acquire().busy());
+    const stopwatch since_start;
+    EXPECT_TRUE(lock.try_acquire_for(150ms).busy());
+    EXPECT_GE(since_start.elapsed(), 150ms);
+    waiter stopped{lock};
+    EXPECT_TRUE(stopped.is_queued());
+    stopped.stop.request_stop();
+    EXPECT_TRUE(stopped.done_within(10s));
+    auto next = passed_on(std::move(held), lock);
+    EXPECT_THAT(monitor.take_names(), ElementsAre("EVALSHA")) << "more than the extension";
+    EXPECT_TRUE(next);
+    EXPECT_GT(next.fence(), before);
+    EXPECT_TRUE(next.extend());
+    EXPECT_TRUE(another()->lock.try_acquire().busy());
+    EXPECT_EQ(next.release(), release_result::released);
+    EXPECT_FALSE(exists());
+}
+
+// A thread that gets the lock from another one of its process has asked for the same replicas.
+TEST_F(PassingOn, NeedsEnoughAcknowledgementsOfReplicas) {
+    replica_pair pair;
+    const client replicated{pair.url()};
+    constexpr replicas one_replica{.count = 1, .within = 5s};
+    const auto lock_for = [&](const replicas& wanted) { return mutex{replicated, "thing", {.replicas = wanted}}; };
+    for (const auto& [first, waits] : {std::pair{one_replica, 1}, std::pair{replicas{}, 2}}) {
+        auto held = lock_for(first).acquire();
+        guard next;
+        {
+            const sleeping_thread waiter{[&] { next = lock_for(one_replica).try_acquire_for(30s); }};
+            EXPECT_TRUE(waiter.sleeps());
+            EXPECT_TRUE(held.extend());  // only a lease that the server has just confirmed is passed on
+            held.release();
+        }
+        EXPECT_EQ(next.replicas(), 1);
+        EXPECT_EQ(pair.master().raw().calls("wait"), waits);
+    }
+}
+
+using Reconnecting = RenewalInTime;
+
+TEST_F(Reconnecting, SingleAttemptBehindAWaiterGetsNoEarlierFailure) {
+    client own{proxy.url()};
+    const mutex lock{own, "thing"};
+    proxy.refuse_connections();
+    const std::jthread waiting{[&](const std::stop_token& stop) { const auto held = lock.try_acquire_for(60s, stop); }};
+    std::this_thread::sleep_for(1'150ms);  // its seventh attempt is due at 1,260 ms
+    EXPECT_TRUE(thrown_by([&] { return own.command("PING"); }));
+    proxy.accept_connections();
+    EXPECT_FALSE(thrown_by([&] { return lock.try_acquire(); }));
+}
+
+// All other tests give a quorum more time than its default of 50 ms.
+TEST(QuorumTimeLimit, DefaultSufficesForHealthyMastersAndEndsAWaitForFrozenOnes) {
+    const std::array masters{client{fresh(0).url()}, client{fresh(1).url()}, client{fresh(2).url()}};
+    const quorum_mutex lock{masters, "thing"};
+    auto held = lock.try_acquire_for(patience);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+    const std::array silence{frozen(shared_server(0)), frozen(shared_server(1))};
+    EXPECT_TRUE(takes_between(50ms, 500ms,
+                              [&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); })); }));
+}
+
+}  // namespace
+}  // namespace tranca::testing

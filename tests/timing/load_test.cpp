@@ -1,0 +1,46 @@
+// Many waits at the same time: what they cost the process and the server.
+#include "support/event_loop.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using AsyncLoad = redis_fixture;
+
+TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
+    constexpr int count = 1'000;
+    event_loop events;
+    const client redis{server.url()};
+    const auto name = [](int i) { return "thing-" + std::to_string(i); };
+    const client other{server.url()};
+    std::vector<guard> blockers;
+    for (int i = 0; i < count; ++i)
+        blockers.push_back(mutex{other, name(i), {.lease = {.ttl = 600s}}}.acquire());
+    const auto before_waits = thread_count();
+    std::vector<async::guard> held;
+    for (int i = 0; i < count; ++i)
+        async::acquire(mutex{redis, name(i)}, 600s, events.executor(),
+                       [&](const std::exception_ptr& failure, async::guard mine) {
+                           EXPECT_FALSE(failure);
+                           held.push_back(std::move(mine));
+                       });
+    ASSERT_TRUE(asleep(count));
+    EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; })) << "I/O, and the notifier";
+
+    EXPECT_LE(server.foreign_connections(), 3);
+
+    // At rest, each waiter asks every 3 s.
+    const auto sent = [&] { return raw.calls("evalsha"); };
+    const auto before = sent();
+    const stopwatch since;
+    static_cast<void>(throughout(6s, [&] { return events.run() == 0; }));
+    const auto seconds = std::chrono::duration<double>(since.elapsed()).count();
+    EXPECT_LT(static_cast<double>(sent() - before) / seconds, 500);
+
+    blockers.clear();
+    EXPECT_TRUE(events.run_until(30s, [&] { return held.size() == count; }));
+    for (const auto& each : held)
+        EXPECT_TRUE(each);
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,192 @@
+#include "verify/faults/arena.hpp"
+
+#include <csignal>
+
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+#include <stdexcept>
+
+#include "support/deadline.hpp"
+
+namespace tranca::faults_test {
+
+using namespace std::chrono_literals;
+using testing::redis_server;
+using testing::tcp_proxy;
+
+arena::arena(const arena_settings& settings, std::uint64_t seed)
+    : settings_{settings}, random_{seed}, log_{home_ / "nemesis.jsonl"} {
+    start_servers();
+    auto& load = settings_.load;
+    load.resource = home_ / "register.sock";
+    resource_.emplace(load.resource, home_ / "register.jsonl", settings.checks);
+    begun_ = now();
+    clients_.resize(settings.clients);
+    for (std::size_t number = 0; number < settings.clients; ++number)
+        start_client(number);
+    watcher_ = std::jthread{[this](const std::stop_token& stop) { record_stalls(stop); }};
+}
+
+void arena::start_servers() {
+    auto& urls = settings_.load.urls;
+    // As an argument, so that the account survives a restart.
+    std::vector<std::string> user{"--user", account, "on", std::string{">"} + account, "~*", "+@all"};
+    user.emplace_back(settings_.has_channels ? "allchannels" : "resetchannels");
+    const auto add_account = [&](redis_server& target) {
+        testing::command_text command{"ACL", "SETUSER"};
+        command.insert(command.end(), user.begin() + 1, user.end());
+        target.must(command);
+    };
+    switch (settings_.kind) {
+    case deployment::separate:
+        if (settings_.on_disk) user.insert(user.end(), {"--appendonly", "yes", "--appendfsync", "always"});
+        for (std::size_t i = 0; i < settings_.servers; ++i) {
+            servers_.push_back(std::make_unique<redis_server>(redis_server::options{.arguments = user}));
+            proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
+            urls.push_back(proxies_.back()->url());
+        }
+        break;
+    case deployment::sharded: start_shards(); return;  // twemproxy knows no accounts
+    case deployment::replica_pair:
+        urls = {pair_.emplace().url()};
+        add_account(pair_->master());
+        add_account(pair_->replica());
+        break;
+    case deployment::sentinel:
+        urls = {sentinels_.emplace(testing::sentinel_set_options{.through_proxies = true}).url()};
+        for (std::size_t i = 0; i < testing::sentinel_set::size; ++i)
+            add_account(sentinels_->server(i));
+        sentinels_->call_dead_after(60s);  // a busy machine must not cause a failover, which may lose a lock
+        break;
+    case deployment::cluster:
+        urls = {cluster_.emplace(60s).url()};
+        for (std::size_t i = 0; i < testing::cluster_set::size; ++i)
+            add_account(cluster_->server(i));
+    }
+    for (auto& url : urls)
+        url.insert(url.find("//") + 2, std::string{account} + ":" + account + "@");
+}
+
+// The faults of connections hit either side of twemproxy. Without hash tags, a key's helpers hash to any server.
+void arena::start_shards() {
+    std::vector<testing::address> shards;
+    for (int i = 0; i < 2; ++i) {
+        servers_.push_back(std::make_unique<redis_server>());
+        proxies_.push_back(std::make_unique<tcp_proxy>(servers_.back()->tcp()));
+        shards.push_back(proxies_.back()->where());
+    }
+    sharding_proxy_.reset(new testing::real_proxy{testing::real_proxy::twemproxy(shards, testing::hash_tags::ignored)});
+    proxies_.push_back(std::make_unique<tcp_proxy>(sharding_proxy_->tcp()));
+    settings_.load.urls = {proxies_.back()->url()};
+}
+
+arena::~arena() {
+    for (auto& client : clients_)
+        client.kill_hard();
+}
+
+milliseconds arena::between(milliseconds least, milliseconds most) {
+    return least + milliseconds{below(static_cast<std::size_t>((most - least).count()) + 1)};
+}
+
+std::vector<redis_server*> arena::masters() {
+    if (pair_) return {pair_->master().running() ? &pair_->master() : &pair_->replica()};
+    if (sentinels_) return {&sentinels_->master()};
+    if (cluster_) return {&cluster_->server(0), &cluster_->server(1), &cluster_->server(2)};
+    std::vector<redis_server*> result;
+    for (const auto& master : servers_)
+        result.push_back(master.get());
+    return result;
+}
+
+redis_server& arena::server() {
+    const auto candidates = masters();
+    return *candidates[below(candidates.size())];
+}
+
+tcp_proxy& arena::proxy() {
+    if (sentinels_) return sentinels_->proxy_at(sentinels_->master_port());
+    return pair_ ? pair_->proxy() : *proxies_.at(below(proxies_.size()));
+}
+
+void arena::start_client(std::size_t number) {
+    auto load = settings_.load;
+    load.file = home_ / ("client-" + std::to_string(started_++) + ".jsonl");
+    load.seed = random_();
+    load.client = static_cast<std::int64_t>(number);
+    const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tranca_faults_worker";
+    clients_[number] =
+        testing::process::start({program, nlohmann::json(load).dump()}, {.output = home_ / "clients.log"});
+}
+
+void arena::kill_client() {
+    const auto number = below(clients_.size());
+    log_.write({.attempt = "kill", .target = clients_[number].pid()});
+    clients_[number].kill_hard();
+    start_client(number);
+}
+
+void arena::stop_client(milliseconds time) {
+    auto& victim = clients_[below(clients_.size())];
+    log_.write({.attempt = "stop", .target = victim.pid()});
+    victim.freeze();
+    std::this_thread::sleep_for(time);
+    victim.resume();
+    log_.write({.attempt = "continue", .target = victim.pid()});
+}
+
+// Whatever takes time takes more on a busy machine: by how much is recorded, and the checkers allow for it.
+void arena::record_stalls(const std::stop_token& stop) const {
+    for (auto before = now(); !stop.stop_requested();) {
+        std::this_thread::sleep_for(1ms);
+        const auto later = now();
+        if (later - before > 20 * per_ms) log_.write({.time = before, .attempt = "stall", .value = later - before});
+        before = later;
+    }
+}
+
+void arena::end_clients() {
+    for (auto& client : clients_)
+        client.signal(SIGTERM);
+    const testing::exit_status by_the_signal{.by_signal = true, .code = SIGTERM};  // it had only just been started
+    for (auto& client : clients_) {
+        const auto status = client.wait(15s);
+        if (status && (status->ok() || *status == by_the_signal)) continue;
+        std::ostringstream text;
+        text << "client " << client.pid() << " does not end as it should: ";
+        if (status) text << *status;
+        else text << "it goes on";
+        text << '\n' << std::ifstream{home_ / "clients.log"}.rdbuf();
+        throw std::runtime_error{text.str()};
+    }
+}
+
+// Helper keys, such as fences and queues, may stay for a while. Locks may not.
+std::vector<std::string> arena::leftovers() {
+    std::vector<std::string> result;
+    for (auto* const master : masters()) {
+        auto raw = master->raw();
+        for (const auto& key : raw.keys()) {
+            const auto ttl = raw.pttl(key);
+            const bool is_lock = key.starts_with("lock:") && key.find(":{") == std::string::npos;
+            if (ttl == -1) result.push_back(key + " without a ttl");
+            if (ttl >= 0 && is_lock) result.push_back(key + " for " + std::to_string(ttl) + " ms more");
+        }
+    }
+    return result;
+}
+
+history arena::end() {
+    end_clients();
+    watcher_ = {};
+    std::vector<std::string> keys;
+    const auto limit = std::min<milliseconds>(settings_.load.ttl, 1s) + 1s;
+    const bool is_clean = testing::eventually(limit, [&] { return (keys = leftovers()).empty(); });
+    for (const auto& key : keys)
+        if (!is_clean) log_.write({.operation = op::leftover, .why = key});
+    resource_.reset();
+    return read_histories(home_.path());
+}
+
+}  // namespace tranca::faults_test

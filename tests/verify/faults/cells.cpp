@@ -1,0 +1,195 @@
+#include "verify/faults/cells.hpp"
+
+#include <utility>
+
+namespace tranca::faults_test {
+
+namespace {
+
+using namespace std::chrono_literals;
+using names = std::vector<std::string>;
+
+const names client_faults{"kill_client", "stop_client"};
+const names connection_faults{"cut_links",    "delay_links",   "lose_requests",
+                              "lose_replies", "swallow_reply", "hold_request"};
+const names server_faults{"flush_scripts", "fill_memory",       "pause_server", "demote_server",
+                          "busy_server",   "close_connections", "freeze_server"};
+const names notice_faults{"lose_notices", "delay_notices", "repeat_notices", "end_subscriptions"};
+
+// A client that is stopped may be granted what is free, and keep it for its lease. Where connections or servers fail,
+// one or two time limits of a command come on top.
+const rules for_clients{.lateness = 1'000ms, .idle = 800ms};
+const rules for_servers{.lateness = 2'000ms, .idle = 1'200ms};
+
+cell make(const std::string& kind, const std::string& title, names faults, const rules& by) {
+    cell result{.name = kind + "_" + title, .faults = std::move(faults), .by = by};
+    result.arena.load.kind = kind;
+    if (kind == "numbered" || kind.ends_with("semaphore")) result.arena.load.limit = result.by.limit = 3;
+    if (kind == "quorum") {
+        result.arena.servers = 3;
+        result.arena.clients = 4;
+    }
+    return result;
+}
+
+// What should be safe.
+cell make_faulty(const std::string& kind, const std::string& title, names faults, const rules& by) {
+    auto result = make(kind, title, std::move(faults), by);
+    result.time = 1'000ms;
+    result.calm = result.arena.load.ttl + by.idle + 100ms;
+    return result;
+}
+
+// All primitives but the quorum in one run, since these servers take long to start.
+cell make_mixed(const std::string& title, deployment servers, names faults) {
+    auto result = make_faulty("mixed", title, std::move(faults), for_servers);
+    result.arena.kind = servers;
+    result.arena.clients = 4;
+    result.arena.load.threads = 4;
+    result.time = 1'500ms;
+    return result;
+}
+
+// All clients come at once, get the lock one after another, and go. No lease ends, so a lost notice costs seconds.
+cell make_sparse(const std::string& kind) {
+    auto result = make(kind, "sparse", {}, {.idle = 400ms});
+    result.time = 1'800ms;
+    result.arena.clients = 4;
+    result.arena.load.pace = pace::sparse;
+    result.arena.load.ttl = 16s;
+    result.arena.load.wait = 3s;
+    result.arena.load.hold = 30ms;
+    return result;
+}
+
+// No lease ends, and the names change, so that each history is short enough for the search.
+cell make_brief(const std::string& kind, const std::string& title, names faults, bool resends) {
+    auto result =
+        make(kind, title, std::move(faults), {.lateness = 2'000ms, .idle = 60s, .search = true, .resends = resends});
+    if (result.by.limit > 1) result.arena.load.limit = result.by.limit = 2;
+    result.arena.clients = 4;
+    result.arena.load.pace = pace::brief;
+    result.arena.load.ttl = 2s;
+    return result;
+}
+
+// The fault takes the lock from its holder, who works for long enough to meet the next one.
+cell make_taken(const std::string& kind, const std::string& title, const std::string& fault, names breaks) {
+    auto result = make(kind, title, {fault}, for_servers);
+    result.breaks = std::move(breaks);
+    result.by.exclusion_may_break = true;
+    result.arena.load.hold = 250ms;
+    result.arena.load.wait = 20ms;  // a waiter would notice the fault only when it asks again
+    result.pause = 250ms;
+    return result;
+}
+
+cell make_mistaken(mistake which, const std::string& title, names breaks, names faults = {}) {
+    auto result = make("mutex", title, std::move(faults), for_clients);
+    result.breaks = std::move(breaks);
+    result.arena.load.mistake = which;
+    result.arena.load.ttl = 150ms;
+    return result;
+}
+
+std::vector<cell> make_cells() {
+    std::vector<cell> table;
+    const auto add = [&](cell result) -> cell& { return table.emplace_back(std::move(result)); };
+    const names kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
+
+    for (const auto& kind : kinds) {
+        add(make_faulty(kind, "clients", client_faults, for_clients));
+        add(make_faulty(kind, "links", connection_faults, for_servers));
+        add(make_faulty(kind, "states", server_faults, for_servers));
+        add(make_sparse(kind));
+        if (kind == "multi" || kind == "fair") continue;
+        add(make_brief(kind, "brief", {"kill_client", "flush_scripts"}, false));
+        add(make_brief(kind, "brief_links", {"swallow_reply", "cut_links"}, true));
+    }
+    for (const std::string kind : {"mutex", "semaphore", "shared", "quorum"})
+        add(make_faulty(kind, "notices", notice_faults, for_servers));
+    auto& polling = add(make_sparse("mutex"));
+    polling.name += "_polling";
+    polling.arena.has_channels = false;
+    add(make_faulty("quorum", "polling", client_faults, for_clients)).arena.has_channels = false;
+    add(make_mixed("polling", deployment::separate, {"kill_client", "swallow_reply", "cut_links"})).arena.has_channels =
+        false;
+    add(make_mixed("sentinel_notices", deployment::sentinel, notice_faults));
+    add(make_mixed("sentinel_polling", deployment::sentinel, {"kill_client", "close_connections"})).arena.has_channels =
+        false;
+    add(make_mixed("cluster_notices", deployment::cluster,
+                   {"lose_notices", "repeat_notices", "end_subscriptions", "move_slot"}));
+    add(make_mixed("cluster_polling", deployment::cluster, {"kill_client", "move_slot"})).arena.has_channels = false;
+    add(make_mixed("sharded", deployment::sharded,
+                   {"kill_client", "swallow_reply", "cut_links", "close_connections", "flush_scripts"}));
+    add(make_faulty("multi", "sharded", connection_faults, for_servers)).arena.kind = deployment::sharded;
+    // Threads of one process queue inside it, and pass the lock on without asking the server.
+    add(make_faulty("mutex", "threads", client_faults, for_clients)).arena.load.threads = 3;
+    auto& mixed = add(make_faulty("mixed", "threads", server_faults, for_servers));
+    mixed.arena.clients = 2;
+    mixed.arena.load.threads = 20;
+    mixed.time = 4'000ms;
+    add(make_faulty("quorum", "clients", client_faults, for_clients));
+    add(make_faulty("quorum", "links", connection_faults, for_servers));
+    add(make_faulty("px", "clients", {"kill_client"}, for_clients));
+    // The keys of the book have no ttl.
+    auto& guarded = add(make_faulty("guarded_semaphore", "clients", {"kill_client"}, for_clients));
+    guarded.may_break = {"C8"};
+    guarded.arena.load.hold = 80ms;  // longer than the way through its entrance, or some permits stay unused
+    for (const std::string kind : {"mutex", "semaphore", "numbered", "quorum"}) {
+        auto& restarted = add(make_faulty(kind, "restart_on_disk", {"restart_server"}, for_servers));
+        restarted.arena.on_disk = true;
+        restarted.pause = 300ms;
+    }
+
+    const names exclusion{"C1", "C7"};
+    for (const std::string kind : {"mutex", "shared", "multi"})
+        add(make_taken(kind, "flush", "flush_all", exclusion));
+    add(make_taken("numbered", "flush", "flush_all", {"C2", "C7"}));
+    add(make_taken("mutex", "evict", "evict_all", exclusion));
+    add(make_taken("mutex", "delete", "delete_locks", exclusion));
+    // A hold must outlast the outage, and the time that the other clients need to connect again.
+    const auto add_outage = [&](const std::string& title, const std::string& fault) -> arena_settings& {
+        auto& outage = add(make_taken("mutex", title, fault, exclusion));
+        outage.arena.load.ttl = 1s;
+        outage.arena.load.hold = 900ms;
+        outage.pause = 800ms;
+        outage.time = 2'500ms;
+        return outage.arena;
+    };
+    add_outage("restart_empty", "restart_server");
+    add_outage("fail_over", "fail_over").kind = deployment::replica_pair;
+    add_outage("power_cut", "cut_power").on_disk = true;
+    // One of three votes may be given twice.
+    add(make_taken("quorum", "restart_empty", "restart_server", {})).may_break = exclusion;
+    // A register that does not check all accesses loses updates.
+    add(make_taken("mutex", "flush_writes_fenced", "flush_all", {"C1", "C5", "C7"})).arena.checks =
+        fencing_checks::writes;
+    add(make_taken("mutex", "flush_unfenced", "flush_all", {"C1", "C5", "C7"})).arena.checks = fencing_checks::off;
+
+    // The flaws of the ladder, and clients that make mistakes.
+    add(make("naive", "clients", {"kill_client"}, {})).breaks = {"C6", "C8"};
+    auto& skewed = add(make("clock_semaphore", "skew", {}, {}));
+    skewed.breaks = {"C2", "C5", "C8"};
+    skewed.arena.checks = fencing_checks::off;
+    add(make_mistaken(mistake::ignores_the_end, "ignores_the_end", {"C1", "C5", "C7"}));
+    add(make_mistaken(mistake::deletes_the_key, "deletes_the_key", {"C1", "C5", "C7"}));
+    add(make_mistaken(mistake::exchanges_fences, "exchanges_fences", {"C3", "C5", "C7"}));
+    add(make_mistaken(mistake::returns_late, "returns_late", {"C1", "C5", "C6", "C7"}));
+    add(make_mistaken(mistake::removes_the_ttl, "removes_the_ttl", {"C6", "C8"}));
+    auto& silent = add(make_mistaken(mistake::hides_the_loss, "hides_the_loss", {"C7"}, {"stop_client"}));
+    silent.arena.load.hold = 60ms;
+    silent.arena.clients = 3;
+    silent.pause = 20ms;
+    silent.time = 2'500ms;
+    return table;
+}
+
+}  // namespace
+
+const std::vector<cell>& cells() {
+    static const auto table = make_cells();
+    return table;
+}
+
+}  // namespace tranca::faults_test

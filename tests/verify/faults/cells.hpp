@@ -1,0 +1,31 @@
+// What the fault programme runs: each cell is a workload, the faults that it meets, and what the checkers must find.
+//
+// Some cells must produce a violation, to show that the checkers work. Either the clients make a mistake, or the fault
+// takes the lock from its holder. No lock with a ttl survives that; then nothing but exclusion may break, and the
+// fences must hold.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "verify/faults/arena.hpp"
+#include "verify/faults/checker.hpp"
+
+namespace tranca::faults_test {
+
+struct cell {
+    std::string name;
+    std::vector<std::string> faults{};
+    rules by{};
+    std::vector<std::string>
+        breaks{};  // one of these checkers must find something, and no other may; empty: it is safe
+    std::vector<std::string> may_break{};  // these may find something, too
+    milliseconds time{1'500};              // for which faults are injected
+    milliseconds pause{60};                // between two of them, at most
+    milliseconds calm{0};                  // after the last one: a dead client may have held the lock for its ttl
+    arena_settings arena{};
+};
+
+[[nodiscard]] const std::vector<cell>& cells();
+
+}  // namespace tranca::faults_test

@@ -1,0 +1,171 @@
+// C1 to C5 and C8: who held what at the same time, and in which order of fences.
+#include "verify/faults/checker.hpp"
+
+#include <algorithm>
+#include <map>
+#include <unordered_map>
+#include <utility>
+
+#include "support/holders.hpp"
+#include "verify/faults/evidence.hpp"
+
+namespace tranca::faults_test {
+
+namespace {
+
+std::string text_of(const attempt& acquisition) {
+    return acquisition.id + " [" + std::to_string(acquisition.replied) + ", " + std::to_string(acquisition.held_until) +
+           "]";
+}
+
+std::vector<const attempt*> granted(const attempts& all) {
+    std::vector<const attempt*> some;
+    for (const auto& acquisition : all)
+        if (acquisition.granted()) some.push_back(&acquisition);
+    std::ranges::sort(some, {}, &attempt::replied);
+    return some;
+}
+
+testing::claim claim_of(const attempt& acquisition) {
+    using testing::mode;
+    auto numbers = acquisition.permits;
+    std::erase(numbers, -1);  // a permit without a number
+    const auto kind = !acquisition.permits.empty() ? mode::counted
+                      : acquisition.shared         ? mode::shared
+                                                   : mode::exclusive;
+    return {{acquisition.lock}, kind, acquisition.weight(), numbers};
+}
+
+// Looks either at the holders of permits, or at all others.
+void check_holders(const evidence& of, const reporter& report, bool have_permits) {
+    for (const auto& [lock, all] : of.locks) {
+        auto holders = granted(all);
+        std::erase_if(holders,
+                      [&](const attempt* acquisition) { return acquisition->permits.empty() == have_permits; });
+        std::vector<testing::recorded_hold> holds;
+        for (const auto* acquisition : holders)
+            holds.push_back({acquisition->replied, acquisition->held_until, claim_of(*acquisition)});
+        for (const auto& [index, text] : testing::find_conflicts(holds, of.by.limit))
+            report(lock, holds[index].begin, text_of(*holders[index]) + ": " + text);
+    }
+}
+
+void check_exclusion(const evidence& of, const reporter& report) { check_holders(of, report, false); }
+void check_limit(const evidence& of, const reporter& report) { check_holders(of, report, true); }
+
+// Unique, but for readers; and larger than all that were known when it was asked for.
+void check_fences(const evidence& of, const reporter& report) {
+    for (const auto& [lock, all] : of.locks) {
+        auto known = granted(all);
+        std::erase_if(known, [](const attempt* acquisition) { return acquisition->fence == 0; });
+        auto in_order_of_asking = known;
+        std::ranges::stable_sort(in_order_of_asking, {}, &attempt::asked);
+        std::map<std::uint64_t, const attempt*> owners;
+        const attempt* largest = nullptr;
+        std::uint64_t largest_of_writers = 0;
+        auto next = known.begin();
+        for (const auto* acquisition : in_order_of_asking) {
+            const auto [owner, is_new] = owners.try_emplace(acquisition->fence, acquisition);
+            if (!is_new && !(acquisition->shared && owner->second->shared))
+                report(lock, acquisition->replied, acquisition->id + " has the fence of " + owner->second->id);
+            for (; next != known.end() && (*next)->replied < acquisition->asked; ++next) {
+                if (largest == nullptr || (*next)->fence > largest->fence) largest = *next;
+                if (!(*next)->shared) largest_of_writers = std::max(largest_of_writers, (*next)->fence);
+            }
+            if (largest == nullptr) continue;
+            const bool is_larger = acquisition->shared
+                                       ? acquisition->fence > largest_of_writers && acquisition->fence >= largest->fence
+                                       : acquisition->fence > largest->fence;
+            if (!is_larger)
+                report(lock, acquisition->replied,
+                       acquisition->id + " asked after the grant to " + largest->id + " and has no larger fence");
+        }
+    }
+}
+
+// In microseconds since 1970: a fence is (ms since 2012) * 4096 and a number.
+std::int64_t wall_time_of(std::uint64_t fence) {
+    return (static_cast<std::int64_t>(fence / 4'096) + 1'325'376'000'000) * 1'000;
+}
+
+void check_clock(const evidence& of, const reporter& report) {
+    const auto most = std::chrono::microseconds{of.by.ahead}.count();
+    for (const auto& [lock, all] : of.locks)
+        for (const auto* acquisition : granted(all))
+            if (const auto ahead = wall_time_of(acquisition->fence) - acquisition->wall;
+                acquisition->fence != 0 && acquisition->wall != 0 && ahead > most)
+                report(lock, acquisition->replied,
+                       acquisition->id + ": its fence is " + std::to_string(ahead) + " us ahead");
+}
+
+void check_register(const evidence& of, const reporter& report) {
+    struct content {
+        std::uint64_t fence{0};
+        std::int64_t value{0};
+    };
+    std::map<std::pair<std::string, std::int64_t>, content> registers;
+    std::unordered_map<std::string, instant> held_until;
+    for (const auto& [lock, all] : of.locks)
+        for (const auto& acquisition : all)
+            held_until.emplace(acquisition.id, acquisition.held_until);
+    for (const auto& line : of.all) {
+        if (line.operation != op::access) continue;
+        auto& known = registers[{line.lock, line.permits.empty() ? -1 : line.permits.front()}];
+        const auto complain = [&](const std::string& text) {
+            report(line.lock, line.time, line.attempt + (line.writes ? " writes: " : " reads: ") + text);
+        };
+        if (line.phase != phase::ok) {
+            if (line.fence >= known.fence) complain("refused without a larger fence");
+            const auto owner = held_until.find(line.attempt);
+            if (!of.by.exclusion_may_break && owner != held_until.end() && line.time < owner->second)
+                complain("refused, though it holds the lock");
+            continue;
+        }
+        if (line.fence < known.fence) complain("accepted after a larger fence");
+        known.fence = std::max(known.fence, line.fence);
+        if (!line.writes) continue;
+        if (line.value != known.value + 1)
+            complain("an update is lost: " + std::to_string(known.value) + " became " + std::to_string(line.value));
+        known.value = line.value;
+    }
+}
+
+void check_leftovers(const evidence& of, const reporter& report) {
+    for (const auto& line : of.all)
+        if (line.operation == op::leftover) report(line.lock, line.time, line.why);
+}
+
+}  // namespace
+
+std::ostream& operator<<(std::ostream& out, const violation& what) {
+    return out << what.checker << " " << what.lock << " at " << what.time << ": " << what.text;
+}
+
+violations check(const history& all, const rules& by, std::string_view only) {
+    static const std::vector<std::pair<std::string, void (*)(const evidence&, const reporter&)>> checkers{
+        {"C1", check_exclusion}, {"C2", check_limit},     {"C3", check_fences},
+        {"C4", check_clock},     {"C5", check_register},  {"C6", check_waits},
+        {"C7", check_results},   {"C8", check_leftovers}, {"C9", search_order}};
+    const evidence of{all, by};
+    violations result;
+    for (const auto& [name, run] : checkers)
+        if (only.empty() || only == name)
+            run(of, [&, &name = name](const std::string& lock, instant when, const std::string& text) {
+                result.push_back({name, lock, when, text});
+            });
+    return result;
+}
+
+totals totals_of(const history& all, const rules& by) {
+    totals sum;
+    for (const auto& line : all)
+        if (line.operation == op::nemesis && line.attempt != "continue" && line.attempt != "stall") ++sum.faults;
+    for (const auto& [lock, own] : evidence{all, by}.locks) {
+        sum.grants += static_cast<std::size_t>(std::ranges::count_if(own, &attempt::granted));
+        for (const auto& span : idle_spans(own, by.limit))
+            sum.idle_us = std::max(sum.idle_us, span.length / 1'000);
+    }
+    return sum;
+}
+
+}  // namespace tranca::faults_test

@@ -1,0 +1,78 @@
+// The input of the checkers: the records of a history, grouped by acquire attempt.
+#pragma once
+
+#include <functional>
+#include <limits>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "verify/faults/checker.hpp"
+
+namespace tranca::faults_test {
+
+inline constexpr instant never = std::numeric_limits<instant>::max();
+
+struct attempt {
+    std::string lock;
+    std::string id;
+    std::int64_t process{0};
+    bool shared{false};
+    std::uint64_t fence{0};
+    std::vector<std::int64_t> permits{};
+    std::int64_t lease{0};  // ms
+    std::int64_t wait{0};   // ms
+    std::int64_t wall{0};
+
+    instant asked{0};
+    instant replied{never};
+    phase outcome{phase::unknown};
+    bool busy{false};        // failed, and not by an error
+    instant valid_until{0};  // as the guard said, also later
+    instant last_valid{0};   // when it last said that it holds
+    instant extension_asked{0};
+    instant revived{never};  // by an extension that began after its end
+    instant release_asked{never};
+    instant released{never};
+    phase release_outcome{phase::unknown};
+    instant died{never};
+
+    /// A hold lasts from the reply to the first of: the release's invocation, the death of the process, the end of the
+    /// lease.
+    instant held_until{0};
+    instant free_by{never};  // when nothing of it can be left on the server
+
+    [[nodiscard]] bool granted() const { return outcome == phase::ok; }
+    [[nodiscard]] std::int64_t weight() const {
+        return permits.empty() ? 1 : static_cast<std::int64_t>(permits.size());
+    }
+};
+
+using attempts = std::vector<attempt>;
+
+struct evidence {
+    evidence(const history& records, const rules& judged_by);
+
+    const history& all;
+    const rules& by;
+    std::map<std::string, attempts> locks;  // each in the order of the invocations
+
+    /// For how long a process was stopped, or the whole machine stood still, between two moments.
+    [[nodiscard]] instant stopped(std::int64_t process, instant from, instant to) const;
+    [[nodiscard]] instant stalled(instant from, instant to) const;
+};
+
+/// Each time that something was free while somebody waited for it.
+struct idle_span {
+    instant from;
+    instant length;
+};
+[[nodiscard]] std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit);
+
+// The checkers of liveness.cpp and search.cpp; the others are in checker.cpp.
+using reporter = std::function<void(const std::string& lock, instant when, const std::string& text)>;
+void check_waits(const evidence& of, const reporter& report);
+void check_results(const evidence& of, const reporter& report);
+void search_order(const evidence& of, const reporter& report);
+
+}  // namespace tranca::faults_test

@@ -1,0 +1,98 @@
+// C6 and C7: waits end, and the results that a holder gets are true.
+#include <algorithm>
+#include <tuple>
+
+#include "verify/faults/evidence.hpp"
+
+namespace tranca::faults_test {
+
+namespace {
+
+std::string in_ms(instant time) { return std::to_string(time / per_ms) + " ms"; }
+
+bool exclude_each_other(const attempt& acquisition, const attempt& other) {
+    if (acquisition.permits.empty()) return !(acquisition.shared && other.shared);
+    return std::ranges::any_of(acquisition.permits, [&](std::int64_t number) {
+        return std::ranges::find(other.permits, number) != other.permits.end();
+    });
+}
+
+}  // namespace
+
+std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit) {
+    std::vector<std::tuple<instant, std::int64_t, std::int64_t>>
+        steps;  // when; by how much more is held, and waited for
+    for (const auto& acquisition : of_one_lock) {
+        const auto from = acquisition.granted() ? acquisition.replied : acquisition.asked;
+        if (acquisition.outcome != phase::failed) {
+            steps.emplace_back(from, acquisition.weight(), 0);
+            if (acquisition.free_by != never)
+                steps.emplace_back(std::max(acquisition.free_by, from), -acquisition.weight(), 0);
+        }
+        if (acquisition.wait == 0 || acquisition.outcome == phase::unknown) continue;
+        steps.emplace_back(acquisition.asked, 0, 1);
+        steps.emplace_back(acquisition.replied, 0, -1);
+    }
+    std::ranges::sort(steps);
+    std::vector<idle_span> spans;
+    std::int64_t held = 0, waiting = 0;
+    instant since = never;
+    for (const auto& [time, more_held, more_waiting] : steps) {
+        held += more_held;
+        waiting += more_waiting;
+        const bool is_idle = waiting > 0 && held < limit;
+        if (is_idle) since = std::min(since, time);
+        if (is_idle || since == never) continue;
+        if (time > since) spans.push_back({since, time - since});
+        since = never;
+    }
+    return spans;
+}
+
+void check_waits(const evidence& of, const reporter& report) {
+    for (const auto& [lock, all] : of.locks) {
+        for (const auto& acquisition : all) {
+            const auto until = acquisition.asked + (acquisition.wait + of.by.lateness.count()) * per_ms;
+            // One that never returned is late if the history goes on for long enough.
+            const auto end = std::min({acquisition.replied, acquisition.died, of.all.back().time});
+            if (end <= until) continue;
+            const auto late = end - until - of.stopped(acquisition.process, acquisition.asked, end) -
+                              of.stalled(acquisition.asked, end);
+            if (late > 0) report(lock, acquisition.asked, acquisition.id + " returned " + in_ms(late) + " too late");
+        }
+        const auto longest = of.by.idle.count() * per_ms;
+        for (const auto& span : idle_spans(all, of.by.limit))
+            if (span.length > longest && span.length - of.stalled(span.from, span.from + span.length) > longest)
+                report(lock, span.from, "free for " + in_ms(span.length) + " while somebody waited");
+    }
+}
+
+void check_results(const evidence& of, const reporter& report) {
+    for (const auto& [lock, all] : of.locks) {
+        std::vector<const attempt*> granted;
+        for (const auto& acquisition : all)
+            if (acquisition.granted()) granted.push_back(&acquisition);
+        std::ranges::sort(granted, {}, &attempt::replied);
+        // Was it certainly granted to somebody else between this grant and that moment?
+        const auto report_successor = [&, &lock = lock](const attempt& acquisition, instant before, const char* what) {
+            const auto first = std::ranges::upper_bound(granted, acquisition.replied, {}, &attempt::replied);
+            const auto successor = std::find_if(first, granted.end(), [&](const attempt* next) {
+                return next->replied >= before ||
+                       (next->fence > acquisition.fence && exclude_each_other(acquisition, *next));
+            });
+            if (successor != granted.end() && (*successor)->replied < before)
+                report(lock, before, acquisition.id + what + ", after a grant to " + (*successor)->id);
+        };
+        for (const auto* acquisition : granted) {
+            if (acquisition->revived != never)
+                report(lock, acquisition->revived, acquisition->id + " was extended after its end");
+            if (acquisition->fence == 0) continue;
+            if (acquisition->release_outcome == phase::ok)
+                report_successor(*acquisition, acquisition->release_asked, " was released");
+            if (acquisition->last_valid > 0)
+                report_successor(*acquisition, acquisition->last_valid, " said that it holds");
+        }
+    }
+}
+
+}  // namespace tranca::faults_test

@@ -1,0 +1,72 @@
+// The explorer itself: it runs every order once, and finds deliberate bugs.
+#include "verify/interleave/interleave_fixture.hpp"
+
+namespace tranca::interleave {
+namespace {
+
+using Explorer = Interleaved;
+
+ladder::px_lock px_lock_of(worker& self) { return {self.redis(), "thing", {.lease = {.ttl = long_ttl}}}; }
+
+void ask_twice(worker& self) {
+    self.redis().command("PING");
+    self.redis().command("PING");
+}
+
+TEST_F(Explorer, RunsEveryOrderOnce) {
+    const auto count = [&](std::size_t clients, bool alike, fault_budget faults = {}) {
+        auto setup = of_a_lock("counts", times(clients, ask_twice), faults);
+        setup.alike = alike;
+        return explore(server(), setup).schedules;
+    };
+    EXPECT_EQ(count(2, false), 6u);   // 4! / (2! 2!)
+    EXPECT_EQ(count(3, false), 90u);  // 6! / (2! 2! 2!)
+    EXPECT_EQ(count(3, true), 15u);
+    EXPECT_EQ(count(1, false, {{action::crash}}), 2u);         // never, or after the first of two steps
+    EXPECT_EQ(count(1, false, {{action::script_flush}}), 2u);  // never, or between the two
+    EXPECT_EQ(count(1, false, {{action::script_flush}, 0}), 1u);
+}
+
+TEST_F(Explorer, FindsAReleaseThatNotifiesNobody) {
+    const auto hold = [](worker& self) {
+        auto held = mutex{self.redis(), "thing", {.lease = self.lease()}}.try_acquire_for(long_wait, self.stop());
+        if (!held) return;
+        self.holds_until_next_request(held, {{"it"}});
+        self.redis().command("DEL", "lock:thing");
+        held.abandon();
+    };
+    expect_flaw(of_a_lock("a release that notifies nobody", times(2, hold)), "sleeps while it is free");
+}
+
+TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
+    const auto hold = [](worker& self) {
+        const auto number = self.redis().command("INCR", "number").integer();
+        auto held = px_lock_of(self).try_acquire();
+        if (!held) return;
+        self.holds_until_next_request(held, {{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});
+        held.release();
+    };
+    auto setup = of_a_lock("a fence taken before the lock", times(2, hold));
+    setup.has_no_ttl = {"number"};
+    expect_flaw(setup, "is not above 2");
+}
+
+TEST(Holders, DuplicatePermitOrStaleFenceIsAFlaw) {
+    holders permits{3, 3};
+    permits.enter(0, {{"it"}, mode::counted, {}, {0}});
+    permits.enter(1, {{"it"}, mode::counted, {}, {1}});
+    EXPECT_EQ(permits.flaw(), std::nullopt);
+    permits.enter(2, {{"it"}, mode::counted, {}, {1}});
+    EXPECT_EQ(permits.flaw(), "two have the same permit of it");
+
+    holders readers{2, 1};
+    readers.enter(0, {{"it"}, mode::shared, 7});
+    readers.begin_acquire(1);
+    readers.enter(1, {{"it"}, mode::shared, 7});  // readers may share one
+    EXPECT_EQ(readers.flaw(), std::nullopt);
+    readers.enter(1, {{"it"}, mode::shared, 6});
+    EXPECT_EQ(readers.flaw(), "the fence 6 is not above 7");
+}
+
+}  // namespace
+}  // namespace tranca::interleave

@@ -1,0 +1,63 @@
+// Which client holds what, and the first rule that was broken.
+//
+//     holders all{clients, limit};
+//     all.enter(0, {{"thing"}, mode::exclusive, guard.fence()});
+//     if (all.flaw()) ...                              // in words
+//
+// Rules: those of support/holders.hpp. And a fence is larger than those of all who held before its own acquire began
+// (readers may share one).
+#pragma once
+
+namespace tranca::interleave {
+
+using testing::mode;
+
+struct hold {
+    std::vector<std::string> names;
+    mode how = mode::exclusive;
+    std::optional<std::uint64_t> fence{};
+    std::vector<std::int64_t> permits{};  // their numbers
+    std::int64_t weight = 1;
+};
+
+class holders {
+public:
+    holders(std::size_t clients, std::int64_t limit) : holding_(limit), fences_before_(clients) {}
+
+    // What this client acquires from now on began after everything that was held so far.
+    void begin_acquire(std::size_t client) { fences_before_[client] = fences_; }
+
+    void enter(std::size_t client, const hold& claim) {
+        if (const auto conflict = holding_.enter(client, {claim.names, claim.how, claim.weight, claim.permits}))
+            report(*conflict);
+        for (const auto& name : claim.names) {
+            if (!claim.fence) continue;
+            const auto before = fences_before_[client][name];
+            if (*claim.fence < before || (*claim.fence == before && claim.how != mode::shared))
+                report("the fence " + std::to_string(*claim.fence) + " is not above " + std::to_string(before));
+            fences_[name] = std::max(fences_[name], *claim.fence);
+        }
+        letters_ += static_cast<char>('A' + client);
+    }
+
+    void leave(std::size_t client) { holding_.leave(client); }
+    [[nodiscard]] bool is_holder(std::size_t client) const { return holding_.contains(client); }
+
+    [[nodiscard]] const std::string& letters() const { return letters_; }  // of all who have entered
+
+    void report(const std::string& flaw) {
+        if (!flaw_) flaw_ = flaw;
+    }
+    [[nodiscard]] const std::optional<std::string>& flaw() const { return flaw_; }
+
+private:
+    using fences = std::map<std::string, std::uint64_t>;  // the largest of each name
+
+    testing::holder_set holding_;
+    std::vector<fences> fences_before_;  // for each client
+    fences fences_;
+    std::string letters_;
+    std::optional<std::string> flaw_;
+};
+
+}  // namespace tranca::interleave

@@ -1,0 +1,134 @@
+// Interleaved: the base of the tests that search all orders, and what the clients of most scenarios do.
+//
+//     TEST_F(InterleavedMutex, IsHeldByOne) {
+//         expect_no_flaw({.name = "mutex, tried", .clients = times(2, try_mutex), .is_free = no_key("lock:thing")});
+//     }
+#pragma once
+
+#include <sched.h>
+
+#include "verify/interleave/search.hpp"
+
+namespace tranca::interleave {
+
+using namespace std::chrono_literals;
+
+// For the ladder, which renews nothing.
+inline constexpr std::chrono::milliseconds long_ttl = 60s;
+
+// Longer than all time that passes in a schedule.
+inline constexpr std::chrono::milliseconds long_wait = 10min;
+
+// One attempt.
+template <class Primitive>
+void hold_if_free(worker& self, const Primitive& primitive, mode how = mode::exclusive,
+                  std::vector<std::string> names = {"it"}) {
+    auto held = primitive.try_acquire();
+    if (held.busy()) return self.is_refused();
+    self.holds_and_releases(held, {std::move(names), how});
+}
+
+// Waits for it.
+template <class Primitive>
+void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::exclusive,
+                    std::vector<std::string> names = {"it"}) {
+    auto held = primitive.try_acquire_for(long_wait, self.stop());
+    if (held.busy()) return self.gives_up();
+    self.holds_and_releases(held, {std::move(names), how});
+}
+
+[[nodiscard]] inline std::vector<body> times(std::size_t count, const body& work) {
+    return std::vector<body>(count, work);
+}
+
+[[nodiscard]] inline body twice(const body& work) {
+    return [work](worker& self) { work(self), work(self); };
+}
+
+[[nodiscard]] inline scenario::free_check no_key(const std::string& name) {
+    return [name](testing::raw_client& raw, std::size_t, bool) { return raw.exists(name) == 0; };
+}
+
+// The members of a sorted set of holders whose lease has not ended.
+[[nodiscard]] inline std::vector<testing::redis_value> live_holders(testing::raw_client& raw, const std::string& name) {
+    return raw.must({"ZRANGEBYSCORE", name, std::to_string(testing::wall_time()), "+inf"}).items;
+}
+
+// For a lock whose only key is "lock:thing".
+[[nodiscard]] inline scenario of_a_lock(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    return {.name = name,
+            .clients = std::move(clients),
+            .faults = faults,
+            .locks = {"lock:thing"},
+            .is_free = no_key("lock:thing")};
+}
+
+[[nodiscard]] inline fault_budget any_faults(int count) {
+    fault_budget result{.count = count};
+    for (auto kind = static_cast<int>(action::lost_reply); kind <= static_cast<int>(action::script_flush); ++kind)
+        result.kinds.push_back(static_cast<action>(kind));
+    return result;
+}
+inline const fault_budget one_fault = any_faults(1), two_faults = any_faults(2), four_faults = any_faults(4);
+
+// Notices that are lost, repeated, or delivered after time has passed.
+inline const fault_budget notice_faults{
+    {action::lost_notice, action::repeated_notice, action::timer, action::pause, action::expiry}, 2};
+
+[[nodiscard]] inline scenario without_notices(scenario setup) {
+    setup.name += ", without notices";
+    setup.has_notices = false;
+    return setup;
+}
+
+// Threads that run one after another are faster on one core: none has to be woken. The same for a server that is
+// started after this.
+inline void stay_on_one_core() {
+    cpu_set_t allowed, only;
+    if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return;
+    std::vector<std::size_t> cores;
+    for (std::size_t core = 0; core < CPU_SETSIZE; ++core)
+        if (CPU_ISSET(core, &allowed)) cores.push_back(core);
+    const char* const shard = std::getenv("GTEST_SHARD_INDEX");  // tests that run side by side take one each
+    CPU_ZERO(&only);
+    CPU_SET(cores.at((shard != nullptr ? std::strtoul(shard, nullptr, 10) : 0) % cores.size()), &only);
+    ::sched_setaffinity(0, sizeof only, &only);
+}
+
+class Interleaved : public ::testing::Test {
+protected:
+    // In all orders.
+    void expect_no_flaw(const scenario& setup) {
+        const auto result = explore(server(), setup);
+        EXPECT_EQ(result.flaw, std::nullopt) << result.schedule;
+        EXPECT_TRUE(result.exhausted || std::getenv("TRANCA_INTERLEAVE_REPLAY") != nullptr);
+    }
+
+    // In so many orders, drawn at random, of a scenario that has tens of thousands.
+    void expect_no_flaw_in_a_sample(const scenario& setup, std::uint64_t count = 500) {
+        const auto result = sample(server(), setup, count);
+        EXPECT_EQ(result.flaw, std::nullopt) << result.schedule;
+    }
+
+    // In one of the orders, and again when that one is repeated.
+    void expect_flaw(const scenario& setup, const std::string& text) {
+        const auto result = explore(server(), setup);
+        EXPECT_THAT(result.flaw.value_or("none"), ::testing::HasSubstr(text));
+        EXPECT_EQ(replay(server(), setup, result.schedule).flaw, result.flaw);
+    }
+
+    // In this schedule the clients hold it in this order: "ACB".
+    void expect_holders(const scenario& setup, const std::string& schedule, const std::string& letters) {
+        const auto result = replay(server(), setup, schedule);
+        EXPECT_THAT(text(result.schedule), ::testing::StartsWith(schedule));
+        EXPECT_EQ(result.flaw, std::nullopt) << result.picture;
+        EXPECT_EQ(result.holders, letters) << result.picture;
+    }
+
+    static testing::redis_server& server() {
+        static auto& instance = (stay_on_one_core(), testing::fresh());
+        return instance;
+    }
+};
+
+}  // namespace tranca::interleave

@@ -1,0 +1,100 @@
+// The ladder: a search finds the flaw that the header of each rung describes, and none in the rung that cures it.
+#include "verify/interleave/interleave_fixture.hpp"
+
+namespace tranca::interleave {
+namespace {
+
+using InterleavedLadder = Interleaved;
+
+template <class Lock>
+body try_lock(std::chrono::milliseconds ttl = long_ttl) {
+    return [ttl](worker& self) { hold_if_free(self, Lock{self.redis(), "thing", {.lease = {.ttl = ttl}}}); };
+}
+
+void try_naive_lock(worker& self) { hold_if_free(self, ladder::naive_lock{self.redis(), "thing"}); }
+
+// Each client has read the clock a second after the one before it.
+template <class Semaphore, class Options>
+void try_semaphore(worker& self, Options options) {
+    options.lease.ttl = 1h;
+    options.now = [&self] {
+        return std::chrono::system_clock::time_point{100'000s + std::chrono::seconds{self.number()}};
+    };
+    hold_if_free(self, Semaphore{self.redis(), "thing", 1, options}, mode::counted);
+}
+void try_clock_semaphore(worker& self) { try_semaphore<ladder::clock_semaphore>(self, ladder::semaphore_options{}); }
+void try_fair_semaphore(worker& self) { try_semaphore<ladder::fair_semaphore>(self, ladder::semaphore_options{}); }
+void try_guarded_semaphore(worker& self) {
+    try_semaphore<ladder::guarded_semaphore>(
+        self, ladder::guarded_semaphore_options{.helper_ttl = long_ttl, .helper_wait = 0ms});
+}
+
+scenario of_locks(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    auto result = of_a_lock(name, std::move(clients), faults);
+    result.alike = true;
+    result.has_notices = false;
+    return result;
+}
+
+// No permit ends in time; the lock at the entrance may.
+scenario of_semaphores(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    auto result = of_locks(name, std::move(clients), faults);
+    result.has_no_ttl = {"thing", "thing:owner", "thing:counter"};
+    result.is_free = no_key("thing");
+    return result;
+}
+
+TEST_F(InterleavedLadder, NaiveLockIsHeldForEverAfterACrash) {
+    expect_no_flaw(of_locks("naive_lock", times(3, try_naive_lock)));
+    expect_flaw(of_locks("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}), "lock:thing has no ttl");
+}
+
+TEST_F(InterleavedLadder, TimeoutLockIsHeldForEverAfterACrashBeforeItsExpire) {
+    expect_flaw(of_locks("timeout_lock, a crash", {try_lock<ladder::timeout_lock>()}, {{action::crash}}),
+                "lock:thing has no ttl");
+}
+
+// A waiter gives a lock whose owner has not yet set its ttl the waiter's own, which is shorter. It ends, and the
+// owner's late EXPIRE meets the lock of the next one, while the owner still counts on its 60 seconds.
+TEST_F(InterleavedLadder, TimeoutLockIsHeldByTwoAfterALateExpire) {
+    const auto briefly = try_lock<ladder::timeout_lock>(10s);
+    auto setup =
+        of_locks("timeout_lock, two ttls", {try_lock<ladder::timeout_lock>(60s), briefly, briefly}, {{action::expiry}});
+    setup.alike = false;
+    expect_flaw(setup, "two hold it");
+}
+
+TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderAsksItsGuard) {
+    const auto try_it = try_lock<ladder::px_lock>();
+    expect_no_flaw(of_locks("px_lock", times(3, try_it)));
+    expect_no_flaw(of_locks("px_lock, one fault", times(3, try_it), one_fault));
+    expect_no_flaw_in_a_sample(of_locks("px_lock, two faults", times(2, try_it), two_faults));
+}
+
+TEST_F(InterleavedLadder, PxLockIsHeldByTwoIfItsHolderDoesNotAskItsGuard) {
+    auto setup = of_locks("px_lock, a holder that does not ask its guard", times(2, try_lock<ladder::px_lock>()),
+                          {{action::expiry}});
+    setup.ignores_its_end = true;
+    expect_flaw(setup, "two hold it");
+}
+
+TEST_F(InterleavedLadder, ClockSemaphoreAdmitsTooManyIfAnEarlierTimeArrivesLater) {
+    auto setup = of_semaphores("clock_semaphore", times(2, try_clock_semaphore));
+    setup.alike = false;  // A reads the clock before B does
+    expect_flaw(setup, "2 hold it, and the limit is 1");
+}
+
+TEST_F(InterleavedLadder, FairSemaphoreAdmitsTooManyBetweenNumberAndRank) {
+    expect_flaw(of_semaphores("fair_semaphore", times(2, try_fair_semaphore)), "2 hold it, and the limit is 1");
+}
+
+TEST_F(InterleavedLadder, GuardedSemaphoreKeepsItsLimitUnlessAClientPausesInItsEntrance) {
+    expect_no_flaw(of_semaphores("guarded_semaphore", times(3, try_guarded_semaphore)));
+    const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
+    expect_no_flaw(of_semaphores("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
+    expect_flaw(of_semaphores("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
+                "2 hold it, and the limit is 1");
+}
+
+}  // namespace
+}  // namespace tranca::interleave

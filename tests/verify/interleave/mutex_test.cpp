@@ -1,0 +1,99 @@
+// The mutex in every order of two and three clients' steps, with faults.
+#include <tranca/detail/runtime/lease.hpp>
+
+#include "verify/interleave/interleave_fixture.hpp"
+
+namespace tranca::interleave {
+namespace {
+
+using InterleavedMutex = Interleaved;
+
+mutex the_mutex(worker& self) { return {self.redis(), "thing", {.lease = self.lease()}}; }
+void try_mutex(worker& self) { hold_if_free(self, the_mutex(self)); }
+void wait_for_mutex(worker& self) { hold_when_free(self, the_mutex(self)); }
+
+void wait_for_unfenced_mutex(worker& self) {
+    hold_when_free(self, mutex{self.redis(), "thing", {.lease = self.lease(), .fencing = fencing::off}});
+}
+
+void wait_for_fair_mutex(worker& self) {
+    hold_when_free(self, mutex{self.redis(), "thing", {.lease = self.lease(), .fairness = fairness::on}});
+}
+
+scenario mutex_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    auto result = of_a_lock("mutex, " + name, std::move(clients), faults);
+    result.alike = result.refuses_only_if_held = true;
+    return result;
+}
+
+TEST_F(InterleavedMutex, HasOneHolderAmongSingleAttempts) {
+    expect_no_flaw(mutex_scenario("tried", times(3, try_mutex)));
+    expect_no_flaw(mutex_scenario("tried, one fault", times(3, try_mutex), one_fault));
+    expect_no_flaw_in_a_sample(mutex_scenario("tried, two faults", times(2, try_mutex), two_faults));
+}
+
+TEST_F(InterleavedMutex, IsGrantedToEveryWaiter) {
+    expect_no_flaw(mutex_scenario("waited for", times(3, wait_for_mutex)));
+    expect_no_flaw(mutex_scenario("waited for twice", times(2, twice(wait_for_mutex))));
+    expect_no_flaw(without_notices(mutex_scenario("waited for", times(3, wait_for_mutex))));
+    auto tried = mutex_scenario("waited for, while another tries", {wait_for_mutex, wait_for_mutex, try_mutex});
+    tried.alike = false;
+    expect_no_flaw(tried);
+}
+
+TEST_F(InterleavedMutex, SurvivesFaultsWhileSomebodyWaits) {
+    expect_no_flaw(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault));
+    expect_no_flaw_in_a_sample(mutex_scenario("waited for, two faults", times(2, wait_for_mutex), two_faults));
+    expect_no_flaw(without_notices(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault)));
+    const auto busy = mutex_scenario("waited for twice, four faults", times(3, twice(wait_for_mutex)), four_faults);
+    expect_no_flaw_in_a_sample(busy);
+    expect_no_flaw_in_a_sample(without_notices(busy));
+}
+
+TEST_F(InterleavedMutex, SurvivesLostLateAndRepeatedNotices) {
+    auto setup =
+        mutex_scenario("fair, faults of notices", {twice(wait_for_fair_mutex), wait_for_fair_mutex}, notice_faults);
+    setup.alike = false;
+    expect_no_flaw(setup);
+}
+
+// What it was granted meanwhile is released.
+TEST_F(InterleavedMutex, IsNotKeptByAWaiterThatIsStopped) {
+    expect_no_flaw(mutex_scenario("fair, a stop", times(3, wait_for_fair_mutex), {{action::stop}}));
+}
+
+TEST_F(InterleavedMutex, SkipsAWaiterThatHasCrashed) {
+    expect_no_flaw(mutex_scenario("fair, a crash", times(3, wait_for_fair_mutex), {{action::crash, action::freeze}}));
+}
+
+TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
+    const auto wait_briefly = [](worker& self) {
+        hold_when_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}, .fairness = fairness::on}});
+    };
+    const auto setup =
+        mutex_scenario("an expired ticket", {try_mutex, wait_briefly, wait_for_fair_mutex}, {{action::pause}});
+    expect_holders(setup, "A B C p A C+", "ACB");
+}
+
+TEST_F(InterleavedMutex, ServesAWaiterThatPollsInItsTurn) {
+    const auto setup = mutex_scenario("a waiter that polls", times(3, wait_for_fair_mutex), two_faults);
+    expect_holders(setup, "A B B/ B C t A", "ABC");
+}
+
+TEST_F(InterleavedMutex, IsGrantedToAWaiterThatLostItsSubscription) {
+    expect_no_flaw(
+        mutex_scenario("fair, a lost subscription", times(3, wait_for_fair_mutex), {{action::lost_subscription}}));
+}
+
+// Another client loads the script in between, so only the acquire gets NOSCRIPT. It must not follow the release.
+TEST_F(InterleavedMutex, AcquireIsNotResentAfterItsRelease) {
+    const fault_budget faults{{action::script_flush, action::stop}, 2};
+    expect_no_flaw(mutex_scenario("a stop and NOSCRIPT", times(2, wait_for_mutex), faults));
+}
+
+TEST_F(InterleavedMutex, IsCorrectWithoutFences) {
+    expect_no_flaw(mutex_scenario("unfenced, one fault", times(2, wait_for_unfenced_mutex), one_fault));
+}
+
+}  // namespace
+}  // namespace tranca::interleave

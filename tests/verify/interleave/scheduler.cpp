@@ -1,0 +1,245 @@
+#include "verify/interleave/scheduler.hpp"
+
+namespace tranca::interleave {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::string_view symbols = " +@~^<>-=/?!*tpxf";  // in the order of `action`
+
+constexpr std::size_t longest_schedule = 200;  // in steps; more is a client that never ends
+
+// Costs half of FLUSHALL, which returns memory to the system.
+constexpr const char* delete_all_keys = "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end";
+
+// ARGV milliseconds, the sorted set of the holders. The last fences stay, since the server's clock does not advance.
+constexpr const char* shorten_expiries = R"lua(
+local time = tonumber(ARGV[1])
+for _, member in ipairs(redis.call('ZRANGE', ARGV[2], 0, -1)) do redis.call('ZINCRBY', ARGV[2], -time, member) end
+for _, key in ipairs(redis.call('KEYS', '*')) do
+  local tickets = key:find('tickets$') and redis.call('HGETALL', key) or {}
+  for i = 1, #tickets, 2 do
+    local expiry, rest = tickets[i + 1]:match('(%d+)(.*)')
+    redis.call('HSET', key, tickets[i], string.format('%.0f', expiry - time) .. rest)
+  end
+  local left = redis.call('PTTL', key)
+  if left >= 0 and not key:find(':fences$') and not key:find(':state$') then redis.call('PEXPIRE', key, left - time) end
+end
+)lua";
+
+constexpr const char* keys_without_ttl = R"lua(
+local result = {}
+for _, key in ipairs(redis.call('KEYS', '*')) do
+  if redis.call('PTTL', key) == -1 then result[#result + 1] = key end
+end
+return result
+)lua";
+
+}  // namespace
+
+std::string text(const choice& chosen) {
+    std::string result;
+    if (chosen.is_of_client()) result += static_cast<char>('A' + chosen.client);
+    if (chosen.kind != action::step) result += symbols[static_cast<std::size_t>(chosen.kind)];
+    return result;
+}
+
+std::string text(const choices& schedule) {
+    std::string result;
+    for (const auto& chosen : schedule)
+        result.append(result.empty() ? "" : " ").append(text(chosen));
+    return result;
+}
+
+scheduler::scheduler(testing::redis_server& server, const scenario& setup)
+    : setup_(setup),
+      shared_{.setup = setup,
+              .raw = testing::raw_client{server.unix_socket()},
+              .holders = {setup.clients.size(), setup.limit}} {
+    for (std::size_t number = 0; number < setup.clients.size(); ++number)
+        workers_.push_back(std::make_unique<worker>(shared_, number, server.unix_socket()));
+    load_all_scripts(shared_.raw);
+    // A client checks its rights once in its life. That is no part of a schedule.
+    static_cast<void>(run([](const choices&) { return std::size_t{0}; }));
+}
+
+outcome scheduler::run(const chooser& choose, bool draws) {
+    begin(draws);
+    const auto goes_on = [&] { return !shared_.holders.flaw() && !outcome_.is_void; };
+    for (auto possible = steps_and_faults(); goes_on() && !possible.empty(); possible = steps_and_faults()) {
+        outcome_.schedule.push_back(possible.at(choose(possible)));
+        perform(outcome_.schedule.back());
+        check_sleepers();
+        if (outcome_.schedule.size() > longest_schedule) shared_.holders.report("it never ends");
+    }
+    if (goes_on()) let_waiters_finish();
+    if (goes_on()) check_what_is_left();
+    outcome_.flaw = shared_.holders.flaw();
+    outcome_.holders = shared_.holders.letters();
+    if (shared_.picture) outcome_.picture = std::exchange(shared_.picture, std::nullopt)->text();
+    for (const auto& client : workers_)
+        client->run_to_end();
+    if (has_occurred({action::script_flush})) load_all_scripts(shared_.raw);
+    return outcome_;
+}
+
+void scheduler::begin(bool draws) {
+    for (const auto& client : workers_)
+        client->reset();
+    shared_.raw.must({"EVAL", delete_all_keys, "0"});
+    if (setup_.prepare) setup_.prepare();
+    outcome_ = {};
+    may_miss_notice_ = !setup_.has_notices;
+    shared_.in_doubt = shared_.has_time_passed = false;
+    shared_.holders = {setup_.clients.size(), setup_.limit};
+    if (draws) shared_.picture.emplace(workers_.size());
+}
+
+bool scheduler::has_occurred(std::initializer_list<action> kinds) const {
+    return std::ranges::find_first_of(outcome_.schedule, kinds, {}, &choice::kind) != outcome_.schedule.end();
+}
+
+// First that the same client goes on: the first schedules are the plain ones.
+choices scheduler::steps() const {
+    choices result;
+    for (const auto& client : workers_) {
+        const auto number = client->number();
+        if (setup_.alike && number > 0 && !client->has_begun() && !workers_[number - 1]->has_begun()) break;
+        for (const auto kind : {action::step, action::notice, action::old_request})
+            if (client->can(kind)) result.push_back({kind, number});
+    }
+    const auto last = outcome_.schedule.empty() ? 0 : outcome_.schedule.back().client;
+    std::stable_partition(result.begin(), result.end(), [&](const choice& next) { return next.client == last; });
+    return result;
+}
+
+choices scheduler::steps_and_faults() const {
+    const auto plain = steps();
+    const auto& schedule = outcome_.schedule;
+    if (plain.empty() || std::ranges::count_if(schedule, &choice::is_fault) >= setup_.faults.count) return plain;
+    auto result = plain;
+    for (const auto kind : setup_.faults.kinds) {
+        if (!choice{kind}.is_of_client()) {
+            if (!schedule.empty()) result.push_back({kind});
+            continue;
+        }
+        for (const auto& client : workers_) {
+            const auto number = client->number();
+            const bool is_like_another =
+                !client->has_begun() && std::ranges::count(plain, number, &choice::client) == 0;
+            // Unless a client sleeps, it makes no difference when it has crashed since its last step.
+            const bool has_just_run =
+                !schedule.empty() && schedule.back().is_of_client() && schedule.back().client == number;
+            const bool is_like_earlier_crash = kind == action::crash && !has_just_run && client->can(action::step);
+            if (client->can(kind) && !is_like_another && !is_like_earlier_crash) result.push_back({kind, number});
+        }
+    }
+    return result;
+}
+
+void scheduler::perform(const choice& next) {
+    auto& client = *workers_[next.client];
+    switch (next.kind) {
+    case action::timer: return pass_time(time_until_first_timer(), "a timer fires");
+    case action::pause: return pass_time(1'500ms, "1.5 seconds");
+    case action::expiry: return pass_time(time_until_first_expiry(), "a lease ends");
+    case action::script_flush:
+        if (shared_.picture) shared_.picture->add_remark("SCRIPT FLUSH");
+        shared_.raw.must({"SCRIPT", "FLUSH"});
+        return;
+    case action::crash:  // a release skips a dead waiter, so its crash is no excuse
+        may_miss_notice_ |= !client.is_asleep() || shared_.holders.is_holder(next.client) || setup_.locks.size() > 1;
+        // Unless it polls: nothing shows that such a waiter is dead, so its ticket stays until it expires.
+        may_miss_notice_ |= std::ranges::any_of(outcome_.schedule, [&](const choice& earlier) {
+            return earlier.kind == action::lost_subscription && earlier.client == next.client;
+        });
+        break;
+    case action::late_request: shared_.in_doubt = true; break;
+    case action::lost_notice:
+    case action::freeze: may_miss_notice_ = true; break;
+    default: break;
+    }
+    client.perform(next.kind);
+    for (const auto& receiver : workers_)
+        receiver->read_notices();
+}
+
+// The server's own clock runs, too. So that it decides nothing, time passes in half seconds and a little more.
+void scheduler::pass_time(std::optional<clock::duration> time, const std::string& remark) {
+    outcome_.is_void = !time;
+    if (!time) return;
+    if (shared_.picture) shared_.picture->add_remark("TIME PASSES: " + remark);
+    const milliseconds rounded = std::max<std::int64_t>((*time + 490ms) / 500ms, 0) * 500ms + 20ms;
+    shared_.raw.must({"EVAL", shorten_expiries, "0", std::to_string(rounded.count()), setup_.permits});
+    advance_virtual_clock(rounded);
+    shared_.has_time_passed = true;
+    for (const auto& client : workers_)
+        client->on_time_passed();
+}
+
+std::optional<clock::duration> scheduler::time_until_first_timer() const {
+    auto first = clock::time_point::max();
+    for (const auto& client : workers_)
+        if (client->lives() && !client->can(action::step)) first = std::min(first, client->wakes_at());
+    return first == clock::time_point::max() ? std::nullopt : std::optional{first - virtual_now()};
+}
+
+std::optional<clock::duration> scheduler::time_until_first_expiry() {
+    std::set<std::int64_t> times_left;
+    for (const auto& lock : setup_.locks)
+        times_left.insert(shared_.raw.pttl(lock));
+    const auto holders = shared_.raw.must({"ZRANGE", setup_.permits, "0", "-1", "WITHSCORES"});
+    for (std::size_t index = 1; index < holders.size(); index += 2)
+        times_left.insert(std::stoll(holders[index].text) - testing::wall_time());
+    const auto first = times_left.lower_bound(0);
+    return first == times_left.end() ? std::nullopt : std::optional<clock::duration>{milliseconds{*first}};
+}
+
+void scheduler::check_sleepers() {
+    const auto is_broken_connection = [](const choice& chosen) {
+        return chosen.kind == action::lost_reply || chosen.kind == action::lost_request;
+    };
+    const bool may_pause_before_retry = std::ranges::count_if(outcome_.schedule, is_broken_connection) > 1;
+    const bool has_old_refusal = shared_.has_time_passed && has_occurred({action::late_reply});
+    if (may_miss_notice_ || may_pause_before_retry || has_old_refusal || shared_.in_doubt || !setup_.is_free) return;
+    std::vector<std::size_t> sleepers;
+    for (const auto& client : workers_) {
+        const bool polls = client->wakes_at() < virtual_now() + 250ms;
+        if (client->is_asleep() && !polls) sleepers.push_back(client->number());
+        else if (client->lives() && !client->is_about_to_release()) return;
+    }
+    if (sleepers.empty()) return;
+    const auto could_have_it = [&](std::size_t number) {
+        return setup_.is_free(shared_.raw, number, shared_.holders.is_holder(number));
+    };
+    // A dead waiter at the front keeps the others back until the next release.
+    if (!has_occurred({action::crash}) && std::ranges::all_of(sleepers, could_have_it))
+        shared_.holders.report(workers_[sleepers.front()]->letter() + " sleeps while it is free");
+    if (steps().empty()) shared_.holders.report("a client sleeps, and none is left to wait for");
+}
+
+// Without further choices.
+void scheduler::let_waiters_finish() {
+    for (std::size_t count = 0; count < longest_schedule && !shared_.holders.flaw(); ++count) {
+        if (const auto possible = steps(); !possible.empty()) perform(possible.front());
+        else if (const auto time = time_until_first_timer())
+            pass_time(std::max<clock::duration>(*time, 2s), "timers fire");
+        else return;
+    }
+    shared_.holders.report("a waiter never gets it, whatever time passes");
+}
+
+void scheduler::check_what_is_left() {
+    if (setup_.flaw_at_end)
+        if (const auto flaw = setup_.flaw_at_end(shared_.raw); !flaw.empty()) shared_.holders.report(flaw);
+    if (!has_occurred({action::crash, action::freeze}) && !shared_.in_doubt && setup_.is_free)
+        for (const auto& client : workers_)
+            if (!setup_.is_free(shared_.raw, client->number(), false))
+                shared_.holders.report("it is held, and all clients have gone");
+    for (const auto& key : shared_.raw.must({"EVAL", keys_without_ttl, "0"}).items)
+        if (std::ranges::count(setup_.has_no_ttl, key.text) == 0)
+            shared_.holders.report(key.text + " has no ttl, and no client is left that could delete it");
+}
+
+}  // namespace tranca::interleave

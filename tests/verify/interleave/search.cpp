@@ -1,0 +1,145 @@
+#include "verify/interleave/search.hpp"
+
+#include "support/deadline.hpp"
+#include "support/seed.hpp"
+
+namespace tranca::interleave {
+
+namespace {
+
+// Which schedules a search runs.
+class walks {
+public:
+    virtual ~walks() = default;
+    [[nodiscard]] virtual std::size_t choose(const choices& possible) = 0;
+    [[nodiscard]] virtual bool advance() { return true; }  // false: there is no other one
+    [[nodiscard]] virtual bool is_repeating() const { return false; }
+    [[nodiscard]] virtual bool is_whole() const { return false; }
+};
+
+class random_walks final : public walks {
+public:
+    explicit random_walks(std::uint64_t seed) : random_(seed) {}
+    // A fault in one of eight steps, so that not all of them come at the start.
+    std::size_t choose(const choices& possible) override {
+        const auto steps = static_cast<std::size_t>(std::ranges::count(possible, false, &choice::is_fault));
+        return random_() % (random_() % 8 == 0 ? possible.size() : steps);
+    }
+
+private:
+    std::mt19937_64 random_;
+};
+
+// All paths of a tree, of which only the part is known that was walked. Each walk repeats the last one but for its end.
+class all_walks final : public walks {
+public:
+    std::size_t choose(const choices& possible) override {
+        if (depth_ == path_.size()) path_.push_back({0, possible});
+        const auto& here = path_[depth_++];
+        if (here.possible != possible && !differs_at_) differs_at_ = depth_ - 1;
+        return std::min(here.index, possible.size() - 1);
+    }
+
+    bool advance() override {
+        depth_ = 0;
+        if (const auto where = std::exchange(differs_at_, std::nullopt)) {
+            // The machine stood still, and a timer fired: in this walk or, if it differs again, in the first one that
+            // came here.
+            path_.resize(++repeated_ % 3 == 0 ? *where : planned_);
+            planned_ = path_.size();
+            return repeated_ < most_repetitions;
+        }
+        while (!path_.empty() && path_.back().index + 1 == path_.back().possible.size())
+            path_.pop_back();
+        planned_ = path_.size();
+        is_whole_ = path_.empty();
+        if (!is_whole_) ++path_.back().index;
+        return !is_whole_;
+    }
+
+    bool is_repeating() const override { return differs_at_.has_value(); }
+    bool is_whole() const override { return is_whole_; }
+
+private:
+    struct fork {
+        std::size_t index;
+        choices possible;
+    };
+
+    static constexpr int most_repetitions = 300;
+
+    std::vector<fork> path_;
+    std::size_t depth_ = 0;
+    std::size_t planned_ = 0;  // how much of the path was chosen before it was walked
+    std::optional<std::size_t> differs_at_;
+    int repeated_ = 0;
+    bool is_whole_ = false;
+};
+
+outcome replayed(scheduler& runner, const std::string& schedule) {
+    std::istringstream words{schedule};
+    return runner.run(
+        [&](const choices& possible) -> std::size_t {
+            std::string word;
+            words >> word;
+            const auto match = std::ranges::find(possible, word, [](const choice& next) { return text(next); });
+            return match == possible.end() ? 0 : static_cast<std::size_t>(match - possible.begin());
+        },
+        true);
+}
+
+search_result report(const scenario& setup, search_result result, const testing::stopwatch& since_start) {
+    const auto seconds = std::chrono::duration<double>{since_start.elapsed()}.count();
+    std::cout << setup.name << ", " << setup.clients.size() << " clients: " << result.schedules << " schedules, "
+              << (result.exhausted ? "all" : "a sample") << ", flaw: " << result.flaw.value_or("none") << " ("
+              << static_cast<long>(static_cast<double>(result.schedules) / seconds) << "/s)\n";
+    if (result.flaw) std::cout << "  " << result.schedule << "\n" << result.picture;
+    std::cout << std::flush;
+    return result;
+}
+
+search_result search(testing::redis_server& server, const scenario& setup, std::uint64_t most, walks&& paths) {
+    const testing::stopwatch since_start;
+    scheduler runner{server, setup};
+    search_result result;
+    if (const char* const schedule = std::getenv("TRANCA_INTERLEAVE_REPLAY")) {
+        const auto walk = replayed(runner, schedule);
+        if (!walk.flaw) std::cout << walk.picture;
+        return report(setup, {1, false, walk.flaw, text(walk.schedule), walk.picture}, since_start);
+    }
+    if (const char* const factor = std::getenv("TRANCA_INTERLEAVE_FACTOR")) most *= std::strtoull(factor, nullptr, 10);
+    std::size_t shortest = 1'000;
+    for (bool goes_on = true; goes_on && result.schedules < most;) {
+        const auto walk = runner.run([&](const choices& possible) { return paths.choose(possible); });
+        if (!walk.is_void && !paths.is_repeating()) ++result.schedules;
+        goes_on = paths.advance();
+        if (!walk.flaw || walk.schedule.size() >= shortest) continue;
+        // One that does not come again is none: the machine stood still for seconds, in which something ended.
+        const auto again = replayed(runner, text(walk.schedule));
+        if (!again.flaw) continue;
+        if (!result.flaw) most = std::min(most, 2 * result.schedules);
+        result.flaw = again.flaw;
+        result.schedule = text(walk.schedule);
+        result.picture = again.picture;
+        shortest = walk.schedule.size();
+    }
+    result.exhausted = paths.is_whole();
+    return report(setup, std::move(result), since_start);
+}
+
+}  // namespace
+
+search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most) {
+    return search(server, setup, most, all_walks{});
+}
+
+search_result sample(testing::redis_server& server, const scenario& setup, std::uint64_t count) {
+    return search(server, setup, count, random_walks{testing::seed(setup.name)});
+}
+
+outcome replay(testing::redis_server& server, const scenario& setup, const std::string& schedule) {
+    scheduler runner{server, setup};
+    return replayed(runner, schedule);
+}
+
+}  // namespace tranca::interleave

@@ -1,0 +1,93 @@
+// The readers/writer lock in every order of two to four clients' steps, with faults.
+#include "verify/interleave/interleave_fixture.hpp"
+
+namespace tranca::interleave {
+namespace {
+
+using InterleavedSharedMutex = Interleaved;
+
+shared_mutex the_shared_mutex(worker& self) { return {self.redis(), "thing", {.lease = self.lease()}}; }
+void try_to_write(worker& self) { hold_if_free(self, the_shared_mutex(self)); }
+void try_to_read(worker& self) { hold_if_free(self, the_shared_mutex(self).shared(), mode::shared); }
+void write(worker& self) { hold_when_free(self, the_shared_mutex(self)); }
+void read(worker& self) { hold_when_free(self, the_shared_mutex(self).shared(), mode::shared); }
+
+void read_then_write(worker& self) {
+    const auto lock = the_shared_mutex(self);
+    auto held = lock.shared().try_acquire_for(long_wait, self.stop());
+    if (held.busy()) return self.gives_up();
+    self.holds(held, {{"it"}, mode::shared});
+    const auto changed = lock.try_upgrade_for(held, long_wait, self.stop());
+    if (changed == upgrade_result::lost) return self.note("has lost it");
+    self.note(changed == upgrade_result::upgraded ? "may write" : "may not write");
+    self.holds_and_releases(held, {{"it"}, changed == upgrade_result::upgraded ? mode::exclusive : mode::shared});
+}
+
+void write_then_read(worker& self) {
+    const auto lock = the_shared_mutex(self);
+    auto held = lock.try_acquire_for(long_wait, self.stop());
+    if (held.busy()) return self.gives_up();
+    self.holds_until_next_request(held, {{"it"}});
+    if (!lock.downgrade(held)) return self.note("has lost it");
+    self.holds_and_releases(held, {{"it"}, mode::shared});
+}
+
+// One letter a client: R and W try to read or write, r and w wait for it, u reads and then writes, d writes and then
+// reads.
+scenario clients(const std::string& letters, const std::string& faults = {}, fault_budget budget = {}) {
+    static const std::map<char, body> bodies{{'R', try_to_read}, {'W', try_to_write},    {'r', read},
+                                             {'w', write},       {'u', read_then_write}, {'d', write_then_read}};
+    scenario result{.name = "shared_mutex, clients " + letters + faults, .clients = {}, .faults = budget};
+    for (const char letter : letters)
+        result.clients.push_back(bodies.at(letter));
+    result.permits = "lock:thing";
+    result.is_free = [letters](testing::raw_client& raw, std::size_t client, bool holds) {
+        const auto holders = live_holders(raw, "lock:thing");
+        const bool reads = !holds && std::string{"Rru"}.find(letters[client]) != std::string::npos;
+        if (!reads) return holders.size() == (holds ? 1U : 0U);  // a holder that waits, waits to upgrade
+        return holders.empty() || holders[0].text.find("|w|") == std::string::npos;
+    };
+    return result;
+}
+
+TEST_F(InterleavedSharedMutex, HasReadersOrOneWriter) {
+    expect_no_flaw(clients("RRW"));
+    expect_no_flaw(clients("RWW"));
+    expect_no_flaw(clients("RW", ", one fault", one_fault));
+}
+
+TEST_F(InterleavedSharedMutex, IsGrantedToEveryWaiter) {
+    expect_no_flaw(clients("rrw"));
+    expect_no_flaw(clients("rww"));
+}
+
+TEST_F(InterleavedSharedMutex, ChangesItsModeWithNobodyInBetween) {
+    expect_no_flaw(clients("urw"));
+    expect_no_flaw(clients("drw"));
+    for (const auto* const two : {"ur", "uu", "dw"})
+        expect_no_flaw(clients(two, ", one fault", one_fault));
+}
+
+// The readers behind a writer that gives up are admitted at once.
+TEST_F(InterleavedSharedMutex, IsNotKeptByAWaiterThatIsStopped) {
+    expect_no_flaw(clients("rwr", ", a stop", {{action::stop}}));
+    expect_no_flaw(clients("urw", ", a stop", {{action::stop}}));
+}
+
+// An upgrade has the token of its reader, so it may receive the reader's notice.
+TEST_F(InterleavedSharedMutex, SurvivesLostLateAndRepeatedNotices) {
+    expect_no_flaw(clients("uw", ", faults of notices", notice_faults));
+    expect_no_flaw(clients("urw", ", a repeated notice", {{action::repeated_notice}}));
+}
+
+TEST_F(InterleavedSharedMutex, SurvivesFaultsWhileSomebodyWaits) {
+    expect_no_flaw(clients("rw", ", one fault", one_fault));
+    expect_no_flaw(clients("ww", ", one fault", one_fault));
+    for (const auto* const letters : {"rwrw", "uudw"}) {
+        expect_no_flaw_in_a_sample(clients(letters, ", four faults", four_faults));
+        expect_no_flaw_in_a_sample(without_notices(clients(letters, ", four faults", four_faults)));
+    }
+}
+
+}  // namespace
+}  // namespace tranca::interleave

@@ -1,0 +1,114 @@
+#include "verify/interleave/stepped_thread.hpp"
+
+#include <dlfcn.h>
+#include <linux/futex.h>
+#include <poll.h>
+#include <sys/syscall.h>
+
+namespace tranca::interleave {
+
+namespace {
+
+constinit thread_local stepped_thread* current_thread = nullptr;
+constinit std::atomic<std::int64_t> virtual_nanoseconds{std::chrono::nanoseconds{std::chrono::hours{1}}.count()};
+
+// The function of the C library. Without the guard of a static variable, which may use syscall().
+template <class Function>
+Function original(const char* name) {
+    static constinit std::atomic<void*> address{nullptr};
+    if (address == nullptr) address = ::dlsym(RTLD_NEXT, name);
+    return reinterpret_cast<Function>(address.load());
+}
+
+clock::time_point time_after(const timespec& limit) {
+    return virtual_now() + std::chrono::seconds{limit.tv_sec} + std::chrono::nanoseconds{limit.tv_nsec};
+}
+
+}  // namespace
+
+clock::time_point virtual_now() noexcept { return clock::time_point{std::chrono::nanoseconds{++virtual_nanoseconds}}; }
+void advance_virtual_clock(clock::duration time) noexcept {
+    virtual_nanoseconds += std::chrono::nanoseconds{time}.count();
+}
+
+// By their symbols, since the headers of the C library may define these names inline.
+[[gnu::visibility("default")]] long stepped_syscall(long number, long, long, long, long, long, long) __asm__("syscall");
+[[gnu::visibility("default")]] int stepped_clock_gettime(clockid_t which, timespec* result) __asm__("clock_gettime");
+[[gnu::visibility("default")]] int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit,
+                                                 const sigset_t* mask) __asm__("ppoll");
+
+// A futex may return without a reason, so its caller checks what it waits for.
+long stepped_syscall(long number, long first, long operation, long third, long limit, long fifth, long sixth) {
+    if (current_thread == nullptr || number != SYS_futex || static_cast<int>(operation) != FUTEX_WAIT_PRIVATE ||
+        limit == 0)
+        return original<long (*)(long, ...)>("syscall")(number, first, operation, third, limit, fifth, sixth);
+    current_thread->stop(time_after(*reinterpret_cast<const timespec*>(limit)));
+    return 0;
+}
+
+int stepped_clock_gettime(clockid_t which, timespec* result) {
+    if (current_thread == nullptr || which != CLOCK_MONOTONIC)
+        return original<decltype(&stepped_clock_gettime)>("clock_gettime")(which, result);
+    const auto now = std::chrono::nanoseconds{virtual_now().time_since_epoch()}.count();
+    *result = {now / std::nano::den, now % std::nano::den};
+    return 0;
+}
+
+int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit, const sigset_t* mask) {
+    if (current_thread == nullptr) return original<decltype(&stepped_ppoll)>("ppoll")(entries, count, limit, mask);
+    for (const auto until = time_after(*limit);; current_thread->stop(until))
+        if (const int ready = ::poll(entries, count, 0); ready != 0 || virtual_now() >= until) return ready;
+}
+
+stepped_thread::~stepped_thread() {
+    {
+        const std::lock_guard lock{mutex_};
+        turn_ = turn::nobody;
+        has_changed_.notify_all();
+    }
+    thread_.join();
+}
+
+void stepped_thread::run() {
+    current_thread = this;
+    std::unique_lock lock{mutex_};
+    for (;;) {
+        has_changed_.wait(lock, [&] { return turn_ != turn::caller; });
+        if (turn_ == turn::nobody) return;
+        lock.unlock();
+        std::exchange(work_, nullptr)();
+        lock.lock();
+        has_ended_ = true;
+        turn_ = turn::caller;
+        has_changed_.notify_all();
+    }
+}
+
+void stepped_thread::start(std::function<void()> work) {
+    work_ = std::move(work);
+    has_ended_ = false;
+    resume();
+}
+
+void stepped_thread::resume() {
+    if (has_ended_) return;
+    std::unique_lock lock{mutex_};
+    turn_ = turn::client;
+    lock.unlock();
+    has_changed_.notify_all();
+    lock.lock();
+    if (!has_changed_.wait_for(lock, std::chrono::seconds{60}, [&] { return turn_ == turn::caller; }))
+        GTEST_LOG_(FATAL) << "a client neither ends nor waits";
+}
+
+void stepped_thread::stop(clock::time_point wakes_at) {
+    std::unique_lock lock{mutex_};
+    wakes_at_ = wakes_at;
+    turn_ = turn::caller;
+    lock.unlock();
+    has_changed_.notify_all();
+    lock.lock();
+    has_changed_.wait(lock, [&] { return turn_ == turn::client; });
+}
+
+}  // namespace tranca::interleave

@@ -1,0 +1,247 @@
+#include "verify/interleave/worker.hpp"
+
+#include <tranca/detail/runtime/client_state.hpp>
+#include <tranca/detail/runtime/io_loop.hpp>
+
+namespace tranca::interleave {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+const char* name_of(release_result result) {
+    switch (result) {
+    case release_result::released: return "released";
+    case release_result::expired: return "expired";
+    case release_result::taken: return "taken";
+    default: return "unknown";
+    }
+}
+
+detached occupy([[maybe_unused]] std::shared_ptr<io_caller> requester, std::promise<void> begun,
+                std::future<void> end) {
+    begun.set_value();
+    end.wait();
+    co_return;
+}
+
+}  // namespace
+
+worker::worker(shared_state& shared, std::size_t number, const testing::address& server)
+    : shared_(shared),
+      number_(number),
+      gate_(server),
+      redis_(gate_.url() + "?command_timeout=3600s", {.max_idle_time = 24h}) {
+    const auto requester = std::make_shared<io_caller>(*redis_.state());
+    std::promise<void> begun;
+    const auto is_occupied = begun.get_future();
+    requester->start(occupy(requester, std::move(begun), frees_io_thread_.get_future()));
+    is_occupied.wait();
+}
+
+void worker::reset() {
+    gate_.reset(shared_.setup.has_notices);
+    if (shared_.setup.has_notices && !gate_.is_subscribed()) subscribe();
+    stop_ = std::stop_source{};
+    tokens_.clear();
+    fence_.reset();
+    late_request_.reset();
+    has_begun_ = leaves_with_next_request_ = has_met_fault_ = false;
+}
+
+// Subscribing takes another thread, whose timing no schedule controls. So it is done beforehand.
+void worker::subscribe() {
+    thread_.start([this] {
+        auto& subscriptions = redis_.state()->transport().subscriptions();
+        const auto server = address_of(redis_.where());
+        for (; !gate_.is_subscribed() || subscriptions.channel_of(server).empty(); poll_once(30s))
+            subscriptions.on_lock_refused(server, {}, false);
+        subscriptions.on_lock_refused(server, subscriptions.channel_of(server), true);
+        await_background_calls();
+    });
+    run_to_end();
+}
+
+void worker::run(const body& work) {
+    try {
+        work(*this);
+    } catch (const error& failure) {
+        note(std::string{"error: "} + failure.what());
+        shared_.in_doubt = shared_.in_doubt || failure.in_doubt();
+        if (!has_met_fault_ && !shared_.has_time_passed)
+            shared_.holders.report(std::string{"an error without a cause: "} + failure.what());
+    } catch (const std::exception& failure) {
+        shared_.holders.report(std::string{"an exception: "} + failure.what());
+    }
+    shared_.holders.leave(number_);
+    await_background_calls();
+}
+
+void worker::poll_once(clock::duration limit) {
+    const auto& state = redis_.state();
+    thread_caller this_thread;
+    static_cast<void>(this_thread.wait_until(clock::now() + limit, {&state, 1}));
+}
+
+// In place of the I/O thread. Every other round does not wait, since it may only drop a cancelled call.
+void worker::await_background_calls() {
+    for (bool waits = false; redis_.state()->transport().has_calls_to_deliver(clock::time_point::max()); waits = !waits)
+        poll_once(waits ? 30s : 0s);
+}
+
+void worker::note(const std::string& text) {
+    if (shared_.picture) shared_.picture->add(number_, "  " + text);
+}
+
+void worker::is_refused() {
+    note("busy");
+    // Without a fault, the server has done nothing since it refused.
+    const auto& setup = shared_.setup;
+    if (setup.refuses_only_if_held && !has_met_fault_ && setup.is_free(shared_.raw, number_, false))
+        shared_.holders.report(letter() + " is refused while it is free");
+}
+
+void worker::gives_up() {
+    note("gives up");
+    if (!stop_.stop_requested()) shared_.holders.report(letter() + " never gets it, whatever time passes");
+}
+
+void worker::holds(const guard& held, hold claim) {
+    if (!held) return shared_.holders.report("a guard is returned that holds nothing any more");
+    note("HOLDS IT");
+    if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
+    claim.permits.assign(held.permits().begin(), held.permits().end());
+    valid_until_ = held.safe_until();
+    // No other client was granted it since this grant.
+    if (claim.how == mode::exclusive) shared_.holders.begin_acquire(number_);
+    shared_.holders.enter(number_, claim);
+}
+
+void worker::holds_until_next_request(const guard& held, hold claim) {
+    holds(held, std::move(claim));
+    await_background_calls();
+    leaves_with_next_request_ = true;
+}
+
+void worker::holds_and_releases(guard& held, hold claim) {
+    holds_until_next_request(held, std::move(claim));
+    const auto result = held.release();
+    fence_.reset();
+    note(std::string{"release: "} + name_of(result));
+    shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;
+    if (result != release_result::released && !has_met_fault_ && !shared_.has_time_passed)
+        shared_.holders.report(std::string{"a release says "} + name_of(result) + " of a lease that nothing ended");
+}
+
+void worker::on_time_passed() {
+    if (virtual_now() >= valid_until_ && !shared_.setup.ignores_its_end) shared_.holders.leave(number_);
+}
+
+bool worker::can(action next) const {
+    if (next == action::old_request) return late_request_.has_value();
+    if (!lives()) return false;
+    const bool is_sending = !has_begun_ || (gate_.has_request() && !late_reply_);
+    const bool is_waiter = has_begun() && !leaves_with_next_request_;
+    switch (next) {
+    case action::step: return is_sending || late_reply_ || virtual_now() >= wakes_at();
+    case action::lost_reply:
+    case action::lost_request:
+    case action::late_reply: return is_sending;
+    case action::late_request: return is_sending && !late_request_;
+    case action::notice:
+    case action::lost_notice:
+    case action::repeated_notice: return gate_.has_notice();
+    case action::lost_subscription: return is_waiter && gate_.is_subscribed();
+    case action::stop: return is_waiter && !stop_.stop_requested();
+    case action::freeze: return is_asleep();
+    default: return has_begun();
+    }
+}
+
+void worker::perform(action next) {
+    switch (next) {
+    case action::old_request:
+        draw(*late_request_, " ~ from the old connection");
+        static_cast<void>(gate_.execute(*std::exchange(late_request_, std::nullopt)));
+        return;
+    case action::lost_notice: note("(its notice is lost)"); return gate_.drop_notice();
+    case action::crash: gate_.end_subscription(); [[fallthrough]];
+    case action::freeze:
+        note(next == action::crash ? "CRASHES" : "FREEZES");
+        has_crashed_ = true;
+        return shared_.holders.leave(number_);
+    case action::notice:
+    case action::repeated_notice:
+        note("(gets a notice)");
+        gate_.deliver_notice();
+        if (next == action::notice) gate_.drop_notice();
+        break;
+    case action::lost_subscription:
+        note("(loses its subscription)");
+        gate_.end_subscription();
+        break;
+    case action::stop:
+        note("(gets a stop request)");
+        stop_.request_stop();
+        break;
+    default:
+        if (const auto late = std::exchange(late_reply_, std::nullopt)) {
+            note("(gets the reply)");
+            gate_.reply(late->first, late->second);
+        } else if (gate_.has_request()) {
+            send_request(next);
+        } else {  // it begins or its timer fires, and its request is executed in the same step
+            if (!std::exchange(has_begun_, true)) thread_.start([this] { run(shared_.setup.clients[number_]); });
+            run_until_blocked();
+            if (gate_.has_request()) send_request(next);
+        }
+    }
+    run_until_blocked();
+}
+
+void worker::send_request(action next) {
+    auto outgoing = gate_.take_request();
+    if (std::exchange(leaves_with_next_request_, false)) shared_.holders.leave(number_);
+    for (const auto& owner : tokens_in(outgoing.bytes))
+        if (tokens_.insert(owner).second) shared_.holders.begin_acquire(number_);
+    has_met_fault_ = has_met_fault_ || next != action::step;
+    const bool is_executed = next != action::lost_request && next != action::late_request;
+    draw(outgoing, next == action::step ? "" : is_executed ? " ~ no reply" : " ~ its connection breaks before that");
+    const auto replies = is_executed ? gate_.execute(outgoing) : std::string{};
+    if (next == action::step) return gate_.reply(outgoing, replies);
+    if (next == action::late_reply) late_reply_.emplace(outgoing, replies);
+    else gate_.close_connection(outgoing.connection);
+    if (next == action::late_request) late_request_ = outgoing;
+}
+
+void worker::draw(const gate::client_request& outgoing, std::string_view remark) {
+    if (shared_.picture) shared_.picture->add_request(number_, outgoing.bytes, remark);
+}
+
+// A client that waits for a new connection is not blocked: another thread connects.
+void worker::run_until_blocked() {
+    for (thread_.resume(); lives() && redis_.state()->transport().is_connecting(); thread_.resume())
+        std::this_thread::sleep_for(20us);
+    gate_.read_from_client();
+}
+
+void worker::run_to_end() {
+    has_begun_ = true;
+    has_crashed_ = false;
+    stop_.request_stop();
+    for (const testing::deadline limit{60s}; lives(); read_notices()) {
+        if (limit.expired()) GTEST_LOG_(FATAL) << "a client does not end";
+        if (can(action::notice)) {
+            perform(action::notice);
+            continue;
+        }
+        if (!can(action::step)) run_until_blocked();
+        if (is_asleep()) {
+            advance_virtual_clock(30s);
+            std::this_thread::sleep_for(20us);
+        }
+        if (can(action::step)) perform(action::step);
+    }
+}
+
+}  // namespace tranca::interleave

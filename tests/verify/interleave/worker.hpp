@@ -1,0 +1,93 @@
+// One client of a schedule: its thread, its gate, and what it holds according to its guard.
+//
+//     void try_mutex(worker& self) {
+//         auto held = mutex{self.redis(), "thing"}.try_acquire();
+//         if (held.busy()) return self.is_refused();
+//         self.holds_and_releases(held, {{"thing"}});
+//     }
+//
+// The client's I/O thread is kept busy. So the stepped thread does all I/O, and no lease is renewed.
+#pragma once
+
+#include "verify/interleave/diagram.hpp"
+#include "verify/interleave/gate.hpp"
+#include "verify/interleave/holders.hpp"
+#include "verify/interleave/scenario.hpp"
+#include "verify/interleave/stepped_thread.hpp"
+
+namespace tranca::interleave {
+
+// What the clients of a schedule share.
+struct shared_state {
+    const scenario& setup;
+    testing::raw_client raw;
+    interleave::holders holders;
+    std::optional<diagram> picture{};
+    bool in_doubt = false;  // something may be held that no client knows of
+    bool has_time_passed = false;
+};
+
+class worker {
+public:
+    worker(shared_state& shared, std::size_t number, const testing::address& server);
+    ~worker() { frees_io_thread_.set_value(); }
+
+    // For its body.
+    client& redis() { return redis_; }
+    [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
+    void note(const std::string& text);  // in the diagram
+    void is_refused();
+    void gives_up();                            // which is a flaw without a stop request
+    void holds(const guard& held, hold claim);  // until it says otherwise, or the guard turns false
+    void holds_until_next_request(const guard& held, hold claim);
+    void holds_and_releases(guard& held, hold claim);
+
+    /// Each client has another ttl, so that a lease can end while a ticket lives on.
+    [[nodiscard]] lease_options lease() const { return {.ttl = std::chrono::seconds{6 + number_}}; }
+
+    // For the scheduler.
+    void reset();
+    [[nodiscard]] bool can(action next) const;
+    void perform(action next);
+    void on_time_passed();
+    void run_to_end();  // unobserved, also after a crash
+
+    [[nodiscard]] std::size_t number() const { return number_; }
+    [[nodiscard]] std::string letter() const { return {static_cast<char>('A' + number_)}; }
+    [[nodiscard]] bool lives() const { return !has_crashed_ && !(has_begun_ && thread_.has_ended()); }
+    [[nodiscard]] bool is_asleep() const { return lives() && !can(action::step) && !can(action::notice); }
+    [[nodiscard]] bool is_about_to_release() const { return leaves_with_next_request_; }
+    [[nodiscard]] bool has_begun() const { return has_begun_; }
+    [[nodiscard]] clock::time_point wakes_at() const { return thread_.wakes_at(); }
+    void read_notices() { gate_.read_notices(); }
+
+private:
+    void subscribe();
+    void run(const body& work);
+    void poll_once(clock::duration limit);
+    void await_background_calls();
+    void run_until_blocked();
+    void send_request(action next);
+    void draw(const gate::client_request& outgoing, std::string_view remark);
+
+    shared_state& shared_;
+    std::size_t number_;
+    gate gate_;
+    client redis_;
+    std::promise<void> frees_io_thread_;
+    stepped_thread thread_;
+
+    // Of this schedule.
+    std::stop_source stop_;
+    std::set<std::string> tokens_;  // that it has sent
+    std::optional<std::pair<gate::client_request, std::string>> late_reply_;
+    std::optional<gate::client_request> late_request_;
+    clock::time_point valid_until_{};
+    std::optional<std::uint64_t> fence_;  // of its guard
+    bool leaves_with_next_request_ = false;
+    bool has_met_fault_ = false;  // of a request or a reply
+    bool has_begun_ = false;      // its body starts with its first step
+    bool has_crashed_ = false;
+};
+
+}  // namespace tranca::interleave
