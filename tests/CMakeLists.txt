@@ -77,12 +77,14 @@ function(tranca_add_check name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${TRANCA_TEST_ENVIRONMENT}")
 endfunction()
 
-# Adds subdirectories, and gives their tests their names as labels.
+# Adds subdirectories. Each inherits the labels that this directory has at that moment, so they are set before.
 function(tranca_add_folders)
+  get_property(own_labels DIRECTORY PROPERTY LABELS)
   foreach(folder IN LISTS ARGN)
+    set_property(DIRECTORY PROPERTY LABELS ${own_labels} ${folder})
     add_subdirectory(${folder})
-    set_property(DIRECTORY ${folder} APPEND PROPERTY LABELS ${folder})
   endforeach()
+  set_property(DIRECTORY PROPERTY LABELS ${own_labels})
 endfunction()
 
 # Every public header compiles alone: looked at once, by the build that compiles each source alone.

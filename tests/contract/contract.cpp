@@ -55,10 +55,11 @@ void contract::expire() {
 }
 
 void contract::give_key_another_type() {
+    drain(redis);
     on_each_server([&](redis_server& server) { make_wrong_type(server, of.key_of(name)); });
 }
 
-// If a majority gives the same answer, that is the median.
+// Returns the median, which equals the majority's answer if there is one.
 template <class Question>
 auto contract::ask_majority(const Question& question) {
     std::vector<std::invoke_result_t<Question, master&>> answers;

@@ -29,15 +29,15 @@ protected:
         raw_client any_key{where.by_key()};  // finds other names, too
     };
 
-    [[nodiscard]] acquirable make(const lock_settings& how = {}) const { return of.make(redis, how); }
-    [[nodiscard]] acquirable make_on(const clients& other, const lock_settings& how = {}) const {
-        return of.make(other, how);
+    [[nodiscard]] acquirable make(const lock_settings& settings = {}) const { return of.make(redis, settings); }
+    [[nodiscard]] acquirable make_on(const clients& other, const lock_settings& settings = {}) const {
+        return of.make(other, settings);
     }
 
     /// One that a holder of it keeps out: another of its kind, or for readers a writer.
-    [[nodiscard]] acquirable rival(const lock_settings& how = {}) const { return of.make_rival(redis, how); }
-    [[nodiscard]] acquirable rival_on(const clients& other, const lock_settings& how = {}) const {
-        return of.make_rival(other, how);
+    [[nodiscard]] acquirable rival(const lock_settings& settings = {}) const { return of.make_rival(redis, settings); }
+    [[nodiscard]] acquirable rival_on(const clients& other, const lock_settings& settings = {}) const {
+        return of.make_rival(other, settings);
     }
 
     /// New clients, as another process would have. `suffix` is appended to each URL.
@@ -49,8 +49,8 @@ protected:
     void kill_all_connections();
     void flush();
     void reset_stats();
-    void occupy(const std::string& other_name = "thing");
-    void expire();
+    void occupy(const std::string& other_name = "thing");  // "foreign" becomes the only holder
+    void expire();                                         // ends every lease
     void give_key_another_type();
 
     // What a majority of the masters knows.
@@ -66,19 +66,19 @@ protected:
     /// Behind twemproxy the second key of a multi_mutex is on the other shard.
     [[nodiscard]] std::int64_t keys_on_server() const { return where.is_sharded() ? 1 : of.key_count; }
 
-    /// Waits until an attempt was made in vain. Any thread may call it.
+    /// Waits until a master has refused an attempt. Any thread may call it.
     [[nodiscard]] bool wait_for_a_refusal() const;
 
     /// Waits until a waiter sleeps on one of the masters.
     [[nodiscard]] bool wait_for_a_sleeper();
 
-    /// The keys on all masters, except those that outlive a lease, such as the last fence. A queue must not stay.
+    /// The keys on all masters, except those that outlive a lease, such as the last fence. Keys of the queue count.
     [[nodiscard]] std::vector<std::string> keys_left();
 
     /// Waits until the clients have sent what they send in the background. A quorum returns before its last master replies.
     static void drain(const clients& senders);
 
-    /// After this the clients have checked their rights and sent their scripts: what follows is what an operation costs.
+    /// Acquires and releases once, so that later counts include neither the check of rights nor the text of scripts.
     void warm_up(const acquirable& primitive) { warm_up(primitive, redis); }
     void warm_up(const acquirable& primitive, const clients& senders);
 

@@ -26,6 +26,7 @@ TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
     const milliseconds ttl = 10min;  // no renewal is due during the test
     const auto held = make({.ttl = ttl}).try_acquire();
     ASSERT_TRUE(held);
+    drain(redis);
     const auto token = owner();
     std::int64_t left = of.has_ttl ? milliseconds_left(ttl) : 0;
     for (int i = 0; i < 10; ++i) {
@@ -128,8 +129,10 @@ TEST_P(Expiry, GuardIsFalseBeforeAnotherClientAcquires) {
     // The reply to an attempt may come after so short a lease, which is an error.
     const auto acquire_soon = [](const acquirable& primitive) {
         guard held;
-        for (const deadline end{patience}; held.busy() && !end.expired();)
-            static_cast<void>(thrown_by([&] { held = primitive.try_acquire(); }));
+        for (const deadline end{patience}; held.busy() && !end.expired();) {
+            const auto late = thrown_by([&] { held = primitive.try_acquire(); });
+            EXPECT_TRUE(!late || late->reason() == errc::timeout) << late->what();
+        }
         return held;
     };
     for (int round = 0; round < 5; ++round) {

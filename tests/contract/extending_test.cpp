@@ -92,16 +92,17 @@ TEST_P(ExtendingTtl, SetsAndNeverAdds) {
 }
 
 TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
-    auto held = make().acquire();
+    const auto patient = connect("?command_timeout=5s");
+    auto held = make_on(patient).acquire();
     auto state = inject(no_replicas);
     auto well_again = clock::time_point::max();
-    auto other = call_after(300ms, [&] {
+    auto other = call_after(1s, [&] {
         well_again = clock::now();
         state.end();
     });
     EXPECT_TRUE(held.extend());
     other.join();
-    EXPECT_GE(held.safe_until(), well_again + 8'800ms);  // of 8,989, less the drift of a quorum
+    EXPECT_GE(held.safe_until(), well_again + 8'400ms);  // counted from the first request: less than 8 s
     EXPECT_LE(held.safe_until(), clock::now() + 9s);
 }
 

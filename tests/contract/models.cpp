@@ -57,52 +57,54 @@ public:
 
 model through_async(model of) {
     of.title = "async_" + of.title;
-    of.make = [make = of.make](client_span redis, const lock_settings& how) { return async_front{make(redis, how)}; };
+    of.make = [make = of.make](client_span redis, const lock_settings& settings) {
+        return async_front{make(redis, settings)};
+    };
     of.is_sample = false;
     return of;
 }
 
 template <class Lock>
-acquirable ladder_lock(client_span redis, const lock_settings& how) {
-    return Lock{redis.front(), how.name, {.lease = how.lease(), .poll = how.poll}};
+acquirable ladder_lock(client_span redis, const lock_settings& settings) {
+    return Lock{redis.front(), settings.name, {.lease = settings.lease(), .poll = settings.poll}};
 }
 
 template <class Semaphore>
-acquirable ladder_semaphore(client_span redis, const lock_settings& how) {
-    return Semaphore{redis.front(), how.name, how.limit, {.lease = how.lease(), .poll = how.poll}};
+acquirable ladder_semaphore(client_span redis, const lock_settings& settings) {
+    return Semaphore{redis.front(), settings.name, settings.limit, {.lease = settings.lease(), .poll = settings.poll}};
 }
 
-acquirable make_naive_lock(client_span redis, const lock_settings& how) {
-    return ladder::naive_lock{redis.front(), how.name, {.poll = how.poll}};
+acquirable make_naive_lock(client_span redis, const lock_settings& settings) {
+    return ladder::naive_lock{redis.front(), settings.name, {.poll = settings.poll}};
 }
 
 template <fairness Fairness>
-acquirable make_mutex(client_span redis, const lock_settings& how) {
-    return mutex{redis.front(), how.name, {.lease = how.lease(), .fairness = Fairness}};
+acquirable make_mutex(client_span redis, const lock_settings& settings) {
+    return mutex{redis.front(), settings.name, {.lease = settings.lease(), .fairness = Fairness}};
 }
 
 template <bool Numbered>
-acquirable make_semaphore(client_span redis, const lock_settings& how) {
-    return semaphore{redis.front(), how.name, how.limit, {.lease = how.lease(), .numbered = Numbered}};
+acquirable make_semaphore(client_span redis, const lock_settings& settings) {
+    return semaphore{redis.front(), settings.name, settings.limit, {.lease = settings.lease(), .numbered = Numbered}};
 }
 
 // The default time limit is 50 ms at most, which a busy machine exceeds. tests/timing runs that default.
-acquirable make_quorum(client_span redis, const lock_settings& how) {
-    quorum_options options{.lease = how.lease(), .time_limit = redis.front().where().command_timeout};
-    if (how.margin) options.drift = 0ms;  // it would be added to the margin that the test wants
-    return quorum_mutex{redis, how.name, options};
+acquirable make_quorum(client_span redis, const lock_settings& settings) {
+    quorum_options options{.lease = settings.lease(), .time_limit = redis.front().where().command_timeout};
+    if (settings.margin) options.drift = 0ms;  // it would be added to the margin that the test wants
+    return quorum_mutex{redis, settings.name, options};
 }
 
-shared_mutex writers(client_span redis, const lock_settings& how) {
-    return {redis.front(), how.name, {.lease = how.lease()}};
+shared_mutex writers(client_span redis, const lock_settings& settings) {
+    return {redis.front(), settings.name, {.lease = settings.lease()}};
 }
-acquirable readers(client_span redis, const lock_settings& how) { return writers(redis, how).shared(); }
+acquirable readers(client_span redis, const lock_settings& settings) { return writers(redis, settings).shared(); }
 
 /// A multi_mutex takes this name too. The contract looks at the first one only.
 std::string second(const std::string& name) { return name + "~"; }
 
-acquirable make_multi_mutex(client_span redis, const lock_settings& how) {
-    return multi_mutex{redis.front(), {second(how.name), how.name}, {.lease = how.lease()}};
+acquirable make_multi_mutex(client_span redis, const lock_settings& settings) {
+    return multi_mutex{redis.front(), {second(settings.name), settings.name}, {.lease = settings.lease()}};
 }
 
 double client_seconds() {

@@ -7,7 +7,7 @@
 
 namespace tranca::testing {
 
-/// What a test may ask of a primitive that is to be made. The lease has the library's defaults.
+/// The options of make(). The lease has the library's defaults.
 struct lock_settings {
     std::string name{"thing"};
     milliseconds ttl{lease_options{}.ttl};
@@ -37,7 +37,7 @@ struct attempt_commands {
     std::string first;            // sent once for each attempt and key, as commandstats names it
     std::string refusal;          // of the ladder: the last one of a refused attempt
     std::string grant;            // makes the client a holder ...
-    std::size_t grant_number{1};  // ... if it is the how-manieth of an attempt
+    std::size_t grant_number{1};  // ... at this occurrence in an attempt, from 1
 
     /// Matches that command of the next attempt.
     [[nodiscard]] command_match next_grant() const { return nth(grant_number, named(grant)); }

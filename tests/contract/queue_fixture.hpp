@@ -55,7 +55,7 @@ struct queued_primitive {
              return quorum_mutex({redis}, "thing", {.lease = times, .time_limit = 1s});
          }},
     };
-    // The default run leaves out those that share their script and their way of waiting with another one.
+    // The default run omits primitives whose script another one covers.
     if (!wants_every_model())
         std::erase_if(primitives, [](const queued_primitive& primitive) {
             return primitive.title == "FairMutex" || primitive.title == "NumberedSemaphore" ||

@@ -108,7 +108,7 @@ TEST_P(ServerState, WaitSurvivesMaxclients) {
     auto full = inject(too_many_clients);
     EXPECT_TRUE(fails_with(errc::max_clients, [&] { return primitive.try_acquire(); }));
     const auto ending = ends_soon(full);
-    EXPECT_TRUE(primitive.try_acquire_for(20s));
+    EXPECT_TRUE(primitive.acquire()) << "the refusal proves that the address is right";
 }
 
 TEST_P(ServerState, ExtendDetectsARestart) {

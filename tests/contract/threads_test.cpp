@@ -70,7 +70,7 @@ TEST_P(ManyThreads, HoldALockableOneAtATime) {
     on_threads([&](std::size_t worker) {
         for (int i = 0; i < 20; ++i) {
             const std::scoped_lock held{locks[worker % 2]};
-            section.pass();
+            section.enter_and_leave();
         }
     });
     EXPECT_EQ(locks[0].last_release(), release_result::released);
@@ -83,7 +83,7 @@ TEST_P(ManyThreads, NeverExceedTheLimit) {
         for (int i = 0; i < 20; ++i) {
             const auto held = primitive.try_acquire_for(60s);
             ASSERT_TRUE(held);
-            section.pass();
+            section.enter_and_leave();
         }
     });
 }
@@ -103,7 +103,7 @@ TEST_P(ManyThreads, ExcludeEachOtherWhileConnectionsAreKilled) {
         for (int i = 0; i < 10; ++i) {
             const auto held = primitive.try_acquire_for(60s);
             ASSERT_TRUE(held);
-            section.pass();
+            section.enter_and_leave();
         }
     });
 }
@@ -118,7 +118,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
     on_threads([&](std::size_t worker) {
         for (int i = 0; i < 20; ++i) {
             const std::scoped_lock both{worker % 2 == 0 ? one : two, worker % 2 == 0 ? two : one};
-            section.pass();
+            section.enter_and_leave();
         }
     });
 }
@@ -128,6 +128,7 @@ OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
 
 // Timers, notifiers, releases and destructions of guards and clients in every order.
 TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
+    std::atomic<int> grants{0};
     on_threads([&](std::size_t worker) {
         std::mt19937_64 random{seed("loss " + std::to_string(worker))};
         const lock_settings brief{.name = "thing" + std::to_string(worker), .ttl = 12ms, .renew_every = 0ms};
@@ -138,6 +139,7 @@ TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
                 guard held;
                 // On a busy machine the lease is over when its reply comes.
                 if (thrown_by([&] { held = make_on(own, brief).try_acquire_for(1s); })) continue;
+                ++grants;
                 const loss_watch loss{held};
                 std::this_thread::sleep_for(std::chrono::microseconds{random() % 20'000});
                 if (i % 2 == 0) held.release();
@@ -146,6 +148,7 @@ TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
             EXPECT_LE(log.count(event::kind::lease_lost), 1) << log.text();
         }
     });
+    EXPECT_GT(grants, 0);
 }
 
 }  // namespace

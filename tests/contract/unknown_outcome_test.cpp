@@ -229,13 +229,13 @@ TEST_P(ResentScript, ThatTimesOutIsNoFinalError) {
         proxy.pass();
 }
 
-// The lease is over when the reply comes.
+// The margin has begun when the reply comes. The key would last for another minute.
 class LateGrant : public contract_with_proxies {
 protected:
     void SetUp() override { warm_up(make_on(through), through); }
 
     const clients through = connect_through_proxies("?command_timeout=5s");
-    const acquirable primitive = make_on(through, {.ttl = 600ms});
+    const acquirable primitive = make_on(through, {.ttl = 60s, .margin = 59'300ms});
 };
 OVER_SAMPLE_WHERE(of.has_ttl, LateGrant);
 

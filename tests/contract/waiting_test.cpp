@@ -117,7 +117,7 @@ TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
     make({.ttl = 1s}).acquire().abandon();
     auto held = rival().try_acquire_for(patience);
     ASSERT_TRUE(held);
-    // The request was sent about when the first lease ended. From the start of the wait, a second would be missing.
+    // The winning request was sent a second after the start. A lease from the start would end before 9 s.
     EXPECT_GE(held.safe_until(), start + 9s + 400ms);
     EXPECT_LE(held.safe_until(), clock::now() + 9s);
     EXPECT_TRUE(held.extend());

@@ -170,25 +170,22 @@ TEST_F(Asio, ALoopMayBeDestroyedWhileItsCoroutinesWait) {
 
 // On a strand that several threads serve.
 TEST_F(Asio, ALossEndsEveryBodyOnSeveralThreads) {
-    const mutex_options brief{.lease = {.ttl = 60ms, .renew_every = 0ms, .margin = 40ms}};
+    const mutex_options brief{.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59'300ms}};
     std::atomic<int> lost = 0;
-    constexpr int count = 24;
+    constexpr int count = 160, rounds = 3;
     const auto work = [&](int i) -> awaitable<void> {
         const mutex own{redis, std::to_string(i), brief};
-        for (int round = 0; round < 20; ++round)
+        for (int round = 0; round < rounds; ++round)
             try {
                 co_await with(own, 5s, [&](async::guard&) -> awaitable<void> { co_await pause(60s); });
             } catch (const lease_lost&) {
                 ++lost;
-            } catch (const error& failure) {  // a busy machine: the lease was over when the reply came
-                EXPECT_EQ(failure.reason(), errc::timeout) << failure.what();
-                --round;
             }
     };
     for (int i = 0; i < count; ++i)
         asio::co_spawn(asio::make_strand(loop), work(i), asio::detached);
     run_on_threads();
-    EXPECT_EQ(lost, count * 20);
+    EXPECT_EQ(lost, count * rounds);
 }
 
 TEST_F(Asio, ALoopMayBeDestroyedWhileACompletionArrives) {
@@ -211,18 +208,14 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
     const client counted{server.url(), {.sink = events}};
     std::atomic<int> started = 0, failed = 0;
     for (int i = 0; i < count; ++i) {
-        const mutex brief{counted, std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
-        // On a busy machine the acquire itself may time out.
+        const mutex brief{counted, std::to_string(i), {.lease = {.ttl = 1s, .renew_every = 0ms}}};
         asio::co_spawn(loop, hold(brief, started),
                        [&](const std::exception_ptr& failure) { failed += failure ? 1 : 0; });
     }
     for (int i = 0; i < count; ++i)
         loop.run_one();  // starts each acquire; the completions queue behind them
-    ASSERT_TRUE(eventually(patience, [&] {
-        using kind = event::kind;
-        const auto ended = events->count(kind::acquired) + events->count(kind::failed) + events->count(kind::in_doubt);
-        return ended == count && raw.keys("lock:*[0-9]").empty();
-    }));
+    ASSERT_TRUE(eventually(
+        patience, [&] { return events->count(event::kind::acquired) == count && raw.keys("lock:*[0-9]").empty(); }));
     run_on_threads();
     EXPECT_EQ(started, 0);
     EXPECT_EQ(failed, count);

@@ -56,7 +56,7 @@ TEST_F(Async, AGuardMayBeReleasedByTwoThreadsAtOnce) {
         others.emplace_back([&] {
             while (!is_over) {
                 const auto held = lock.acquire();
-                section.pass();
+                section.enter_and_leave();
             }
         });
     for (int i = 0; i < 300; ++i) {

@@ -25,7 +25,7 @@ TEST_F(Elector, HasOneLeaderAtATimeWithGrowingTerms) {
             const elector mine{own, "cleanup", std::to_string(i)};
             for (int round = 0; round < 20; ++round)
                 mine.run({}, [&](const term& now, const std::stop_token&) {
-                    section.pass();
+                    section.enter_and_leave();
                     EXPECT_GT(now.number, last.exchange(now.number));
                     const auto known = mine.leader();
                     EXPECT_TRUE(known && known->address == std::to_string(i) && known->number == now.number);

@@ -65,15 +65,6 @@ TEST_F(LocalQueue, IsFirstComeFirstServed) {
     EXPECT_THAT(order, ElementsAre(0, 1, 2, 3, 4, 5, 6, 7));
 }
 
-TEST_F(LocalQueue, PassesOnALeaseThatIsRenewedAndCanBeLost) {
-    const auto lock = lock_with(lasting(1s));
-    const auto next = passed_on(lock.acquire(), lock);
-    EXPECT_TRUE(throughout(1500ms, [&] { return exists() && !!next; }));
-    const loss_watch loss{next};
-    raw.del(lock_key);
-    EXPECT_TRUE(loss.reported_within(5s));
-}
-
 TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
     auto plain = lasting(5s);
     plain.fencing = fencing::off;

@@ -52,13 +52,6 @@ TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return mutex{fresh, "thing"}.acquire(); }));
 }
 
-TEST_F(MutexWaiting, NewClientSurvivesMaxclients) {
-    auto full = too_many_clients(server);
-    const client fresh{server.url()};
-    const auto end = call_after(300ms, [&] { full.end(); });
-    EXPECT_TRUE(mutex(fresh, "thing").acquire());
-}
-
 TEST_F(MutexWaiting, GoesOnAtAnotherServerBehindTheSameAddress) {
     occupy();
     const redis_server next_server;

@@ -59,14 +59,11 @@ protected:
             if (exists(i)) ++found;
         return found;
     }
-    /// A guard that stands on each of the first `count` nodes: one acquired before every connection was made may not.
+    /// Acquires once, and waits until each of the first `count` nodes has granted it. A majority may reply earlier.
     [[nodiscard]] static guard held_on_all(const quorum_mutex& lock, std::size_t count) {
-        guard held;
-        EXPECT_TRUE(eventually(patience, [&] {
-            held = guard{};
-            held = lock.acquire();
-            return eventually(200ms, [&] { return holding(count) == count; });
-        }));
+        EXPECT_TRUE(eventually(patience, [&] { return holding(count) == 0; }));  // an earlier release has arrived
+        auto held = lock.acquire();
+        EXPECT_TRUE(eventually(2s, [&] { return holding(count) == count; }));  // before a renewal would restore it
         return held;
     }
     static void occupy(std::size_t number, milliseconds ttl = 60s) {

@@ -78,7 +78,7 @@ TEST_F(QuorumWait, OutlivesSplitVotes) {
             for (int round = 0; round < rounds; ++round) {
                 const auto held = own.lock(quorum_lasting(30s)).try_acquire_for(60s);
                 if (!held) return;
-                section.pass();
+                section.enter_and_leave();
             }
         });
     threads.clear();

@@ -7,30 +7,30 @@
 
 namespace tranca::testing {
 
-std::optional<std::string> holder_set::enter(std::size_t holder, const claim& claimed) {
+std::optional<std::string> holder_set::enter(std::size_t holder, const held_lock& held) {
     leave(holder);
     std::optional<std::string> conflict;
-    for (const auto& name : claimed.names)
-        if (!conflict) conflict = conflict_on(name, claimed);
-    claims_.emplace(holder, claimed);
+    for (const auto& name : held.names)
+        if (!conflict) conflict = conflict_on(name, held);
+    holds_.emplace(holder, held);
     return conflict;
 }
 
-std::optional<std::string> holder_set::conflict_on(const std::string& name, const claim& claimed) const {
-    auto used = claimed.weight;
-    for (const auto& [holder, other] : claims_) {
+std::optional<std::string> holder_set::conflict_on(const std::string& name, const held_lock& held) const {
+    auto used = held.weight;
+    for (const auto& [holder, other] : holds_) {
         if (std::ranges::find(other.names, name) == other.names.end()) continue;
-        if (claimed.mode == mode::exclusive || other.mode == mode::exclusive)
+        if (held.mode == mode::exclusive || other.mode == mode::exclusive)
             return "two hold " + name + ", and one of them should be alone";
-        if (std::ranges::find_first_of(claimed.permit_numbers, other.permit_numbers) != claimed.permit_numbers.end())
+        if (std::ranges::find_first_of(held.permit_numbers, other.permit_numbers) != held.permit_numbers.end())
             return "two have the same permit of " + name;
         used += other.weight;
     }
-    if (claimed.mode != mode::counted || used <= limit_) return std::nullopt;
+    if (held.mode != mode::counted || used <= limit_) return std::nullopt;
     return std::to_string(used) + " hold " + name + ", and the limit is " + std::to_string(limit_);
 }
 
-void critical_section::pass(const std::vector<std::string>& names) {
+void critical_section::enter_and_leave(const std::vector<std::string>& names) {
     const auto entry = enter(names);
     server_.must({"PING"});
     leave(entry);
@@ -71,7 +71,7 @@ std::vector<hold_conflict> find_conflicts(const std::vector<recorded_hold>& hold
     std::vector<hold_conflict> conflicts;
     for (const auto& [time, is_begin, index] : changes) {
         if (!is_begin) holders.leave(index);
-        else if (const auto text = holders.enter(index, holds[index].claimed)) conflicts.push_back({index, *text});
+        else if (const auto text = holders.enter(index, holds[index].held)) conflicts.push_back({index, *text});
     }
     return conflicts;
 }

@@ -2,7 +2,7 @@
 //
 //     critical_section section{server};              // for threads; the test fails if two are inside
 //     const auto held = lock.acquire();
-//     section.pass();                                // stays inside for a round trip
+//     section.enter_and_leave();                                // stays inside for a round trip
 //
 // holder_set has the rules. critical_section applies them while a test runs, and find_conflicts() afterwards.
 #pragma once
@@ -22,7 +22,7 @@ namespace tranca::testing {
 enum class mode { exclusive, counted, shared };  // counted: against the limit
 
 /// What a client says that it holds.
-struct claim {
+struct held_lock {
     std::vector<std::string> names{"thing"};
     testing::mode mode = testing::mode::exclusive;
     std::int64_t weight = 1;
@@ -34,18 +34,18 @@ class holder_set {
 public:
     explicit holder_set(std::int64_t limit) : limit_{limit} {}
 
-    /// Replaces an earlier claim of this holder. Returns the rule that the claim breaks.
-    [[nodiscard]] std::optional<std::string> enter(std::size_t holder, const claim& claimed);
-    void leave(std::size_t holder) { claims_.erase(holder); }
+    /// Replaces what this holder held before. Returns the rule that is broken now.
+    [[nodiscard]] std::optional<std::string> enter(std::size_t holder, const held_lock& held);
+    void leave(std::size_t holder) { holds_.erase(holder); }
 
-    [[nodiscard]] bool contains(std::size_t holder) const { return claims_.contains(holder); }
-    [[nodiscard]] std::size_t size() const { return claims_.size(); }
+    [[nodiscard]] bool contains(std::size_t holder) const { return holds_.contains(holder); }
+    [[nodiscard]] std::size_t size() const { return holds_.size(); }
 
 private:
-    [[nodiscard]] std::optional<std::string> conflict_on(const std::string& name, const claim& claimed) const;
+    [[nodiscard]] std::optional<std::string> conflict_on(const std::string& name, const held_lock& held) const;
 
     std::int64_t limit_;
-    std::map<std::size_t, claim> claims_;
+    std::map<std::size_t, held_lock> holds_;
 };
 
 /// Fails the test if more are inside than `limit`. Thread-safe.
@@ -55,7 +55,7 @@ public:
         : server_{server}, mode_{limit == 1 ? mode::exclusive : mode::counted}, holders_{limit} {}
 
     /// Enters, waits for a round trip to the server, and leaves. So a second holder has time to come in.
-    void pass(const std::vector<std::string>& names = {"thing"});
+    void enter_and_leave(const std::vector<std::string>& names = {"thing"});
 
     /// For a coroutine, which awaits a round trip of its own in between. enter() returns the argument of leave().
     [[nodiscard]] std::size_t enter(const std::vector<std::string>& names = {"thing"});
@@ -74,11 +74,11 @@ private:
     bool has_failed_ = false;
 };
 
-/// A claim from `begin` to just before `end`, in any unit of time.
+/// Held from `begin` to just before `end`, in any unit of time.
 struct recorded_hold {
     std::int64_t begin;
     std::int64_t end;
-    claim claimed{};
+    held_lock held{};
 };
 
 struct hold_conflict {

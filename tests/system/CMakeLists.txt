@@ -5,7 +5,9 @@ target_link_libraries(cluster_test PRIVATE contract_models)
 tranca_add_tests(sentinel_test sentinel_*_test.cpp SHARDS 4 PROPERTIES PROCESSORS 6)
 target_link_libraries(sentinel_test PRIVATE contract_models)
 
-tranca_add_tests(twemproxy_test twemproxy_test.cpp)
+file(GLOB other_tests CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.cpp)
+list(FILTER other_tests EXCLUDE REGEX "^(cluster|sentinel|libc|tool)_")
+tranca_add_tests(system_test ${other_tests})
 
 # The thread sanitizer replaces the same functions of the C library, and slows the command's many processes down.
 if(NOT TRANCA_SANITIZE STREQUAL "thread")

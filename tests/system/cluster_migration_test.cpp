@@ -140,7 +140,7 @@ TEST_P(RepeatedMigration, KeepsExclusion) {
     }
     EXPECT_TRUE(all.all_progress());
     all.finish();
-    EXPECT_EQ(all.overlaps(), 0u);
+    EXPECT_EQ(all.overlaps(), 0u) << "exclusion is broken";
 }
 
 // The old node aborts a script that uses a key after deleting it.

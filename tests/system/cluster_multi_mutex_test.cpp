@@ -111,7 +111,7 @@ TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
         for (std::uint64_t i = 0; i < rounds; ++i) {
             const auto held = lock.try_acquire_for(60s);
             ASSERT_TRUE(held);
-            section.pass({wanted[one], wanted[other]});
+            section.enter_and_leave({wanted[one], wanted[other]});
         }
     };
     {

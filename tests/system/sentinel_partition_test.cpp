@@ -61,7 +61,7 @@ TEST_F(SentinelPartition, IsolatedMasterKeepsExclusion) {
     heal();
     EXPECT_TRUE(all.all_progress());
     all.finish();
-    EXPECT_EQ(all.overlaps(), 0u);
+    EXPECT_EQ(all.overlaps(), 0u) << "exclusion is broken";
 }
 
 // Servers and sentinels no longer reach the master, but clients do, and half of them have no reason to ask anybody:

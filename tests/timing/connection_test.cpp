@@ -65,7 +65,7 @@ TEST_F(ConnectionTimeout, DeadlineMayBePastOrInfinite) {
     }
 }
 
-// Neither does every byte that comes start the time again, nor every reply of several, nor the end of sending.
+// The timeout does not restart after a byte, a reply, or the end of sending.
 TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
     raw.set("text", std::string(1'000, 'x'));
     tcp_proxy proxy{server.tcp()};

@@ -42,7 +42,7 @@ TEST_F(RenewalInTime, SurvivesALinkThatIsDownForAWhile) {
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
 }
 
-// A renewal that was due while the holder asked by itself comes when that has failed.
+// If extend() fails, the renewal that became due meanwhile runs next.
 TEST_F(RenewalInTime, GoesOnAfterAnExtensionThatFailed) {
     auto held = mutex{through, "thing", lasting(1500ms)}.acquire();
     ASSERT_TRUE(renewed(2));
@@ -79,6 +79,18 @@ TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
 }
 
 // A thread that gets the lock from another one of its process has asked for the same replicas.
+TEST_F(PassingOn, GivesALeaseThatIsRenewedAndCanBeLost) {
+    const auto lock = lock_with(lasting(1s));
+    auto first = lock.acquire();
+    const auto first_fence = first.fence().value();
+    const auto next = passed_on(std::move(first), lock);
+    EXPECT_EQ(next.fence(), first_fence + 1) << "the server has granted it";
+    EXPECT_TRUE(throughout(1500ms, [&] { return exists() && !!next; }));
+    const loss_watch loss{next};
+    raw.del(lock_key);
+    EXPECT_TRUE(loss.reported_within(5s));
+}
+
 TEST_F(PassingOn, NeedsEnoughAcknowledgementsOfReplicas) {
     replica_pair pair;
     const client replicated{pair.url()};

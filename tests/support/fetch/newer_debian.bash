@@ -1,5 +1,5 @@
 # Binary packages of a newer Debian (or Ubuntu) than this machine's, unpacked into a folder: nothing is installed and no
-# rights are needed. Sourced by tests/support/fetch/hiredis1 and tests/support/fetch/servers, which define
+# rights are needed. Sourced by the scripts beside it, which define
 #
 #   give_up REASON...                        says why not, and ends the script
 #

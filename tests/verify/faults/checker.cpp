@@ -26,7 +26,7 @@ std::vector<const attempt*> granted(const attempts& all) {
     return some;
 }
 
-testing::claim claim_of(const attempt& acquisition) {
+testing::held_lock held_by(const attempt& acquisition) {
     using testing::mode;
     auto numbers = acquisition.permits;
     std::erase(numbers, -1);  // a permit without a number
@@ -44,7 +44,7 @@ void check_holders(const evidence& of, const reporter& report, bool have_permits
                       [&](const attempt* acquisition) { return acquisition->permits.empty() == have_permits; });
         std::vector<testing::recorded_hold> holds;
         for (const auto* acquisition : holders)
-            holds.push_back({acquisition->replied, acquisition->held_until, claim_of(*acquisition)});
+            holds.push_back({acquisition->replied, acquisition->held_until, held_by(*acquisition)});
         for (const auto& [index, text] : testing::find_conflicts(holds, of.by.limit))
             report(lock, holds[index].begin, text_of(*holders[index]) + ": " + text);
     }

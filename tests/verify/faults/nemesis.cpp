@@ -42,7 +42,7 @@ std::size_t start_of_command(const std::string& commands, std::size_t offset) {
 }
 
 // The last commands that it wrote to its disk are lost. The cut is never inside a command: there Redis 7.0 keeps half of a
-// script in its file, and runs that half at the next restart but one. It left keys without a ttl (Valkey's pull request 4342).
+// script in its file, and runs that half at the second restart. It left keys without a ttl (Valkey's pull request 4342).
 void cut_power(arena& in) {
     auto& victim = in.server();
     victim.kill_hard();

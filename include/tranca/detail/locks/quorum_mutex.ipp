@@ -174,7 +174,7 @@ private:
         return std::nullopt;
     }
 
-    // A master may have refused a lock whose release, by this very client, was still to be sent again.
+    // A master may have refused because this client's own release still awaits its retry.
     [[nodiscard]] bool has_overtaken_own_release() const noexcept {
         return std::ranges::any_of(
             masters_, [this](const master& node) { return vote_of(node) == 0 && node.attempt->has_overtaken(); });
