@@ -222,7 +222,8 @@ void transport::route_all(clock::time_point now) {
 
 void transport::add_first(call_list& from, pipeline& target) noexcept {
     // While the server is down, thousands of calls may be delayed, and none can overtake them.
-    from.front()->has_overtaken_ = target.is_connected() && hasten_delayed_calls(*from.front());
+    // A call that follows a redirect comes here again, and is then still ahead of those that it has overtaken.
+    if (target.is_connected() && hasten_delayed_calls(*from.front())) from.front()->has_overtaken_ = true;
     target.add(from);
 }
 
