@@ -1,4 +1,6 @@
 // An attempt whose reply is lost: a guard or an error, never "busy", and nothing is left behind.
+#include <tranca/detail/protocol/mutex_protocol.hpp>
+
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -240,8 +242,11 @@ protected:
 OVER_SAMPLE_WHERE(of.has_ttl, LateGrant);
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
-    for (auto& proxy : proxies)
+    for (auto& proxy : proxies) {
         proxy.delay_replies(700ms, of.commands.next_grant());
+        // A multi_mutex first tries to extend a late grant.
+        proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::extend_mutex.sha1()}));
+    }
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_FALSE(failure.in_doubt());
@@ -259,8 +264,8 @@ TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
         for (auto& proxy : proxies)
             proxy.delay_replies(700ms, nth(i, any_command()));
         guard held;
-        static_cast<void>(thrown_by([&] { held = primitive.try_acquire(); }));
-        EXPECT_TRUE(held.busy() || held) << "command " << i << " of " << commands;
+        const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
+        EXPECT_TRUE(held || failure) << "command " << i << " of " << commands;
         held = {};
         for (auto& proxy : proxies)
             proxy.pass();
