@@ -13,7 +13,7 @@ endforeach()
 set(environment
     "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
-    "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
+    "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:atexit_sleep_ms=0")
 if(TRANCA_TEST_PYTHON)
   list(APPEND environment "TRANCA_TEST_PYTHON=${TRANCA_TEST_PYTHON}")
 endif()

@@ -113,13 +113,13 @@ class WaitingWithTtl : public contract {};
 OVER_SAMPLE_WHERE(of.has_ttl, WaitingWithTtl);
 
 TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
+    constexpr auto ttl = 1s;  // the same for both: a semaphore of the ladder expires others by its own ttl
     const auto start = clock::now();
-    make({.ttl = 1s}).acquire().abandon();
-    auto held = rival().try_acquire_for(patience);
+    make({.ttl = ttl}).acquire().abandon();
+    auto held = rival({.ttl = ttl}).try_acquire_for(patience);
     ASSERT_TRUE(held);
-    // The winning request was sent a second after the start. A lease from the start would end before 9 s.
-    EXPECT_GE(held.safe_until(), start + 9s + 400ms);
-    EXPECT_LE(held.safe_until(), clock::now() + 9s);
+    EXPECT_GT(held.safe_until(), start + ttl + 200ms) << "a lease from the start of the wait ends within a ttl";
+    EXPECT_LE(held.safe_until(), clock::now() + ttl - 100ms);
     EXPECT_TRUE(held.extend());
 }
 

@@ -9,18 +9,18 @@ file(GLOB other_tests CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *
 list(FILTER other_tests EXCLUDE REGEX "^(cluster|sentinel|libc|tool)_")
 tranca_add_tests(system_test ${other_tests})
 
-# The thread sanitizer replaces the same functions of the C library, and slows the command's many processes down.
+# The thread sanitizer replaces the same functions of the C library.
 if(NOT TRANCA_SANITIZE STREQUAL "thread")
   tranca_add_tests(libc_test libc_*_test.cpp SHARDS 3)
   target_link_libraries(libc_test PRIVATE ${CMAKE_DL_LIBS})
   set_target_properties(libc_test PROPERTIES UNITY_BUILD OFF)
+endif()
 
-  if(TRANCA_BUILD_TOOL)
-    tranca_add_tests(tool_test tool_*_test.cpp SHARDS 3 PROPERTIES PROCESSORS 6)
-    add_dependencies(tool_test tranca_tool)
-    target_compile_definitions(tool_test PRIVATE TRANCA_TOOL="$<TARGET_FILE:tranca_tool>")
-    tranca_add_check(tool_pages "${CMAKE_CURRENT_SOURCE_DIR}/check_tool_pages" "$<TARGET_FILE:tranca_tool>")
-  endif()
+if(TRANCA_BUILD_TOOL)
+  tranca_add_tests(tool_test tool_*_test.cpp SHARDS 3 PROPERTIES PROCESSORS 6)
+  add_dependencies(tool_test tranca_tool)
+  target_compile_definitions(tool_test PRIVATE TRANCA_TOOL="$<TARGET_FILE:tranca_tool>")
+  tranca_add_check(tool_pages "${CMAKE_CURRENT_SOURCE_DIR}/check_tool_pages" "$<TARGET_FILE:tranca_tool>")
 endif()
 
 tranca_add_folders(places)
