@@ -32,7 +32,7 @@ void use_from_another_thread(std::string_view name) {
     std::thread{[] {
         for (;;) {  // does not catch errc::stopped
             has_begun = true;
-            const auto mine = shared.acquire();
+            const auto guard = shared.acquire();
         }
     }}.detach();
     while (!has_begun)
@@ -44,6 +44,8 @@ void use_from_another_thread(std::string_view name) {
 
 // On a busy machine, the search for leaks takes longer than the second for which tranca holds the other thread back.
 extern "C" int __lsan_is_turned_off() { return has_begun ? 1 : 0; }
+// The other thread never ends, so it may not get to join the thread that opens its connection. Races are still reported.
+extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"; }
 
 int main(int argc, char** argv) {
     if (argc != 3) return 2;
