@@ -14,6 +14,10 @@ set(environment
     "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:atexit_sleep_ms=0")
+if(TRANCA_SANITIZE STREQUAL "thread")
+  # In the child of a fork, the stacks of the parent's threads stay mapped: see use_new_stacks() in support/process.cpp.
+  list(APPEND environment "GLIBC_TUNABLES=glibc.pthread.stack_cache_size=1073741824")
+endif()
 if(TRANCA_TEST_PYTHON)
   list(APPEND environment "TRANCA_TEST_PYTHON=${TRANCA_TEST_PYTHON}")
 endif()
