@@ -45,6 +45,8 @@ public:
           latencies_us_(contenders.locks.size()),
           ready_(work.threads),
           finished_(work.threads) {
+        started_ = start_.get_future();
+        timer_stopped_ = stop_.get_future();
         for (std::size_t i = 0; i < contenders.locks.size(); ++i)
             threads_.emplace_back([this, i, &subject = *contenders.locks[i]] { contend(subject, i); });
         ready_.wait();
@@ -52,12 +54,12 @@ public:
 
     // Returns when all cycles are complete.
     void run() {
-        started_.count_down();
+        start_.set_value();
         finished_.wait();
     }
 
     outcome join() {
-        timer_stopped_.count_down();
+        stop_.set_value();
         threads_.clear();
         outcome result{.overlaps = overlaps_, .lost = lost_, .least = work_.operations};
         for (const auto& latencies : latencies_us_) {
@@ -99,10 +101,13 @@ private:
     std::atomic<std::int64_t> overlaps_{0};
     std::atomic<std::int64_t> lost_{0};
     std::latch ready_;
-    std::latch started_{1};
+    std::shared_future<void> started_;
     std::latch finished_;
-    std::latch timer_stopped_{1};
+    std::shared_future<void> timer_stopped_;
     std::vector<std::jthread> threads_;
+    // After an exception these are destroyed first, which ends the waits of the threads before they are joined.
+    std::promise<void> start_;
+    std::promise<void> stop_;
 };
 
 outcome run_cycles(const trial& run, const library& subject, stopwatch& timer) {

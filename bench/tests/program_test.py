@@ -18,6 +18,7 @@ from results import TWIN, load
 
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
+TAKE_OVER_THE_LOCKS = "for _, key in ipairs(redis.call('KEYS', 'lock:*:0')) do redis.call('SET', key, 'another') end"
 
 
 def start_suite(pattern, *options, **environment):
@@ -116,7 +117,16 @@ class GivenServer(unittest.TestCase):
 
     def test_server_that_dies_ends_a_wait_of_tranca(self):
         suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_min_time=300" + "s" * NEEDS_UNIT)
+        # The server is to die during a wait, not during a release, which is retried for a minute.
+        while not self.redis("PUBSUB", "CHANNELS"):
+            self.redis("EVAL", TAKE_OVER_THE_LOCKS, "0")
+            self.assertIsNone(suite.poll())
         self.server.kill()
+        self.assertEqual(suite.wait(60), 1)
+
+    def test_failure_to_read_the_counters_ends_the_run(self):
+        suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_repetitions=10000")
+        self.redis("ACL", "SETUSER", "default", "-info")
         self.assertEqual(suite.wait(60), 1)
 
     def test_wrong_password_is_not_printed(self):
