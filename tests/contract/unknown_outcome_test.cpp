@@ -9,6 +9,9 @@ namespace {
 class UnknownOutcome : public contract_with_proxies {
 protected:
     void SetUp() override {
+        // The first request also connects and checks rights. On a busy machine that exceeds the short timeouts.
+        ASSERT_TRUE(primitive.try_acquire_for(patience));
+        drain(through);
         warm_up(primitive, through);
         proxies.front().forget_commands();
         auto held = primitive.try_acquire();

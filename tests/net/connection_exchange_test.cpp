@@ -22,7 +22,7 @@ TEST_F(ConnectionExchange, OversizedRequestIsAnError) {
     redis_server narrow{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
     const request large{"SET", "large", bytes(std::size_t{32} << 20U)};
     for (int i = 0; i < 5; ++i) {
-        client sender{narrow.url()};
+        client sender{narrow.url() + "?command_timeout=20s"};
         const auto failure = error_of([&] { return sender.run(large); });
         EXPECT_THAT(failure.reason(), AnyOf(errc::server, errc::connection_lost)) << failure.what();
         EXPECT_TRUE(eventually(patience, [&] { return !thrown_by([&] { sender.command("PING"); }); }));
