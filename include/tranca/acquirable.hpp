@@ -28,8 +28,10 @@ class lock;
 ///   hangs, fails over, or replies with temporary errors.
 /// - Looking a name up and connecting end at the deadline, too. A very short wait gets a quarter of a second for them.
 /// - A wait that is stopped leaves nothing behind.
-/// - After main() has returned, a failed acquire on another thread waits a second before it throws. So the process can
-///   exit first.
+///
+/// Not guaranteed
+/// - That a thread survives pthread_cancel() inside the library: the process aborts. Use a stop token.
+/// - That a thread which outlives main() can go on. Once a static client is destroyed, it must catch errc::stopped.
 ///
 /// Cheap to copy, thread-safe, and holds nothing itself.
 class acquirable {

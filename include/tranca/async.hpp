@@ -25,7 +25,8 @@
 ///   one command time limit. A guard that outlives its client waits, too: destroy the guards first.
 namespace tranca::async {
 
-/// Runs a function on the event loop of the program. Called on a thread of the library: it must not block.
+/// Runs a function on the event loop of the program. Called on a thread of the library. If it blocks, the later
+/// completions and events of its client wait, but no renewal does.
 using executor = std::function<void(std::function<void()>)>;
 
 /// As tranca::guard, but its destructor does not block: the I/O thread of the client sends the release.

@@ -37,7 +37,7 @@ struct client_options {
     std::function<void(const event&)> on_event{};
     /// Called for every event, failures included; tranca::counters is one. May be empty.
     std::shared_ptr<event_sink> sink{};
-    /// How many connections for command() and for `replicas` stay open. Others are closed a second after their last
+    /// How many connections for command(), fenced values and `replicas` stay open. Others are closed a second after their last
     /// use.
     std::size_t max_idle_connections = 16;
     /// A connection that was idle for longer is not used again: firewalls and load balancers forget such connections
@@ -64,9 +64,11 @@ struct client_options {
 /// Guarantees
 /// - Any number of threads may use it, but not while it is moved.
 /// - All locks, threads and waiters share two connections for each server: one for requests, one for notices.
-///   Only command(), transaction(), find_locks() and the `replicas` option open more.
+///   Only command(), transaction(), find_locks(), fenced values and the `replicas` option open more.
 /// - Destroying it ends all waits with errc::stopped. Guards that are still held can be released afterwards.
 ///   For that reason, a lock that is made from a temporary client does not compile.
+/// - Its threads have ended once it is destroyed, together with its locks and guards. Only a name look-up or a call of
+///   client_options::credentials may go on. A plug-in that contains tranca stays mapped after dlclose().
 /// - A child made by fork() uses new connections, and leaves those of its parent alone.
 /// - With Sentinel and in a Cluster, waits, renewals and releases follow a failover.
 ///

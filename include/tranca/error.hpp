@@ -50,6 +50,11 @@ enum class errc {
 /// For std::error_code, which calls it by itself.
 [[nodiscard]] std::error_code make_error_code(errc code) noexcept;
 
+/// Also true for an error from another copy of the library, as in a plug-in, which has its own category object.
+[[nodiscard]] inline bool operator==(const std::error_code& code, errc reason) noexcept {
+    return code.value() == static_cast<int>(reason) && std::string_view{code.category().name()} == "tranca";
+}
+
 /// True for temporary server states. A waiting acquire retries after them until its deadline.
 [[nodiscard]] bool is_temporary(errc code) noexcept;
 

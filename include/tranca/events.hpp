@@ -22,7 +22,9 @@ namespace tranca {
 /// - Each event is reported once at most, and never while the library holds a lock. No text has a password or a token.
 ///
 /// Not guaranteed
-/// - A particular thread: callbacks must be thread-safe and quick. What on_event throws is dropped.
+/// - A particular thread: callbacks must be thread-safe. What on_event throws is dropped.
+/// - That a slow callback delays nothing. It delays the call that reports the event, or else the later events and
+///   asynchronous completions of its client. It delays no renewal and no lost().
 struct event {
     /// What happened.
     enum class kind {
@@ -58,11 +60,11 @@ struct event {
 /// The name of a kind, for logs: "release_expired". Pure.
 [[nodiscard]] std::string_view to_string(event::kind what) noexcept;
 
-/// Receives every event of a client's locks. on() must be thread-safe and quick.
+/// Receives every event of a client's locks. on() must be thread-safe, and should be quick; see event.
 class event_sink {
 public:
     virtual ~event_sink() = default;
-    /// Must not block.
+    /// Called once for each event.
     virtual void on(const event& happening) noexcept = 0;
 };
 

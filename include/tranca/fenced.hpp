@@ -25,7 +25,7 @@ struct fenced_value {
 ///
 /// Older fences are refused on reads too, because a holder that is overtaken between its read and its write loses an
 /// update. The value is kept in a hash with the fields `fence` and `value`. Throws error; errc::wrong_type for another
-/// kind of key. One round trip; safe to repeat.
+/// kind of key. One round trip on a connection of its own, so a large value delays no lock. Safe to repeat.
 ///
 /// The same in SQL, for a table `ledger(id, fence, value)`. A statement that changes or finds no row was refused:
 ///

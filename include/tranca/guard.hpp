@@ -31,15 +31,17 @@ enum class release_result {
 ///     if (held) commit();                       // false once the lease has expired, and from then on
 ///
 /// Guarantees
-/// - lost() is requested before the key can expire, even if Redis hangs.
+/// - lost() is requested before the key can expire, even if Redis hangs or the callbacks of other leases are slow.
+/// - Time in which the machine was suspended counts. `if (held)` knows at once, lost() within a quarter of a second.
+/// - No slow thread, callback or value keeps the lease from being renewed.
 /// - The destructor never throws, and takes at most as long as command_timeout.
 ///
 /// Not guaranteed
 /// - Exclusion for a process that is paused between `if (held)` and the next line. Pass fence() to the resource, and
 ///   let the resource refuse smaller numbers.
 ///
-/// To hold it longer, call extend(). Do not acquire it again: `held = lock.acquire()` waits for `held` itself. A mutex
-/// without fairness and a quorum_mutex report that as event::kind::waits_for_itself.
+/// To hold it longer, call extend(). Do not acquire it again: `held = lock.acquire()` waits for `held` itself.
+/// acquire() reports that as event::kind::waits_for_itself.
 /// Thread-safe, except for moving and destroying. Any thread may release it.
 class [[nodiscard("a guard that is dropped releases at once")]] guard {
 public:
@@ -84,7 +86,7 @@ public:
     [[nodiscard]] std::int64_t replicas() const noexcept;
 
     /// Starts the lease anew. False: it is lost for good. Throws error if Redis is unavailable; the lease then runs on
-    /// as it was. One round trip.
+    /// as it was. It never shortens the key's ttl. One round trip; a quorum_mutex waits for its `time_limit`.
     bool extend();
 
     /// Up to one round trip, and at most as long as command_timeout.

@@ -28,9 +28,10 @@ class client;
 /// - What no lease can guarantee: see mutex.
 /// - That a recorded limit lasts: it expires one ttl and client_options::max_clock_setback after its last use.
 /// - That a killed waiter delays nobody. If it wanted several permits, smaller requests may wait up to 3 s longer.
-/// - That numbers are unique after Redis has lost the key that records them. The limit holds all the same.
+/// - A prompt numbered grant after Redis has lost the key that records the numbers. It waits until every holder has
+///   restored its numbers or has left. A holder restores them every half of client_options::max_clock_setback.
 ///
-/// On the server a name costs two keys while it is in use; more if it is numbered or has waiters.
+/// On the server a name costs two keys while it is in use; two more if it has waiters.
 class semaphore : public acquirable {
 public:
     /// Throws errc::invalid_argument for a bad name or option, or unless 0 < limit <= 2^31. No I/O.

@@ -42,10 +42,12 @@
 #include <tranca/detail/protocol/acquisition.ipp>
 #include <tranca/detail/protocol/error.ipp>
 #include <tranca/detail/protocol/key.ipp>
+#include <tranca/detail/protocol/lease_state.ipp>
 #include <tranca/detail/protocol/mutex_protocol.ipp>
 #include <tranca/detail/protocol/permit_protocol.ipp>
 #include <tranca/detail/protocol/protocol.ipp>
 #include <tranca/detail/protocol/request.ipp>
+#include <tranca/detail/runtime/callback_queue.ipp>
 #include <tranca/detail/runtime/caller.ipp>
 #include <tranca/detail/runtime/client_state.ipp>
 #include <tranca/detail/runtime/driver.ipp>
@@ -54,6 +56,6 @@
 #include <tranca/detail/runtime/lease.ipp>
 #include <tranca/detail/runtime/local_queue.ipp>
 #include <tranca/detail/runtime/lock.ipp>
-#include <tranca/detail/runtime/plain_fences.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
-#include <tranca/detail/runtime/rights.ipp>
+#include <tranca/detail/runtime/server_check.ipp>
+#include <tranca/detail/runtime/thread_leases.ipp>

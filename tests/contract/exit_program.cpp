@@ -30,9 +30,13 @@ std::atomic<bool> has_begun{false};  // the other thread
 void use_from_another_thread(std::string_view name) {
     static const tranca::mutex shared{redis(nullptr), name};
     std::thread{[] {
-        for (;;) {  // does not catch errc::stopped
-            has_begun = true;
-            const auto guard = shared.acquire();
+        try {
+            for (;;) {
+                has_begun = true;
+                const auto guard = shared.acquire();
+            }
+        } catch (const tranca::error& failure) {
+            if (failure.code() != tranca::errc::stopped) throw;
         }
     }}.detach();
     while (!has_begun)
@@ -42,7 +46,7 @@ void use_from_another_thread(std::string_view name) {
 
 }  // namespace
 
-// On a busy machine, the search for leaks takes longer than the second for which tranca holds the other thread back.
+// The state of a static lock is leaked on purpose while another thread may use it.
 extern "C" int __lsan_is_turned_off() { return has_begun ? 1 : 0; }
 // The other thread never ends, so it may not get to join the thread that opens its connection. Races are still reported.
 extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"; }

@@ -1,4 +1,6 @@
 // extend() resets the ttl. It never adds to the ttl or creates a key, and a refusal is final.
+#include <tranca/detail/runtime/lease.hpp>
+
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -112,6 +114,24 @@ TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
     EXPECT_FALSE(held.extend());
     EXPECT_TRUE(held.lost().stop_requested());
     EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::lease_lost) == 1; })) << events.text();
+}
+
+// A renewal that arrives late must not undo a longer extension.
+class LongerLease : public contract {};
+OVER_MODELS_WHERE(!of.polls && of.key_count == 1 && !of.title.starts_with("async"), LongerLease);
+
+TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
+    const auto held = make().acquire();
+    const auto& commands = dynamic_cast<const protocol&>(held.lease()->context().commands_of());
+    const auto send = [&](const request& command) {
+        for (auto& connected : redis)
+            connected.run(script::with_text(command));
+    };
+    drain(redis);
+    send(commands.extend(held.lease()->owner(), 1h));
+    send(commands.extend(held.lease()->owner(), 10s));
+    send(commands.acquire(held.lease()->owner(), std::nullopt));
+    EXPECT_GT(milliseconds{milliseconds_left(1h)}, 50min);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <tranca/detail/protocol/ladder_scripts.hpp>
 
 #include "contract/contract.hpp"
+#include "support/script_calls.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -18,7 +19,8 @@ bool is_release(const std::vector<std::string>& arguments) {
     if (arguments.front() != "EVALSHA") return false;
     const bool is_of_ladder =
         arguments[1] == scripts::release_lock.sha1() || arguments[1] == scripts::release_permit.sha1();
-    return is_of_ladder || std::ranges::count(arguments, "release") == 1;
+    return is_of_ladder || arguments[1] == scripts::release_mutex().sha1() ||
+           std::ranges::count(arguments, "release") == 1;
 }
 
 class Guard : public contract {

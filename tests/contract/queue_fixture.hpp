@@ -111,7 +111,7 @@ protected:
 
     /// Of a waiter that sleeps.
     [[nodiscard]] first_ticket read_first_ticket() {
-        const auto owner = raw.must({"LINDEX", primitive.queue_key(), "0"}).text;
+        const auto owner = raw.must({"ZRANGE", primitive.queue_key(), "0", "0"})[0].text;
         std::istringstream fields{raw.must({"HGET", primitive.tickets_key(), owner}).text};
         first_ticket result{owner.substr(0, token::size), {}, {}};
         std::string expiry, fence_life;

@@ -25,7 +25,7 @@ TEST_P(QueueKeys, WaitersSurviveTheLossOfEither) {
         ASSERT_TRUE(asleep(2));
         raw.del(key);
         ASSERT_TRUE(eventually(patience, [&] {
-            return raw.must({"LLEN", primitive.queue_key()}).integer >= 2 && sleepers_on(raw) == 2;
+            return raw.must({"ZCARD", primitive.queue_key()}).integer >= 2 && sleepers_on(raw) == 2;
         }));
         held.release();
         ASSERT_TRUE(eventually(at_once, [&] { return first.is_granted_within(0ms) || second.is_granted_within(0ms); }));

@@ -144,5 +144,25 @@ TEST_P(ForeignLock, MakesWaitersPoll) {
     EXPECT_TRUE(next.is_granted_within(at_once));
 }
 
+OVER_QUEUED_PRIMITIVES(DeafSubscription);
+
+// The server still sees the subscriber, so only the client can find out.
+TEST_P(DeafSubscription, IsReplacedAfterTheFirstMissedNotice) {
+    tcp_proxy proxy{server.tcp()};
+    auto held = hold();
+    waiting_client next{proxy.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(1));
+    const auto old_channel = read_first_ticket().channel;
+    for (const auto& command : proxy.commands())
+        if (command.arguments.front() == "SUBSCRIBE") proxy.black_hole(direction::to_client, command.connection);
+    held.release();
+    ASSERT_TRUE(next.is_granted_within(patience));
+    next.held.release();
+    held = hold();
+    next.wait_again();
+    EXPECT_TRUE(
+        eventually(patience, [&] { return sleepers_on(raw) == 1 && read_first_ticket().channel != old_channel; }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

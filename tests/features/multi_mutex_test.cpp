@@ -190,5 +190,24 @@ TEST_F(MultiMutex, LeaseOfEveryNameLastsAsLongAsTheGuardSays) {
     }
 }
 
+TEST_F(MultiMutex, KeyOfAnotherTypeIsAnErrorAlsoForATry) {
+    make_wrong_type(server, "lock:b");
+    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire(); }));
+    EXPECT_EQ(raw.exists("lock:a"), 0);
+}
+
+// Otherwise its first name would expire during each wait that is longer than the ttl, and it would starve.
+TEST_F(MultiMutex, RenewsTheNamesThatItKeepsWhateverItsLeaseOptions) {
+    const auto taken = others({"b"}).acquire();
+    monitor_reader monitor{server};
+    const std::jthread waiter{[&](const std::stop_token& stop) {
+        EXPECT_TRUE(both({.ttl = 900ms, .renew_every = 0ms}).try_acquire_for(60s, stop).busy());
+    }};
+    const auto is_renewal = [](const monitored_command& command) {
+        return command.name() == "PEXPIRE" && command.arguments[1] == "lock:a";
+    };
+    EXPECT_TRUE(eventually(patience, [&] { return std::ranges::any_of(monitor.take(), is_renewal); }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -8,8 +8,7 @@
 //     EXPECT_TRUE(next.granted_within(1s));
 #pragma once
 
-#include <tranca/detail/protocol/mutex_protocol.hpp>
-
+#include "support/script_calls.hpp"
 #include "support/sleeping_thread.hpp"
 
 namespace tranca::testing {
@@ -24,14 +23,8 @@ constexpr milliseconds woken = 1'500ms;
     return {.lease = {.ttl = ttl, .renew_every = renew_every}};
 }
 
-/// The call of a script.
-[[nodiscard]] inline command_match calling(const detail::script& which) {
-    return text_like("^EVALSHA " + std::string{which.sha1()} + " ");
-}
 [[nodiscard]] inline command_match extension() { return calling(detail::scripts::extend_mutex); }
-[[nodiscard]] inline command_match release() {
-    return text_like("^EVALSHA " + std::string{scripts::mutex().sha1()} + " .* release ");
-}
+[[nodiscard]] inline command_match release() { return calling(scripts::release_mutex()); }
 
 /// One acquisition on a thread of its own; stopped at the end of its scope.
 class waiter {
@@ -44,6 +37,7 @@ public:
 
     /// Does it sleep in the local queue? There is nothing else it could wait for.
     [[nodiscard]] bool is_queued() const { return thread_.sleeps(); }
+    [[nodiscard]] fault stalled() { return thread_.stalled(); }
     [[nodiscard]] bool is_done() const { return thread_.done(); }
     [[nodiscard]] bool done_within(milliseconds limit) const { return thread_.done_within(limit); }
     [[nodiscard]] bool granted_within(milliseconds limit) const {
@@ -81,7 +75,6 @@ protected:
     [[nodiscard]] static guard passed_on(guard held, const mutex& to) {
         waiter next{to};
         EXPECT_TRUE(next.is_queued());
-        EXPECT_TRUE(held.extend());  // only a lease that the server has just confirmed is passed on
         EXPECT_EQ(held.release(), release_result::released);
         EXPECT_TRUE(next.granted_within(10s));
         return std::move(next.held);
@@ -93,8 +86,8 @@ protected:
     /// What the acquire and the release of another process do.
     void occupy(milliseconds ttl = 60s) { raw.set(lock_key, occupant, ttl); }
     void vacate() {
-        raw.must({"EVAL", std::string{scripts::mutex().text}, "4", lock_key, helper_key(lock_key, "queue"),
-                  helper_key(lock_key, "tickets"), fence_key, "release", occupant});
+        raw.must({"EVAL", std::string{scripts::release_mutex().text}, "4", lock_key, helper_key(lock_key, "queue"),
+                  helper_key(lock_key, "tickets"), fence_key, occupant});
     }
 
     /// Until so many leases more were renewed: the next renewal is a whole period away.

@@ -216,5 +216,43 @@ TEST_F(LocalQueue, DoesNotPassOnALockThatAnotherProcessTook) {
     EXPECT_TRUE(throughout(200ms, [&] { return !is_granted; }));
 }
 
+TEST_F(LocalQueue, TurnOfAStalledThreadMovesOn) {
+    const auto lock = lock_with(lasting(1s));
+    occupy();
+    waiter first{lock};
+    ASSERT_TRUE(asleep(1) && first.is_queued());
+    const auto stall = first.stalled();
+    const waiter second{lock};
+    ASSERT_TRUE(second.is_queued());
+    vacate();
+    EXPECT_TRUE(second.granted_within(patience));
+}
+
+// On a busy machine the 100 ms for passing it on may be over. Then the stalled thread gets the turn instead.
+TEST_F(LocalQueue, LeaseThatIsPassedToAStalledThreadMovesOn) {
+    const auto lock = lock_with(lasting(1s));
+    occupy();
+    waiter first{lock};
+    ASSERT_TRUE(asleep(1));
+    waiter second{lock};
+    ASSERT_TRUE(second.is_queued());
+    const auto stall = second.stalled();
+    vacate();
+    ASSERT_TRUE(first.granted_within(patience));
+    first.held.release();
+    EXPECT_TRUE(another()->lock.try_acquire_for(patience));
+}
+
+TEST_F(LocalQueue, ExtensionDoesNotProlongTheTimeForPassingItOn) {
+    const auto lock = lock_with();
+    auto held = lock.acquire();
+    const auto first_owner = raw.get(lock_key);
+    const waiter next{lock};
+    EXPECT_TRUE(throughout(150ms, [&] { return held.extend(); }));
+    held.release();
+    ASSERT_TRUE(next.granted_within(patience));
+    EXPECT_NE(raw.get(lock_key), first_owner) << "the server has not had a say";
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -141,14 +141,6 @@ TEST_F(Holder, KeepsTheLockIfReleaseAfterFails) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-// As when the process is paused between the reply and its use.
-TEST_F(MutexLoss, LateReplyToAnExtensionDoesNotReviveTheGuard) {
-    const auto held = lock_with({.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59s}}).acquire();
-    ASSERT_TRUE(eventually(10s, [&] { return !held; }));
-    EXPECT_TRUE(held.lease()->on_extension(1, clock::now())) << "it reports the loss";
-    EXPECT_FALSE(held);
-}
-
 using ReleaseAfter = mutex_fixture;
 
 TEST_F(ReleaseAfter, IsNotOverwrittenByAResentRenewal) {

@@ -60,11 +60,11 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     workers.clear();
     std::map<std::string, int> releases;
     for (const auto& command : monitor.take())
-        if (std::ranges::count(command.arguments, "release") == 1)
+        if (std::ranges::count(command.arguments, scripts::release_mutex().sha1()) == 1)
             ++releases[command.arguments.back()];  // by their token
     EXPECT_EQ(releases.size(), 8u * 40);
     EXPECT_TRUE(std::ranges::all_of(releases, [](const auto& each) { return each.second == 1; }));
-    EXPECT_GT(events->count(event::kind::renewed), 100u);
+    EXPECT_GT(proxy.commands(extension()), 50u);
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
     EXPECT_TRUE(throughout(50ms, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }

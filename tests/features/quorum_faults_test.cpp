@@ -125,5 +125,37 @@ TEST_F(QuorumFaults, MajorityThatRefusesScriptsFailsAtOnce) {
     EXPECT_EQ(holding(3), 0u);
 }
 
+TEST_F(QuorumFaults, TryAndExtendKeepTheirTimeLimitWithAFrozenMajority) {
+    auto all = urls(3);
+    for (auto& url : all)
+        url += "?command_timeout=30s";
+    const voters holder{all}, newcomer{all};
+    const auto options = quorum_lasting(60s, 500ms);
+    auto held = holder.lock(options).try_acquire_for(patience);
+    const std::array silence{frozen(node(0)), frozen(node(1))};
+    const stopwatch since_start;
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return held.extend(); }));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return newcomer.lock(options).try_acquire(); }));
+    EXPECT_LT(since_start.elapsed(), 10s);
+}
+
+// A refused attempt of another client raises the fences between the winner's second and third request.
+TEST_F(QuorumFaults, WinnerIsNotDisturbedByLargerFencesOfOthers) {
+    tcp_proxy link{node(0).tcp()};
+    const voters own{{link.url()}};
+    const auto lock = own.lock(quorum_lasting(60s, 10s));
+    const auto raise_fence = [](milliseconds ahead) {
+        node(0).must({"XADD", fence_key, "MAXLEN", "0", fence_id(ahead), "f", "1"});
+    };
+    static_cast<void>(lock.acquire());
+    raise_fence(1h);
+    link.hold(text_like("^EVALSHA .*:fences [0-9]+-[0-9]+ "));
+    auto result = std::async(std::launch::async, [&] { return lock.try_acquire(); });
+    ASSERT_TRUE(link.wait_until_held(patience));
+    raise_fence(2h);
+    link.let_go();
+    EXPECT_TRUE(result.get());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -128,7 +128,7 @@ TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
         master = master_with_sleepers(waiters.size());
     }
     std::string labels;
-    for (const auto& ticket : node(master).must({"LRANGE", helper_key(lock_key, "queue"), "0", "-1"}).items)
+    for (const auto& ticket : node(master).must({"ZRANGE", helper_key(lock_key, "queue"), "0", "-1"}).items)
         labels += ticket.text.back();
     EXPECT_EQ(labels, "0123");
     held.release();
@@ -145,6 +145,34 @@ TEST_F(QuorumWait, StaleKeyOnTheFirstMasterBlocksNobody) {
     EXPECT_FALSE(waiter.get().busy());
     EXPECT_LT(since_release.elapsed(), 5s);
     EXPECT_TRUE(mine.lock().try_acquire_for(patience));
+}
+
+TEST_F(QuorumWait, KeepsNoRestartedMasterFromTheHolder) {
+    const voters others{urls(3)};
+    auto options = quorum_lasting(60s);
+    options.lease.renew_every = 2s;
+    const auto held = held_on_all(others.lock(options), 3);
+    const auto of_holder = value(0);
+    const std::jthread waiter{[&](const std::stop_token& stop) {
+        EXPECT_TRUE(mine.lock(quorum_lasting(3s, 200ms)).try_acquire_for(60s, stop).busy());
+    }};
+    const auto first = master_with_sleepers(1);
+    node(first).must({"DEL", lock_key});
+    EXPECT_TRUE(eventually(patience, [&] { return value(first) == of_holder; }));
+    EXPECT_TRUE(held);
+}
+
+TEST_F(QuorumWait, WidensItsTimeLimitForDistantMasters) {
+    std::deque<tcp_proxy> links;
+    std::vector<std::string> distant_urls;
+    for (std::size_t i = 0; i < 3; ++i) {
+        links.emplace_back(node(i).tcp()).delay_replies(120ms);
+        distant_urls.push_back(links.back().url());
+    }
+    const voters distant{distant_urls};
+    const auto lock = distant.lock(quorum_lasting(10s, 50ms));
+    EXPECT_TRUE(lock.try_acquire_for(patience));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); }));
 }
 
 }  // namespace

@@ -298,7 +298,7 @@ TEST_F(Limit, StaysRecordedUnderContention) {
 }
 
 TEST_F(Limit, HoldsAfterTheLossOfAnyHelperKey) {
-    for (const std::string role : {"state", "numbers", "numbers-in-use", "permit-queue", "permit-tickets"}) {
+    for (const std::string role : {"state", "permit-queue", "permit-tickets"}) {
         SCOPED_TRACE(role);
         const auto calls = numbered(3);
         auto two = calls.weighted(2).acquire();
@@ -344,11 +344,40 @@ TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
 using SemaphoreRights = redis_fixture;
 
 TEST_F(SemaphoreRights, NumberedSemaphoreIsCheckedEvenAfterAPlainOne) {
-    const auto user = without(server, {"exists"});  // only the release of numbers needs it
+    const auto user = without(server, {"hmget"});  // only the release of numbers needs it
     const client limited{user.url()};
     EXPECT_TRUE(semaphore(limited, "plain", 1).acquire());
     const semaphore numbered{limited, "numbered", 1, {.numbered = true}};
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return numbered.try_acquire(); }));
+}
+
+using PermitNumbers = semaphore_fixture;
+
+TEST_F(PermitNumbers, OutliveTheKeyThatRecordsThem) {
+    const client forgetful{server.url(), {.max_clock_setback = 100ms}};
+    const semaphore permits{forgetful, "thing", 2, {.lease = {.ttl = 1500ms}, .numbered = true}};
+    const auto first = permits.acquire();
+    EXPECT_TRUE(throughout(2s, [&] { return raw.exists(state_key) == 1; }));
+    EXPECT_THAT(permits_of(permits.try_acquire()), ElementsAre(1));
+}
+
+TEST_F(PermitNumbers, AreNotGrantedUntilEveryHolderHasRestoredItsOwn) {
+    const client forgetful{server.url(), {.max_clock_setback = 1ms}};
+    const semaphore permits{forgetful, "thing", 2, {.lease = {.ttl = 60s}, .numbered = true}};
+    auto first = permits.acquire();
+    raw.del(state_key);
+    EXPECT_TRUE(permits.try_acquire().busy());
+    EXPECT_TRUE(first.extend());
+    EXPECT_THAT(permits_of(permits.try_acquire_for(patience)), ElementsAre(1));
+}
+
+TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {
+    const auto permits = numbered(3);
+    permits.acquire().release_after(1h);
+    auto crashed = permits.acquire();
+    crashed.abandon();
+    raw.must({"ZPOPMIN", "semaphore:thing"});  // its lease has ended
+    EXPECT_THAT(permits_of(permits.acquire()), ElementsAre(1));
 }
 
 }  // namespace

@@ -22,12 +22,11 @@ protected:
         auto one = writes ? lock.try_acquire() : readers.try_acquire();
         EXPECT_EQ(!one.busy(), fits);
         if (!one) return;
-        check_fence(one, writes || !readers_have_fence);
+        check_fence(one, inside.empty());
         inside.push_back({std::move(one), mode});
-        readers_have_fence = !writes;
     }
 
-    /// A writer's is larger than all before; the readers after it share one, also if all of them have left in between.
+    /// It is larger than all before, unless a reader joins other readers.
     void check_fence(const guard& one, bool is_new) {
         EXPECT_TRUE(is_new ? *one.fence() > last_fence : *one.fence() == last_fence) << *one.fence();
         last_fence = *one.fence();
@@ -44,14 +43,12 @@ protected:
             one.mode = lock_mode::exclusive;
         }
         check_fence(one.held, true);
-        readers_have_fence = one.mode == lock_mode::shared;
     }
 
     /// All leases end, or the server loses its memory.
     void lose_all(bool forgets) {
         if (forgets) {
             raw.flush();
-            readers_have_fence = false;
             std::this_thread::sleep_for(2ms);  // the next fence is made of the server's clock in milliseconds
         } else {
             let_all_lapse();
@@ -77,7 +74,6 @@ protected:
     }
 
     std::vector<holder> inside;
-    bool readers_have_fence = false;
     std::uint64_t last_fence = 0;
     std::mt19937_64 random{seed("sides of a shared_mutex")};
 };

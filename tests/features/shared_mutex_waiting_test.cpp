@@ -1,5 +1,6 @@
 // A release admits the waiters. A waiting writer keeps new readers out until it gives up or dies.
 #include "features/shared_mutex_fixture.hpp"
+#include "support/event_loop.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -8,7 +9,7 @@ namespace {
 void add_dead_writer(raw_client& raw, std::int64_t expiry) {
     const auto owner = std::string(token::size, 'f') + "|w|dead";
     raw.must({"HSET", helper_key("lock:thing", "permit-tickets"), owner, std::to_string(expiry) + " 1 1000 "});
-    raw.must({"LPUSH", helper_key("lock:thing", "permit-queue"), owner});
+    raw.must({"ZADD", helper_key("lock:thing", "permit-queue"), "-100", owner});
 }
 
 class WaitingWriter : public shared_fixture {};
@@ -157,6 +158,57 @@ TEST_F(SharedWaiting, IgnoresExpiredHoldersAndTickets) {
     add_dead_writer(raw, 1);
     held.release();
     EXPECT_TRUE(reader.is_done(soon));
+}
+
+TEST_F(SharedWaiting, ManyReadersAreAdmittedBySeveralScriptsAlsoAfterADowngrade) {
+    constexpr std::size_t count = 350;
+    auto writing = lock.acquire();
+    std::vector<async::guard> reading;
+    event_loop loop;
+    const auto others = another().shared();
+    for (std::size_t i = 0; i < count; ++i)
+        async::acquire(others, long_wait, loop.executor(),
+                       [&](auto, auto held) { reading.push_back(std::move(held)); });
+    ASSERT_TRUE(asleep(count));
+    monitor_reader monitor{server};
+    EXPECT_TRUE(lock.downgrade(writing));
+    ASSERT_TRUE(loop.run_until(soon, [&] { return reading.size() == count; }));
+    EXPECT_TRUE(std::ranges::all_of(reading, [&](const auto& held) { return held.fence() == writing.fence(); }));
+    EXPECT_GE(std::ranges::count(monitor.take_names(), "EVALSHA"), 4);
+}
+
+// As after a failover to a replica that has missed the last writer.
+TEST_F(SharedWaiting, FirstReaderGetsALargerFenceThanAWriterThatTheServerHasForgotten) {
+    const auto state = helper_key("lock:thing", "state");
+    static_cast<void>(lock.acquire());
+    const auto older = raw.must({"HGET", state, "fence"}).text;
+    const auto written_at = wall_time();
+    ASSERT_TRUE(eventually(patience, [&] { return wall_time() > written_at; }));
+    const auto of_writer = lock.acquire().fence();
+    raw.must({"HSET", state, "fence", older});
+    const auto forgotten_at = wall_time();
+    ASSERT_TRUE(eventually(patience, [&] { return wall_time() > forgotten_at; }));
+    EXPECT_GT(readers.acquire().fence(), of_writer);
+}
+
+TEST_F(SharedWaiting, SecondReadOfAThreadIsReportedOnlyBehindAWriter) {
+    event_log events;
+    const client reporting{server.url(), events.options()};
+    const auto own = shared_mutex{reporting, "thing"}.shared();
+    std::promise<void> has_read;
+    pending<guard> reader{[&](const std::stop_token& stop) {
+        const auto first = own.acquire();
+        EXPECT_TRUE(own.acquire());
+        has_read.set_value();
+        auto direct = server.raw();
+        EXPECT_TRUE(eventually(patience, [&] { return sleepers_on(direct) == 1; }));
+        EXPECT_EQ(events.size(), 0U);
+        EXPECT_TRUE(fails_with(errc::stopped, [&] { return own.acquire(stop); }));
+        return guard{};
+    }};
+    has_read.get_future().wait();
+    const auto writer = wait_for(another());
+    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
 }
 
 }  // namespace

@@ -296,5 +296,28 @@ TEST_F(ClientConnections, SelectInATransactionEndsWithIt) {
     EXPECT_EQ(raw.get("a"), "2");
 }
 
+TEST_F(ClientConnections, AttemptToConnectEndsWithItsClient) {
+    proxy.black_hole(direction::to_client);
+    const auto threads = thread_count();
+    {
+        const client redis{proxy.url() + "/1?connect_timeout=60s"};
+        EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return mutex(redis, "a").try_acquire_for(1ms); }));
+    }
+    EXPECT_TRUE(eventually(2s, [&] { return thread_count() <= threads; }));  // /proc lists a thread a little longer
+}
+
+TEST_F(ClientConnections, ThreadOfAClientDoesNotInheritAPinnedProcessor) {
+    cpu_set_t of_main;
+    ASSERT_EQ(::sched_getaffinity(::getpid(), sizeof of_main, &of_main), 0);
+    if (CPU_COUNT(&of_main) == 1) GTEST_SKIP() << "there is only one processor";
+    std::jthread{[&] {
+        cpu_set_t processors{};
+        CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &processors);
+        ASSERT_EQ(::sched_setaffinity(0, sizeof processors, &processors), 0);
+        start_thread([&] { ::sched_getaffinity(0, sizeof processors, &processors); }).join();
+        EXPECT_TRUE(CPU_EQUAL(&processors, &of_main));
+    }};
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -32,7 +32,7 @@ TEST(Sentinel, HandsALockOverOnTheMaster) {
 TEST(Cluster, HandsALockOverOnTheNodeOfItsHashSlot) {
     cluster_set set{60s};
     for (std::size_t node = 0; node < cluster_set::size; ++node)
-        add_documented_account(set.server(node), {"+@connection", "+cluster|slots"});
+        add_documented_account(set.server(node), {"+@connection", "+cluster|slots", "+cluster|myid"});
     expect_hand_over(set.owner_of(hash_slot(lock_key)), set.url("app:password@"));
 }
 

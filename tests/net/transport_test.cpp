@@ -217,5 +217,31 @@ TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
     EXPECT_TRUE(fails_with(errc::connection_lost, [&] { large.get(); }));
 }
 
+TEST_F(Transport, FencedValueDoesNotShareTheConnectionOfTheLocks) {
+    const client redis{patient_url};
+    proxy.hold_reply(text_like(" report "));
+    const std::jthread reader{[&] { EXPECT_FALSE(fenced_read(redis, "report", 1).refused); }};
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_TRUE(mutex(redis, "a").try_acquire_for(1s));
+    proxy.let_go();
+}
+
+// The reply arrives while the process is stopped for longer than its time limit.
+TEST_F(Transport, OwnPauseIsNotBlamedOnTheServer) {
+    proxy.hold_reply(text_like("^SET lock:second "));
+    child_process paused_client{[&] {
+        const client redis{proxy.url() + "?command_timeout=2s"};
+        static_cast<void>(mutex(redis, "first").acquire());
+        const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "third").try_acquire()); }};
+        EXPECT_TRUE(mutex(redis, "second").try_acquire());
+    }};
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    paused_client.freeze();
+    EXPECT_TRUE(throughout(2'200ms, [&] { return paused_client.running(); }));
+    proxy.let_go();
+    paused_client.resume();
+    EXPECT_EQ(paused_client.wait(patience), exited(0));
+}
+
 }  // namespace
 }  // namespace tranca::testing

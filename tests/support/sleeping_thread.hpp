@@ -4,6 +4,8 @@
 //     ASSERT_TRUE(waiter.sleeps());        // it is in the queue: there is nothing else it could wait for
 #pragma once
 
+#include <poll.h>
+#include <signal.h>
 #include <unistd.h>
 
 namespace tranca::testing {
@@ -30,7 +32,20 @@ public:
     }
     [[nodiscard]] bool done() const { return done_; }
 
+    /// It gets no processor until the fault ends: a signal handler keeps it. Call it while it sleeps.
+    [[nodiscard]] fault stalled() {
+        ::signal(SIGUSR1, [](int) {
+            for (is_stalled = true; is_stalled;)
+                ::poll(nullptr, 0, 5);
+        });
+        ::pthread_kill(thread_.native_handle(), SIGUSR1);
+        wait_or_throw(patience, "the thread does not get its signal", [] { return is_stalled.load(); });
+        return fault{[] { is_stalled = false; }};
+    }
+
 private:
+    static inline std::atomic<bool> is_stalled{false};  // one thread at a time
+
     // As /proc reports it: "4711 (name) S ..."
     [[nodiscard]] char state() const {
         if (number_ == 0 || done_) return '?';

@@ -197,5 +197,29 @@ TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectForAnEndedToken) {
     EXPECT_TRUE(permits.try_acquire());
 }
 
+TEST_F(ClusterMigration, PermitIsRenewedWhileOnlyItsOwnKeyHasMoved) {
+    const auto permit = semaphore{redis, name, 2, {.lease = renewed_often, .numbered = true}}.acquire();
+    const auto reading = shared_mutex{redis, name, {.lease = renewed_often}}.shared().acquire();
+    set.begin_move(slot, *from, *to);
+    for (const auto& key : {"semaphore:" + name, "lock:" + name})
+        from->must({"MIGRATE", "127.0.0.1", std::to_string(to->port()), key, "0", "5000"});
+    EXPECT_TRUE(is_renewed(permit) && is_renewed(reading));
+    set.move_keys(slot, *from, *to);
+    set.end_move(slot, *from, *to);
+}
+
+// Its ticket names a channel of the old node.
+TEST_F(ClusterMigration, WaiterKeepsItsTurn) {
+    const mutex_options fair{.lease = {.ttl = 60s}, .fairness = fairness::on};
+    auto held = mutex{redis, name, fair}.acquire();
+    auto next = std::async(std::launch::async, [&] { return mutex{other, name, fair}.try_acquire_for(patience); });
+    auto old_node = from->raw();
+    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(old_node) == 1; }));
+    set.move_slot(slot, set.index_of(*to));
+    held.release();
+    EXPECT_TRUE(mutex(redis, name, fair).try_acquire().busy());
+    EXPECT_TRUE(next.get());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -1,12 +1,12 @@
 // The process's wall clock jumps by five minutes, while it holds and while it waits: nothing is lost, no wait is cut
-// short.
+// short. A suspension of the machine, however, counts against a lease.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 namespace {
 
-std::atomic<std::int64_t> seconds_ahead{0};
+std::atomic<std::int64_t> seconds_ahead{0}, seconds_suspended{0};
 
 }  // namespace
 
@@ -14,6 +14,7 @@ std::atomic<std::int64_t> seconds_ahead{0};
 extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
     const auto result = ::syscall(SYS_clock_gettime, which, now);
     if (which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE) now->tv_sec += seconds_ahead.load();
+    if (which == CLOCK_BOOTTIME) now->tv_sec += seconds_suspended.load();
     return static_cast<int>(result);
 }
 
@@ -87,6 +88,33 @@ TEST_F(WallClock, UnsetClockLeavesNoQuorumLockBehind) {
     seconds_ahead = 1'000 - std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
     EXPECT_TRUE(fails_with(errc::invalid_argument, "clock", [&] { return lock.try_acquire(); }));
     EXPECT_EQ(raw.exists("lock:thing"), 0);
+}
+
+// The steady clock stands still during a suspension.
+using Suspension = WallClock;
+
+TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
+    const auto brief = mutex{redis, "brief", {.lease = {.ttl = 60s}}}.acquire();
+    const auto lasting = mutex{redis, "lasting", {.lease = {.ttl = 1h}}}.acquire();
+    const auto end = lasting.safe_until();
+    const loss_watch loss{brief};
+    seconds_suspended += 120;
+    EXPECT_FALSE(brief);
+    EXPECT_TRUE(loss.reported_within(patience));
+    EXPECT_TRUE(lasting);
+    EXPECT_LT(lasting.safe_until(), end - 119s);
+    EXPECT_TRUE(mutex(redis, "later").try_acquire());
+}
+
+TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
+    tcp_proxy proxy{server.tcp()};
+    const client patient{proxy.url() + "?command_timeout=20s"};
+    proxy.hold_reply("SET");
+    auto result = std::async(std::launch::async, [&] { return mutex{patient, "thing"}.try_acquire(); });
+    ASSERT_TRUE(proxy.wait_until_held(patience));
+    seconds_suspended += 120;
+    proxy.let_go();
+    EXPECT_FALSE(result.get());
 }
 
 }  // namespace

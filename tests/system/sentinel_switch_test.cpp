@@ -153,5 +153,18 @@ TEST_F(SentinelSwitch, RightsAtTheOldMasterDoNotCountForTheNewOne) {
     EXPECT_EQ(next.must({"EXISTS", lock_key}).integer, 0);
 }
 
+TEST_F(SentinelSwitch, IsNotDelayedByASentinelThatHangs) {
+    tcp_proxy first{sentinel.where()};
+    auto where = asking({first.where().port, sentinel.where().port});
+    where.check_every = 50ms;
+    where.sentinel_timeout = where.connect_timeout = 60s;
+    client redis{where};
+    redis.command("PING");
+    first.black_hole(direction::to_client);
+    const redis_server another;
+    name_master(another);
+    EXPECT_TRUE(eventually(patience, [&] { return redis.command("PING"), redis.server().port == another.port(); }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

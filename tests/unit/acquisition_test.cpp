@@ -48,7 +48,7 @@ protected:
         return machine->on_failure(error{reason, "", outcome}, outcome == effect::in_doubt, true, now);
     }
 
-    [[nodiscard]] step notify(clock::time_point asked_at, const std::string& fence = fence_text) const {
+    [[nodiscard]] step notify(clock::time_point asked_at, const std::string& fence = fence_text) {
         return machine->on_notice({owner, stamp_of(asked_at), fence}, now);
     }
 
@@ -240,6 +240,48 @@ TEST_F(Acquisition, TemporaryFailuresAreRetriedUntilTheDeadline) {
 
 TEST_F(Acquisition, FinalErrorEndsItAtOnce) {
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return fail(errc::no_permission); }));
+}
+
+// Rule 1. Each of those requests renews a grant that the client does not learn of.
+TEST_F(Acquisition, TokenIsReleasedAfterHalfATtlWithoutAReply) {
+    const auto is_release = [&] { return ask().at(1) == scripts::release_mutex().sha1(); };
+    for (int second = 0; second <= 3; ++second, now += 1s) {
+        EXPECT_FALSE(is_release()) << second;
+        static_cast<void>(fail(errc::timeout, effect::in_doubt));
+    }
+    EXPECT_TRUE(is_release());
+    static_cast<void>(fail(errc::timeout, effect::in_doubt));
+    EXPECT_TRUE(is_release()) << "it does not acquire again before the server has answered";
+    EXPECT_TRUE(std::holds_alternative<token_released>(exchange({":1\r\n"})));
+    machine->start_over(token::generate());
+    EXPECT_FALSE(is_release());
+    EXPECT_NE(machine->owner(), owner);
+}
+
+// The release of an upgrade is a downgrade. A late copy of it would let readers in beside the writer.
+TEST_F(Acquisition, TokenOfAGuardIsNeverReplaced) {
+    machine->keep_token();
+    for (int second = 0; second < 20; ++second, now += 1s)
+        static_cast<void>(fail(errc::timeout, effect::in_doubt));
+    EXPECT_EQ(ask().at(1), scripts::acquire_mutex().sha1());
+}
+
+// Rule 9.
+TEST_F(Acquisition, SingleAttemptContinuesAnUnfinishedHandOverButNotForEver) {
+    begin(0ms);
+    int requests = 1;
+    while (requests < 1'000 && pause_of(exchange({"*1\r\n$10\r\nunfinished\r\n"})) == 0)
+        ++requests;
+    EXPECT_EQ(requests, 101);
+}
+
+TEST_F(Acquisition, GrantThatIsFoundByAskingShowsAMissedNotice) {
+    static_cast<void>(exchange({notified_reply}));
+    EXPECT_TRUE(std::get<granted>(exchange({grant_reply})).has_missed_notice);
+    begin(1h);
+    static_cast<void>(exchange({notified_reply}));
+    static_cast<void>(notify(sent, "no fence"));
+    EXPECT_FALSE(std::get<granted>(exchange({grant_reply})).has_missed_notice);
 }
 
 }  // namespace

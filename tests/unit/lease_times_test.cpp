@@ -136,9 +136,11 @@ TEST(Renewal, DefaultIntervalFitsALargeMargin) {
     EXPECT_EQ(lease_times{{.ttl = 2ms}}.renew_every(), 0ms);
 }
 
-TEST(Renewal, RenewedUntilFollowsMaxHold) {
-    EXPECT_EQ((lease_times{{.ttl = 30s, .max_hold = 5min}}.renewed_until(sent)), sent + 5min);
-    EXPECT_EQ(lease_times{{.ttl = 30s}}.renewed_until(sent), clock::time_point::max());
+TEST(Renewal, EndsAfterMaxHold) {
+    const lease_times limited{{.ttl = 30s, .max_hold = 5min}};
+    EXPECT_TRUE(limited.is_renewed_after(5min));
+    EXPECT_FALSE(limited.is_renewed_after(5min + 1ms));
+    EXPECT_TRUE(lease_times{{.ttl = 30s}}.is_renewed_after(1'000h));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 // Durations as the server gets them, and deadlines.
 
+#include <tranca/detail/protocol/lease_times.hpp>
+
 namespace tranca::testing {
 namespace {
 

@@ -45,7 +45,7 @@ void check_text(std::string_view name) {
 
 std::vector<std::string> keys_of(const key& main) {
     std::vector<std::string> all{std::string{main.bytes()}};
-    for (const auto* role : {"fences", "queue", "tickets", "state", "permit-queue", "numbers", "numbers-in-use"})
+    for (const auto* role : {"fences", "queue", "tickets", "state", "permit-queue"})
         all.push_back(helper_key(main.bytes(), role));
     return all;
 }

@@ -25,8 +25,13 @@ const named_script all_scripts[]{NAMED(release_lock),
                                  NAMED(fenced_write),
                                  NAMED(extend_mutex),
                                  NAMED(extend_permits),
-                                 {nullptr, detail::scripts::mutex()},
-                                 {nullptr, detail::scripts::permits()}};
+                                 NAMED(expire_mutex),
+                                 NAMED(expire_permits),
+                                 NAMED(renew_state),
+                                 {"acquire", detail::scripts::acquire_mutex()},
+                                 {"release", detail::scripts::release_mutex()},
+                                 {nullptr, detail::scripts::semaphore()},
+                                 {nullptr, detail::scripts::shared_mutex()}};
 #undef NAMED
 
 constexpr std::size_t token_size = 32;

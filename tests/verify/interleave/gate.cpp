@@ -2,6 +2,8 @@
 
 #include <sys/socket.h>
 
+#include <tranca/detail/protocol/mutex_protocol.hpp>
+
 #include "support/resp.hpp"
 #include "verify/interleave/diagram.hpp"
 
@@ -67,7 +69,9 @@ void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
         if (is_first || words[0] == "SET" || words[0].starts_with("EVAL")) requests_.push_back({connection.get()});
         requests_.back().bytes += command;
         ++requests_.back().commands;
-        if (std::ranges::count(words, "release") > 0) released_tokens_.insert(tokens_in(command).at(0));
+        const bool is_release = std::ranges::count(words, "release") > 0 ||
+                                std::ranges::count(words, detail::scripts::release_mutex().sha1()) > 0;
+        if (is_release) released_tokens_.insert(tokens_in(command).at(0));
     }
 }
 

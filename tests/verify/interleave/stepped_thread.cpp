@@ -47,6 +47,7 @@ long stepped_syscall(long number, long first, long operation, long third, long l
 }
 
 int stepped_clock_gettime(clockid_t which, timespec* result) {
+    if (which == CLOCK_BOOTTIME) which = CLOCK_MONOTONIC;  // no client is ever suspended
     if (current_thread == nullptr || which != CLOCK_MONOTONIC)
         return original<decltype(&stepped_clock_gettime)>("clock_gettime")(which, result);
     const auto now = std::chrono::nanoseconds{virtual_now().time_since_epoch()}.count();

@@ -43,7 +43,11 @@ acquirable::~acquirable() {
 guard acquirable::acquire(std::stop_token stop) const {
     const auto primitive = impl_;  // *this may be destroyed during the wait
     const auto& lock = primitive->context();
-    report_if_held_here(lock);
+    // A second reader, for instance, waits for itself only if it is refused.
+    if (may_wait_for_itself(lock)) {
+        if (auto held = try_acquire_until(clock::time_point::min(), stop); !held.busy()) return held;
+        report_if_held_here(lock);
+    }
     auto held = try_acquire_until(clock::time_point::max(), std::move(stop));
     if (held.busy()) throw error(errc::stopped, "cannot acquire \"" + lock.name().printable() + "\"");
     return held;
@@ -51,14 +55,10 @@ guard acquirable::acquire(std::stop_token stop) const {
 
 guard acquirable::try_acquire() const { return try_acquire_until(clock::time_point::min()); }
 
-guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token stop) const try {
+guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token stop) const {
     const auto primitive = impl_;  // *this may be destroyed during the wait
-    detail::thread_caller this_thread{stop, primitive->context().client().closing()};
+    detail::thread_caller this_thread{std::move(stop), primitive->context().client().closing()};
     return detail::acquire(this_thread, *primitive, deadline).get();
-} catch (const error&) {
-    // exit() has destroyed a static client. An uncaught error would abort the process, so give exit() time to finish.
-    if (is_exiting && ::gettid() != ::getpid()) detail::interrupt{stop}.wait_until(deadline_after(milliseconds{1'000}));
-    throw;
 }
 
 const key& acquirable::main_key() const noexcept { return impl_->context().name(); }

@@ -8,7 +8,14 @@ namespace tranca::async {
 namespace {
 
 // One acquisition. Made when it begins: there may be no memory left when it ends.
-struct operation {
+struct operation final : detail::callback, std::enable_shared_from_this<operation> {
+    operation(std::shared_ptr<const detail::lock> lock, executor event_loop, completion on_end)
+        : primitive(std::move(lock)), where(std::move(event_loop)), done(std::move(on_end)) {}
+
+    void run() noexcept override try { where(std::exchange(report, nullptr)); } catch (const std::exception&) {
+        // The event loop is gone: the guard releases.
+    }
+
     std::shared_ptr<const detail::lock> primitive;
     executor where;
     completion done;
@@ -17,11 +24,9 @@ struct operation {
     std::function<void()> report{};  // for `where`; it owns this
 };
 
-void complete(operation& ended) noexcept try {
-    const auto where = std::move(ended.where);  // the event loop may destroy the operation during the call
-    where(std::exchange(ended.report, nullptr));
-} catch (const std::exception&) {
-    // The event loop is gone: the guard releases.
+// The executor is the user's code, which must not run on the I/O thread.
+void complete(operation& ended) noexcept {
+    ended.primitive->context().client().io().callbacks().post(ended.shared_from_this());
 }
 
 // A lock that was granted together with a stop request is released before the completion runs.
@@ -69,8 +74,12 @@ void guard::release(executor where, std::function<void(release_result)> done) {
             // The event loop is gone.
         }
     };
-    if (busy()) report(release_result::expired);
-    else lease()->release_in_background(report);
+    if (busy()) return report(release_result::expired);
+    auto& io = lease()->context().client().io();
+    lease()->release_in_background([&io, report](release_result result) {
+        if (io.is_this_thread()) io.callbacks().post(std::bind_front(report, result));
+        else report(result);
+    });
 }
 
 void acquire(const acquirable& primitive, milliseconds wait, executor where, completion done, std::stop_token stop) {
@@ -78,7 +87,8 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     const auto deadline = wait == milliseconds::zero() ? clock::time_point::min() : deadline_after(wait);
     const auto& client = primitive.impl()->context().client();
     const auto requester = std::make_shared<detail::io_caller>(client, std::move(stop), client.closing());
-    const auto running = std::make_shared<operation>(operation{primitive.impl(), std::move(where), std::move(done)});
+    client.io().callbacks().start();
+    const auto running = std::make_shared<operation>(primitive.impl(), std::move(where), std::move(done));
     std::function<void()> report = [running] { running->done(running->failure, std::move(running->held)); };
     const auto coroutine = acquire_and_report(requester, *running, deadline);
     running->report = std::move(report);

@@ -26,8 +26,7 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
     const detail::call_options options{.slot = state->slot_of(detail::first_key(commands)),
                                        .repeat_until = deadline_after(where.command_timeout),
                                        .needs_own_connection = true};
-    const auto until = deadline_after(where.connect_timeout + where.command_timeout);
-    const auto answered = detail::run_call(state, commands, options, until);
+    const auto answered = detail::run_call(state, commands, options, detail::wait_limit::with_connecting(where));
     if (const auto failure = answered->failure()) {
         // Only the errors of the library's own commands are known well enough to call any other one temporary.
         if (failure->reason() == errc::unavailable) throw error(errc::server, failure->text());

@@ -16,8 +16,8 @@ constexpr std::size_t keys_per_request = 1'000;
 
 // Reads a lock in one step, also behind a proxy that knows no TIME. The formats are those of mutex_protocol.hpp and
 // permit_protocol.hpp.
-// KEYS the lock, queue, permit-queue, state, numbers
-// Reply: {type}, {'string', has waiters, value, ms left}, or {'zset', has waiters, holders, now, limit, numbers}.
+// KEYS the lock, queue, permit-queue, state
+// Reply: {type}, {'string', has waiters, value, ms left}, or {'zset', has waiters, holders, now, limit, state}.
 //        A semaphore without holders has no key, but may have a limit: its type is 'none', with the fields of a zset.
 constexpr script read_lock{R"lua(
 local key_type = redis.call('TYPE', KEYS[1]).ok
@@ -27,7 +27,7 @@ if key_type == 'string' then return {key_type, has_waiters, redis.call('GET', KE
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 return {key_type, has_waiters, redis.call('ZRANGE', KEYS[1], '0', '-1', 'WITHSCORES'), now,
-        redis.call('HGET', KEYS[4], 'limit'), redis.call('HGETALL', KEYS[5])}
+        redis.call('HGET', KEYS[4], 'limit'), redis.call('HGETALL', KEYS[4])}
 )lua"};
 
 std::int64_t number_in(std::string_view digits) {
@@ -47,7 +47,7 @@ lock_holder holder_of_string(std::string_view value, std::int64_t time_left) {
     return holder;
 }
 
-// `fields`: each owner, and then its numbers.
+// `fields`: those of the state, each with its value.
 std::map<std::string_view, std::vector<std::int64_t>> numbers_by_owner(const reply_view& fields) {
     std::map<std::string_view, std::vector<std::int64_t>> numbers;
     for (std::size_t i = 0; i + 1 < fields.size(); i += 2)
@@ -75,7 +75,7 @@ void read_permits(const reply_view& received, lock_state& state) {
                                  .since = token::of_text(owner).made_at(),
                                  .mode = role == "r" ? lock_mode::shared : lock_mode::exclusive,
                                  .permits = is_shared_mutex ? 1 : number_in(role),
-                                 .numbers = std::move(numbers[members[i].text()]),
+                                 .numbers = std::move(numbers[owner.substr(0, token::size - 1)]),
                                  .token = std::string{owner}});
     }
 }
@@ -85,16 +85,17 @@ std::optional<lock_state> state_in(std::string_view name, const reply_view& rece
     if (received.size() == 1) return std::nullopt;
     lock_state state{.name = std::string{name}, .waiters = received[1].integer() > 0};
     if (received[0].text() != "string") read_permits(received, state);
-    else state.holders.push_back(holder_of_string(received[2].text(), received[3].integer()));
+    else if (received[2].text() != reserved_for_the_queue)
+        state.holders.push_back(holder_of_string(received[2].text(), received[3].integer()));
     return state;
 }
 
 // A name with braces that form no hash tag has no helper keys. Only the ladder and other programs use such names.
 request query_for(std::string_view name) {
     const bool has_helper_keys = hash_slot(helper_key(name, "queue")) == hash_slot(name);
-    if (!has_helper_keys) return read_lock.call({name, name, name, name, name});
-    return read_lock.call({name, helper_key(name, "queue"), helper_key(name, "permit-queue"), helper_key(name, "state"),
-                           helper_key(name, "numbers")});
+    if (!has_helper_keys) return read_lock.call({name, name, name, name});
+    return read_lock.call(
+        {name, helper_key(name, "queue"), helper_key(name, "permit-queue"), helper_key(name, "state")});
 }
 
 // Reads all names at the same time, each at its own server. So it also finds a key that has just migrated.
@@ -113,8 +114,8 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
         client->transport().send(calls.back());
     }
     for (std::size_t i = 0; i < names.size(); ++i) {
-        const time_limits limits{deadline_after(client->where().command_timeout)};
-        if (!await_call(this_thread, {&client, 1}, *calls[i], limits).get()) throw give_up(*client, *calls[i], begun);
+        wait_limit limit{client->where().command_timeout};
+        if (!await_call(this_thread, {&client, 1}, *calls[i], limit).get()) throw give_up(*client, *calls[i], begun);
         if (const auto failure = calls[i]->failure()) throw *failure;
         if (auto state = state_in(names[i], calls[i]->replies().front()); state && state->held())
             locks[std::string{names[i]}] = std::move(*state);
@@ -123,9 +124,8 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
 
 // On a connection of its own, which a proxy without SCAN may close.
 reply scan_page(const shared_client& client, const std::optional<endpoint::address>& node, request command) try {
-    const auto until = deadline_after(client->where().connect_timeout + client->where().command_timeout);
     const call_options options{.node = node, .is_idempotent = true, .needs_own_connection = true};
-    const auto answered = run_call(client, std::move(command), options, until);
+    const auto answered = run_call(client, std::move(command), options, wait_limit::with_connecting(client->where()));
     if (const auto failure = answered->failure()) throw *failure;
     return std::move(answered->replies().front());
 } catch (const error& failure) {

@@ -6,7 +6,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
-#include <tranca/detail/runtime/rights.hpp>
+#include <tranca/detail/runtime/server_check.hpp>
 #include <tranca/ladder/locks.hpp>
 #include <tranca/ladder/semaphores.hpp>
 
@@ -72,6 +72,14 @@ struct rung final : lease_commands {
         return scripts::extend_mutex.call({main_key()}, ttl, owner);
     }
 
+    // The token stays, since the ladder never renews.
+    request expire(const token& owner, milliseconds ttl) const override {
+        return limit > 0 ? extend(owner, ttl) : scripts::expire_mutex.call({main_key()}, ttl, owner, owner);
+    }
+
+    permit_demand demand() const noexcept override { return {.limit = std::max<std::int64_t>(limit, 1)}; }
+    bool has_ttl() const noexcept override { return !times.is_endless(); }
+
     lease_times times;
     milliseconds poll;
     std::int64_t limit = 0;  // 0: it is a lock
@@ -82,8 +90,8 @@ struct rung final : lease_commands {
 // How an attempt of a rung talks to its server.
 class session {
 public:
-    session(caller& requester, const lock_context& lock, time_limits limits)
-        : requester_(requester), lock_(lock), limits_(limits) {}
+    session(caller& requester, const lock_context& lock, wait_limit& limit)
+        : requester_(requester), lock_(lock), limit_(limit) {}
 
     // One round trip. Throws error, also for an error reply.
     task<reply> command(request commands) {
@@ -91,12 +99,12 @@ public:
         const auto sent = start_call(requester_, lock_, 0, std::move(commands));
         const scope_exit cancel{[&] { sent->cancel(); }};
         const bool had_written = std::exchange(has_written_, true);
-        const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limits_);
+        const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limit_);
         if (const auto failure = is_done ? sent->failure() : give_up(lock_.client(), *sent, begun)) {
             has_written_ = had_written || may_have_run(*sent);
             throw *failure;
         }
-        if (!had_written) lease_start_ = sent->sent_at();
+        if (!had_written) lease_start_ = offset_.lease_time_of(sent->sent_at());
         has_overtaken_ = has_overtaken_ || sent->has_overtaken();
         co_return std::move(sent->replies().back());
     }
@@ -106,13 +114,14 @@ public:
 
     [[nodiscard]] bool has_written() const noexcept { return has_written_; }
     [[nodiscard]] bool has_overtaken() const noexcept { return has_overtaken_; }
-    [[nodiscard]] clock::time_point lease_start() const noexcept { return lease_start_; }
+    [[nodiscard]] lease_time lease_start() const noexcept { return lease_start_; }
 
 private:
     caller& requester_;
     const lock_context& lock_;
-    time_limits limits_;
-    clock::time_point lease_start_{};
+    wait_limit& limit_;
+    const lease_clock_offset offset_;
+    lease_time lease_start_{};
     bool has_written_ = false;  // the server may have executed a command
     bool has_overtaken_ = false;
 };
@@ -197,11 +206,11 @@ public:
     }
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const final {
-        const auto begun = clock::now();
+        auto limit = wait_limit::of_acquire(context(), deadline);
         for (wait_retries retries{context(), deadline}; !requester.is_stopped();) {
             std::optional<error> failure;
             try {
-                auto held = co_await try_once(requester, deadline, begun);
+                auto held = co_await try_once(requester, deadline, limit);
                 if (held || clock::now() >= deadline) co_return held;
                 retries.on_success();
             } catch (const error& thrown) {
@@ -213,9 +222,9 @@ public:
         co_return nullptr;
     }
 
-    // One attempt of a wait that has begun at `begun`.
+    // One attempt of a wait.
     [[nodiscard]] virtual acquired_lease try_once(caller& requester, clock::time_point deadline,
-                                                  clock::time_point begun) const = 0;
+                                                  wait_limit& limit) const = 0;
 
 private:
     milliseconds interval_;
@@ -228,20 +237,19 @@ public:
         : polling_lock({{redis.state()}, {std::make_shared<rung>(rules)}, rules.times}, rules.poll), enter_(enter) {}
 
     // Each attempt has its own token, so that a late release cannot end a later grant.
-    acquired_lease try_once(caller& requester, clock::time_point deadline, clock::time_point begun) const override {
-        const auto limits = limits_for(context(), deadline, begun);
-        if (!has_rights(context(), 0)) co_await require_rights(requester, context(), 0, limits);
+    acquired_lease try_once(caller& requester, clock::time_point deadline, wait_limit& limit) const override {
+        if (!is_server_checked(context(), 0)) co_await check_server(requester, context(), 0, limit);
         holding acquired{.keys{{token::generate()}}};
         const auto owner = acquired.keys.front().owner;
-        session server{requester, context(), limits};
+        session server{requester, context(), limit};
         std::optional<error> failure;
         try {
             const bool is_acquired = co_await enter_(server, rules_.name(), owner, rules_);
             // A release of this client may have freed the lock only afterwards.
-            if (!is_acquired && server.has_overtaken()) co_return co_await try_once(requester, deadline, begun);
+            if (!is_acquired && server.has_overtaken()) co_return co_await try_once(requester, deadline, limit);
             if (!is_acquired) co_return nullptr;
             acquired.lease_start = server.lease_start();
-            const auto now = clock::now();
+            const auto now = lease_now();
             if (now < context().times.safe_until(acquired.lease_start)) co_return start_lease(std::move(acquired));
             failure = context().times.late_grant(now - acquired.lease_start);
         } catch (const error& thrown) {
@@ -251,7 +259,7 @@ public:
         }
         if (!server.has_written()) throw *failure;
         const std::array release{release_in_background(context(), 0, owner)};
-        const bool is_undone = co_await await_releases(requester, context().clients, release, limits.reply);
+        const bool is_undone = co_await await_releases(requester, context().clients, release, limit.end());
         throw failure->in_doubt_if(!is_undone);
     }
 
@@ -280,7 +288,7 @@ public:
         require_not_negative(options.helper_wait, "helper_wait");
     }
 
-    acquired_lease try_once(caller& requester, clock::time_point deadline, clock::time_point begun) const override {
+    acquired_lease try_once(caller& requester, clock::time_point deadline, wait_limit& limit) const override {
         // try_acquire() waits `helper_wait` for the helper lock. A timed acquire also stops at its deadline.
         const auto latest = deadline == clock::time_point::min() ? clock::time_point::max() : deadline;
         const auto entrance =
@@ -289,14 +297,14 @@ public:
         std::shared_ptr<lease> held;
         std::exception_ptr failure;
         try {
-            held = co_await polling_lock_of(permits_).try_once(requester, deadline, begun);
+            held = co_await polling_lock_of(permits_).try_once(requester, deadline, limit);
         } catch (const std::exception&) {
             failure = std::current_exception();
         }
-        entrance->end_now();
+        entrance->end_silently();
         const std::array release{release_in_background(entrance->context(), 0, entrance->owner())};
         // The wait for that release uses up the permit's lease, so it may take only half of it.
-        auto until = limits_for(context(), deadline, begun).reply;
+        auto until = limit.end();
         if (held) until = std::min(until, held->begun() + (held->safe_until() - held->begun()) / 2);
         co_await await_releases(requester, context().clients, release, until);
         if (failure) std::rethrow_exception(failure);

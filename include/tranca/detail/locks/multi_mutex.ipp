@@ -9,8 +9,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
-#include <tranca/detail/runtime/plain_fences.hpp>
-#include <tranca/detail/runtime/rights.hpp>
+#include <tranca/detail/runtime/server_check.hpp>
 
 namespace tranca {
 
@@ -22,29 +21,11 @@ using namespace std::chrono_literals;
 constexpr std::size_t max_names = 100;
 constexpr milliseconds first_keep_time{250};
 
-// Renews the first keys of a lock while it exists.
-class kept_keys {
-public:
-    kept_keys(lock_context lock, holding keys) {
-        if (keys.keys.empty()) return;
-        lock.commands.resize(keys.keys.size());
-        lease_ = std::make_shared<lease>(std::make_shared<const lock_context>(std::move(lock)), std::move(keys));
-        lease_->start_renewals();
-    }
-    kept_keys(const kept_keys&) = delete;
-    ~kept_keys() {
-        if (lease_) lease_->end_now();
-    }
-
-private:
-    std::shared_ptr<lease> lease_;
-};
-
 // One pass over the names, with fresh tokens.
 class multi_attempt {
 public:
-    multi_attempt(caller& requester, const lock_context& lock, clock::time_point deadline, time_limits limits)
-        : requester_(requester), lock_(lock), deadline_(deadline), limits_(limits) {
+    multi_attempt(caller& requester, const lock_context& lock, clock::time_point deadline, wait_limit& limit)
+        : requester_(requester), lock_(lock), deadline_(deadline), limit_(limit) {
         kept_.keys.reserve(lock.key_count());
         releases_.reserve(lock.key_count());
     }
@@ -56,15 +37,15 @@ public:
         auto keep_until = clock::time_point::max();
         bool has_waited = false;
         while (next() < lock_.key_count()) {
-            const bool is_refused = co_await try_remaining();
+            co_await try_remaining();
             if (next() == lock_.key_count()) break;
-            if (requester_.is_stopped() || (is_refused && clock::now() >= deadline_)) co_return false;
             if (next() > 0) keep_until = std::min(keep_until, clock::now() + keep_time);
+            // Even after the deadline: only the script tells a lock from a key of another type.
             const bool is_granted = co_await wait_for_next(std::min(deadline_, keep_until));
             if (!is_granted) co_return false;
             has_waited = true;
         }
-        if (!has_waited && clock::now() < lock_.times.safe_until(kept_.lease_start)) co_return true;
+        if (!has_waited && lease_now() < lock_.times.safe_until(kept_.lease_start)) co_return true;
         co_return co_await check_leases();
     }
 
@@ -73,7 +54,7 @@ public:
     // Releases what it has kept. True: the server has confirmed that.
     task<bool> give_up() {
         release_kept();
-        return await_releases(requester_, lock_.clients, releases_, limits_.reply);
+        return await_releases(requester_, lock_.clients, releases_, limit_.end());
     }
 
 private:
@@ -84,28 +65,29 @@ private:
         return static_cast<const protocol&>(lock_.commands_of(index));
     }
 
-    void keep(const token& owner, std::uint64_t fence, clock::time_point lease_start) noexcept {
+    void keep(const token& owner, std::uint64_t fence, lease_time lease_start) noexcept {
         kept_.lease_start = kept_.keys.empty() ? lease_start : std::min(kept_.lease_start, lease_start);
         kept_.keys.push_back({owner, fence});
     }
 
-    void release(std::size_t index, const token& owner) noexcept {
+    void release(std::size_t index, const token& owner, bool may_arrive_late) noexcept {
         auto sent = release_in_background(lock_, index, owner);
+        if (may_arrive_late) repeat_release(lock_, index, owner, sent);
         if (releases_.size() == releases_.capacity()) releases_.clear();  // so that this never allocates
         releases_.push_back(std::move(sent));
     }
 
     void release_kept() noexcept {
         for (; !kept_.keys.empty(); kept_.keys.pop_back())
-            release(next() - 1, kept_.keys.back().owner);
+            release(next() - 1, kept_.keys.back().owner, kept_.may_arrive_late);
     }
 
     // Tries all remaining names in one write. Keeps those before the first that is not granted, and gives the later
-    // ones back. True: that name was refused. Throws its error, unless a retry may help.
-    task<bool> try_remaining() {
-        static_cast<void>(allows_plain_fences(lock_, 0));  // starts its check, which is done before that of the rights
+    // ones back. Throws the error of that name, unless a retry may help.
+    task<void> try_remaining() {
         for (std::size_t index = next(); index < lock_.key_count(); ++index)
-            if (!has_rights(lock_, index)) co_await require_rights(requester_, lock_, index, limits_);
+            if (!is_server_checked(lock_, index)) co_await check_server(requester_, lock_, index, limit_);
+        const lease_clock_offset offset;
         const auto begun = clock::now();
         const auto first = next();
         const auto owner = token::generate();
@@ -118,18 +100,17 @@ private:
             calls.push_back(start_call(requester_, lock_, index, std::move(attempt)));
         }
         for (const auto& sent : calls) {
-            const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limits_);
-            if (requester_.is_stopped()) co_return false;
+            const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limit_);
+            if (requester_.is_stopped()) co_return;
             if (const auto failure = is_done ? sent->failure() : detail::give_up(lock_.client(), *sent, begun)) {
                 if (!may_be_stale(failure->reason()) && !is_redirect(failure->reason())) throw *failure;
-                co_return false;
+                co_return;
             }
             const auto result = commands_of(next()).read(sent->replies());
             const auto* const success = std::get_if<grant>(&result);
-            if (success == nullptr) co_return std::holds_alternative<refusal>(result) && !sent->has_overtaken();
-            keep(owner, success->fence, sent->sent_at());
+            if (success == nullptr) co_return;
+            keep(owner, success->fence, offset.lease_time_of(sent->sent_at()));
         }
-        co_return false;
     }
 
     void give_back_unkept(const broadcast& calls, std::size_t first, const token& owner) noexcept {
@@ -137,38 +118,52 @@ private:
             auto& sent = *calls[index - first];
             sent.cancel();
             const bool is_refused = sent.is_done() && !sent.replies().empty() && sent.replies().front().is_nil();
-            if (!is_refused && may_have_run(sent)) release(index, owner);
+            if (!is_refused && may_have_run(sent)) release(index, owner, sent.has_lost_reply());
         }
     }
 
     task<bool> wait_for_next(clock::time_point until) {
-        const kept_keys renewed{lock_, kept_};
-        driver one_key{requester_, lock_, next(), token::generate(), {until}};
+        const std::function<void()> renew = [this] { renew_kept(); };
+        driver one_key{requester_, lock_, next(), token::generate(), limit_, {.deadline = until, .before_ask = &renew}};
         const bool is_granted = co_await one_key.run();
-        if (is_granted) keep(one_key.owner(), one_key.result().fence, one_key.result().lease_start);
-        co_return is_granted;
+        if (!is_granted) co_return false;
+        keep(one_key.owner(), one_key.result().fence, one_key.lease_start());
+        kept_.may_arrive_late = kept_.may_arrive_late || one_key.is_in_doubt();
+        co_return true;
+    }
+
+    [[nodiscard]] request extension_of(std::size_t index) const {
+        return commands_of(index).extend(kept_.keys[index].owner, lock_.times.ttl());
+    }
+
+    // The waiter itself does this, so the names of one that is stalled expire. check_leases() finds out if one has.
+    void renew_kept() {
+        const auto now = clock::now();
+        if (now - renewed_at_ < clock::duration{lock_.times.ttl()} / 4) return;
+        renewed_at_ = now;
+        for (std::size_t index = 0; index < next(); ++index)
+            static_cast<void>(start_call(requester_, lock_, index, extension_of(index)));
     }
 
     // Starts all leases anew. False: a name was lost while it was kept.
     task<bool> check_leases() {
-        const auto extend = [&](std::size_t index) {
-            return commands_of(index).extend(kept_.keys[index].owner, lock_.times.ttl());
-        };
-        const call_options options{.is_idempotent = true};
-        const auto calls = start_broadcast(requester_, lock_, options, extend);
-        const auto outcome = co_await await_broadcast(requester_, lock_, calls, limits_.reply);
+        const lease_clock_offset offset;
+        const auto calls = start_broadcast(requester_, lock_, {.is_idempotent = true},
+                                           [this](std::size_t index) { return extension_of(index); });
+        const auto outcome = co_await await_broadcast(requester_, lock_, calls, limit_);
         if (outcome.failure) throw *outcome.failure;
-        const auto now = clock::now();
-        if (now >= lock_.times.safe_until(outcome.sent)) throw lock_.times.late_grant(now - outcome.sent);
-        if (outcome.value != 1 && now >= deadline_) throw lock_.times.late_grant(now - kept_.lease_start);
-        kept_.lease_start = outcome.sent;
+        const auto now = lease_now(), sent = offset.lease_time_of(outcome.sent);
+        if (now >= lock_.times.safe_until(sent)) throw lock_.times.late_grant(now - sent);
+        if (outcome.value != 1 && clock::now() >= deadline_) throw lock_.times.late_grant(now - kept_.lease_start);
+        kept_.lease_start = sent;
         co_return outcome.value == 1;
     }
 
     caller& requester_;
     const lock_context& lock_;
     const clock::time_point deadline_;
-    const time_limits limits_;
+    wait_limit& limit_;
+    clock::time_point renewed_at_ = clock::now();
     holding kept_{};
     broadcast releases_;  // the latest ones
 };
@@ -178,12 +173,12 @@ public:
     using lock::lock;
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
-        const auto begun = clock::now();
+        auto limit = wait_limit::of_acquire(context(), deadline);
         wait_retries retries{context(), deadline};
         // Random, so that two callers who block each other do not give up at the same time.
         auto keep_time = std::chrono::floor<clock::duration>(first_keep_time * (1 + token::generate().jitter()));
         while (!requester.is_stopped()) {
-            multi_attempt attempt{requester, context(), deadline, limits_for(context(), deadline, begun)};
+            multi_attempt attempt{requester, context(), deadline, limit};
             std::optional<error> failure;
             bool has_all = false;
             try {
@@ -214,6 +209,7 @@ std::shared_ptr<const lock> make_multi(const client& redis, const Names& names, 
     if (keys.empty() || keys.size() > max_names)
         refuse_argument("a lock needs from 1 to {} names, not {}", max_names, keys.size());
     lock_context context{{redis.state()}, {}, lease_times{options.lease}, options.replicas, options.prefix.size()};
+    context.has_plain_fences = true;
     for (const auto& name : keys)
         context.commands.push_back(std::make_shared<mutex_protocol>(
             key{name}, context.times.ttl(), checked_label(options.label), redis.state()->options().max_clock_setback));

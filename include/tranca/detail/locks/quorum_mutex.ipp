@@ -1,8 +1,11 @@
 // A quorum_mutex is a mutex on each master, of which a holder needs a majority.
 //
-// A caller tries all masters at once. If it gets no majority, it waits in the queue of the first master that refused,
-// and keeps only the masters before that one. All clients use the same order of masters, so their waiters meet in one
-// queue, and cannot deadlock. When a waiter gets that master, and every few seconds, it tries all masters again.
+// A caller tries all masters at once. If it gets no majority, it gives back what it has won, and waits in the queue of
+// the first master that refused. All clients use the same order of masters, so their waiters meet in one queue.
+// When a waiter gets that master, and every few seconds, it tries all masters again.
+//
+// The holder's release reaches the masters one after another. So a waiter that has just got a master keeps it for a
+// moment while it waits for the next one. It keeps nothing longer: the holder may need a master that has restarted.
 
 #include <tranca/quorum_mutex.hpp>
 
@@ -11,8 +14,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
-#include <tranca/detail/runtime/plain_fences.hpp>
-#include <tranca/detail/runtime/rights.hpp>
+#include <tranca/detail/runtime/server_check.hpp>
 
 namespace tranca {
 
@@ -88,7 +90,6 @@ private:
 
 // What the acquisitions of one quorum_mutex share, besides their lock_context.
 struct quorum_settings {
-    milliseconds time_limit;
     bool has_fences;
     mutable fence_proposer fences{};
 };
@@ -104,6 +105,12 @@ std::int64_t read_vote(const lock_context& lock, call& answered) {
 std::int64_t read_any(const lock_context&, call& answered) {
     if (const auto failure = answered.failure()) throw *failure;
     return 1;
+}
+
+// A call_reader for storing a fence. A master that already has a larger one protects ours, too.
+std::int64_t read_stored(const lock_context& lock, call& answered) {
+    const auto failure = answered.failure();
+    return failure && failure->text().find("equal or smaller") != std::string::npos ? 1 : read_any(lock, answered);
 }
 
 // One acquisition. Unless it wins, it releases what the masters may hold for it when it is destroyed.
@@ -129,7 +136,7 @@ public:
         for (wait_retries retries{lock_, deadline_}; !requester_.is_stopped(); tries_all = true) {
             std::optional<error> failure;
             try {
-                co_await require_majority_rights();
+                co_await check_majority();
                 std::optional<holding> result;
                 if (tries_all) result = co_await try_all();
                 if (!result && has_overtaken_own_release() && ++overtakings_ <= max_redirects) continue;
@@ -139,19 +146,18 @@ public:
             } catch (const error& thrown) {
                 failure = thrown;
             }
-            if (failure) co_await retries.pause_after(requester_, *failure);
+            if (!failure) continue;
+            give_back_all();
+            if (failure->reason() == errc::timeout) widen_time_limit();
+            co_await retries.pause_after(requester_, *failure);
         }
         co_return std::nullopt;
     }
 
     // Releases all masters. Waits only for those that have granted the lock: others may be silent.
     task<bool> give_up() {
-        broadcast releases;
-        for (std::size_t index = 0; index < masters_.size(); ++index) {
-            const bool has_granted = vote_of(masters_[index]) == 1;
-            if (auto sent = release(index); sent && has_granted) releases.push_back(std::move(sent));
-        }
-        co_return co_await await_releases(requester_, lock_.clients, releases, deadline_after(settings_.time_limit));
+        give_back_all();
+        return await_releases(requester_, lock_.clients, releases_of_grants_, deadline_after(*lock_.time_limit));
     }
 
 private:
@@ -159,6 +165,7 @@ private:
         token owner;
         std::shared_ptr<call> attempt{};  // of the last try_all()
         bool needs_release = false;       // for an earlier attempt, or for a ticket
+        bool may_arrive_late = false;     // see repeat_release()
     };
 
     [[nodiscard]] const protocol& commands() const noexcept {
@@ -184,6 +191,7 @@ private:
         if (!node.attempt) return;
         node.attempt->cancel();
         if (vote_of(node) != 0 && may_have_run(*node.attempt)) node.needs_release = true;
+        node.may_arrive_late = node.may_arrive_late || node.attempt->has_lost_reply();
         node.attempt.reset();
     }
 
@@ -191,36 +199,78 @@ private:
     std::shared_ptr<call> release(std::size_t index) noexcept {
         end_attempt(masters_[index]);
         if (!std::exchange(masters_[index].needs_release, false)) return nullptr;
-        return release_in_background(lock_, index, masters_[index].owner);
+        auto sent = release_in_background(lock_, index, masters_[index].owner);
+        if (std::exchange(masters_[index].may_arrive_late, false))
+            repeat_release(lock_, index, masters_[index].owner, sent);
+        return sent;
+    }
+
+    // The same for an acquisition that goes on. A late copy of that release must not end a later grant.
+    std::shared_ptr<call> give_back(std::size_t index) {
+        auto sent = release(index);
+        if (sent) masters_[index].owner = token::generate();
+        return sent;
+    }
+
+    void give_back_all() {
+        std::erase_if(releases_of_grants_, [](const auto& sent) { return sent->is_done(); });
+        for (std::size_t index = 0; index < masters_.size(); ++index) {
+            const bool has_granted = vote_of(masters_[index]) == 1;
+            if (auto sent = give_back(index); sent && has_granted) releases_of_grants_.push_back(std::move(sent));
+        }
+    }
+
+    // The masters may be well, but far away.
+    void widen_time_limit() noexcept {
+        const auto longest = std::min(lock_.command_timeout(), lock_.times.ttl() / 4);
+        widened_limit_ = std::max(widened_limit_, std::min(2 * widened_limit_, longest));
+    }
+
+    // A widened limit ends at the deadline.
+    [[nodiscard]] milliseconds time_limit() const {
+        const auto time_left = ceil_milliseconds(std::max(deadline_, begun_) - clock::now());
+        return std::clamp(time_left, *lock_.time_limit, widened_limit_);
     }
 
     // Returns as soon as a majority has decided, on a stop request, or after the time limit.
     [[nodiscard]] task<lock_result> await_majority(const broadcast& calls, call_reader read) {
-        return await_broadcast(requester_, lock_, calls, deadline_after(settings_.time_limit), read);
+        return await_broadcast(requester_, lock_, calls, wait_limit{time_limit()}, read);
     }
 
     [[nodiscard]] broadcast send_to_all(const request& commands) {
         return start_broadcast(requester_, lock_, {}, [&](std::size_t) { return commands; });
     }
 
-    // Throws unless the account may release and renew on a majority of the masters. It includes connecting.
-    task<void> require_majority_rights() {
-        broadcast checks;
-        for (const auto& client : lock_.clients) {
-            if (settings_.has_fences) static_cast<void>(allows_plain_fences(lock_, checks.size()));  // starts its check
-            checks.push_back(client->rights().find_or_start(*client, commands()));
-            if (checks.back()) checks.back()->add_waker(requester_.get_waker());
+    // Throws unless the account may release and renew on a majority of the masters.
+    task<void> check_majority() {
+        broadcast checks(masters_.size());
+        for (std::size_t index = 0; index < checks.size(); ++index) {
+            if (is_server_checked(lock_, index)) continue;
+            checks[index] = lock_.client(index).checks().start(lock_, index);
+            checks[index]->add_waker(requester_.get_waker());
         }
         if (std::cmp_greater_equal(std::ranges::count(checks, nullptr), lock_.keys_needed())) co_return;
-        const auto limits = limits_for(lock_, deadline_, begun_);
-        const auto until = std::min({limits.reply, limits.connect, deadline_after(lock_.command_timeout())});
-        const auto outcome = co_await await_broadcast(requester_, lock_, checks, until, read_rights);
+        co_await await_connections(checks);
+        // The check makes the masters compile the scripts, so it gets more time.
+        const auto outcome =
+            co_await await_broadcast(requester_, lock_, checks, wait_limit{2 * time_limit()}, read_rights);
         if (outcome.failure) throw not_in_doubt(*outcome.failure);
+    }
+
+    // The time limit is for replies. Returns when a majority of the calls is written, or none is left to connect.
+    task<void> await_connections(const broadcast& calls) {
+        const auto is_written = [](const auto& sent) { return !sent || sent->was_written(); };
+        const auto is_connecting = [&](const auto& sent) { return !is_written(sent) && !sent->is_done(); };
+        const auto until =
+            std::min(wait_limit::of_acquire(lock_, deadline_).connect_by(), deadline_after(lock_.command_timeout()));
+        while (std::cmp_less(std::ranges::count_if(calls, is_written), lock_.keys_needed()) &&
+               std::ranges::any_of(calls, is_connecting) && clock::now() < until && !requester_.is_stopped())
+            co_await requester_.wait_until(std::min(until, deadline_after(20ms)), lock_.clients);
     }
 
     // Asks all masters at once, without a ticket. Empty: no majority has granted it.
     task<std::optional<holding>> try_all() {
-        holding result{.keys = {}, .lease_start = clock::now()};
+        holding result{.keys = {}, .lease_start = lease_now()};
         auto fence = settings_.has_fences ? settings_.fences.next() : 0;
         const auto attempts = send_attempts(fence);
         const auto outcome = co_await await_majority(attempts, read_vote);
@@ -234,10 +284,12 @@ private:
         if (outcome.failure && replied < lock_.keys_needed()) throw *outcome.failure;
         if (outcome.failure || outcome.value != 1) co_return std::nullopt;
         if (with_fence < lock_.keys_needed()) fence = co_await raise_fence();
-        const auto now = clock::now();
+        const auto now = lease_now();
         if (now >= lock_.times.safe_until(result.lease_start)) throw lock_.times.late_grant(now - result.lease_start);
-        for (const auto& node : masters_)
+        for (const auto& node : masters_) {
             result.keys.push_back({node.owner, fence});
+            result.may_arrive_late = result.may_arrive_late || node.may_arrive_late;
+        }
         masters_.clear();  // the lease releases them
         lock_.queue().set_contended(was_handed_over_);
         co_return result;
@@ -282,9 +334,9 @@ private:
         // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
         settings_.fences.learn(fence, sent_at - 2 * (clock::now() - sent_at));
         const auto larger_ids = send_to_all(fence_script(id_of(fence)));
-        const auto stored = co_await await_majority(larger_ids, read_any);
-        // Another client's attempt may have stored a larger one in between. A retry needs no pause then.
-        if (stored.failure || stored.value != 1) throw error(errc::try_again, "no majority has stored the fence");
+        const auto stored = co_await await_majority(larger_ids, read_stored);
+        if (stored.failure) throw *stored.failure;
+        if (stored.value != 1) throw error(errc::wrong_type, "the key of the fences");
         co_return fence;
     }
 
@@ -296,11 +348,11 @@ private:
             return read_rank.call({lock_.name().bytes(), rank}, token::generate(), rank_life);
         });
         const auto begun = clock::now();
-        const time_limits limits{deadline_after(settings_.time_limit)};
+        wait_limit limit{time_limit()};
         std::map<std::string, std::size_t> by_rank;
         for (std::size_t index = 0; index < calls.size(); ++index) {
             auto& sent = *calls[index];
-            if (!lock_.client(index).is_silent()) co_await await_call(requester_, lock_.clients, sent, limits);
+            if (!lock_.client(index).is_silent()) co_await await_call(requester_, lock_.clients, sent, limit);
             if (!sent.is_done()) lock_.client(index).transport().remember_silence(begun);
             else if (!sent.failure()) by_rank.emplace(sent.replies().front().text(), index);
         }
@@ -310,39 +362,48 @@ private:
         co_return order;
     }
 
-    // Keeps the masters before the first one that has not granted the lock, gives the later ones back, and waits in
-    // the queue of that one. Returns when it has that master, or when it is time to try all again.
+    // Waits in the queue of the first master that has refused, and gives the others back. Returns when it has that
+    // master, or when it is time to try all again.
     task<void> wait_at_first_refusal() {
         is_first_request_ = false;
         const auto order = co_await rank_masters();
         const auto queue_at = std::ranges::find_if(
             order, [&](std::size_t index) { return !masters_[index].attempt || vote_of(masters_[index]) == 0; });
-        for (std::size_t index = 0; index < masters_.size(); ++index) {
-            const bool is_kept = queue_at != order.end() && std::find(order.begin(), queue_at + 1, index) <= queue_at;
-            if (!is_kept && release(index)) masters_[index].owner = token::generate();
-        }
-        auto pause = retry_delay(errc::try_again) * (1 + token::generate().jitter());
-        if (queue_at != order.end()) {
-            const bool has_waited = co_await wait_at(*queue_at);
+        const bool has_queue = queue_at != order.end();
+        const bool keeps_earlier = has_queue && queue_at != order.begin() && clock::now() < keeps_masters_until_;
+        const std::span kept{keeps_earlier ? order.begin() : queue_at, has_queue ? queue_at + 1 : queue_at};
+        for (std::size_t index = 0; index < masters_.size(); ++index)
+            if (std::ranges::find(kept, index) == kept.end()) give_back(index);
+        if (has_queue) {
+            const bool has_waited = co_await wait_at(*queue_at, keeps_earlier ? keeps_masters_until_ : next_try());
             if (has_waited) co_return;
+            if (keeps_earlier) give_back_all();
         }
+        const auto pause = retry_delay(errc::try_again) * (1 + token::generate().jitter());
         co_await sleep_until(requester_, std::min(deadline_, deadline_after(ceil_milliseconds(pause))));
     }
 
-    // False: the master has failed.
-    task<bool> wait_at(std::size_t index) {
-        // A stale key on this master must block nobody. The masters that are kept need a renewal in time, too.
+    // A stale key on the master with the queue must block nobody.
+    [[nodiscard]] clock::time_point next_try() const {
         const auto now = clock::now();
         const auto longest = std::min<clock::duration>(3s, clock::duration{lock_.times.ttl()} / 3);
-        const auto until = now + std::min<clock::duration>(std::max<clock::duration>(now - begun_, 250ms), longest);
-        masters_[index].needs_release = true;
-        const driver_options options{.deadline = std::min(deadline_, until), .is_step_of_quorum = true};
-        driver one_master{requester_, lock_, index, masters_[index].owner, options};
+        return now + std::min<clock::duration>(std::max<clock::duration>(now - begun_, 250ms), longest);
+    }
+
+    // False: the master has failed.
+    task<bool> wait_at(std::size_t index, clock::time_point until) {
+        auto& node = masters_[index];
+        node.needs_release = true;
+        auto limit = wait_limit::of_acquire(lock_, std::min(deadline_, until));
+        driver one_master{requester_, lock_, index,
+                          node.owner, limit, {.deadline = std::min(deadline_, until), .use = token_use::quorum}};
         try {
             const bool is_granted = co_await one_master.run();
             was_handed_over_ = is_granted && one_master.was_refused();
+            if (is_granted) keeps_masters_until_ = deadline_after(std::min(2 * widened_limit_, lock_.times.ttl() / 10));
             co_return true;
-        } catch (const error&) {
+        } catch (const error& failure) {
+            node.may_arrive_late = node.may_arrive_late || failure.in_doubt();
             co_return false;
         }
     }
@@ -353,6 +414,9 @@ private:
     const clock::time_point deadline_;
     const clock::time_point begun_ = clock::now();
     std::vector<master> masters_;
+    broadcast releases_of_grants_;
+    milliseconds widened_limit_ = *lock_.time_limit;
+    clock::time_point keeps_masters_until_ = clock::time_point::min();
     unsigned overtakings_ = 0;
     bool is_first_request_ = true;
     bool was_handed_over_ = false;  // the last wait ended with a grant
@@ -360,8 +424,7 @@ private:
 
 class quorum_lock final : public lock {
 public:
-    quorum_lock(lock_context context, milliseconds time_limit, bool has_fences)
-        : lock(std::move(context)), settings_{time_limit, has_fences} {}
+    quorum_lock(lock_context context, bool has_fences) : lock(std::move(context)), settings_{has_fences} {}
 
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
         quorum_acquisition acquisition{requester, context(), settings_, deadline};
@@ -418,14 +481,15 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
         identities.push_back(std::move(identity));
         context.clients.push_back(master.state());
     }
-    const auto time_limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
-    require_positive(time_limit, "time_limit");
+    context.time_limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
+    require_positive(*context.time_limit, "time_limit");
     // Without the fences of a mutex: a quorum proposes its own.
     context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),
                                                                 checked_label(options.label), 0ms));
     const bool has_fences = options.fencing == fencing::on;
+    context.has_plain_fences = has_fences;
     const auto queue_options = fmt::format("quorum|{}|{}|{}", identities, has_fences, options.label);
-    return std::make_shared<quorum_lock>(with_local_queue(std::move(context), queue_options), time_limit, has_fences);
+    return std::make_shared<quorum_lock>(with_local_queue(std::move(context), queue_options), has_fences);
 }
 
 }  // namespace

@@ -56,13 +56,13 @@ bool shared_mutex::downgrade(guard& held) const {
     const auto& lock = sides_of(*this).upgrades;
     const auto holder = held.lease();
     require_guard_of(lock, *holder);
-    const auto until = std::min(holder->safe_until(), deadline_after(lock.command_timeout()));
+    const wait_limit limit{lock.command_timeout(), holder->safe_until()};
     const call_options options{
-        .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .repeat_until = until};
+        .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .repeat_until = limit.end()};
     std::optional<std::uint64_t> fence;
     try {
         const auto answered =
-            run_call(lock.clients.front(), lock.commands_of().release(holder->owner()), options, until);
+            run_call(lock.clients.front(), lock.commands_of().release(holder->owner()), options, limit);
         if (answered->is_in_doubt()) holder->forbid_upgrade();
         if (const auto failure = answered->failure()) throw *failure;
         fence = read_downgrade(answered->replies().front());
@@ -86,7 +86,8 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     std::stop_source end;
     const stop_listener<> on_stop_or_loss{stop, holder->lost(), [&] { end.request_stop(); }};
     thread_caller this_thread{end.get_token(), lock.client().closing()};
-    driver upgrade{this_thread, lock, 0, holder->owner(), {deadline}};
+    auto limit = wait_limit::of_acquire(lock, deadline);
+    driver upgrade{this_thread, lock, 0, holder->owner(), limit, {.deadline = deadline, .use = token_use::upgrade}};
     const scope_exit after_giving_up{[&] {
         if (upgrade.is_release_in_doubt()) holder->forbid_upgrade();  // that release is a downgrade
     }};

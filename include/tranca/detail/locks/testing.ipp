@@ -15,18 +15,24 @@
 namespace tranca::testing {
 
 // What a fake lock and its leases share.
-struct fake_lock::memory final : detail::fake_server {
-    std::mutex mutex;
+struct fake_lock::memory final : detail::lease_backend {
+    mutable std::mutex mutex;
     state now = state::working;
     std::uint64_t fence = 0;
     std::weak_ptr<detail::lease> holder;
 
     static error silence() { return {errc::timeout, "no reply from the fake server", effect::in_doubt}; }
 
-    detail::lock_result reply_to_holder() override {
+    detail::broadcast send(detail::caller&, const detail::lock_context&, const detail::call_options&,
+                           const request_maker&) const override {
+        return {};
+    }
+
+    detail::task<detail::lock_result> await(detail::caller&, const detail::lock_context&, const detail::broadcast&,
+                                            detail::wait_limit) const override {
         const std::lock_guard guard{mutex};
-        if (now == state::silent) return {.failure = silence(), .was_in_doubt = true};
-        return {.value = now == state::taken ? -1 : 1};
+        if (now == state::silent) co_return detail::lock_result{.failure = silence(), .was_in_doubt = true};
+        co_return detail::lock_result{.value = now == state::taken ? -1 : 1};
     }
 
     void lose(state next, const char* why) {
@@ -47,7 +53,7 @@ public:
                         .commands = {std::make_shared<detail::mutex_protocol>(key{"fake"}, milliseconds{0}, "",
                                                                               milliseconds{0})},
                         .times = detail::lease_times::endless(),
-                        .fake = shared}),
+                        .backend = shared}),
           memory_(shared) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
@@ -65,7 +71,8 @@ private:
         if (memory_->now == state::silent) throw memory::silence();
         const auto other = memory_->holder.lock();
         if (memory_->now == state::taken || (other && other->held())) return nullptr;
-        auto held = start_lease({.keys{{detail::token::generate(), ++memory_->fence}}, .lease_start = clock::now()});
+        auto held =
+            start_lease({.keys{{detail::token::generate(), ++memory_->fence}}, .lease_start = detail::lease_now()});
         memory_->holder = held;
         return held;
     }

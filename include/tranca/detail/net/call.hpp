@@ -33,6 +33,9 @@ struct call_options {
     /// How long the server may stay silent before the connection counts as dead. Empty: command_timeout.
     std::optional<milliseconds> time_limit{};
 
+    /// If its reply says that the hand-over is unfinished, a copy is sent in the background; see is_unfinished().
+    bool is_release = false;
+
     bool is_urgent = false;             ///< It goes before the requests that are not yet written.
     bool is_retry = false;              ///< It may wait for the next regular attempt to connect.
     bool needs_own_connection = false;  ///< It may block its connection, or change its state.
@@ -58,6 +61,9 @@ public:
 
     /// May the server have executed it without a reply, or still execute it?
     [[nodiscard]] bool is_in_doubt() const noexcept;
+
+    /// Has a connection failed while it was in flight? Then it may arrive after later requests.
+    [[nodiscard]] bool has_lost_reply() const noexcept;
 
     /// Why its last attempt failed: a transport error, or the first error reply. Empty: none has failed.
     [[nodiscard]] std::optional<error> failure() const noexcept;

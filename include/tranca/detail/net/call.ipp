@@ -19,6 +19,11 @@ bool call::is_in_doubt() const noexcept {
     return is_in_flight_ || was_in_doubt_;
 }
 
+bool call::has_lost_reply() const noexcept {
+    const std::lock_guard lock{mutex_};
+    return was_in_doubt_;
+}
+
 std::optional<error> call::failure() const noexcept {
     const std::lock_guard lock{mutex_};
     return failure_;

@@ -72,8 +72,8 @@ public:
     [[nodiscard]] bool flush() { return stream_->flush(); }
     [[nodiscard]] bool has_unsent() const noexcept { return stream_->has_unsent(); }
 
-    /// Reads a part of what has arrived, for next_reply().
-    void read_available() { read(clock::time_point::min()); }
+    /// Reads a part of what has arrived, for next_reply(). False: nothing had arrived.
+    bool read_available() { return read(clock::time_point::min()); }
     [[nodiscard]] std::optional<reply> next_reply() { return parser_.next(); }
 
     /// Throws errc::protocol if more bytes than these have arrived for the next reply.
@@ -89,12 +89,13 @@ public:
     clock::time_point replace_at = clock::time_point::max();
 
 private:
-    void read(clock::time_point deadline);
+    bool read(clock::time_point deadline);
     [[nodiscard]] reply await_reply(clock::time_point deadline);
     void read_last_reply(std::vector<reply>& replies) noexcept;
 
     std::unique_ptr<const endpoint> where_;  // a pointer, so that a connection is cheap to move
     std::unique_ptr<stream> stream_;
+    std::vector<char> buffer_ = std::vector<char>(32 * 1'024);  // the caller may run on a small stack
     reply_parser parser_;
     bool is_broken_ = false;  // further replies cannot be trusted
 };

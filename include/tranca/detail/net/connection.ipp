@@ -1,6 +1,5 @@
 #include <tranca/detail/net/connection.hpp>
 
-#include <array>
 #include <utility>
 
 #include <tranca/detail/protocol/script.hpp>
@@ -114,9 +113,10 @@ void connection::read_last_reply(std::vector<reply>& replies) noexcept try {
 
 void connection::queue(const request& commands) { stream_->queue(commands.bytes()); }
 
-void connection::read(clock::time_point deadline) {
-    std::array<char, 32 * 1'024> buffer;
-    parser_.feed(stream_->receive(buffer, deadline));
+bool connection::read(clock::time_point deadline) {
+    const auto bytes = stream_->receive(buffer_, deadline);
+    parser_.feed(bytes);
+    return !bytes.empty();
 }
 
 void connection::require_reply_below(std::size_t bytes) const {

@@ -113,9 +113,10 @@ std::optional<credentials> connector::fallback_credentials(std::uint64_t fetch) 
 credentials connector::await_fetch(std::uint64_t fetch, clock::time_point until) {
     std::unique_lock lock{mutex_};
     until = std::min(until, deadline_after(24h));  // max() may overflow in a wait
-    if (!fetched_.wait_until(lock, until, [&] { return completed_fetches_ >= fetch; }))
-        throw error(errc::connect_failed,
-                    fmt::format("the credentials of {} did not come in time", where_.printable()));
+    while (!fetched_.wait_until(lock, next_cancellation_check(until), [&] { return completed_fetches_ >= fetch; }))
+        if (clock::now() >= until)
+            throw error(errc::connect_failed,
+                        fmt::format("the credentials of {} did not come in time", where_.printable()));
     if (failure_) throw *failure_;
     return *latest_;
 }

@@ -8,6 +8,9 @@
 //
 // A client has one subscription for each server on which it waits, and each has a channel of its own. A channel is
 // used only after a test notice has arrived on it. When a subscription starts or ends, all waiters ask again.
+// If a notice is missed, the subscription is tested again, and replaced if that fails.
+//
+// In a Cluster a channel ends in "@<id of its node>", since only that node can see its subscriber.
 //
 // Thread-safe.
 
@@ -56,6 +59,9 @@ public:
     /// A server has refused a waiter, and said whether it sees the subscription to `channel`. Subscribes if necessary.
     void on_lock_refused(const endpoint::address& server, std::string_view channel, bool is_seen);
 
+    /// A waiter has found its grant by asking, although a notice was due. Tests the subscription.
+    void on_notice_missed(const endpoint::address& server);
+
     [[nodiscard]] bool has_listeners() const noexcept { return listener_count_ > 0; }
 
     // For the thread that polls the transport.
@@ -69,19 +75,27 @@ public:
     void unsubscribe_all() noexcept;
 
 private:
+    struct subscribed_connection {
+        connection redis;
+        std::string channel;
+    };
+
     struct subscription {
         std::string channel;
-        std::optional<background_task<connection>> connecting{};
+        std::optional<background_task<subscribed_connection>> connecting{};
         std::optional<connection> redis{};
         replacement successor{};
         bool is_wanted = false;  // a waiter has asked for a new one
-        bool works = false;      // the test notice has arrived
-        clock::time_point test_ends_at{};
-        unsigned attempts = 0;  // since the server has last seen it
+        bool works = false;      // the first test notice has arrived
+        bool needs_test = false;
+        clock::time_point test_ends_at = clock::time_point::max();  // max(): no test is under way
+        unsigned attempts = 0;                                      // since the server has last seen it
         clock::time_point next_attempt_at{};
     };
 
+    [[nodiscard]] static subscribed_connection open_subscription(connector& opener, const endpoint::address& server);
     void subscribe(const endpoint::address& server, subscription& state, clock::time_point now);
+    static void take_connection(subscription& state, clock::time_point now);
     void start_test(const endpoint::address& server, subscription& state, clock::time_point now, call_list& to_send);
     void replace_if_due(const endpoint::address& server, subscription& state, clock::time_point now);
     void read(subscription& state);

@@ -19,21 +19,29 @@ connection subscribed(connection redis, const std::string& channel) {
     return redis;
 }
 
+// Without the right to ask for the id, a node takes this client's waiters for dead once their hash slot has moved.
+std::string new_channel(connection& redis, endpoint::deployment servers) {
+    auto channel = std::string{"tranca:"}.append(token::generate().text());
+    if (servers != endpoint::deployment::cluster) return channel;
+    const auto node_id = std::move(redis.exchange(request{"CLUSTER", "MYID"}).front());
+    return node_id.is_error() ? channel : channel.append("@").append(node_id.text());
+}
+
+}  // namespace
+
 // twemproxy refuses a command by closing the connection. A restart of the server does that, too, but not twice.
-connection open_subscription(const std::shared_ptr<connector>& opener, const endpoint::address& server,
-                             const std::string& channel) {
+notices::subscribed_connection notices::open_subscription(connector& opener, const endpoint::address& server) {
     for (int attempt = 0; attempt < 2; ++attempt) {
-        auto redis = opener->open(server);
+        auto redis = opener.open(server);
         try {
-            return subscribed(std::move(redis), channel);
+            const auto channel = new_channel(redis, opener.where().servers);
+            return {subscribed(std::move(redis), channel), channel};
         } catch (const error& failure) {
             if (failure.reason() != errc::connection_lost) throw;
         }
     }
     throw error(errc::server, "SUBSCRIBE closes the connection");
 }
-
-}  // namespace
 
 notices::listener::listener(notices& source, const token& owner, waker& to_wake)
     : source_(source), owner_(owner), to_wake_(to_wake) {
@@ -71,17 +79,25 @@ void notices::on_lock_refused(const endpoint::address& server, std::string_view 
     wake_poller_->raise();
 }
 
+void notices::on_notice_missed(const endpoint::address& server) {
+    const std::lock_guard lock{mutex_};
+    auto& state = subscriptions_[server];
+    if (!state.works || state.test_ends_at != clock::time_point::max()) return;
+    state.needs_test = true;
+    wake_poller_->raise();
+}
+
 clock::time_point notices::prepare(clock::time_point now, std::vector<pollfd>& entries, call_list& to_send) {
     const std::lock_guard lock{mutex_};
     auto next = clock::time_point::max();
     for (auto& [server, state] : subscriptions_) {
         if (state.is_wanted) subscribe(server, state, now);
-        if (state.connecting && state.connecting->is_done()) start_test(server, state, now, to_send);
+        if (state.connecting && state.connecting->is_done()) take_connection(state, now);
         if (state.redis) replace_if_due(server, state, now);
         if (!state.redis) continue;
-        next = std::min(next, state.successor.next_time(*state.redis));
+        if (state.needs_test) start_test(server, state, now, to_send);
+        next = std::min({next, state.successor.next_time(*state.redis), state.test_ends_at});
         entries.push_back({state.redis->descriptor(), POLLIN, 0});
-        if (!state.works) next = std::min(next, state.test_ends_at);
     }
     return next;
 }
@@ -90,21 +106,28 @@ void notices::subscribe(const endpoint::address& server, subscription& state, cl
     end(state);
     state.is_wanted = false;
     state.next_attempt_at = now + 50ms * (1U << std::min(state.attempts++, max_subscribe_doublings));
-    if (state.channel.empty()) state.channel = std::string{"tranca:"}.append(token::generate().text());
-    state.connecting.emplace(std::bind_front(open_subscription, connector_, server, state.channel), wake_poller_);
+    state.connecting.emplace([opener = connector_, server] { return open_subscription(*opener, server); },
+                             wake_poller_);
+}
+
+void notices::take_connection(subscription& state, clock::time_point now) try {
+    auto attempt = std::move(*state.connecting);
+    state.connecting.reset();
+    auto [redis, channel] = attempt.take();
+    state.redis = std::move(redis);
+    state.channel = std::move(channel);
+    state.needs_test = true;
+} catch (const error& failure) {
+    if (is_final(failure.reason())) state.next_attempt_at = now + subscribe_retry_delay;
 }
 
 // A script publishes it, as scripts will publish the real ones.
 void notices::start_test(const endpoint::address& server, subscription& state, clock::time_point now,
-                         call_list& to_send) try {
-    auto attempt = std::move(*state.connecting);
-    state.connecting.reset();
-    state.redis = attempt.take();
-    state.test_ends_at = deadline_after(connector_->where().command_timeout, now);
+                         call_list& to_send) {
     request publish{"EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", 0, state.channel, test_notice};
     to_send.push_back(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
-} catch (const error& failure) {
-    if (is_final(failure.reason())) state.next_attempt_at = now + subscribe_retry_delay;
+    state.needs_test = false;
+    state.test_ends_at = deadline_after(connector_->where().command_timeout, now);
 }
 
 // A subscribed connection accepts no AUTH. So its successor subscribes first, and no ticket is skipped in between.
@@ -128,8 +151,9 @@ std::ptrdiff_t notices::receive(std::span<const pollfd> entries) noexcept {
     for (auto& [server, state] : subscriptions_) {
         if (!state.redis) continue;
         try {
-            if ((entry++)->revents != 0) read(state);
-            if (!state.works && clock::now() >= state.test_ends_at) end(state);
+            const auto now = clock::now();
+            if ((entry++)->revents != 0 || now >= state.test_ends_at) read(state);
+            if (now >= state.test_ends_at) end(state);
         } catch (const std::exception&) {
             end(state);
         }
@@ -140,7 +164,8 @@ std::ptrdiff_t notices::receive(std::span<const pollfd> entries) noexcept {
 void notices::read(subscription& state) {
     state.redis->read_available();
     while (const auto received = state.redis->next_reply()) {
-        const auto message = (*received)[2].text();  // after "message" and the channel
+        const auto message = (*received)[2].text();     // after "message" and the channel
+        state.test_ends_at = clock::time_point::max();  // any message proves that it works
         if (message != test_notice) deliver(message);
         else if (!std::exchange(state.works, true)) make_all_ask_again();  // their tickets have no channel yet
     }
@@ -163,6 +188,7 @@ void notices::notify(listener& target, std::unique_ptr<notice> received) noexcep
 void notices::end(subscription& state) noexcept {
     state.redis.reset();
     state.successor.cancel();
+    state.test_ends_at = clock::time_point::max();
     if (std::exchange(state.works, false)) make_all_ask_again();
 }
 

@@ -34,8 +34,8 @@ public:
     /// Reads what has arrived. Calls that have all their replies go to answered().
     void read(clock::time_point now);
 
-    /// Throws if the server has been silent for too long.
-    void require_progress(clock::time_point now) const;
+    /// Throws if the server has been silent for too long. Reads once more before that: this process may have been paused.
+    void require_progress(clock::time_point now);
 
     /// Closes the connection, and returns all calls, each with this failure.
     [[nodiscard]] call_list fail_all(const error& failure) noexcept;
@@ -73,6 +73,7 @@ private:
     void replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected);
     void close_if_stale(clock::time_point now) noexcept;
     void write_queued(clock::time_point now);
+    void start_time_limits(bool was_idle) noexcept;
     void take_reply(reply received);
     [[nodiscard]] bool can_write() const noexcept;
     [[nodiscard]] clock::time_point silence_ends_at() const noexcept;
@@ -93,7 +94,11 @@ private:
     bool has_replied_ = false;           // on any connection
     clock::time_point last_reply_at_{};  // time_point{}: none yet on this connection
 
-    // For the calls behind the first that were written since the last reply; see call_options::time_limit.
+    // When bytes last arrived, or a call was written to an idle connection.
+    clock::time_point silent_since_{};
+
+    // For the calls behind the first that were written since then; see call_options::time_limit.
+    std::optional<milliseconds> short_limit_to_start_;
     clock::time_point short_limit_ends_at_ = clock::time_point::max();
 
     // While the server is out of reach.

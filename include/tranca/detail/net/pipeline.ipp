@@ -25,6 +25,7 @@ void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& co
     if (!connection_) connect(now, connected);
     if (!connection_) return;
     replace_if_due(now, connected);
+    const auto in_flight_before = in_flight_.size();
     try {
         while (connection_->flush() && can_write())
             write_queued(now);
@@ -32,6 +33,15 @@ void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& co
         read(now);  // throws the server's reason for closing, if that has arrived
         throw;
     }
+    if (in_flight_.size() > in_flight_before) start_time_limits(in_flight_before == 0);
+}
+
+// Reads the clock after the write. A pause of this process before the write is not the server's silence.
+void pipeline::start_time_limits(bool was_idle) noexcept {
+    const auto now = clock::now();
+    if (was_idle) silent_since_ = now;
+    if (const auto limit = std::exchange(short_limit_to_start_, std::nullopt))
+        short_limit_ends_at_ = std::min(short_limit_ends_at_, deadline_after(*limit, now));
 }
 
 // Otherwise the next call would be lost, and in doubt. A busy connection is not worth the system call.
@@ -88,18 +98,20 @@ void pipeline::write_queued(clock::time_point now) {
         if (is_asking) connection_->queue(with_asking(next.commands_));
         else connection_->queue(next.commands_);
         if (is_dedicated_ && changes_connection(next.commands_)) retire();
-        if (next.options_.time_limit && *next.options_.time_limit < server_.command_timeout)
-            short_limit_ends_at_ = std::min(short_limit_ends_at_, deadline_after(*next.options_.time_limit, now));
+        const auto& limit = next.options_.time_limit;
+        if (limit && *limit < short_limit_to_start_.value_or(server_.command_timeout)) short_limit_to_start_ = limit;
         size += next.commands_.bytes().size();
     }
 }
 
 void pipeline::read(clock::time_point now) {
-    connection_->read_available();
+    if (connection_->read_available()) {
+        silent_since_ = now;
+        short_limit_ends_at_ = clock::time_point::max();
+    }
     while (auto received = connection_->next_reply()) {
         last_reply_at_ = now;
         has_replied_ = true;
-        short_limit_ends_at_ = clock::time_point::max();
         take_reply(std::move(*received));
     }
     const bool allows_long_reply = !in_flight_.empty() && in_flight_.front()->options_.allows_long_replies;
@@ -127,8 +139,10 @@ milliseconds pipeline::time_limit() const noexcept {
     return in_flight_.front()->options_.time_limit.value_or(server_.command_timeout);
 }
 
-void pipeline::require_progress(clock::time_point now) const {
-    if (in_flight_.empty() || now < silence_ends_at()) return;
+void pipeline::require_progress(clock::time_point now) {
+    const auto is_overdue = [&] { return !in_flight_.empty() && now >= silence_ends_at(); };
+    if (is_overdue()) read(now);
+    if (!is_overdue()) return;
     // A short time limit fails all calls as connection_lost, so that the others are retried at once.
     if (time_limit() < server_.command_timeout || now >= short_limit_ends_at_)
         throw error(errc::connection_lost, "no reply in time for a renewal", effect::in_doubt);
@@ -136,8 +150,7 @@ void pipeline::require_progress(clock::time_point now) const {
 }
 
 clock::time_point pipeline::silence_ends_at() const noexcept {
-    const auto silent_since = std::max(in_flight_.front()->sent_at_, last_reply_at_);
-    return std::min(deadline_after(time_limit(), silent_since), short_limit_ends_at_);
+    return std::min(deadline_after(time_limit(), silent_since_), short_limit_ends_at_);
 }
 
 clock::time_point pipeline::next_time() const noexcept {
@@ -155,6 +168,7 @@ call_list pipeline::fail_all(const error& failure) noexcept {
             failed->set_failure(failure_of(*failed, failure, calls == &in_flight_));
         }
     connection_.reset();
+    short_limit_to_start_.reset();
     short_limit_ends_at_ = clock::time_point::max();
     is_retired_ = has_first_attempt_ = false;
     call_list result = std::move(to_resend_);

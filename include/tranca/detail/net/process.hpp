@@ -16,11 +16,25 @@
 #include <thread>
 
 #include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/protocol/lease_times.hpp>
 
 namespace tranca::detail {
 
-/// Changes in a child after fork(). One atomic load.
-[[nodiscard]] std::uint64_t fork_generation() noexcept;
+/// Remembers the process that made it. Each copy of the library in a process, as in a plug-in, counts the forks that it
+/// has seen. So a mark refers to the counter of the copy that made it.
+class process_mark {
+public:
+    process_mark() noexcept;
+
+    /// True in a child after fork(). One atomic load.
+    [[nodiscard]] bool is_inherited() const noexcept {
+        return forks_->load(std::memory_order_relaxed) != forks_before_;
+    }
+
+private:
+    const std::atomic<std::uint64_t>* forks_;
+    std::uint64_t forks_before_ = *forks_;
+};
 
 /// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked
 /// it.
@@ -40,12 +54,10 @@ public:
 private:
     struct slot {
         T value;
-        std::uint64_t generation = fork_generation();
+        process_mark made_in{};
     };
 
-    static bool is_current(const slot* known) noexcept {
-        return known != nullptr && known->generation == fork_generation();
-    }
+    static bool is_current(const slot* known) noexcept { return known != nullptr && !known->made_in.is_inherited(); }
     T& replace(slot* old, std::unique_ptr<slot> fresh) const {
         return slot_.compare_exchange_strong(old, fresh.get()) ? fresh.release()->value : old->value;
     }
@@ -53,21 +65,50 @@ private:
     mutable std::atomic<slot*> slot_{nullptr};
 };
 
+/// The clock of leases. Unlike the steady clock, it goes on while the machine is suspended.
+[[nodiscard]] lease_time lease_now() noexcept;
+
+/// Converts times of the steady clock. Make it before the request whose time it converts. Then a suspension during that
+/// request counts against the lease.
+class lease_clock_offset {
+public:
+    lease_clock_offset() noexcept;
+
+    [[nodiscard]] lease_time lease_time_of(clock::time_point time) const noexcept {
+        return lease_time{time.time_since_epoch() + offset_};
+    }
+
+private:
+    clock::duration offset_;
+};
+
+/// The inverse, unless the machine is suspended before that time.
+[[nodiscard]] clock::time_point steady_time_of(lease_time time) noexcept;
+
 /// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets errno.
 [[nodiscard]] int open_socket(int family);
 void close_socket(int descriptor) noexcept;
 
-/// Starts a thread with every signal blocked. Throws errc::no_resources if the system has none left.
+/// Starts a thread with every signal blocked. If the calling thread has a lower priority or fewer processors than the
+/// main thread, the new one gets those of the main thread, where the system allows that.
+/// Throws errc::no_resources if the system has no thread left.
 [[nodiscard]] std::thread start_thread(std::function<void()> work);
 
 /// Detaches if it is the calling thread, as when a listener destroys the client.
 void join_or_detach(std::thread& thread);
 
-/// poll(), restarted after a signal. False: the deadline has passed.
-[[nodiscard]] bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcept;
+/// For the thread of a background_task: `stop` cancels its waits, and must outlive them.
+void set_cancellation(const std::stop_token& stop) noexcept;
+
+/// Until when the calling thread may block at once: `deadline`, or sooner in a background_task.
+/// Throws errc::stopped if that task was cancelled.
+[[nodiscard]] clock::time_point next_cancellation_check(clock::time_point deadline);
+
+/// poll(), restarted after a signal. False: the deadline has passed. Throws only as next_cancellation_check().
+[[nodiscard]] bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline);
 
 /// The same for one descriptor. `event`: POLLIN or POLLOUT.
-[[nodiscard]] inline bool wait_for_event(int descriptor, short event, clock::time_point deadline) noexcept {
+[[nodiscard]] inline bool wait_for_event(int descriptor, short event, clock::time_point deadline) {
     pollfd entry{descriptor, event, 0};
     return wait_for_any({&entry, 1}, deadline);
 }
@@ -77,14 +118,14 @@ template <class Function = std::function<void()>>
 class stop_listener {
 public:
     stop_listener(const std::stop_token& first, const std::stop_token& second, const Function& call)
-        : first_(first, handler{call, fork_generation()}), second_(second, handler{call, fork_generation()}) {}
+        : first_(first, handler{call}), second_(second, handler{call}) {}
 
 private:
     struct handler {
         Function call;
-        std::uint64_t generation;
+        process_mark made_in{};
         void operator()() const noexcept {
-            if (generation == fork_generation()) call();
+            if (!made_in.is_inherited()) call();
         }
     };
     std::stop_callback<handler> first_, second_;
@@ -141,14 +182,15 @@ private:
 };
 
 /// Runs a function that may block on a thread of its own, and raises an interrupt at its end.
-/// The destructor does not wait for it, so the function must own all that it uses.
+/// The destructor cancels the function, and waits for it. So it may block only until next_cancellation_check().
 template <class T>
 class background_task {
 public:
     /// If no thread is left, it is done at once, with errc::no_resources.
     background_task(std::function<T()> work, const std::shared_ptr<interrupt>& on_done) {
         try {
-            thread_ = start_thread([work = std::move(work), result = result_, on_done] {
+            thread_ = start_thread([work = std::move(work), result = result_, on_done, stop = stop_.get_token()] {
+                set_cancellation(stop);
                 result->set(work);
                 on_done->raise();
             });
@@ -160,8 +202,8 @@ public:
     background_task(background_task&&) noexcept = default;
     ~background_task() {
         if (!thread_.joinable()) return;
-        if (is_done()) thread_.join();
-        else thread_.detach();
+        stop_.request_stop();
+        thread_.join();
     }
 
     [[nodiscard]] bool is_done() const noexcept { return result_->is_done; }
@@ -191,6 +233,7 @@ private:
     };
 
     std::shared_ptr<shared_result> result_ = std::make_shared<shared_result>();
+    std::stop_source stop_;
     std::thread thread_;
 };
 

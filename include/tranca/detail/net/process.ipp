@@ -1,9 +1,12 @@
 #include <tranca/detail/net/process.hpp>
 
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <pthread.h>
+#include <sched.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -21,6 +24,17 @@ namespace tranca::detail {
 
 namespace {
 
+// If this code is a part of a plug-in, dlclose() must not unmap it. A name look-up may be left behind, and the threads
+// of a client that the plug-in has borrowed may run it.
+void pin_module() noexcept {
+    Dl_info module{};
+    if (::dladdr(reinterpret_cast<void*>(&pin_module), &module) != 0)
+        ::dlopen(module.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
+}
+
+// When the module is loaded: later, another thread may hold the lock of the dynamic linker.
+[[maybe_unused]] const bool is_module_pinned = (pin_module(), true);
+
 struct process {
     // Never destroyed: threads may still use it while the process exits.
     static process& get() {
@@ -33,13 +47,13 @@ struct process {
     }
 
     void become_child() {
-        ++generation;
+        ++forks;
         std::ranges::for_each(sockets, ::close);
         sockets.clear();
         mutex.unlock();
     }
 
-    std::atomic<std::uint64_t> generation{1};
+    std::atomic<std::uint64_t> forks{0};
     std::mutex mutex;  // held during fork()
     std::set<int> sockets;
 };
@@ -55,9 +69,49 @@ int above_standard_streams(int descriptor) noexcept {
     return moved;
 }
 
+// A thread inherits these from its creator, which may be any thread of the program. Failures leave them as they are.
+void use_scheduling_of_main_thread() noexcept {
+    const pid_t main_thread = ::getpid();
+    const sched_param no_priority{};
+    if (::sched_getscheduler(0) == SCHED_IDLE && ::sched_getscheduler(main_thread) != SCHED_IDLE)
+        ::sched_setscheduler(0, SCHED_OTHER, &no_priority);
+    const int nice_of_main = ::getpriority(PRIO_PROCESS, static_cast<id_t>(main_thread));
+    if (nice_of_main < ::getpriority(PRIO_PROCESS, 0)) ::setpriority(PRIO_PROCESS, 0, nice_of_main);
+    cpu_set_t processors, of_main;
+    if (::sched_getaffinity(0, sizeof processors, &processors) != 0) return;
+    if (::sched_getaffinity(main_thread, sizeof of_main, &of_main) != 0) return;
+    CPU_OR(&processors, &processors, &of_main);
+    ::sched_setaffinity(0, sizeof processors, &processors);
+}
+
+thread_local const std::stop_token* cancellation = nullptr;
+
 }  // namespace
 
-std::uint64_t fork_generation() noexcept { return process::get().generation.load(std::memory_order_relaxed); }
+process_mark::process_mark() noexcept : forks_(&process::get().forks) {}
+
+lease_time lease_now() noexcept {
+    timespec now{};
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+    return lease_time{std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec}};
+}
+
+// By how much the clock of leases is ahead. Each reading is too small by the time between its two calls. So the largest
+// one counts, and small differences are ignored: conversions must agree with one another.
+static clock::duration time_suspended() noexcept {
+    static std::atomic<clock::duration> known{clock::duration::min()};
+    const auto with_suspensions = lease_now().time_since_epoch();
+    const auto reading = with_suspensions - clock::now().time_since_epoch();
+    if (reading - milliseconds{1} > known.load()) known = reading;
+    return known;
+}
+
+lease_clock_offset::lease_clock_offset() noexcept : offset_(time_suspended()) {}
+
+clock::time_point steady_time_of(lease_time time) noexcept {
+    if (time == lease_time::max()) return clock::time_point::max();
+    return clock::time_point{time.time_since_epoch() - time_suspended()};
+}
 
 int open_socket(int family) {
     auto& self = process::get();
@@ -86,7 +140,10 @@ std::thread start_thread(std::function<void()> work) try {
     pthread_sigmask(SIG_SETMASK, &all, &before);  // the new thread inherits the mask
     const auto restore = [](sigset_t* mask) { pthread_sigmask(SIG_SETMASK, mask, nullptr); };
     const std::unique_ptr<sigset_t, decltype(restore)> at_scope_end{&before, restore};
-    return std::thread{std::move(work)};
+    return std::thread{[work = std::move(work)] {
+        use_scheduling_of_main_thread();
+        work();
+    }};
 } catch (const std::system_error& failure) {
     throw error(errc::no_resources, "starting a thread: " + failure.code().message());
 }
@@ -102,9 +159,17 @@ static timespec time_until(clock::time_point deadline, clock::time_point now) no
     return {static_cast<time_t>(left.count() / std::nano::den), static_cast<long>(left.count() % std::nano::den)};
 }
 
-bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) noexcept {
+void set_cancellation(const std::stop_token& stop) noexcept { cancellation = &stop; }
+
+clock::time_point next_cancellation_check(clock::time_point deadline) {
+    if (cancellation == nullptr) return deadline;
+    if (cancellation->stop_requested()) throw error(errc::stopped, "the connection is no longer needed");
+    return std::min(deadline, deadline_after(milliseconds{10}));
+}
+
+bool wait_for_any(std::span<pollfd> entries, clock::time_point deadline) {
     for (auto now = clock::now();;) {
-        const auto limit = time_until(deadline, now);
+        const auto limit = time_until(next_cancellation_check(deadline), now);
         const int ready = ::ppoll(entries.data(), entries.size(), &limit, nullptr);
         if (ready > 0 || (ready < 0 && errno != EINTR))
             return true;  // the next call on the descriptor reports a failure

@@ -61,7 +61,7 @@ private:
     const std::shared_ptr<connector> connector_;
     const endpoint& where_ = connector_->where();
 
-    mutable std::mutex mutex_;  // guards all below but source_; never held during I/O
+    mutable std::mutex mutex_;  // guards the next six; never held during I/O
     slot_map map_;
     std::vector<address> sources_;                        // sentinels or nodes, in the order in which they are asked
     bool is_current_ = false;                             // not suspect
@@ -69,7 +69,9 @@ private:
     std::optional<error> failure_;                        // of the last search
     clock::time_point next_check_ = clock::time_point::max();
 
-    std::optional<connection> source_;  // to the most recent source; only the searching thread uses it
+    // Only the searching thread uses these.
+    std::optional<connection> source_;  // to the most recent source
+    clock::duration last_reply_time_{};
 };
 
 }  // namespace tranca::detail

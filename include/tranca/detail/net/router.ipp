@@ -9,6 +9,9 @@ namespace {
 // Searching more often finds nothing new: a failover takes longer than this.
 constexpr milliseconds pause_between_searches{50};
 
+// What a source gets at first, beyond the usual time for a reply.
+constexpr milliseconds short_limit{100};
+
 bool is_in(const std::vector<endpoint::address>& some, const endpoint::address& one) {
     return std::ranges::find(some, one) != some.end();
 }
@@ -20,44 +23,67 @@ class router::searcher {
 public:
     explicit searcher(router& owner) noexcept : owner_(owner), where_(owner.where_) {}
 
-    /// Asks one sentinel. True: it names another master, or a thread has suspected the old one meanwhile.
+    /// Asks the sentinels until one replies. True: it names another master, or a thread has suspected the old one.
     [[nodiscard]] bool must_replace_master() {
-        std::unique_lock lock{owner_.mutex_};
-        const auto sentinel = owner_.sources_.front();
-        const auto before = owner_.map_.masters();
-        lock.unlock();
-        const auto named = ask(sentinel);
-        lock.lock();
+        std::optional<slot_map> named;
+        ask_in_turn([&](slot_map map, const address&) { return (named = std::move(map)).has_value(); });
+        const std::lock_guard lock{owner_.mutex_};
         if (named) owner_.next_check_ = deadline_after(where_.check_every);
-        if (named && named->masters() != before) owner_.is_current_ = false;
+        if (named && named->masters() != owner_.map_.masters()) owner_.is_current_ = false;
         return !owner_.is_current_;
     }
 
-    /// Asks the sources in turn, until one has a slot map. Throws if none has.
+    /// Asks the sources until one has a slot map. Throws if none has.
     void find_slot_map() {
-        std::unique_lock lock{owner_.mutex_};
-        const auto sources = owner_.sources_;
-        lock.unlock();
-        for (const auto& source : sources) {
-            auto map = ask(source);
-            if (map && (is_cluster() || is_master(map->masters().front()))) return apply(std::move(*map), source);
-            if (clock::now() >= until_) break;
-        }
+        const auto apply_if_usable = [&](slot_map map, const address& source) {
+            const bool is_usable = is_cluster() || is_master(map.masters().front());
+            if (is_usable) apply(std::move(map), source);
+            return is_usable;
+        };
+        if (ask_in_turn(apply_if_usable)) return;
+        const std::lock_guard lock{owner_.mutex_};
         // A refusal is the reason only if most sources refuse: the others may only be out of reach.
-        throw error(2 * refusals_ > sources.size() ? refusal_ : temporary_reason_,
+        throw error(2 * refusals_ > owner_.sources_.size() ? refusal_ : temporary_reason_,
                     fmt::format("cannot find the servers of {}: {}", where_.printable(), failure_texts_));
     }
 
 private:
     [[nodiscard]] bool is_cluster() const noexcept { return where_.servers == endpoint::deployment::cluster; }
 
+    // Asks until `accept` returns true. A source that hangs must not delay the others. So each first gets little more
+    // time than the last reply took, and only then its full time limit.
+    bool ask_in_turn(const std::function<bool(slot_map, const address&)>& accept) {
+        std::unique_lock lock{owner_.mutex_};
+        const auto sources = owner_.sources_;
+        lock.unlock();
+        std::vector<address> slow_sources;
+        for (const auto& source : sources) {
+            const auto deadline = std::min(full_deadline(), clock::now() + short_limit + 2 * owner_.last_reply_time_);
+            if (auto map = ask(source, sources.size() == 1 ? full_deadline() : deadline)) {
+                if (accept(std::move(*map), source)) return true;
+            } else if (sources.size() > 1 && clock::now() >= deadline) {
+                slow_sources.push_back(source);
+            }
+        }
+        for (const auto& source : slow_sources) {
+            if (clock::now() >= until_) break;
+            if (auto map = ask(source, full_deadline()); map && accept(std::move(*map), source)) return true;
+        }
+        return false;
+    }
+
+    // Leaves time for the next source.
+    [[nodiscard]] clock::time_point full_deadline() const {
+        const auto now = clock::now();
+        const milliseconds limit =
+            is_cluster() ? std::min(where_.connect_timeout, where_.command_timeout) : where_.sentinel_timeout;
+        return std::min(now + (until_ - now) / 2, deadline_after(limit, now));
+    }
+
     // Empty: the source failed or knows no master. It then moves to the end of the list.
-    [[nodiscard]] std::optional<slot_map> ask(const address& source) {
+    [[nodiscard]] std::optional<slot_map> ask(const address& source, clock::time_point deadline) {
         const auto where = is_cluster() ? where_.at(source) : where_.sentinel_at(source);
         const auto now = clock::now();
-        const auto share = now + (until_ - now) / 2;  // leaves time for the next source
-        const auto deadline =
-            std::min(share, deadline_after(std::min(where.connect_timeout, where.command_timeout), now));
         auto& redis = owner_.source_;
         try {
             if (!redis || redis->is_stale() || now >= redis->replace_at || address_of(redis->where()) != source)
@@ -65,6 +91,7 @@ private:
                                      : connection{where, server_role::any, deadline};
             auto map = is_cluster() ? slot_map::read(redis->command(request{"CLUSTER", "SLOTS"}, deadline), source)
                                     : master_named_by(*redis, deadline);
+            owner_.last_reply_time_ = clock::now() - now;
             if (!map.empty()) return map;
             add_failure(is_cluster() ? errc::cluster_down : errc::unknown_master, printable(source) + " knows of none");
         } catch (const error& failure) {

@@ -35,13 +35,13 @@ public:
     [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
 
     /// True in a child of the process that made the socket.
-    [[nodiscard]] bool inherited() const noexcept { return generation_ != fork_generation(); }
+    [[nodiscard]] bool inherited() const noexcept { return made_in_.is_inherited(); }
 
 private:
     int descriptor_;
     std::string unsent_;
     std::size_t sent_ = 0;  // how many bytes of unsent_ the socket has taken
-    std::uint64_t generation_ = fork_generation();
+    process_mark made_in_;
 };
 
 /// Is it an IPv4 or IPv6 address, and no name?

@@ -1,17 +1,16 @@
 #include <tranca/detail/net/stream.hpp>
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <sys/un.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <future>
 #include <utility>
 
 #include <fmt/format.h>
@@ -24,34 +23,6 @@ bool would_block(int error_number) noexcept {
     return error_number == EAGAIN || error_number == EWOULDBLOCK || error_number == EINTR;
 }
 
-// Zero: the kernel lets a blocking call wait for ever.
-void set_send_limit(int descriptor, std::chrono::microseconds limit) noexcept {
-    const auto seconds = std::chrono::floor<std::chrono::seconds>(limit);
-    timeval value{};
-    value.tv_sec = static_cast<time_t>(seconds.count());
-    value.tv_usec = static_cast<suseconds_t>(std::chrono::microseconds{limit - seconds}.count());
-    ::setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &value, sizeof value);
-}
-
-void make_blocking(int descriptor) noexcept {
-    ::fcntl(descriptor, F_SETFL, ::fcntl(descriptor, F_GETFL) & ~O_NONBLOCK);
-}
-
-// For a Unix socket whose listen backlog is full. poll() cannot wait for room there, but a blocking connect() can,
-// up to SO_SNDTIMEO. Returns 0 or errno.
-int connect_blocking(int descriptor, const sockaddr* address, socklen_t length, clock::time_point deadline) noexcept {
-    make_blocking(descriptor);
-    int failure = ETIMEDOUT;
-    for (auto now = clock::now(); now < deadline; now = clock::now()) {
-        set_send_limit(descriptor, std::chrono::ceil<std::chrono::microseconds>(deadline - now));
-        failure = ::connect(descriptor, address, length) == 0 ? 0 : errno;
-        if (failure != EAGAIN && failure != EINTR) break;
-        failure = ETIMEDOUT;
-    }
-    set_send_limit(descriptor, std::chrono::microseconds::zero());
-    return failure;
-}
-
 [[noreturn]] void refuse(const endpoint& where, std::string_view reason, errc code = errc::connect_failed) {
     throw error(code, fmt::format("connecting to {}: {}", where.printable(), reason));
 }
@@ -61,40 +32,65 @@ int connect_blocking(int descriptor, const sockaddr* address, socklen_t length, 
     refuse(where, std::strerror(failure), is_full ? errc::no_resources : errc::connect_failed);
 }
 
+// Returns -1 and sets errno on failure.
+int try_to_connect(const sockaddr_un& address) {
+    const int descriptor = open_socket(AF_UNIX);
+    if (descriptor < 0 || ::connect(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
+        return descriptor;
+    const int failure = errno;
+    close_socket(descriptor);
+    errno = failure;
+    return -1;
+}
+
 int connect_unix(const endpoint& where, clock::time_point deadline) {
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     where.path.copy(address.sun_path, sizeof address.sun_path - 1);
-    const auto* const generic = reinterpret_cast<const sockaddr*>(&address);
-    const int descriptor = open_socket(AF_UNIX);
-    int failure = descriptor >= 0 && ::connect(descriptor, generic, sizeof address) == 0 ? 0 : errno;
-    if (failure == EAGAIN && descriptor >= 0) failure = connect_blocking(descriptor, generic, sizeof address, deadline);
-    if (failure == 0) return descriptor;
-    if (descriptor >= 0) close_socket(descriptor);
-    refuse(where, failure);
+    for (;;) {
+        if (const int descriptor = try_to_connect(address); descriptor >= 0) return descriptor;
+        if (errno != EAGAIN) refuse(where, errno);
+        if (clock::now() >= deadline) refuse(where, ETIMEDOUT);
+        // The listen backlog is full, and poll() cannot wait for room there.
+        std::this_thread::sleep_until(next_cancellation_check(std::min(deadline, deadline_after(milliseconds{2}))));
+    }
 }
 
 using address_list = std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)>;
 
-address_list ask_resolver(const endpoint& where) {
+struct resolver_result {
+    address_list addresses;
+    int status;
+    int error_number;
+};
+
+// It may run after the client has ended, so it uses only the C library.
+resolver_result ask_resolver(const std::string& host, const std::string& port) noexcept {
     addrinfo hints{};
     hints.ai_family = AF_UNSPEC;
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* addresses = nullptr;
-    const int failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &addresses);
-    if (failure == EAI_SYSTEM) refuse(where, errno);
-    if (failure != 0) refuse(where, ::gai_strerror(failure));
-    return {addresses, &::freeaddrinfo};
+    const int status = ::getaddrinfo(host.c_str(), port.c_str(), &hints, &addresses);
+    return {{addresses, &::freeaddrinfo}, status, errno};
 }
 
 // The resolver has no time limit that we could set. So another thread asks it, and is left behind if it is too slow.
+resolver_result ask_resolver_until(const endpoint& where, clock::time_point deadline) {
+    const auto lookup = std::make_shared<std::packaged_task<resolver_result()>>(
+        std::bind_front(ask_resolver, where.host, std::to_string(where.port)));
+    auto result = lookup->get_future();
+    start_thread([lookup] { (*lookup)(); }).detach();
+    while (result.wait_until(next_cancellation_check(deadline)) != std::future_status::ready)
+        if (clock::now() >= deadline) refuse(where, "the name service did not answer in time");
+    return result.get();
+}
+
 address_list look_up(const endpoint& where, clock::time_point deadline) {
-    if (is_ip_address(where.host)) return ask_resolver(where);
-    const auto done = std::make_shared<interrupt>();
-    background_task<address_list> lookup{std::bind_front(ask_resolver, where), done};
-    done->wait_until(deadline);
-    if (!lookup.is_done()) refuse(where, "the name service did not answer in time");
-    return lookup.take();
+    auto result = is_ip_address(where.host) ? ask_resolver(where.host, std::to_string(where.port))
+                                            : ask_resolver_until(where, deadline);
+    if (result.status == EAI_SYSTEM) refuse(where, result.error_number);
+    if (result.status != 0) refuse(where, ::gai_strerror(result.status));
+    return std::move(result.addresses);
 }
 
 void set_tcp_option(int descriptor, int level, int option, int value) noexcept {

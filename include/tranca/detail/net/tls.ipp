@@ -69,7 +69,7 @@ void expect_name(SSL* session, const endpoint& where) {
 }
 
 ssl_context make_context(const endpoint& where) {
-    // A handshake that nobody waits for may still run at exit, so OpenSSL must not free its state then.
+    // A static guard releases after main() has returned, so OpenSSL must not free its state at exit.
     ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);
     ssl_context context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
     if (!context) refuse_tls(where, openssl_reason());

@@ -4,21 +4,20 @@
 // Sentinel.
 //
 //     transport.send(some_call);
-//     if (transport.poll_or_follow()) { prepare(); poll(); receive(); end_polling(); }     // see runtime/caller.ipp
-//     else { sleep until woken; stop_following(); }
+//     if (transport.begin_wait()) { prepare(); poll(); receive(); end_polling(); }     // see runtime/caller.ipp
+//     else { sleep until woken; end_wait(); }
 //
 // Each server has one pipeline for all calls, and one subscription for notices. Calls are executed in the order of
 // send(), unless one fails and is repeated later. A call that may block gets a dedicated pipeline.
 //
-// It has no thread for polling. One thread at a time, the poller, does all its I/O. A thread that has to wait becomes
-// the poller if there is none, so a lone caller writes and reads for itself. Otherwise it follows: it sleeps until the
-// poller wakes it. If work is left without a poller, the transport asks for the I/O thread.
+// It has no thread of its own; see poller_role.hpp. If work is left without a poller, it asks for the I/O thread.
 
 #include <variant>
 
 #include <tranca/client.hpp>
 #include <tranca/detail/net/notices.hpp>
 #include <tranca/detail/net/pipeline.hpp>
+#include <tranca/detail/net/poller_role.hpp>
 #include <tranca/detail/net/router.hpp>
 
 namespace tranca::detail {
@@ -26,8 +25,10 @@ namespace tranca::detail {
 class transport {
 public:
     /// `request_poller(when)`: call poll_if_needed() at that time. It must not block.
+    /// `lease_count`: see poller_role.hpp; it must outlive the transport.
     /// Throws errc::no_resources if no descriptor is left.
-    transport(endpoint where, const client_options& options, std::function<void(clock::time_point)> request_poller);
+    transport(endpoint where, const client_options& options, const std::atomic<std::size_t>& lease_count,
+              std::function<void(clock::time_point)> request_poller);
 
     // For any thread.
 
@@ -58,17 +59,19 @@ public:
     /// Repeats the delayed calls now, and closes each connection from now on as soon as it is idle.
     void close() noexcept;
 
-    /// Is any call unfinished? False also if an attempt to connect has failed after `since`.
+    /// Is any call or close() unfinished? False also if an attempt to connect has failed after `since`.
     [[nodiscard]] bool has_calls_to_deliver(clock::time_point since) noexcept;
 
     // Who polls.
 
-    /// True: the caller is the poller until end_polling(). False: it follows until stop_following().
-    [[nodiscard]] bool poll_or_follow() noexcept;
-    void follow() noexcept;
-    void stop_following() noexcept;
+    /// For a thread that waits for replies or notices, until end_wait(). True: it is the poller until end_polling().
+    [[nodiscard]] bool begin_wait() noexcept;
 
-    /// For the I/O thread: makes it the poller if there is work and no other poller.
+    /// The same for a waiter that never polls.
+    void begin_following() noexcept;
+    void end_wait() noexcept;
+
+    /// For the I/O thread: makes it the poller if there is work, and no other poller is at work.
     [[nodiscard]] bool poll_if_needed(clock::time_point now) noexcept;
 
     /// When a poller is needed; max(): never, or there is one.
@@ -79,17 +82,26 @@ public:
     /// Routes and writes the queued calls, and appends its entries for poll(). Returns when poll() must end.
     [[nodiscard]] clock::time_point prepare(std::vector<pollfd>& entries);
 
+    /// A waiter calls these around poll(). The second includes end_wait().
+    /// False: the I/O thread has taken over, so the waiter must not go on.
+    void begin_sleep() noexcept;
+    [[nodiscard]] bool end_sleep() noexcept;
+
     /// Reads the replies and notices that poll() has found.
     void receive(std::span<const pollfd> entries) noexcept;
 
     /// Also wakes the senders of the finished calls.
     void end_polling() noexcept;
 
-    /// Ends the poll() of the poller.
+    /// Ends the poll() of the poller, which clears it.
     [[nodiscard]] interrupt& poll_interrupt() noexcept { return *interrupt_; }
 
+    /// Ends the poll() of a waiter. Only that thread clears it, so it still works after the I/O thread has taken over.
+    [[nodiscard]] interrupt& waiter_interrupt() noexcept { return waiter_interrupt_; }
+
 private:
-    void begin_polling() noexcept;
+    void take_inbox() noexcept;
+    void unlock_and_request_poller(std::unique_lock<std::mutex>& lock) noexcept;
     [[nodiscard]] clock::time_point needed_at() const noexcept;
     [[nodiscard]] clock::time_point next_time() const noexcept;
 
@@ -113,9 +125,11 @@ private:
     const endpoint where_;
     const std::size_t max_idle_connections_;
     const milliseconds max_idle_time_;
+    const std::atomic<std::size_t>& lease_count_;
     const std::function<void(clock::time_point)> request_poller_;
     const std::shared_ptr<connector> connector_;
     const std::shared_ptr<interrupt> interrupt_ = std::make_shared<interrupt>();
+    interrupt waiter_interrupt_;
     const std::shared_ptr<router> router_ = std::make_shared<router>(connector_);  // shared with the searching thread
     notices notices_{connector_, interrupt_};
 
@@ -123,12 +137,11 @@ private:
     std::atomic<bool> is_connecting_ = false;
     std::atomic<bool> has_backlog_ = false;  // a pipeline has more calls than it may write
     std::atomic<bool> is_closed_ = false;
-    std::atomic<bool> must_repeat_now_ = false;
 
     std::mutex mutex_;  // guards the next five
     call_list inbox_;
-    bool has_poller_ = false;
-    std::size_t followers_ = 0;
+    poller_role role_;
+    bool is_close_pending_ = false;                        // no poller has applied close() yet
     bool has_calls_ = false;                               // as the last poller left it
     clock::time_point due_at_ = clock::time_point::max();  // the same
 
@@ -142,6 +155,7 @@ private:
     clock::time_point next_idle_check_ = clock::time_point::max();
     std::optional<background_task<std::monostate>> search_;
     clock::time_point holds_calls_until_{};  // for a sentinel's answer
+    bool is_closing_now_ = false;            // this round applies close()
     bool lacks_evalsha_ = false;             // so scripts are sent as text
     std::size_t first_entry_ = 0;            // of ours for poll()
 };

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include <tranca/detail/protocol/script.hpp>
+#include <tranca/detail/protocol/protocol.hpp>
 
 namespace tranca::detail {
 
@@ -23,21 +23,23 @@ static std::size_t hash_of_key(const request& commands) noexcept try {
     return 0;
 }
 
-transport::transport(endpoint where, const client_options& options,
+transport::transport(endpoint where, const client_options& options, const std::atomic<std::size_t>& lease_count,
                      std::function<void(clock::time_point)> request_poller)
     : where_(std::move(where)),
       max_idle_connections_(options.max_idle_connections),
       max_idle_time_(options.max_idle_time),
+      lease_count_(lease_count),
       request_poller_(std::move(request_poller)),
       connector_(std::make_shared<connector>(where_, options.credentials)) {
-    if (interrupt_->descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for the client");
+    if (interrupt_->descriptor() < 0 || waiter_interrupt_.descriptor() < 0)
+        throw error(errc::no_resources, "no descriptor is left for the client");
 }
 
 void transport::send(std::shared_ptr<call> outgoing) {
     call_list entry{std::move(outgoing)};
     std::unique_lock lock{mutex_};
     move_first(entry, inbox_);
-    const bool must_wake_poller = has_poller_;
+    const bool must_wake_poller = role_.has_working_poller();
     lock.unlock();
     if (must_wake_poller) interrupt_->raise();
 }
@@ -56,46 +58,60 @@ bool transport::is_congested(clock::time_point now) const noexcept {
 }
 
 void transport::close() noexcept {
-    is_closed_ = must_repeat_now_ = true;
+    std::unique_lock lock{mutex_};
+    is_closed_ = is_close_pending_ = true;
     interrupt_->raise();
+    unlock_and_request_poller(lock);
 }
 
 bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
-    if (!was_reached() && is_connecting()) return false;  // it holds no lock, so it has none to release
     const std::lock_guard lock{mutex_};
+    if (is_close_pending_) return true;
+    if (!was_reached() && is_connecting()) return false;  // it holds no lock, so it has none to release
     return (has_calls_ || !inbox_.empty()) && connect_failed_at_.load() < since;
 }
 
 // Who polls.
 
-bool transport::poll_or_follow() noexcept {
-    const std::lock_guard lock{mutex_};
-    if (has_poller_) {
-        ++followers_;
-        return false;
-    }
-    begin_polling();
-    return true;
-}
-
-void transport::follow() noexcept {
+bool transport::begin_wait() noexcept {
+    const auto now = clock::now();
     std::unique_lock lock{mutex_};
-    ++followers_;
-    const auto when = needed_at();
-    lock.unlock();
-    request_poller_(when);
+    const bool is_poller = role_.begin_wait(std::this_thread::get_id(), now, lease_count_ > 0);
+    if (is_poller) take_inbox();
+    unlock_and_request_poller(lock);
+    return is_poller;
 }
 
-void transport::stop_following() noexcept {
+void transport::begin_following() noexcept {
+    const auto now = clock::now();
+    std::unique_lock lock{mutex_};
+    role_.begin_following(now);
+    unlock_and_request_poller(lock);
+}
+
+void transport::end_wait() noexcept {
     const std::lock_guard lock{mutex_};
-    --followers_;
+    role_.end_wait();
+}
+
+void transport::begin_sleep() noexcept {
+    std::unique_lock lock{mutex_};
+    role_.begin_sleep();
+    unlock_and_request_poller(lock);
+}
+
+bool transport::end_sleep() noexcept {
+    const std::lock_guard lock{mutex_};
+    role_.end_wait();
+    return role_.end_sleep();
 }
 
 bool transport::poll_if_needed(clock::time_point now) noexcept {
     const std::lock_guard lock{mutex_};
     if (needed_at() > now) return false;
-    begin_polling();
-    return true;
+    if (role_.has_sleeping_poller()) waiter_interrupt_.raise();  // its poll() would keep closed sockets open
+    take_inbox();
+    return role_.take();
 }
 
 clock::time_point transport::poller_needed_at() noexcept {
@@ -103,39 +119,46 @@ clock::time_point transport::poller_needed_at() noexcept {
     return needed_at();
 }
 
-// Call this and begin_polling() with `mutex_` locked.
+// Call this and the next two with `mutex_` locked.
 clock::time_point transport::needed_at() const noexcept {
-    if (has_poller_) return clock::time_point::max();
-    const bool is_awaited = followers_ > 0 && (has_calls_ || notices_.has_listeners());
-    return is_awaited || !inbox_.empty() ? clock::time_point::min() : due_at_;
+    if (role_.has_working_poller()) return clock::time_point::max();
+    if (!inbox_.empty() || is_close_pending_) return clock::time_point::min();
+    if (role_.has_sleeping_poller()) return role_.has_followers() ? clock::time_point::min() : clock::time_point::max();
+    return role_.has_followers() && (has_calls_ || notices_.has_listeners()) ? clock::time_point::min() : due_at_;
 }
 
-void transport::begin_polling() noexcept {
-    has_poller_ = true;
+void transport::take_inbox() noexcept {
     has_calls_ = has_calls_ || !inbox_.empty();
     unrouted_.splice(unrouted_.end(), inbox_);
+    is_closing_now_ = is_close_pending_;
+}
+
+void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) noexcept {
+    const auto when = needed_at();
+    lock.unlock();
+    request_poller_(when);
 }
 
 // Wakes the senders last. Each may then become the poller for its next call.
 void transport::end_polling() noexcept {
     const call_list finished = std::move(finished_);
+    const bool has_closed = std::exchange(is_closing_now_, false);
     const bool awaits_replies = !unrouted_.empty() || !std::ranges::all_of(pipelines_, &pipeline::is_idle);
     const bool has_calls = awaits_replies || !returned_.empty() || !delayed_.empty();
     const auto due_at = awaits_replies ? std::min(next_time(), clock::now() + unattended_time) : next_time();
     std::unique_lock lock{mutex_};
-    has_poller_ = false;
+    role_.leave();
     has_calls_ = has_calls;
     due_at_ = due_at;
-    const auto when = needed_at();
-    lock.unlock();
-    request_poller_(when);
+    if (has_closed) is_close_pending_ = false;
+    unlock_and_request_poller(lock);
     for (const auto& done : finished)
         done->finish();
 }
 
 // When there is work even if nothing arrives.
 clock::time_point transport::next_time() const noexcept {
-    if (!returned_.empty() || !finished_.empty()) return clock::time_point::min();
+    if (!returned_.empty() || !finished_.empty() || is_closing_now_) return clock::time_point::min();
     auto next = std::min(next_repeat_, next_idle_check_);
     if (!unrouted_.empty() && holds_calls_until_ != clock::time_point{}) next = std::min(next, holds_calls_until_);
     for (const auto& target : pipelines_)
@@ -166,12 +189,12 @@ clock::time_point transport::prepare(std::vector<pollfd>& entries) {
 }
 
 void transport::take_due_repeats(clock::time_point now) noexcept {
-    const bool takes_all = must_repeat_now_ && must_repeat_now_.exchange(false);
-    if (now < next_repeat_ && !takes_all) return;
+    if (now < next_repeat_ && !is_closing_now_) return;
     next_repeat_ = clock::time_point::max();
     for (call_list all = std::move(delayed_); !all.empty();) {
         const auto when = all.front()->repeat_at_;
-        const bool is_due = takes_all || when <= now + 5ms;  // a little early, so that the list is seldom searched
+        const bool is_due =
+            is_closing_now_ || when <= now + 5ms;  // a little early, so that the list is seldom searched
         move_first(all, is_due ? returned_ : delayed_);
         if (!is_due) next_repeat_ = std::min(next_repeat_, when);
     }
@@ -318,6 +341,8 @@ void transport::handle_first_answered(pipeline& target, clock::time_point now) n
     try {
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
+        if (!failure && answered.options_.is_release && is_unfinished(answered.replies_.front()))
+            returned_.push_back(std::make_shared<call>(answered.commands_, answered.options_));
         if (!failure) return move_first(target.answered(), finished_);
         lacks_evalsha_ = lacks_evalsha_ || answered.lacks_evalsha();
         if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) {

@@ -8,6 +8,9 @@
 //
 // It has no socket, thread or clock; runtime/driver.ipp does the I/O. The rules are those of detail/README.md.
 // There is only one kind of request. It takes the lock, waits in the queue, and recovers from a lost reply.
+//
+// Each such request renews a grant, even if its reply never arrives. So after half a ttl without a reply, the machine
+// releases the token. It starts over with a new one only when the server has answered that release.
 
 #include <tranca/detail/protocol/failure.hpp>
 #include <tranca/detail/protocol/notice.hpp>
@@ -26,13 +29,17 @@ struct ask_again {
 /// It is held.
 struct granted : grant {
     clock::time_point lease_start{};  ///< The server keeps the lock for at least one ttl from this time.
+    bool has_missed_notice = false;   ///< It was found by asking, although a notice was due.
 };
 
 /// It was taken until the deadline.
 struct busy {};
 
+/// The token is released. Call start_over().
+struct token_released {};
+
 /// An acquisition that fails throws error instead.
-using step = std::variant<ask_again, granted, busy>;
+using step = std::variant<ask_again, granted, busy, token_released>;
 
 /// When a waiter asks again after this refusal. `waited`: for how long it has waited. Pure.
 [[nodiscard]] clock::duration time_until_next_ask(const refusal& reason, milliseconds ttl, clock::duration waited);
@@ -49,14 +56,21 @@ public:
           owner_(owner),
           retries_{deadline},
           begun_(now),
-          is_plain_(starts_plainly) {}
+          next_(starts_plainly ? request_kind::plain : request_kind::script) {}
 
     /// Would the next request carry a ticket? Then the driver must listen for notices first.
-    [[nodiscard]] bool wants_ticket(clock::time_point now) const noexcept { return !is_plain_ && !is_over(now); }
+    [[nodiscard]] bool wants_ticket(clock::time_point now) const noexcept {
+        return next_ == request_kind::script && !is_over(now);
+    }
 
-    /// Would the next request draw a fence outside the script? Then the driver must check that the server allows it.
-    [[nodiscard]] bool wants_plain_fence() const noexcept { return is_plain_ && commands_.has_plain_fence(); }
-    void use_script() noexcept { is_plain_ = false; }
+    [[nodiscard]] bool starts_plainly() const noexcept { return next_ == request_kind::plain; }
+    void use_script() noexcept { next_ = request_kind::script; }
+
+    /// For a token that a guard still uses: it is never released and replaced.
+    void keep_token() noexcept { keeps_token_ = true; }
+
+    /// After token_released. The new token joins the queue at the back.
+    void start_over(const token& new_owner) noexcept;
 
     /// `channel`: where notices reach this client; empty if they do not.
     [[nodiscard]] request next_request(std::string_view channel, clock::time_point now);
@@ -69,7 +83,7 @@ public:
     [[nodiscard]] step on_failure(const error& failure, bool may_have_run, bool was_reached, clock::time_point now);
 
     /// A notice for this token has arrived while no request is under way.
-    [[nodiscard]] step on_notice(const notice& received, clock::time_point now) const;
+    [[nodiscard]] step on_notice(const notice& received, clock::time_point now);
 
     /// May the server have a ticket or a lease of this token? Then giving up needs a release.
     [[nodiscard]] bool needs_release() const noexcept { return needs_release_ || is_asking_; }
@@ -85,6 +99,8 @@ public:
     [[nodiscard]] clock::time_point deadline() const noexcept { return retries_.deadline; }
 
 private:
+    enum class request_kind : std::uint8_t { plain, script, release };  // only the first request can be plain
+
     [[nodiscard]] step on_grant(grant result, clock::time_point sent, clock::time_point now);
     [[nodiscard]] step on_refusal(const refusal& reason, clock::time_point now);
     [[nodiscard]] bool is_over(clock::time_point now) const noexcept { return now >= retries_.deadline; }
@@ -95,10 +111,14 @@ private:
     retry_policy retries_;
     clock::time_point begun_;
     clock::time_point asked_at_{};  // when the last request was made; its stamp
-    unsigned late_grants_ = 0;      // grants in a row that came too late to be used
-    bool is_plain_;                 // only the first request can be
-    bool has_ticket_ = false;       // the last request had one
-    bool is_asking_ = false;        // the last request has no result yet
+    clock::time_point unanswered_since_ = clock::time_point::max();
+    std::uint8_t late_grants_ = 0;      // grants in a row that came too late to be used
+    std::uint8_t late_hand_overs_ = 0;  // requests after the deadline that continued a hand-over
+    request_kind next_;
+    bool keeps_token_ = false;
+    bool expects_notice_ = false;  // the last reply has promised one
+    bool has_ticket_ = false;      // the last request had one
+    bool is_asking_ = false;       // the last request has no result yet
     bool needs_release_ = false;
     bool is_in_doubt_ = false;
 };

@@ -60,8 +60,8 @@ std::string helper_key(std::string_view main_key, std::string_view role) {
 }
 
 bool is_helper_key(std::string_view key_bytes) {
-    constexpr std::array roles{"queue", "tickets",      "fences",         "probe",   "leader",        "rank",
-                               "state", "permit-queue", "permit-tickets", "numbers", "numbers-in-use"};
+    constexpr std::array roles{"queue", "tickets", "fences",       "probe",         "leader",
+                               "rank",  "state",   "permit-queue", "permit-tickets"};
     const auto tag = hash_tag(key_bytes);
     return std::ranges::any_of(roles, [&](std::string_view role) {
         const auto suffix_size = tag.size() + role.size() + 4;

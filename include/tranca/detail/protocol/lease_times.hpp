@@ -16,6 +16,9 @@
 
 namespace tranca::detail {
 
+/// A time of the clock that also counts while the machine is suspended; see net/process.hpp.
+using lease_time = std::chrono::time_point<struct lease_clock, clock::duration>;
+
 /// A value; thread-safe.
 class lease_times {
 public:
@@ -25,9 +28,10 @@ public:
     /// The interval between renewals; zero: it is not renewed.
     [[nodiscard]] milliseconds renew_every() const noexcept { return renew_every_; }
 
-    /// Until when a lease that began at `begun` is renewed.
-    [[nodiscard]] clock::time_point renewed_until(clock::time_point begun) const noexcept {
-        return max_hold_ == milliseconds::zero() ? clock::time_point::max() : deadline_after(max_hold_, begun);
+    /// Is a lease still renewed after it was held for this time?
+    [[nodiscard]] bool is_renewed_after(clock::duration held_for) const noexcept {
+        return renew_every_ > milliseconds::zero() &&
+               (max_hold_ == milliseconds::zero() || std::chrono::ceil<milliseconds>(held_for) <= max_hold_);
     }
 
     /// A lease without an end, as of a lock without ttl.
@@ -39,13 +43,15 @@ public:
     [[nodiscard]] bool is_endless() const noexcept { return endless_; }
 
     /// Until when a holder may rely on a lease requested at `sent`.
-    [[nodiscard]] clock::time_point safe_until(clock::time_point sent) const noexcept {
-        return endless_ ? clock::time_point::max() : sent + ttl_ - precision - drift() - margin_;
+    template <class Time>
+    [[nodiscard]] Time safe_until(Time sent) const noexcept {
+        return endless_ ? Time::max() : sent + ttl_ - precision - drift() - margin_;
     }
 
     /// By when the server has expired a key that was set before `now`.
-    [[nodiscard]] clock::time_point expired_by(clock::time_point now) const noexcept {
-        return endless_ ? clock::time_point::max() : now + ttl_ + precision + drift();
+    template <class Time>
+    [[nodiscard]] Time expired_by(Time now) const noexcept {
+        return endless_ ? Time::max() : now + ttl_ + precision + drift();
     }
 
     /// The settings as text, for with_local_queue().

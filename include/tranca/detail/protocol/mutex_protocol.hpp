@@ -3,6 +3,7 @@
 // The commands of a mutex. A multi_mutex uses them for each name, and a quorum_mutex on each master.
 //
 //   lock     a string with a ttl: "<token>-<label>". So it excludes other programs' SET NX PX locks.
+//            During an unfinished hand-over it is "reserved".
 //   fences   an empty stream. Its last id is the last fence: ids always grow, by the server's clock or by one.
 //   queue, tickets   see queue_script.hpp
 
@@ -10,10 +11,13 @@
 
 namespace tranca::detail {
 
+inline constexpr std::string_view reserved_for_the_queue = "reserved";
+
 namespace scripts {
 
-/// Acquires and releases; see mutex_protocol.ipp.
-[[nodiscard]] const script& mutex();
+// See mutex_protocol.ipp.
+[[nodiscard]] const script& acquire_mutex();
+[[nodiscard]] const script& release_mutex();
 
 // Renews many locks at once, since a script costs as much as ten plain commands.
 // KEYS locks   ARGV ttl, then the token of each   Reply for each: 1 done, 0 there is no lock, -1 another owner's
@@ -23,6 +27,7 @@ for i = 1, #results do
   local value = results[i]
   if not value then results[i] = 0
   elseif string.sub(value, 1, 32) ~= ARGV[i + 1] then results[i] = -1
+  elseif redis.call('PTTL', KEYS[i]) >= tonumber(ARGV[1]) then results[i] = 1
   else results[i] = redis.call('PEXPIRE', KEYS[i], ARGV[1]) end
 end
 return results
@@ -48,7 +53,6 @@ public:
 
     request acquire(const token& owner, const std::optional<ticket>& waiting) const override;
     request acquire_plainly(const token& owner) const override;
-    bool has_plain_fence() const noexcept override { return has_fences(); }
     acquire_result read(std::span<const reply> replies) const override;
     std::optional<grant> read_notice(std::string_view fence) const override;
 
@@ -60,7 +64,7 @@ public:
 private:
     [[nodiscard]] bool has_fences() const noexcept { return fence_life_ > milliseconds::zero(); }
     [[nodiscard]] std::string value_for(const token& owner) const;
-    [[nodiscard]] request call_script(const auto&... arguments) const;
+    [[nodiscard]] request call_script(const script& which, const auto&... arguments) const;
 
     milliseconds ttl_;
     milliseconds fence_life_;

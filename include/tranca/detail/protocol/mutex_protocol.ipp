@@ -6,73 +6,86 @@ namespace tranca::detail {
 
 namespace {
 
-// KEYS lock, queue, tickets, fences
-// ARGV 'release', owner
-//      Reply: 1 released, 0 there was no lock, -1 it is another owner's
-// ARGV 'acquire', owner, ttl, life of the fence key ('0': no fence), and for a waiter its stamp and channel
-//      Reply: the fence as a stream id, or OK without a fence. If it is busy: see refuse().
-constexpr std::string_view mutex_head = R"lua(
-local lock, queue, tickets, fences = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local operation, owner = ARGV[1], ARGV[2]
-local holder, released = redis.call('GET', lock), nil
-if operation == 'release' then
-  if holder ~= owner then
-    if redis.call('HDEL', tickets, owner) == 1 then redis.call('LREM', queue, '1', owner) end
-    if holder then return -1 end
-  end
-  holder = false
-end
-local waiter = not holder and redis.call('LINDEX', queue, '0')
-if operation == 'release' then
-  if not waiter then return redis.call('DEL', lock) end
-  released = redis.call('PEXPIRE', lock, '10')  -- the key must stay for the hand-over; see queue_script.hpp
-end
-
-local ttl, fence_life, stamp, channel = ARGV[3], ARGV[4], ARGV[5], ARGV[6]
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-)lua";
-
-constexpr std::string_view mutex_tail = R"lua(
+// Both scripts have the KEYS lock, queue, tickets, fences.
+constexpr std::string_view mutex_functions = R"lua(
 local function next_fence(life)
-  local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
+  local id = redis.call('XADD', KEYS[4], 'MAXLEN', '0', '*', 'f', '1')
   local milliseconds, sequence = string.match(id, '(%d+)-(%d+)')
   if tonumber(sequence) >= 64 then  -- a fence has room for 64 ids a millisecond; more occur if the clock was set back
-    id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
+    id = redis.call('XADD', KEYS[4], 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
   end
-  redis.call('PEXPIRE', fences, life)
+  redis.call('PEXPIRE', KEYS[4], life)
   return id
 end
 
--- The first live ticket becomes the lease, and keeps its expiry.
-local ticket = first_live_ticket()
-if ticket then
-  holder = waiter
-  redis.call('SET', lock, holder, 'PXAT', ticket.expiry)
-  if ticket.channel ~= '' then
-    local has_fence, fence = false, nil
-    if ticket.fence_life ~= '0' then has_fence, fence = pcall(next_fence, ticket.fence_life) end
-    notify(ticket, has_fence and fence or '')  -- if the fence failed, the waiter asks and gets the error
+-- The first live ticket becomes the lease, and keeps its expiry. Returns the lock's new value; nil: nobody waits.
+local function hand_over(caller)
+  local ticket = first_live_ticket(caller)
+  if is_unfinished then
+    redis.call('SET', KEYS[1], 'reserved', 'PX', '4000')  -- every live waiter asks within 3 s
+    return 'reserved'
   end
-  remove_first_waiter()
-elseif released then
-  redis.call('DEL', lock)
+  if not ticket then return end
+  redis.call('SET', KEYS[1], ticket.owner, 'PXAT', ticket.expiry)
+  local has_fence, fence = false, nil
+  if ticket.channel ~= '' and ticket.fence_life ~= '0' then has_fence, fence = pcall(next_fence, ticket.fence_life) end
+  notify(ticket, ticket.stamp, has_fence and fence or '')  -- if the fence failed, the waiter asks and gets the error
+  remove_ticket(ticket)
+  return ticket.owner
 end
-if released then return released end
+)lua";
 
+// ARGV owner, ttl, life of the fence key ('0': no fence), and for a waiter its stamp and channel
+// Reply: the fence as a stream id, or OK without a fence. If it is busy: see refuse().
+constexpr std::string_view mutex_acquire = R"lua(
+local lock, owner, ttl, fence_life = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+if not owner then return end  -- the script is only being loaded
+local caller = {owner = owner, expiry = string.format('%.0f', now + ttl), fence_life = fence_life,
+                stamp = ARGV[4], channel = ARGV[5]}
+local holder = redis.call('GET', lock)
+if not holder or holder == 'reserved' then holder = hand_over(caller) end
 if holder and holder ~= owner then
   local is_of_tranca = string.find(holder, '%X') == 33 and string.sub(holder, 33, 33) == '-'
-  return refuse(redis.call('PTTL', lock), 'RPUSH', is_of_tranca)
+  return refuse(caller, redis.call('PTTL', lock), is_of_tranca or is_unfinished)
 end
-redis.call('SET', lock, owner, 'PX', ttl)
+if not holder or redis.call('PTTL', lock) < tonumber(ttl) then redis.call('SET', lock, owner, 'PX', ttl) end
 return fence_life == '0' and redis.status_reply('OK') or next_fence(fence_life)
+)lua";
+
+// ARGV owner   Reply: 1 released, 0 there was no lock, -1 it is another owner's; see also is_unfinished()
+// Without waiters it ends in its first part, before the cost of defining the functions.
+constexpr std::string_view mutex_release = R"lua(
+local lock, owner = KEYS[1], ARGV[1]
+local holder = redis.call('GET', lock)
+local result = holder == owner and 1 or 0
+if result == 0 then
+  if redis.call('HDEL', KEYS[3], owner) == 1 then redis.call('ZREM', KEYS[2], owner) end
+  if holder and holder ~= 'reserved' then return -1 end
+end
+if redis.call('EXISTS', KEYS[2]) == 0 then
+  redis.call('DEL', lock)
+  return result
+end
+)lua";
+
+constexpr std::string_view mutex_release_to_waiter = R"lua(
+redis.call('PEXPIRE', lock, '10')  -- a server without memory accepts SET only after another write
+if not hand_over() then redis.call('DEL', lock) end
+return is_unfinished and {result, 'unfinished'} or result
 )lua";
 
 }  // namespace
 
 // Never destroyed: static guards release after main() has returned.
-const script& scripts::mutex() {
-    static const auto* const instance = new script_with_queue{mutex_head, mutex_tail};
+
+const script& scripts::acquire_mutex() {
+    static const auto* const instance = new composed_script{queue_functions, mutex_functions, mutex_acquire};
+    return instance->get();
+}
+
+const script& scripts::release_mutex() {
+    static const auto* const instance =
+        new composed_script{mutex_release, queue_functions, mutex_functions, mutex_release_to_waiter};
     return instance->get();
 }
 
@@ -84,13 +97,14 @@ std::string mutex_protocol::value_for(const token& owner) const {
     return value;
 }
 
-request mutex_protocol::call_script(const auto&... arguments) const {
-    return scripts::mutex().call({main_key(), key_for("queue"), key_for("tickets"), key_for("fences")}, arguments...);
+request mutex_protocol::call_script(const script& which, const auto&... arguments) const {
+    return which.call({main_key(), key_for("queue"), key_for("tickets"), key_for("fences")}, arguments...);
 }
 
 request mutex_protocol::acquire(const token& owner, const std::optional<ticket>& waiting) const {
-    if (!waiting) return call_script("acquire", value_for(owner), ttl_, fence_life_);
-    return call_script("acquire", value_for(owner), ttl_, fence_life_, waiting->stamp, waiting->channel);
+    const auto& which = scripts::acquire_mutex();
+    if (!waiting) return call_script(which, value_for(owner), ttl_, fence_life_);
+    return call_script(which, value_for(owner), ttl_, fence_life_, waiting->stamp, waiting->channel);
 }
 
 request mutex_protocol::acquire_plainly(const token& owner) const {
@@ -119,7 +133,9 @@ std::optional<grant> mutex_protocol::read_notice(std::string_view fence) const t
     return std::nullopt;
 }
 
-request mutex_protocol::release(const token& owner) const { return call_script("release", value_for(owner)); }
+request mutex_protocol::release(const token& owner) const {
+    return call_script(scripts::release_mutex(), value_for(owner));
+}
 
 request mutex_protocol::extend(const token& owner, milliseconds ttl) const {
     return scripts::extend_mutex.call({main_key()}, ttl, owner);
@@ -130,11 +146,13 @@ request mutex_protocol::expire(const token& owner, milliseconds ttl) const {
 }
 
 // Uses a key that is never held. Otherwise the script could return before DEL, and not check that right.
-// A renewal reaches its PEXPIRE only for a lock that is held, so that right is checked separately.
+// A renewal reaches PTTL and PEXPIRE only for a lock that is held, so those rights are checked separately.
+// The last command loads the script that acquires.
 request mutex_protocol::probe(const token& nobody) const {
     const auto unused = key_for("probe");
-    auto commands = scripts::mutex().call({unused, unused, unused, unused}, "release", value_for(nobody));
-    commands.add("PEXPIRE", unused, 1);
+    auto commands = scripts::release_mutex().call({unused, unused, unused, unused}, value_for(nobody));
+    commands.add("PTTL", unused).add("PEXPIRE", unused, 1);
+    commands.add_request(script::with_text(scripts::acquire_mutex().call({unused})));
     return commands;
 }
 

@@ -4,11 +4,12 @@
 //
 //   holders  a sorted set with one member for each permit, scored by its expiry. So its size is the sum of the weights.
 //            An owner is "<token>|<role>|<label>", which is also the member for its first permit. Its other members
-//            are "<token>#2" and so on. The role is a semaphore's weight, 'r' for a reader, 'w' for the writer, or 'u'
-//            in the ticket of an upgrade.
+//            are "<token>#2" and so on. The role is a semaphore's weight, with an 'n' after it for numbered permits;
+//            'r' for a reader, 'w' for the writer, or 'u' in the ticket of an upgrade.
 //   state    a hash. `limit`: the recorded limit, with a '*' if it overrides those that clients declare.
-//            `fence`: the last fence of a writer or a numbered grant. The readers after a writer share the next number.
-//   numbers, numbers-in-use   for numbered permits: a hash from each owner to its numbers, and a bitmap of all of them
+//            `fence`: the last fence. Readers whose holds overlap share one.
+//            For numbered permits, `in-use` has a '0' or '1' for each number. Each owner's numbers are stored under
+//            the first 31 digits of its token, which release_after() does not change.
 //   permit-queue, permit-tickets   see queue_script.hpp
 
 #include <tranca/detail/protocol/protocol.hpp>
@@ -17,12 +18,27 @@ namespace tranca::detail {
 
 namespace scripts {
 
-/// Acquires, releases, upgrades and downgrades; see permit_protocol.ipp.
-[[nodiscard]] const script& permits();
+// See permit_protocol.ipp.
+[[nodiscard]] const script& semaphore();
+[[nodiscard]] const script& shared_mutex();
 
-// KEYS holders, and the keys that must outlive them
-// ARGV ttl, life of those keys, the token that the members get, the members   Reply: 1 done, 0 they are gone
+// KEYS holders   ARGV ttl, the members   Reply: 1 done, 0 they are gone
 inline constexpr script extend_permits{R"lua(
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local members = {}
+for i = 2, #ARGV do
+  if (tonumber(redis.call('ZSCORE', KEYS[1], ARGV[i])) or 0) >= now then members[#members + 1] = ARGV[i] end
+end
+if #members == 0 then return 0 end
+local key_life = math.max(redis.call('PTTL', KEYS[1]), ARGV[1])
+redis.call('PEXPIRE', KEYS[1], string.format('%.0f', key_life))  -- lets a server without memory accept ZADD
+for _, member in ipairs(members) do redis.call('ZADD', KEYS[1], 'GT', now + ARGV[1], member) end
+return 1
+)lua"};
+
+// KEYS holders, state   ARGV ttl, life of the state, the token that the members get, the members   Reply: as above
+inline constexpr script expire_permits{R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local members = {}
@@ -30,17 +46,21 @@ for i = 4, #ARGV do
   if (tonumber(redis.call('ZSCORE', KEYS[1], ARGV[i])) or 0) >= now then members[#members + 1] = ARGV[i] end
 end
 if #members == 0 then return 0 end
-local key_life = math.max(redis.call('PTTL', KEYS[1]), ARGV[1])
-redis.call('PEXPIRE', KEYS[1], string.format('%.0f', key_life))  -- lets a server without memory accept ZADD
+for i, key in ipairs(KEYS) do redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ARGV[i]))) end
 for _, member in ipairs(members) do
   local new_member = ARGV[3] .. string.sub(member, 33)
   redis.call('ZADD', KEYS[1], now + ARGV[1], new_member)
   if new_member ~= member then redis.call('ZREM', KEYS[1], member) end
 end
-for i = 2, #KEYS do
-  if redis.call('PTTL', KEYS[i]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[i], ARGV[2]) end
-end
 return 1
+)lua"};
+
+// Keeps the state of a semaphore for a holder, and restores its part if the state was lost.
+// KEYS holders (only so that a proxy picks its server), state   ARGV life of the state, limit, token, its numbers or ''
+inline constexpr script renew_state{R"lua(
+redis.call('HSETNX', KEYS[2], 'limit', ARGV[2])
+if ARGV[4] ~= '' then redis.call('HSETNX', KEYS[2], string.sub(ARGV[3], 1, 31), ARGV[4]) end
+if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[1]) then redis.call('PEXPIRE', KEYS[2], ARGV[1]) end
 )lua"};
 
 }  // namespace scripts
@@ -70,6 +90,9 @@ public:
     request release(const token& owner) const override;
     request extend(const token& owner, milliseconds ttl) const override;
     request expire(const token& owner, milliseconds ttl) const override;
+    std::optional<milliseconds> helper_renewal_interval() const noexcept override;
+    request renew_helper_keys(const token& owner, std::span<const std::int64_t> permits) const override;
+    permit_demand demand() const noexcept override;
 
     /// Also admits the waiters that fit under the new limit. The reply is 1.
     [[nodiscard]] request set_limit(std::int64_t limit) const;
@@ -80,10 +103,7 @@ private:
     [[nodiscard]] bool is_semaphore() const noexcept { return rules_.role == permit_role::weighted; }
     [[nodiscard]] std::string owner_text(const token& owner, permit_role role) const;
     [[nodiscard]] std::vector<std::string> members_of(const token& owner) const;
-    [[nodiscard]] std::string numbers_key(std::string_view role) const;
     [[nodiscard]] request call_script(const auto&... arguments) const;
-    [[nodiscard]] request set_expiry(const token& new_owner, milliseconds ttl,
-                                     const std::vector<std::string>& members) const;
     [[nodiscard]] grant read_grant(std::string_view text) const;
 
     permit_rules rules_;

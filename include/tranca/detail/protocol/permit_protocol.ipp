@@ -8,206 +8,227 @@ namespace tranca::detail {
 
 namespace {
 
-// KEYS holders, queue, tickets, state, and for numbered permits: numbers, numbers-in-use
-// ARGV operation, owner, the declared limit ('0' for a shared_mutex), and then for each operation:
-//   'release'    all members that the owner may have. Reply: 1 released, 0 it held nothing
-//   'set_limit'  nothing. Reply: 1
-//   'downgrade'  ttl, life of the state. Reply: the reader's fence as text, or -1: it holds nothing
+// Both scripts have the KEYS holders, queue, tickets, state, and the ARGV operation, owner, and the declared limit ('0' for
+// a shared_mutex). Then follow, for each operation:
+//   'release'    all members that the owner may have. Reply: 1 released, 0 it held nothing; see also is_unfinished()
 //   'acquire'    ttl, life of the state, and for a waiter its stamp and channel
 //                Reply: 'OK', or the fence and the numbers as one text. If it is busy: see refuse().
-//                The recorded limit if that differs. For an upgrade: -1 it holds nothing, 0 another upgrade waits.
-constexpr std::string_view permits_head = R"lua(
-local holders, queue, tickets, state, numbers, numbers_in_use = unpack(KEYS)
+//                The recorded limit if that differs, or 0 if its numbers were lost. For an upgrade: -1 it holds nothing, 0 another upgrade waits.
+//   'set_limit'  nothing. Reply: 1
+//   'downgrade'  ttl, life of the state. Reply: the reader's fence as text, or -1: it holds nothing
+//
+// A release without waiters ends in this part, before the cost of defining the functions.
+constexpr std::string_view permits_release = R"lua(
+local holders, state = KEYS[1], KEYS[4]
 local operation, owner, limit = ARGV[1], ARGV[2], ARGV[3]
+local function role_of(member) return string.match(member, '^|(%w+)|', 33) or '' end
+local function is_numbered(member) return string.sub(role_of(member), -1) == 'n' end
+local function numbers_field(member) return string.sub(member, 1, 31) end
+local function with_flag(in_use, number, flag) return string.sub(in_use, 1, number) .. flag .. string.sub(in_use, number + 2) end
+
 local released = operation == 'release' and math.min(redis.call('ZREM', holders, unpack(ARGV, 4)), 1)
-if released and numbers then
-  local its_numbers = redis.call('EXISTS', numbers_in_use) == 1 and redis.call('HGET', numbers, owner)
-  for number in string.gmatch(its_numbers or '', '%d+') do redis.call('SETBIT', numbers_in_use, number, '0') end
-  redis.call('HDEL', numbers, owner)
+if (released == 0 or operation == 'downgrade') and redis.call('HDEL', KEYS[3], owner) == 1 then
+  redis.call('ZREM', KEYS[2], owner)
 end
-if (released == 0 or operation == 'downgrade') and redis.call('HDEL', tickets, owner) == 1 then
-  redis.call('LREM', queue, '1', owner)
+if released and is_numbered(owner) then
+  local numbers, in_use = unpack(redis.call('HMGET', state, numbers_field(owner), 'in-use'))
+  if released == 1 and numbers and in_use then
+    for number in string.gmatch(numbers, '%d+') do in_use = with_flag(in_use, number, '0') end
+    redis.call('HSET', state, 'in-use', in_use)
+    redis.call('HDEL', state, numbers_field(owner))
+  end
 end
-local waiter = redis.call('LINDEX', queue, '0')
-if released and not waiter then return released end
+if released and redis.call('EXISTS', KEYS[2]) == 0 then return released end
+)lua";
 
-local ttl, fence_life, stamp, channel = ARGV[4], ARGV[5], ARGV[6], ARGV[7]
-if operation == 'set_limit' then redis.call('HSET', state, 'limit', limit .. '*') end
-local recorded = limit ~= '0' and redis.call('HGET', state, 'limit')
-local is_overridden = recorded and string.sub(recorded, -1) == '*'
-if recorded and recorded ~= limit then
-  if operation == 'acquire' and not is_overridden then return tonumber(recorded) end
-  limit = string.match(recorded, '%d+')
-elseif not recorded and limit ~= '0' and operation == 'acquire' then
-  redis.call('HSET', state, 'limit', limit)
-  redis.call('PEXPIRE', state, fence_life)
-end
-if is_overridden then redis.call('PEXPIRE', state, '86400000') end
-
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local role = string.match(owner, '^|(%w+)|', 33)
-local used = redis.call('ZCARD', holders)
-
--- Nobody waits, and the caller wants one plain permit or one side of a shared_mutex.
-local is_simple = operation == 'acquire' and not waiter and not numbers and (role == '1' or role == 'r' or role == 'w')
-if is_simple and role == '1' and used < tonumber(limit) then
-  redis.call('ZADD', holders, now + ttl, owner)
-  if used == 0 or redis.call('PTTL', holders) < tonumber(ttl) then redis.call('PEXPIRE', holders, ttl) end
-  if redis.call('PTTL', state) < tonumber(fence_life) then redis.call('PEXPIRE', state, fence_life) end
-  return 'OK'
-end
-
-local first = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')
-local first_lease_left = first and first[2] - now
-if first and first_lease_left < 0 then
-  used = used - redis.call('ZREMRANGEBYSCORE', holders, '-inf', string.format('(%.0f', now))
-  is_simple = false
-end
-local is_blocked = first and (role ~= 'r' or string.sub(first[1], 33, 35) ~= '|r|')
-if is_simple and is_blocked and not stamp and not is_overridden and not redis.call('ZSCORE', holders, owner) then
-  return {math.max(first_lease_left, 1)}
-end
+constexpr std::string_view holder_functions = R"lua(
+local caller = operation == 'acquire' and
+               {owner = owner, expiry = now + ARGV[4], fence_life = ARGV[5], stamp = ARGV[6], channel = ARGV[7]}
 
 local function keep_for_at_least(key, life)
   if redis.call('PTTL', key) < tonumber(life) then redis.call('PEXPIRE', key, life) end
 end
 
-local function fence_for(its_role, life)
-  local last = tonumber(redis.call('HGET', state, 'fence'))
-  local text
-  if its_role ~= 'r' or not last then
-    last = math.max((last or 0) + 2, (now - 1325376000000) * 4096)  -- by the time since 2012, as for a mutex
-    text = string.format('%.0f', last)
-    redis.call('HSET', state, 'fence', text)
-  end
+-- Larger than the last one, and by the time since 2012, as for a mutex. So it also grows if the state was lost.
+local function next_fence(life)
+  local fence = string.format('%.0f', math.max((redis.call('HGET', state, 'fence') or 0) + 1, (now - 1325376000000) * 4096))
+  redis.call('HSET', state, 'fence', fence)
   keep_for_at_least(state, life)
-  return its_role == 'r' and string.format('%.0f', last + 1) or text
+  return fence
 end
 
-if is_simple and role ~= '1' and not is_blocked then
-  redis.call('ZADD', holders, now + ttl, owner)
-  if first then keep_for_at_least(holders, ttl) else redis.call('PEXPIRE', holders, ttl) end
-  return fence_for(role, fence_life)
+-- Removes the leases that have expired.
+local first = redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')
+if first[1] and first[2] - now < 0 then
+  redis.call('ZREMRANGEBYSCORE', holders, '-inf', string.format('(%.0f', now))
+  first = redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')
 end
-)lua";
+local used = first[1] and redis.call('ZCARD', holders) or 0
+local first_expiry = tonumber(first[2]) or math.huge
 
-constexpr std::string_view permits_tail = R"lua(
-local function role_of(member) return string.match(member, '^|(%w+)|', 33) end
-local function with_role(member, new_role) return string.sub(member, 1, 33) .. new_role .. string.sub(member, 35) end
-local function first_holder() return redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES') end
-
--- Turns a reader into the writer, or back. The lease stays as it is. False: `member` holds nothing.
-local function change_role(member, new_role)
-  local expiry = redis.call('ZSCORE', holders, member)
-  if not expiry then return false end
-  redis.call('ZADD', holders, expiry, with_role(member, new_role))
-  redis.call('ZREM', holders, member)
-  return true
-end
-
-local function fits(its_role)
-  if its_role == 'r' then return used == 0 or role_of(first_holder()[1]) == 'r' end
-  if its_role == 'w' then return used == 0 end
-  if its_role == 'u' then return used == 1 end
-  return used + its_role <= tonumber(limit)
-end
-
--- Such a ticket must not block the queue.
-local function can_never_fit(member)
-  if role_of(member) == 'u' then return not redis.call('ZSCORE', holders, with_role(member, 'r')) end
-  return (tonumber(role_of(member)) or 0) > tonumber(limit)
-end
-
--- Makes `member` a holder, or sets the expiry of its lease.
-local function admit(member, expiry)
-  if role_of(member) == 'u' then return change_role(with_role(member, 'r'), 'w') end
-  used = used + redis.call('ZADD', holders, expiry, member)
-  for i = 2, tonumber(role_of(member)) or 1 do
-    used = used + redis.call('ZADD', holders, expiry, string.sub(member, 1, 32) .. '#' .. i)
+-- Makes the ticket's owner a holder of `weight` permits. For a holder it only extends the lease.
+local function add_holder(ticket, weight)
+  used = used + redis.call('ZADD', holders, 'GT', ticket.expiry, ticket.owner)
+  for i = 2, weight do
+    used = used + redis.call('ZADD', holders, 'GT', ticket.expiry, string.sub(ticket.owner, 1, 32) .. '#' .. i)
   end
-  keep_for_at_least(holders, string.format('%.0f', expiry - now))
+  keep_for_at_least(holders, string.format('%.0f', ticket.expiry - now))
+  steps_left, first_expiry = steps_left - weight + 1, math.min(first_expiry, ticket.expiry)
 end
 
--- Admits waiters from the front while they fit. Returns the ticket of the first one that must wait.
-local function serve_queue()
-  for ticket in first_live_ticket do
-    if not can_never_fit(waiter) then
-      local its_role = role_of(waiter)
-      if not fits(its_role) then return ticket end
-      admit(waiter, ticket.expiry)
-      if ticket.channel ~= '' then notify(ticket, limit == '0' and fence_for(its_role, ticket.fence_life) or '') end
+-- Calls serve(ticket) from the front of the queue, until that returns false. Returns the first ticket that is left.
+local function serve_queue(serve)
+  for ticket in first_live_ticket, caller do
+    if steps_left <= 0 then
+      is_unfinished = true
+      notify(ticket, '0', '')  -- its request continues the hand-over, also if the caller does not
+      return ticket
     end
-    remove_first_waiter()
-  end
-end
-
--- Owners that did not release keep their numbers until they are needed.
-local function free_numbers_of_expired_owners()
-  redis.call('DEL', numbers_in_use)
-  local fields = redis.call('HGETALL', numbers)
-  for i = 1, #fields, 2 do
-    if redis.call('ZSCORE', holders, fields[i]) then
-      for number in string.gmatch(fields[i + 1], '%d+') do redis.call('SETBIT', numbers_in_use, number, '1') end
-    else
-      redis.call('HDEL', numbers, fields[i])
-    end
-  end
-end
-
-local function assign_numbers()
-  local in_use = redis.call('BITCOUNT', numbers_in_use)
-  if in_use == 0 or in_use + role > used then free_numbers_of_expired_owners() end
-  local text = ''
-  for _ = 1, tonumber(role) do
-    local number = redis.call('BITPOS', numbers_in_use, '0')
-    redis.call('SETBIT', numbers_in_use, number, '1')
-    text = text .. ' ' .. number
-  end
-  redis.call('HSET', numbers, owner, text)
-  return text
-end
-
--- The member by which the caller holds the lock, or nil.
-local function held_member()
-  for _, member in ipairs(limit == '0' and {with_role(owner, 'r'), with_role(owner, 'w')} or {owner}) do
-    if redis.call('ZSCORE', holders, member) then return member end
+    if not serve(ticket) then return ticket end
+    remove_ticket(ticket)
   end
 end
 
 -- Until the first lease or the first ticket ends.
 local function time_left(first_ticket)
-  local expiry = math.min(first_holder()[2] or now + 1000, first_ticket and first_ticket.expiry or math.huge)
+  local expiry = math.min(used > 0 and first_expiry or now + 1000, first_ticket and first_ticket.expiry or math.huge)
   return math.max(expiry - now, 1)
 end
+)lua";
 
-if operation == 'downgrade' then change_role(with_role(owner, 'w'), 'r') end
-local first_ticket = serve_queue()
-if released or operation == 'set_limit' then return released or 1 end
-
-local member = used > 0 and held_member()
-if role == 'u' then
-  if not member then return -1 end
-  if operation == 'downgrade' then return fence_for('r', fence_life) end
-  if role_of(member) == 'r' then
-    if first_ticket and waiter ~= owner and role_of(waiter) == 'u' then return 0 end
-    if not fits('u') then return refuse(time_left(), 'LPUSH', true) end
-    admit(owner)
-  end
-  return fence_for('w', fence_life)
+constexpr std::string_view semaphore_operations = R"lua(
+if operation == 'set_limit' then redis.call('HSET', state, 'limit', limit .. '*') end
+local recorded = redis.call('HGET', state, 'limit')
+if recorded and string.sub(recorded, -1) == '*' then
+  redis.call('PEXPIRE', state, '86400000')
+elseif caller and recorded and recorded ~= limit then
+  return tonumber(recorded)
+elseif caller and not recorded then
+  redis.call('HSET', state, 'limit', limit)
+  redis.call('PEXPIRE', state, caller.fence_life)
 end
-local is_refused = not member and (first_ticket or not fits(role))
-member = member or owner
-if not is_refused then admit(member, now + ttl) end  -- a server without memory refuses only a script's first write
-keep_for_at_least(state, fence_life)
-if is_refused and can_never_fit(owner) then return stamp and {1000, 1, -1} or {1000} end
-if is_refused then return refuse(time_left(first_ticket), 'RPUSH', true) end
-if limit == '0' then return fence_for(role_of(member), fence_life) end
-if not numbers then return 'OK' end
-local its_numbers = redis.call('HGET', numbers, owner) or assign_numbers()
-keep_for_at_least(numbers, fence_life)
-keep_for_at_least(numbers_in_use, fence_life)
-return fence_for(role, fence_life) .. its_numbers
+limit = tonumber(string.match(recorded or limit, '%d+'))
+
+local function weight_of(member) return tonumber(string.match(role_of(member), '%d+')) or 1 end
+
+-- Forgets the numbers of owners that have expired. nil: the state was lost, and a holder has not restored its numbers.
+local function rebuild_numbers_in_use()
+  local flags, is_holder = {}, {}
+  for _, member in ipairs(redis.call('ZRANGE', holders, '0', '-1')) do
+    local numbers = not is_numbered(member) and '' or redis.call('HGET', state, numbers_field(member))
+    if not numbers then return end
+    is_holder[numbers_field(member)] = true
+    for number in string.gmatch(numbers, '%d+') do
+      for _ = #flags, tonumber(number) do flags[#flags + 1] = '0' end
+      flags[number + 1] = '1'
+    end
+  end
+  for _, field in ipairs(redis.call('HKEYS', state)) do
+    if #field == 31 and not is_holder[field] then redis.call('HDEL', state, field) end
+  end
+  return table.concat(flags)
+end
+
+local in_use
+local function assign_numbers(ticket, weight)
+  if not in_use then
+    in_use = redis.call('HGET', state, 'in-use')
+    if not in_use or select(2, string.gsub(in_use, '1', '')) ~= used then in_use = rebuild_numbers_in_use() end
+    if not in_use then return false end
+  end
+  local numbers = ''
+  for _ = 1, weight do
+    local number = (string.find(in_use, '0', 1, true) or #in_use + 1) - 1
+    in_use, numbers = with_flag(in_use, number, '1'), numbers .. ' ' .. number
+  end
+  redis.call('HSET', state, 'in-use', in_use, numbers_field(ticket.owner), numbers)
+  keep_for_at_least(state, ticket.fence_life)
+  return true
+end
+
+local function admit(ticket)
+  local weight = weight_of(ticket.owner)
+  if used + weight > limit or (is_numbered(ticket.owner) and not assign_numbers(ticket, weight)) then return false end
+  add_holder(ticket, weight)
+  return true
+end
+
+local first_ticket = serve_queue(function(ticket)
+  if weight_of(ticket.owner) > limit then return true end  -- it can never fit, and must not block the queue
+  if not admit(ticket) then return false end
+  notify(ticket, ticket.stamp, '')
+  return true
+end)
+if not caller then return released and is_unfinished and {released, 'unfinished'} or released or 1 end
+
+-- A server without memory refuses only the first write of a script, so that must be the grant.
+local is_granted = used > 0 and redis.call('ZSCORE', holders, owner)
+if is_granted then add_holder(caller, weight_of(owner))
+else is_granted = not first_ticket and not is_unfinished and admit(caller) end
+keep_for_at_least(state, caller.fence_life)
+if is_granted and not is_numbered(owner) then return 'OK' end
+if is_granted then
+  local numbers = redis.call('HGET', state, numbers_field(owner))
+  return numbers and next_fence(caller.fence_life) .. numbers or 0
+end
+if weight_of(owner) > limit then return caller.stamp and {1000, 1, -1} or {1000} end
+return refuse(caller, time_left(first_ticket), true)
+)lua";
+
+constexpr std::string_view shared_mutex_operations = R"lua(
+local has_readers = used > 0 and role_of(first[1]) == 'r'
+local fence
+local function current_fence(life)
+  fence = fence or redis.call('HGET', state, 'fence') or next_fence(life)
+  return fence
+end
+local function with_role(member, role) return string.sub(member, 1, 33) .. role .. string.sub(member, 35) end
+local function holds_as(member, role) return used > 0 and redis.call('ZSCORE', holders, with_role(member, role)) end
+
+-- Turns a reader into the writer, or back. The lease stays as it is.
+local function change_role(member, old_role, new_role, life)
+  redis.call('ZADD', holders, holds_as(member, old_role), with_role(member, new_role))
+  redis.call('ZREM', holders, with_role(member, old_role))
+  has_readers, fence = new_role == 'r', next_fence(life)
+end
+
+local function admit(ticket)
+  local role = role_of(ticket.owner)
+  if role == 'u' then
+    if used > 1 then return false end
+    change_role(ticket.owner, 'r', 'w', ticket.fence_life)
+    return true
+  end
+  local is_first = used == 0
+  if not is_first and not (role == 'r' and has_readers) then return false end
+  add_holder(ticket, 1)
+  if is_first then has_readers, fence = role == 'r', next_fence(ticket.fence_life) end
+  if not is_first then keep_for_at_least(state, ticket.fence_life) end
+  return true
+end
+
+if operation == 'downgrade' and holds_as(owner, 'w') then change_role(owner, 'w', 'r', ARGV[5]) end
+local first_ticket = serve_queue(function(ticket)
+  if role_of(ticket.owner) == 'u' and not holds_as(ticket.owner, 'r') then return true end  -- its reader is gone
+  if not admit(ticket) then return false end
+  notify(ticket, ticket.stamp, current_fence(ticket.fence_life))
+  return true
+end)
+if released then return is_unfinished and {released, 'unfinished'} or released end
+
+local held_role = holds_as(owner, 'r') and 'r' or holds_as(owner, 'w') and 'w'
+if role_of(owner) == 'u' then
+  if not held_role then return -1 end
+  if caller and held_role == 'r' then
+    if first_ticket and first_ticket.owner ~= owner and role_of(first_ticket.owner) == 'u' then return 0 end
+    if not admit(caller) then return refuse(caller, time_left(), true, true) end
+  end
+elseif held_role then
+  add_holder({owner = with_role(owner, held_role), expiry = caller.expiry}, 1)
+elseif first_ticket or is_unfinished or not admit(caller) then
+  return refuse(caller, time_left(first_ticket), true)
+end
+return current_fence(ARGV[5])
 )lua";
 
 lease_commands::kind kind_of(const permit_rules& rules) {
@@ -218,8 +239,16 @@ lease_commands::kind kind_of(const permit_rules& rules) {
 }  // namespace
 
 // Never destroyed: static guards release after main() has returned.
-const script& scripts::permits() {
-    static const auto* const instance = new script_with_queue{permits_head, permits_tail};
+
+const script& scripts::semaphore() {
+    static const auto* const instance =
+        new composed_script{permits_release, queue_functions, holder_functions, semaphore_operations};
+    return instance->get();
+}
+
+const script& scripts::shared_mutex() {
+    static const auto* const instance =
+        new composed_script{permits_release, queue_functions, holder_functions, shared_mutex_operations};
     return instance->get();
 }
 
@@ -229,7 +258,9 @@ permit_protocol::permit_protocol(key name, permit_rules rules)
 std::string permit_protocol::owner_text(const token& owner, permit_role role) const {
     std::string text{owner.text()};
     switch (role) {
-    case permit_role::weighted: text.append("|").append(std::to_string(rules_.weight)); break;
+    case permit_role::weighted:
+        text.append("|").append(std::to_string(rules_.weight)).append(rules_.is_numbered ? "n" : "");
+        break;
     case permit_role::reader: text.append("|r"); break;
     case permit_role::writer: text.append("|w"); break;
     case permit_role::upgrade: text.append("|u"); break;
@@ -246,15 +277,9 @@ std::vector<std::string> permit_protocol::members_of(const token& owner) const {
     return members;
 }
 
-// Empty without numbers: script::call() leaves such a key out.
-std::string permit_protocol::numbers_key(std::string_view role) const {
-    return rules_.is_numbered ? key_for(role) : std::string{};
-}
-
 request permit_protocol::call_script(const auto&... arguments) const {
-    return scripts::permits().call({main_key(), key_for("permit-queue"), key_for("permit-tickets"), key_for("state"),
-                                    numbers_key("numbers"), numbers_key("numbers-in-use")},
-                                   arguments...);
+    const auto& which = is_semaphore() ? scripts::semaphore() : scripts::shared_mutex();
+    return which.call({main_key(), key_for("permit-queue"), key_for("permit-tickets"), key_for("state")}, arguments...);
 }
 
 request permit_protocol::acquire(const token& owner, const std::optional<ticket>& waiting) const {
@@ -271,6 +296,7 @@ acquire_result permit_protocol::read(std::span<const reply> replies) const {
     const auto number = received.integer();
     if (is_semaphore() && number > 0)
         throw error(errc::limit_differs, fmt::format("its limit is {}, not {}", number, rules_.limit));
+    if (rules_.is_numbered && number == 0) throw error(errc::try_again, "the server has lost the numbers of the grant");
     if (rules_.role == permit_role::upgrade && number == 0) return grant{};
     if (rules_.role == permit_role::upgrade && number == -1) throw lease_lost("the lease had ended on the server");
     throw error(errc::protocol, "a number that was not asked for");
@@ -311,22 +337,33 @@ std::optional<std::uint64_t> read_downgrade(const reply_view& received) {
     return fence;
 }
 
-request permit_protocol::set_expiry(const token& new_owner, milliseconds ttl,
-                                    const std::vector<std::string>& members) const {
-    return scripts::extend_permits.call(
-        {main_key(), key_for("state"), numbers_key("numbers"), numbers_key("numbers-in-use")}, ttl,
-        ttl + rules_.fence_life, new_owner, members);
+request permit_protocol::extend(const token& owner, milliseconds ttl) const {
+    return scripts::extend_permits.call({main_key()}, ttl, members_of(owner));
 }
 
-request permit_protocol::extend(const token& owner, milliseconds ttl) const {
-    return set_expiry(owner, ttl, members_of(owner));
+// The state outlives a lease by fence_life. The holders of a shared_mutex do not depend on it.
+std::optional<milliseconds> permit_protocol::helper_renewal_interval() const noexcept {
+    return is_semaphore() ? std::optional{rules_.fence_life / 2} : std::nullopt;
+}
+
+request permit_protocol::renew_helper_keys(const token& owner, std::span<const std::int64_t> permits) const {
+    std::string numbers;
+    for (const auto number : permits)
+        numbers.append(" ").append(std::to_string(number));
+    return scripts::renew_state.call({main_key(), key_for("state")}, rules_.ttl + rules_.fence_life, rules_.limit,
+                                     owner, numbers);
+}
+
+lease_commands::permit_demand permit_protocol::demand() const noexcept {
+    return is_semaphore() ? permit_demand{rules_.weight, rules_.limit} : permit_demand{};
 }
 
 // The retired members are listed, too, so that the request may be repeated.
 request permit_protocol::expire(const token& owner, milliseconds ttl) const {
     auto members = members_of(owner);
     std::ranges::move(members_of(owner.retired()), std::back_inserter(members));
-    return set_expiry(owner.retired(), ttl, members);
+    return scripts::expire_permits.call({main_key(), key_for("state")}, ttl, ttl + rules_.fence_life, owner.retired(),
+                                        members);
 }
 
 request permit_protocol::set_limit(std::int64_t limit) const { return call_script("set_limit", "", limit); }

@@ -38,6 +38,7 @@ struct refusal {
     bool is_subscription_seen = false;               ///< The server has a subscriber on the ticket's channel.
     bool will_be_notified = false;                   ///< False: a waiter must poll.
     std::int64_t position = 0;                       ///< Of a waiter that polls; 0 is the first.
+    bool is_unfinished = false;                      ///< The script has stopped in the middle of a hand-over.
 };
 
 /// The plain commands have set the lock, but got no fence. The script will return the grant with one.
@@ -52,8 +53,11 @@ using acquire_result = std::variant<grant, refusal, missing_fence>;
 [[nodiscard]] bool was_set(const reply_view& received);
 
 /// The result of a release or an extension: 1 done, 0 nothing was held, -1 another owner has it.
-/// An array of one result counts as that result. Throws errc::protocol for anything else.
+/// An array that begins with a result counts as that result. Throws errc::protocol for anything else.
 [[nodiscard]] std::int64_t result_of(const reply_view& received);
+
+/// Has this release stopped in the middle of a hand-over? Then another request must continue that.
+[[nodiscard]] bool is_unfinished(const reply_view& received);
 
 /// How a held lock or permit is renewed and released. Each request is one command, and may be repeated.
 class lease_commands {
@@ -67,15 +71,35 @@ public:
     /// Releases what `owner` holds, and withdraws its ticket. See result_of().
     [[nodiscard]] virtual request release(const token& owner) const = 0;
 
-    /// Sets the remaining time of the lease. See result_of().
+    /// Makes the lease last for at least `ttl` from now. It never shortens it, and needs only the lock's own key.
+    /// See result_of().
     [[nodiscard]] virtual request extend(const token& owner, milliseconds ttl) const = 0;
 
-    /// Sets it for the last time. A lock that is renewed also gets owner.retired() as its token, so that a late
+    /// Sets the remaining time for the last time. A lock that is renewed also gets owner.retired() as its token, so that a late
     /// renewal or acquire cannot change the time again.
     [[nodiscard]] virtual request expire(const token& owner, milliseconds ttl) const { return extend(owner, ttl); }
 
+    /// How often a holder must send renew_helper_keys(). Empty: it depends on no other key than that of the lock.
+    [[nodiscard]] virtual std::optional<milliseconds> helper_renewal_interval() const noexcept { return std::nullopt; }
+    [[nodiscard]] virtual request renew_helper_keys(const token&, std::span<const std::int64_t> /* permits */) const {
+        return {};
+    }
+
     /// A release for an owner that holds nothing. It fails if the account may not release.
     [[nodiscard]] virtual request probe(const token& nobody) const { return release(nobody); }
+
+    /// How many permits an acquisition takes, and how many there are. One of one for all but a semaphore.
+    struct permit_demand {
+        std::int64_t weight = 1, limit = 1;
+    };
+    [[nodiscard]] virtual permit_demand demand() const noexcept { return {}; }
+
+    [[nodiscard]] virtual bool has_ttl() const noexcept { return true; }
+
+    /// May the key exist for other holders when this one's lease has ended?
+    [[nodiscard]] bool has_shared_key() const noexcept {
+        return type_ == kind::semaphore || type_ == kind::numbered_semaphore || type_ == kind::shared_mutex;
+    }
 
     /// The key. Errors and events show it, and it determines the Cluster node.
     [[nodiscard]] const key& name() const noexcept { return name_; }
@@ -102,9 +126,6 @@ public:
     /// A first attempt by plain commands, which cost the server less. It is not idempotent, and overtakes the queue
     /// if a lease has just expired.
     [[nodiscard]] virtual request acquire_plainly(const token& owner) const { return acquire(owner, std::nullopt); }
-
-    /// Does acquire_plainly() draw a fence outside the script? Not every proxy allows that.
-    [[nodiscard]] virtual bool has_plain_fence() const noexcept { return false; }
 
     /// Reads the replies to either, none of them an error. Throws errc::protocol for unexpected ones.
     [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;

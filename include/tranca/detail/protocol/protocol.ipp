@@ -2,11 +2,20 @@
 
 namespace tranca::detail {
 
+static bool is_unfinished_mark(const reply_view& item) {
+    return item.what() == reply_view::kind::text && item.text() == "unfinished";
+}
+
+bool is_unfinished(const reply_view& received) {
+    return received.what() == reply_view::kind::array && received.size() == 2 && is_unfinished_mark(received[1]);
+}
+
 refusal read_refusal(const reply_view& received) {
     const bool has_ticket = received.size() == 3;
     if (!has_ticket && received.size() != 1) throw error(errc::protocol, "neither a grant nor a refusal");
     refusal result;
-    if (const auto time_left = received[0].integer(); time_left >= 0) result.retry_after = milliseconds{time_left};
+    result.is_unfinished = is_unfinished_mark(received[0]);
+    if (!result.is_unfinished && received[0].integer() >= 0) result.retry_after = milliseconds{received[0].integer()};
     if (!has_ticket) return result;
     result.is_subscription_seen = received[1].integer() == 1;
     result.position = received[2].integer();
@@ -20,7 +29,8 @@ bool was_set(const reply_view& received) {
 }
 
 std::int64_t result_of(const reply_view& received) {
-    const bool is_wrapped = received.what() == reply_view::kind::array && received.size() == 1;
+    const bool is_wrapped =
+        (received.what() == reply_view::kind::array && received.size() == 1) || is_unfinished(received);
     const auto result = is_wrapped ? received[0].integer() : received.integer();
     if (result < -1 || result > 1) throw error(errc::protocol, "expected 1, 0 or -1");
     return result;

@@ -1,12 +1,15 @@
 #pragma once
 
-// The queue of waiters: the Lua functions that the mutex script and the permits script share.
+// The queue of waiters: the Lua functions that all scripts with waiters share. It is their KEYS[2] and KEYS[3].
 //
-//   queue    a list of the waiting owners, in the order of their arrival
+//   queue    a sorted set of the waiting owners. A new one gets the last score + 1, an upgrade the first - 1.
 //   tickets  a hash from each waiting owner to "<expiry> <stamp> <life of the fence key> <channel>"
 //
 // Times are the server's, in milliseconds. Both keys expire 10 s after the last waiter has asked. If either is lost,
 // the next request of each waiter restores its ticket.
+//
+// A script removes or serves about 100 tickets at most. If that leaves a hand-over unfinished, its reply says so.
+// The next request of any kind continues the hand-over, and nobody overtakes the queue meanwhile.
 //
 // While a hash slot moves, a Cluster aborts a script that uses a key which it has just deleted or emptied.
 // So the scripts write a holder's new entry before they remove the old one.
@@ -17,69 +20,105 @@
 
 namespace tranca::detail {
 
-// Uses these variables of the script around it: queue, tickets, now, operation, owner, ttl, fence_life, stamp,
-// channel, and `waiter`, which is the first owner in the queue or false.
+// A ticket is a table {owner, expiry, stamp, fence_life, channel}. `caller` is that of the acquire that runs, or nil.
 inline constexpr std::string_view queue_functions = R"lua(
--- An error, as for an account without this right, counts as subscribed.
-local function is_subscribed(name) return redis.pcall('PUBSUB', 'NUMSUB', name)[2] ~= 0 end
+local queue, tickets = KEYS[2], KEYS[3]
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local steps_left, is_unfinished, is_queue_empty = 100, false, false
 
-local function remove_first_waiter()
-  redis.call('HDEL', tickets, waiter)
-  waiter = redis.call('LINDEX', queue, '1')
-  redis.call('LPOP', queue)
+local function is_expired(expiry) return expiry - now <= 0 or expiry - now > 10000 end  -- or the clock was set back
+
+-- An error, as for an account without this right, counts as subscribed.
+local function is_subscribed(channel) return redis.pcall('PUBSUB', 'NUMSUB', channel)[2] ~= 0 end
+
+-- A Cluster delivers a notice to every node, but a node counts only its own subscribers.
+local function may_be_listening(channel)
+  if channel == '' or is_subscribed(channel) then return true end
+  local node = string.match(channel, '@(.*)')
+  return node and node ~= redis.pcall('CLUSTER', 'MYID')
 end
 
--- Removes dead waiters from the front. Returns the ticket of `waiter`, or nil if the queue is empty.
-local function first_live_ticket()
-  while waiter do
-    if waiter ~= owner then
-      local text = redis.call('HGET', tickets, waiter) or '0 0 0 '
-      local expiry, its_stamp, its_fence_life, its_channel = string.match(text, '(%d+) (%d+) (%d+) (.*)')
-      local time_left = expiry - now  -- more than 10 s: the clock was set back
-      if time_left > 0 and time_left <= 10000 and (its_channel == '' or is_subscribed(its_channel)) then
-        return {expiry = expiry, stamp = its_stamp, fence_life = its_fence_life, channel = its_channel}
-      end
-    elseif operation == 'acquire' then  -- the caller is alive, and gets its result in the reply
-      return {expiry = string.format('%.0f', now + ttl), channel = ''}
+local function remove_ticket(ticket)
+  redis.call('HDEL', tickets, ticket.owner)
+  redis.call('ZREM', queue, ticket.owner)
+  steps_left, is_queue_empty = steps_left - 1, ticket.is_last
+end
+
+-- Removes dead tickets from the front. nil: the queue is empty, or is_unfinished.
+local function first_live_ticket(caller)
+  while not is_queue_empty do
+    local front = redis.call('ZRANGE', queue, '0', '1')
+    if not front[1] then return end
+    local ticket = {owner = front[1], is_last = not front[2]}
+    if caller and caller.owner == ticket.owner then  -- it is alive, and gets its result in the reply
+      ticket.expiry, ticket.fence_life, ticket.channel = caller.expiry, caller.fence_life, ''
+      return ticket
     end
-    remove_first_waiter()
+    local text = redis.call('HGET', tickets, ticket.owner) or '0 0 0 '
+    ticket.expiry, ticket.stamp, ticket.fence_life, ticket.channel = string.match(text, '(%d+) (%d+) (%d+) (.*)')
+    if not is_expired(ticket.expiry) and may_be_listening(ticket.channel) then return ticket end
+    is_unfinished = steps_left <= 0
+    if is_unfinished then return end
+    remove_ticket(ticket)
   end
 end
 
--- The grant stands, whatever PUBLISH replies.
-local function notify(ticket, fence)
-  redis.pcall('PUBLISH', ticket.channel, string.sub(waiter, 1, 32) .. ' ' .. ticket.stamp .. ' ' .. fence)
+-- The grant stands, whatever PUBLISH replies. A notice with the stamp '0' only makes the waiter ask.
+local function notify(ticket, stamp, fence)
+  if ticket.channel == '' then return end
+  redis.pcall('PUBLISH', ticket.channel, string.sub(ticket.owner, 1, 32) .. ' ' .. stamp .. ' ' .. fence)
 end
 
--- Writes the caller's ticket, if it waits. `push`: RPUSH, or LPUSH for the front of the queue.
+-- Finds dead tickets behind live ones, by small samples. True: there may be more.
+local function remove_expired_tickets()
+  while steps_left > 0 do
+    local sample, steps_before = redis.call('HRANDFIELD', tickets, '3', 'WITHVALUES'), steps_left
+    for i = 1, #sample, 2 do
+      if is_expired(string.match(sample[i + 1], '%d+')) then remove_ticket({owner = sample[i]}) end
+    end
+    if steps_left == steps_before then return false end
+  end
+  return true
+end
+
+-- Writes the caller's ticket, if it waits. `time_left`: until what blocks it may end.
 -- Returns {time_left}. For a waiter: {time_left, 1 if its subscription is seen, its position or -1 if it is notified}.
-local function refuse(time_left, push, holder_notifies)
-  if not stamp then return {time_left} end
-  local is_seen = channel ~= '' and is_subscribed(channel)
+local function refuse(caller, time_left, holder_notifies, goes_first)
+  if is_unfinished then time_left = 'unfinished' end
+  if not caller.stamp then return {time_left} end
+  local is_seen = caller.channel ~= '' and is_subscribed(caller.channel)
   local is_notified = is_seen and holder_notifies
-  local expiry = now + math.min(ttl, is_notified and 10000 or 1000)
-  local text = string.format('%.0f %s %s %s', expiry, stamp, fence_life, is_notified and channel or '')
-  local has_queue = redis.call('PEXPIRE', queue, '10000') == 1
-  if not has_queue then redis.call('DEL', tickets) end
-  local is_new = redis.call('HSET', tickets, owner, text) == 1
+  local expiry = now + math.min(caller.expiry - now, is_notified and 10000 or 1000)
+  local text = string.format('%.0f %s %s %s', expiry, caller.stamp, caller.fence_life, is_notified and caller.channel or '')
+  local edge = goes_first and '0' or '-1'
+  local score = (redis.call('ZRANGE', queue, edge, edge, 'WITHSCORES')[2] or 0) + (goes_first and -1 or 1)
+  local is_new = redis.call('ZADD', queue, 'NX', string.format('%.0f', score), caller.owner) == 1
+  redis.call('PEXPIRE', queue, '10000')
+  redis.call('HSET', tickets, caller.owner, text)
   redis.call('PEXPIRE', tickets, '10000')
-  if is_new then redis.call(push, queue, owner) end
-  if not has_queue then redis.call('PEXPIRE', queue, '10000') end
-  local position = is_notified and -1 or redis.call('LPOS', queue, owner, 'MAXLEN', '64') or 64
-  return {time_left, is_seen and 1 or 0, position}
+  local takes_sample = not is_unfinished and (not is_new or score % 16 == 0)
+  if takes_sample and remove_expired_tickets() then time_left = 0 end
+  return {time_left, is_seen and 1 or 0, is_notified and -1 or redis.call('ZRANK', queue, caller.owner)}
 end
 )lua";
 
-/// A script of three parts. An uncontended call ends in `head`, before the cost of defining the other functions.
-class script_with_queue {
+/// A script that is made of several texts, since scripts cannot share functions.
+class composed_script {
 public:
-    script_with_queue(std::string_view head, std::string_view tail)
-        : text_(std::string{head}.append(queue_functions).append(tail)) {}
-    script_with_queue(const script_with_queue&) = delete;
+    composed_script(std::initializer_list<std::string_view> parts) : text_(joined(parts)) {}
+    composed_script(const composed_script&) = delete;
 
     [[nodiscard]] const script& get() const noexcept { return script_; }
 
 private:
+    static std::string joined(std::initializer_list<std::string_view> parts) {
+        std::string text;
+        for (const auto part : parts)
+            text += part;
+        return text;
+    }
+
     std::string text_;
     script script_{text_};
 };

@@ -63,6 +63,9 @@ private:
     virtual void suspend(std::coroutine_handle<>) noexcept {}
 };
 
+/// Returns earlier if the requester is stopped.
+[[nodiscard]] task<void> sleep_until(caller& requester, clock::time_point when);
+
 /// How a thread waits, and how it is woken: asleep, or in poll() as the poller of some transports.
 class sleeper final : public waker {
 public:
@@ -70,10 +73,14 @@ public:
 
     void sleep_until(clock::time_point when) noexcept { flag_.wait_until(when); }
 
-    /// Writes, polls and reads once, and then ends the polling of these transports.
-    void poll_once(std::span<transport* const> transports, clock::time_point when) noexcept;
+    /// For the I/O thread, which is the poller: writes, polls and reads once, and then ends the polling.
+    void poll_once(transport& polled, clock::time_point when) noexcept;
+
+    /// The same for a waiter, which may lose the role while it sleeps.
+    void poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept;
 
 private:
+    void poll(interrupt& on_wake, clock::time_point when);
     void set_interrupt(interrupt* of_poll) noexcept;
 
     wake_flag flag_;

@@ -9,11 +9,11 @@
 namespace tranca::detail {
 
 class io_loop;
-class plain_fence_check;
 class queue_registry;
-class rights_checks;
+class server_checks;
+class thread_leases;
 
-class client_state {
+class client_state : public std::enable_shared_from_this<client_state> {
 public:
     /// Throws errc::invalid_argument for a bad endpoint or option. No I/O.
     client_state(endpoint where, client_options options);
@@ -24,8 +24,11 @@ public:
 
     [[nodiscard]] io_loop& io() const;
     [[nodiscard]] queue_registry& queues() const;
-    [[nodiscard]] rights_checks& rights() const;
-    [[nodiscard]] plain_fence_check& plain_fences() const;
+    [[nodiscard]] server_checks& checks() const;
+    [[nodiscard]] thread_leases& leases_by_thread() const;
+
+    /// How many leases exist; see poller_role.hpp.
+    [[nodiscard]] std::atomic<std::size_t>& lease_count() const;
 
     /// How many requests are in flight by which waiters only renew their tickets.
     [[nodiscard]] std::atomic<int>& routine_asks() const;
@@ -36,10 +39,12 @@ public:
     /// Ends waits, closes idle connections, and drains: the process may end next. Guards can still release.
     void close() noexcept;
 
-    /// Waits until the releases in the background are answered, for command_timeout at most.
+    /// Waits until the releases in the background are answered and the callbacks have ended, for command_timeout at most.
     void drain() noexcept;
 
-    /// Reports an event to the sink and the handler in the client_options.
+    [[nodiscard]] bool has_event_handlers() const noexcept { return options_.sink || options_.on_event; }
+
+    /// Reports an event to the sink and the handler in the client_options: in this call, unless it is on the I/O thread.
     void report(event::kind what, const key& name, std::string_view detail = {}, std::chrono::nanoseconds elapsed = {},
                 clock::time_point since = {}) const noexcept;
 
@@ -63,6 +68,7 @@ private:
     struct of_process;
 
     [[nodiscard]] of_process& current() const;
+    void call_handlers(const event& happening) const noexcept;
 
     endpoint where_;
     client_options options_;

@@ -2,8 +2,8 @@
 
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/local_queue.hpp>
-#include <tranca/detail/runtime/plain_fences.hpp>
-#include <tranca/detail/runtime/rights.hpp>
+#include <tranca/detail/runtime/server_check.hpp>
+#include <tranca/detail/runtime/thread_leases.hpp>
 
 namespace tranca::detail {
 
@@ -13,8 +13,8 @@ struct client_state::of_process {
     std::stop_source closing{};
     const std::stop_token closing_token = closing.get_token();
     queue_registry queues{};
-    rights_checks rights{};
-    plain_fence_check plain_fences{};
+    server_checks checks{};
+    thread_leases leases_by_thread{};
     std::atomic<int> routine_asks{0};
     const std::shared_ptr<io_loop> io = std::make_shared<io_loop>();
 };
@@ -34,8 +34,9 @@ client_state::of_process& client_state::current() const { return state_.get(); }
 transport& client_state::transport() const { return io().start(where_, options_); }
 io_loop& client_state::io() const { return *current().io; }
 queue_registry& client_state::queues() const { return current().queues; }
-rights_checks& client_state::rights() const { return current().rights; }
-plain_fence_check& client_state::plain_fences() const { return current().plain_fences; }
+server_checks& client_state::checks() const { return current().checks; }
+thread_leases& client_state::leases_by_thread() const { return current().leases_by_thread; }
+std::atomic<std::size_t>& client_state::lease_count() const { return io().lease_count; }
 std::atomic<int>& client_state::routine_asks() const { return current().routine_asks; }
 const std::stop_token& client_state::closing() const { return current().closing_token; }
 
@@ -59,26 +60,27 @@ void client_state::drain() noexcept {
     if (!io().is_running()) return;
     const auto begun = clock::now();
     const auto until = deadline_after(where_.command_timeout, begun);
-    const std::array polled{&transport()};
-    sleeper this_thread;
-    // The first round does not wait. It is there to close the idle connections.
-    for (auto round_ends = begun;; round_ends = deadline_after(milliseconds{1})) {
-        if (transport().poll_or_follow()) {
-            this_thread.poll_once(polled, round_ends);
-        } else {
-            this_thread.sleep_until(round_ends);
-            transport().stop_following();
-        }
-        const bool has_work = io().has_coroutines() || transport().has_calls_to_deliver(begun);
-        if (!has_work || clock::now() >= until) return;
-    }
+    // As a waiter, this thread makes the I/O thread read the replies at once.
+    transport().begin_following();
+    while ((io().has_work() || transport().has_calls_to_deliver(begun)) && clock::now() < until)
+        std::this_thread::sleep_for(std::min<clock::duration>(milliseconds{1}, (clock::now() - begun) / 2));
+    transport().end_wait();
 }
 
 void client_state::report(event::kind what, const key& name, std::string_view detail, std::chrono::nanoseconds elapsed,
-                          clock::time_point since) const noexcept {
-    const event happening{what, name.bytes(), detail, elapsed, since};
+                          clock::time_point since) const noexcept try {
+    if (!options_.sink && !(options_.on_event && is_failure(what))) return;
+    if (!io().is_this_thread()) return call_handlers({what, name.bytes(), detail, elapsed, since});
+    io().callbacks().post([self = shared_from_this(), what, name, text = std::string{detail}, elapsed, since] {
+        self->call_handlers({what, name.bytes(), text, elapsed, since});
+    });
+} catch (const std::exception&) {
+    // No memory for the copy.
+}
+
+void client_state::call_handlers(const event& happening) const noexcept {
     if (options_.sink) options_.sink->on(happening);
-    if (!options_.on_event || !is_failure(what)) return;
+    if (!options_.on_event || !is_failure(happening.what)) return;
     try {
         options_.on_event(happening);
     } catch (...) {

@@ -1,7 +1,6 @@
 #include <tranca/detail/runtime/driver.hpp>
 
-#include <tranca/detail/runtime/plain_fences.hpp>
-#include <tranca/detail/runtime/rights.hpp>
+#include <tranca/detail/runtime/server_check.hpp>
 
 namespace tranca::detail {
 
@@ -23,14 +22,18 @@ static std::optional<endpoint::address> server_if_replaceable(const lock_context
     return client.address_for(lock.name(index).bytes());
 }
 
-driver::driver(caller& requester, const lock_context& lock, std::size_t index, const token& owner,
+driver::driver(caller& requester, const lock_context& lock, std::size_t index, const token& owner, wait_limit& limit,
                driver_options options)
     : requester_(requester),
       lock_(lock),
       index_(index),
+      limit_(limit),
+      before_ask_(options.before_ask),
       machine_(static_cast<const protocol&>(lock.commands_of(index)), lock.times, owner, options.starts_plainly,
                options.deadline, clock::now()),
-      is_step_of_quorum_(options.is_step_of_quorum) {}
+      use_(options.use) {
+    if (use_ != token_use::own) machine_.keep_token();
+}
 
 // The frame of this function exists for as long as a wait lasts. So all that needs memory happens in other functions.
 task<bool> driver::run() {
@@ -46,7 +49,7 @@ task<bool> driver::run() {
     }
     listener_.reset();
     if (std::holds_alternative<granted>(next_)) co_return true;
-    is_release_in_doubt_ = machine_.needs_release() && !is_step_of_quorum_;
+    is_release_in_doubt_ = machine_.needs_release() && use_ != token_use::quorum;
     if (is_release_in_doubt_) co_await withdraw();
     if (failure && !requester_.is_stopped()) rethrow(failure);
     co_return false;
@@ -79,22 +82,22 @@ task<void> driver::ask() {
     const int weight = std::get<ask_again>(next_).is_routine ? 1 : 0;
     routine_asks += weight;
     const scope_exit uncount{[&routine_asks, weight] { routine_asks -= weight; }};
-    const auto limits = limits_for(lock_, machine_.deadline(), machine_.begun());
-    const bool lacks_plain_fences = must_use_script();  // starts its check, which is done before that of the rights
     try {
-        if (!has_rights(lock_, index_)) co_await require_rights(requester_, lock_, index_, limits);
+        if (!is_server_checked(lock_, index_)) co_await check_server(requester_, lock_, index_, limit_);
     } catch (const error& failure) {
         next_ = on_failure(failure, false);
         co_return;
     }
-    if (lacks_plain_fences && must_use_script()) machine_.use_script();
+    if (machine_.starts_plainly() && !allows_plain_fences(lock_, index_)) machine_.use_script();
+    if (before_ask_ != nullptr) (*before_ask_)();
+    offset_ = {};
     const auto now = clock::now();
     const auto channel = machine_.wants_ticket(now) ? listen_for_notices() : std::string{};
     const call_options options{.expected_server = server_if_replaceable(lock_, index_),
                                .is_retry = machine_.failures() > 1};
     const auto sent = start_call(requester_, lock_, index_, machine_.next_request(channel, now), options);
     const scope_exit cancel{[&] { sent->cancel(); }};  // only the release may be sent for a token that has ended
-    const bool is_done = co_await await_call(requester_, lock_.clients_of(index_), *sent, limits);
+    const bool is_done = co_await await_call(requester_, lock_.clients_of(index_), *sent, limit_);
     const auto silent_since = requester_.is_stopped() ? clock::time_point::min() : now;
     const auto failure = is_done ? sent->failure() : give_up(lock_.client(index_), *sent, silent_since);
     if (!failure) next_ = on_replies(*sent, channel);
@@ -102,10 +105,9 @@ task<void> driver::ask() {
     else next_ = on_failure(*failure, may_have_run(*sent));
 }
 
-bool driver::must_use_script() const { return machine_.wants_plain_fence() && !allows_plain_fences(lock_, index_); }
-
 // Returns the channel for the ticket.
 std::string driver::listen_for_notices() {
+    if (lock_.queues) lock_.queue().keep_turn();
     auto& client = lock_.client(index_);
     auto& subscriptions = client.transport().subscriptions();
     if (!listener_) listener_.emplace(subscriptions, owner(), *requester_.get_waker());
@@ -119,16 +121,29 @@ step driver::on_replies(call& answered, std::string_view channel) {
     // It may have been refused for a lock whose release, by this very client, was still to be sent again.
     if (std::holds_alternative<busy>(next) && answered.has_overtaken() && ++overtakings_ <= max_redirects)
         return ask_again{clock::now()};
+    if (std::holds_alternative<token_released>(next)) {
+        start_over();
+        return ask_again{clock::now()};
+    }
+    auto& subscriptions = lock_.client(index_).transport().subscriptions();
     if (const auto* const waiting = std::get_if<ask_again>(&next); waiting != nullptr && waiting->is_refused) {
         was_refused_ = true;
-        auto& subscriptions = lock_.client(index_).transport().subscriptions();
         subscriptions.on_lock_refused(answered.server(), channel, waiting->is_subscription_seen);
     }
+    const auto* const result = std::get_if<granted>(&next);
+    if (result != nullptr && result->has_missed_notice && !listener_->has_notice())
+        subscriptions.on_notice_missed(answered.server());
     return next;
 }
 
+void driver::start_over() {
+    listener_.reset();
+    repeat_release(lock_, index_, owner(), nullptr);
+    machine_.start_over(token::generate());
+}
+
 step driver::on_failure(const error& failure, bool may_have_run) {
-    if (is_step_of_quorum_) throw failure;
+    if (use_ == token_use::quorum) throw failure;
     const auto now = clock::now();
     auto next = machine_.on_failure(failure, may_have_run, lock_.was_reached(), now);
     const bool pauses = std::get<ask_again>(next).when > now;
@@ -139,8 +154,8 @@ step driver::on_failure(const error& failure, bool may_have_run) {
 // Releases the token, which also withdraws its ticket.
 task<void> driver::withdraw() {
     const std::array release{release_in_background(lock_, index_, owner())};
-    const auto until = limits_for(lock_, machine_.deadline(), machine_.begun()).reply;
-    const bool is_confirmed = co_await await_releases(requester_, lock_.clients_of(index_), release, until);
+    if (machine_.is_in_doubt() && use_ == token_use::own) repeat_release(lock_, index_, owner(), release.front());
+    const bool is_confirmed = co_await await_releases(requester_, lock_.clients_of(index_), release, limit_.end());
     is_release_in_doubt_ = !is_confirmed;
 }
 
@@ -158,11 +173,6 @@ task<void> wait_retries::pause_after(caller& requester, const error& failure) {
     if (!retry_at) throw failure.in_doubt_if(is_in_doubt_);
     if (*retry_at > now) report_outage(lock_, failure, policy_.deadline, has_reported_outage_);
     co_await sleep_until(requester, *retry_at);
-}
-
-task<void> sleep_until(caller& requester, clock::time_point when) {
-    while (!requester.is_stopped() && clock::now() < when)
-        co_await requester.wait_until(when);
 }
 
 }  // namespace tranca::detail

@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/exchange.hpp>
 
+#include <tranca/detail/runtime/io_loop.hpp>
+
 namespace tranca::detail {
 
 using namespace std::chrono_literals;
@@ -10,10 +12,26 @@ constexpr milliseconds transport_head_start{10};
 // A very short wait still gets this long to connect, as on a new client.
 constexpr milliseconds shortest_connect_time{250};
 
-time_limits limits_for(const lock_context& lock, clock::time_point deadline, clock::time_point begun) {
-    const auto reply = deadline_after(lock.command_timeout() + transport_head_start, std::max(begun, deadline));
-    if (deadline <= begun) return {reply};
-    return {reply, std::max(deadline, deadline_after(shortest_connect_time))};
+wait_limit wait_limit::of_acquire(const lock_context& lock, clock::time_point deadline) noexcept {
+    const auto now = clock::now();
+    wait_limit limit{std::max(now, deadline), lock.command_timeout() + transport_head_start, clock::time_point::max()};
+    if (deadline > now) limit.connect_deadline_ = deadline;
+    return limit;
+}
+
+wait_limit wait_limit::with_connecting(const endpoint& where) noexcept {
+    return wait_limit{where.connect_timeout + where.command_timeout + transport_head_start};
+}
+
+bool wait_limit::is_over(clock::time_point now) noexcept {
+    if (now >= half_ends_at_ && second_half_ > 0ms)
+        half_ends_at_ = deadline_after(std::exchange(second_half_, 0ms), now);
+    return now >= next_check();
+}
+
+clock::time_point wait_limit::connect_by() const noexcept {
+    if (connect_deadline_ == clock::time_point::max()) return connect_deadline_;
+    return std::max(connect_deadline_, deadline_after(shortest_connect_time));
 }
 
 std::shared_ptr<call> start_call(caller& requester, const lock_context& lock, std::size_t index, request commands,
@@ -27,16 +45,16 @@ std::shared_ptr<call> start_call(caller& requester, const lock_context& lock, st
 }
 
 // Waits at least once, so that the call is written even if no time is left.
-task<bool> await_call(caller& requester, client_list clients, const call& sent, time_limits limits) {
-    while (!sent.is_done()) {
-        const auto until = requester.is_stopped() ? clock::time_point::min() : std::min(limits.reply, limits.connect);
+task<bool> await_call(caller& requester, client_list clients, const call& sent, wait_limit& limit) {
+    for (auto connect_by = limit.connect_by(); !sent.is_done();) {
+        const auto until = requester.is_stopped() ? clock::time_point::min() : std::min(limit.next_check(), connect_by);
         co_await requester.wait_until(until, clients);
         if (sent.is_done()) break;
         const auto now = clock::now();
-        if (now >= limits.reply || requester.is_stopped()) co_return false;
-        if (now < limits.connect) continue;
+        if (limit.is_over(now) || requester.is_stopped()) co_return false;
+        if (now < connect_by) continue;
         if (!sent.was_written() && clients.front()->transport().is_connecting()) co_return false;
-        limits.connect = clock::time_point::max();
+        connect_by = clock::time_point::max();
     }
     co_return true;
 }
@@ -68,39 +86,84 @@ bool may_have_run(call& sent) noexcept {
 }
 
 std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands, call_options options,
-                               clock::time_point until) {
+                               wait_limit limit) {
     const auto begun = clock::now();
     thread_caller this_thread;
     options.allows_long_replies = true;
     auto sent = std::make_shared<call>(std::move(commands), std::move(options));
     sent->add_waker(this_thread.get_waker());
     client->transport().send(sent);
-    if (!await_call(this_thread, {&client, 1}, *sent, {deadline_after(transport_head_start, until)}).get())
-        throw give_up(*client, *sent, begun);
+    if (!await_call(this_thread, {&client, 1}, *sent, limit).get()) throw give_up(*client, *sent, begun);
     if (sent->replies().empty()) throw sent->failure()->in_doubt_if(sent->is_in_doubt());
     return sent;
 }
 
-reply run_idempotent(const std::shared_ptr<client_state>& client, request commands, clock::time_point until) {
-    until = std::min(until, deadline_after(client->where().command_timeout));
-    const call_options options{
-        .slot = client->slot_of(first_key(commands)), .is_idempotent = true, .repeat_until = until};
-    const auto answered = run_call(client, std::move(commands), options, until);
-    if (const auto failure = answered->failure()) throw failure->in_doubt_if(answered->is_in_doubt());
-    return std::move(answered->replies().back());
+static reply last_reply_of(call& answered) {
+    if (const auto failure = answered.failure()) throw failure->in_doubt_if(answered.is_in_doubt());
+    return std::move(answered.replies().back());
 }
 
-std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept
-    try {
+reply run_idempotent(const std::shared_ptr<client_state>& client, request commands, clock::time_point until) {
+    const auto timeout = client->where().command_timeout;
+    const call_options options{.slot = client->slot_of(first_key(commands)),
+                               .is_idempotent = true,
+                               .repeat_until = std::min(until, deadline_after(timeout))};
+    const wait_limit limit{timeout + transport_head_start, deadline_after(transport_head_start, until)};
+    return last_reply_of(*run_call(client, std::move(commands), options, limit));
+}
+
+reply run_idempotent_apart(const std::shared_ptr<client_state>& client, request commands) {
+    const auto& where = client->where();
+    const call_options options{.slot = client->slot_of(first_key(commands)),
+                               .is_idempotent = true,
+                               .repeat_until = deadline_after(where.command_timeout),
+                               .needs_own_connection = true};
+    return last_reply_of(*run_call(client, std::move(commands), options, wait_limit::with_connecting(where)));
+}
+
+std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t index,
+                                         const std::function<request()>& make_request, bool is_release) noexcept try {
     auto& client = lock.client(index);
     const call_options options{.slot = client.slot_of(lock.name(index).bytes()),
                                .is_idempotent = true,
-                               .repeat_until = lock.times.expired_by(clock::now())};
-    auto release = std::make_shared<call>(lock.commands_of(index).release(owner), options);
-    client.transport().send_in_background(release);
-    return release;
+                               .repeat_until = lock.times.expired_by(clock::now()),
+                               .is_release = is_release};
+    auto outgoing = std::make_shared<call>(make_request(), options);
+    client.transport().send_in_background(outgoing);
+    return outgoing;
 } catch (const std::exception&) {
     return nullptr;  // the ttl ends the lock
+}
+
+std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept {
+    const auto& commands = lock.commands_of(index);
+    return send_in_background(
+        lock, index, [&] { return commands.release(owner); }, true);
+}
+
+static detached run_repeats(std::shared_ptr<caller> requester, lock_context lock, std::size_t index, token owner,
+                            std::shared_ptr<call> last) {
+    try {
+        for (const auto pause : {250ms, 1'000ms, 4'000ms, 16'000ms}) {
+            if (last) last->add_waker(requester->get_waker());
+            while (last && !last->is_done() && !requester->is_stopped())
+                co_await requester->wait_until(clock::time_point::max(), lock.clients_of(index));
+            co_await sleep_until(*requester, deadline_after(pause));
+            if (requester->is_stopped()) break;
+            last = release_in_background(lock, index, owner);
+            if (pause >= lock.times.ttl() && !lock.times.is_endless()) break;
+        }
+    } catch (const std::exception&) {
+        // No memory: the ttl ends the lock.
+    }
+}
+
+void repeat_release(const lock_context& lock, std::size_t index, const token& owner,
+                    std::shared_ptr<call> first) noexcept try {
+    const auto requester = std::make_shared<io_caller>(lock.client(), std::stop_token{}, lock.client().closing());
+    requester->start(run_repeats(requester, lock, index, owner, std::move(first)));
+} catch (const std::exception&) {
+    // No memory: the ttl ends the lock.
 }
 
 task<bool> await_releases(caller& requester, client_list clients, std::span<const std::shared_ptr<call>> releases,
@@ -187,21 +250,21 @@ lock_result result_from(const lock_context& lock, const broadcast& calls, const 
 
 }  // namespace
 
-task<lock_result> await_broadcast(caller& requester, const lock_context& lock, const broadcast& calls,
-                                  clock::time_point until, call_reader read) {
-    if (lock.fake) co_return lock.fake->reply_to_holder();
+task<lock_result> await_broadcast(caller& requester, const lock_context& lock, const broadcast& calls, wait_limit limit,
+                                  call_reader read) {
     const auto begun = clock::now();
+    const bool has_time = begun < limit.end();
     // Looks at the calls first, since a shared one may have been done before the requester's waker was added.
     auto votes = count_results(lock, calls, read);
     // Waits at least once for a pending call, so that it is written.
     for (bool is_over = votes.is_complete(); !is_over;) {
         const bool must_not_wait = requester.is_stopped() || is_decided(lock, votes);
-        co_await requester.wait_until(must_not_wait ? clock::time_point::min() : until, lock.clients);
+        co_await requester.wait_until(must_not_wait ? clock::time_point::min() : limit.next_check(), lock.clients);
         votes = count_results(lock, calls, read);
-        is_over = is_decided(lock, votes) || clock::now() >= until || requester.is_stopped();
+        is_over = is_decided(lock, votes) || limit.is_over(clock::now()) || requester.is_stopped();
     }
     // A caller that has not waited for its whole time has learnt nothing about silence.
-    const auto silent_since = begun < until && !requester.is_stopped() ? begun : clock::time_point::min();
+    const auto silent_since = has_time && !requester.is_stopped() ? begun : clock::time_point::min();
     if (!is_decided(lock, votes))
         for (std::size_t index = 0; index < calls.size(); ++index)
             if (calls[index] && !calls[index]->is_done())

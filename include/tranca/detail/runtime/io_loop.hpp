@@ -6,50 +6,19 @@
 //     auto requester = std::make_shared<io_caller>(client);
 //     requester->start(some_coroutine(requester));
 //
-// Up to four other threads notify the listeners of lost leases, since a listener may be slow.
+// It runs no code of the user, which may be slow. Two callback queues do that.
 
-#include <condition_variable>
 #include <set>
 
 #include <tranca/detail/net/transport.hpp>
+#include <tranca/detail/protocol/lease_state.hpp>
+#include <tranca/detail/runtime/callback_queue.hpp>
 #include <tranca/detail/runtime/caller.hpp>
 
 namespace tranca::detail {
 
 class lease;
 class io_loop;
-
-/// A queue of shared objects, linked through their member `next_in_list`, so that adding one cannot fail. Each can be
-/// in one list.
-template <class T>
-class shared_list {
-public:
-    shared_list() = default;
-    shared_list(const shared_list&) = delete;
-
-    [[nodiscard]] bool empty() const noexcept { return !first_; }
-    [[nodiscard]] bool contains(const T& item) const noexcept {
-        return item.next_in_list || last_ == &item.next_in_list;
-    }
-
-    void push(std::shared_ptr<T> item) noexcept {
-        auto* const end = &item->next_in_list;
-        *last_ = std::move(item);
-        last_ = end;
-    }
-
-    /// Null if it is empty.
-    [[nodiscard]] std::shared_ptr<T> pop() noexcept {
-        auto item = std::move(first_);
-        if (item) first_ = std::move(item->next_in_list);
-        if (!first_) last_ = &first_;
-        return item;
-    }
-
-private:
-    std::shared_ptr<T> first_;
-    std::shared_ptr<T>* last_ = &first_;
-};
 
 /// A coroutine on the I/O thread. It never blocks the thread, so many can wait at the same time.
 class io_caller final : public caller, public waker, public std::enable_shared_from_this<io_caller> {
@@ -90,7 +59,7 @@ private:
     timers::node_type timer_;  // allocated in advance, since suspending must not fail
 };
 
-/// Thread-safe. Its threads share ownership, since a listener may destroy the client.
+/// Thread-safe. Its thread shares ownership, since it may drop the last reference to the client.
 class io_loop : public std::enable_shared_from_this<io_loop> {
 public:
     /// Makes the transport and starts the thread, if that is not done yet. Throws errc::no_resources.
@@ -106,10 +75,16 @@ public:
     /// Wakes all suspended coroutines, so that they find their client closed.
     void wake_all() noexcept;
 
-    /// Has any coroutine not ended? Always false on the I/O thread, which cannot wait for them.
-    [[nodiscard]] bool has_coroutines() const noexcept {
-        return coroutines_ > 0 && thread_.get_id() != std::this_thread::get_id();
-    }
+    /// Has any coroutine or callback not ended? A callback does not count its own queue.
+    [[nodiscard]] bool has_work() const noexcept;
+
+    [[nodiscard]] bool is_this_thread() const noexcept { return thread_id_.load() == std::this_thread::get_id(); }
+
+    /// Runs the events and completions that arise on the I/O thread, in their order.
+    [[nodiscard]] callback_queue& callbacks() const noexcept { return *callbacks_; }
+
+    /// Runs the listeners of lost leases.
+    [[nodiscard]] callback_queue& notifiers() const noexcept { return *notifiers_; }
 
     /// Starts to watch a lease. The loop must be running. Throws errc::no_resources if no thread is left.
     void watch(const std::shared_ptr<lease>& held);
@@ -119,8 +94,7 @@ public:
 
     void forget(lease& ended) noexcept;
 
-    /// Notifies the listeners of its loss on another thread.
-    void post_loss(std::shared_ptr<lease> lost) noexcept;
+    std::atomic<std::size_t> lease_count = 0;  ///< Of all leases with a key on this client's servers.
 
 private:
     friend class io_caller;
@@ -128,7 +102,7 @@ private:
 
     void start_thread_once(const endpoint& where, const client_options& options);
     void run();
-    void check_leases(time_point now);
+    void check_leases();
     [[nodiscard]] std::shared_ptr<io_caller> next_to_resume(time_point now);
     void resume_callers(time_point now);
     void wait_for_work() noexcept;
@@ -136,14 +110,16 @@ private:
     [[nodiscard]] bool may_end() noexcept;
     void wake_at(time_point when) noexcept;
     void unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept;
-    void add_notifier();
-    void run_notifier();
 
     std::optional<transport> transport_;
     std::atomic<bool> is_running_ = false;
     std::atomic<std::size_t> coroutines_ = 0;
     std::thread thread_;
+    std::atomic<std::thread::id> thread_id_{};
     sleeper sleeper_;
+    const std::shared_ptr<callback_queue> callbacks_ = std::make_shared<callback_queue>(callback_queue::mode::in_order);
+    const std::shared_ptr<callback_queue> notifiers_ =
+        std::make_shared<callback_queue>(callback_queue::mode::independent);
 
     // Only the I/O thread uses these.
     io_caller::timers suspended_;
@@ -154,18 +130,13 @@ private:
     shared_list<io_caller> woken_;
     shared_list<io_caller> not_started_;
     bool must_wake_all_ = false;
-    std::set<std::pair<time_point, lease*>> watched_;
+    std::set<std::pair<lease_time, lease*>> watched_;
     time_point sleeps_until_ = time_point::min();   // min(): awake, or already woken
     time_point earliest_wake_ = time_point::max();  // forget() does not reset it
-
-    shared_list<lease> lost_;
-    std::condition_variable has_lost_;
-    std::vector<std::thread> notifiers_;
-    std::size_t pending_losses_ = 0;  // in `lost_`, or being notified
 };
 
 /// Renews leases, many with one command, and reports the result to each. In a quorum the majority decides, and a server
 /// that lost its data gets the lock again. For the I/O thread.
-void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now);
+void renew(const std::vector<std::shared_ptr<lease>>& due, lease_time now);
 
 }  // namespace tranca::detail

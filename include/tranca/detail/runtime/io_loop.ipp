@@ -6,7 +6,7 @@ namespace tranca::detail {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t max_notifiers = 4;
+constexpr milliseconds longest_sleep_with_leases{250};
 constexpr int max_resumed_in_a_row = 256;
 
 io_caller::io_caller(const client_state& client, std::stop_token stop, std::stop_token closing)
@@ -63,21 +63,21 @@ void io_caller::suspend(std::coroutine_handle<> coroutine) noexcept {
     waiting_ = coroutine;
     loop_->suspended_.insert(std::move(timer_));
     for (const auto& client : followed_)
-        client->transport().follow();
+        client->transport().begin_following();
 }
 
 void io_caller::resume() {
     if (!waiting_) return;
     if (auto timer = loop_->suspended_.extract({until_, this})) timer_ = std::move(timer);
     for (const auto& client : std::exchange(followed_, {}))
-        client->transport().stop_following();
+        client->transport().end_wait();
     std::exchange(waiting_, nullptr).resume();
 }
 
 void io_loop::start_thread_once(const endpoint& where, const client_options& options) {
     const std::lock_guard lock{mutex_};
     if (is_running_) return;
-    transport_.emplace(where, options, [this](time_point when) { wake_at(when); });
+    transport_.emplace(where, options, lease_count, [this](time_point when) { wake_at(when); });
     thread_ = start_thread([self = shared_from_this()] { self->run(); });
     is_running_ = true;
 }
@@ -85,20 +85,28 @@ void io_loop::start_thread_once(const endpoint& where, const client_options& opt
 void io_loop::stop() noexcept {
     std::unique_lock lock{mutex_};
     stopped_at_ = clock::now();
-    has_lost_.notify_all();
     unlock_and_wake(lock, time_point::min());
     join_or_detach(thread_);
-    std::ranges::for_each(notifiers_, join_or_detach);
+    notifiers_->stop();
+    callbacks_->stop();
+}
+
+// In this order, since each may cause work for the next.
+bool io_loop::has_work() const noexcept { return coroutines_ > 0 || notifiers_->has_work() || callbacks_->has_work(); }
+
+// The timers of the steady clock stand still while the machine is suspended, but leases run on.
+static clock::time_point wake_time_for(lease_time event) noexcept {
+    return std::min(steady_time_of(event), deadline_after(longest_sleep_with_leases));
 }
 
 void io_loop::watch(const std::shared_ptr<lease>& held) {
+    notifiers_->start();
     std::unique_lock lock{mutex_};
-    if (notifiers_.empty()) add_notifier();
     const auto when = held->next_event();
     watched_.erase({held->next_check_, held.get()});
     watched_.emplace(when, held.get());
     held->next_check_ = when;
-    unlock_and_wake(lock, when);
+    unlock_and_wake(lock, wake_time_for(when));
 }
 
 void io_loop::reschedule(lease& held) noexcept {
@@ -107,23 +115,13 @@ void io_loop::reschedule(lease& held) noexcept {
     if (!node) return;
     node.value().first = held.next_check_ = held.next_event();
     watched_.insert(std::move(node));
-    unlock_and_wake(lock, held.next_check_);
+    unlock_and_wake(lock, wake_time_for(held.next_check_));
 }
 
 // Keeps the planned wake-up, so that the next lease need not wake the thread.
 void io_loop::forget(lease& ended) noexcept {
     const std::lock_guard lock{mutex_};
     watched_.erase({ended.next_check_, &ended});
-}
-
-void io_loop::post_loss(std::shared_ptr<lease> lost) noexcept try {
-    const std::lock_guard lock{mutex_};
-    if (lost_.contains(*lost)) return;
-    lost_.push(std::move(lost));
-    has_lost_.notify_one();
-    if (notifiers_.size() < std::min(++pending_losses_, max_notifiers)) add_notifier();
-} catch (const std::exception&) {
-    // No thread is left: an existing notifier will do it.
 }
 
 void io_loop::wake_at(time_point when) noexcept {
@@ -141,29 +139,12 @@ void io_loop::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point whe
     if (must_wake) sleeper_.wake();
 }
 
-void io_loop::add_notifier() {
-    notifiers_.reserve(max_notifiers);  // so that push_back() cannot throw once the thread runs
-    notifiers_.push_back(start_thread([self = shared_from_this()] { self->run_notifier(); }));
-}
-
-void io_loop::run_notifier() {
-    for (std::unique_lock lock{mutex_};; --pending_losses_) {
-        has_lost_.wait(lock, [&] { return stopped_at_ || !lost_.empty(); });
-        auto next = lost_.pop();
-        if (!next) return;
-        lock.unlock();
-        next->notify_loss();
-        next.reset();  // the last owner's destructor takes the lock
-        lock.lock();
-    }
-}
-
 void io_loop::run() {
+    thread_id_ = std::this_thread::get_id();
     while (!may_end()) {
         try {
-            const auto now = clock::now();
-            check_leases(now);
-            resume_callers(now);
+            check_leases();
+            resume_callers(clock::now());
         } catch (const std::exception&) {
             // No memory. An interrupted renewal is due again before its lease ends.
         }
@@ -209,19 +190,20 @@ bool io_loop::may_end() noexcept {
                           !transport_->has_calls_to_deliver(*stopped_at));
 }
 
-void io_loop::check_leases(time_point now) {
+void io_loop::check_leases() {
+    const auto now = lease_now();
     std::vector<std::shared_ptr<lease>> due;
     std::unique_lock lock{mutex_};
     while (!watched_.empty() && watched_.begin()->first <= now) {
         auto node = watched_.extract(watched_.begin());
         auto held = node.value().second->weak_from_this().lock();
         if (!held) continue;  // its destructor is waiting for `mutex_` in forget()
-        const auto [next, is_due, is_lost] = held->on_timer(now);
-        node.value().first = held->next_check_ = next;
-        if (next != time_point::max()) watched_.insert(std::move(node));
+        const auto work = held->on_timer(now);
+        node.value().first = held->next_check_ = held->next_event();
+        if (held->next_check_ != lease_time::max()) watched_.insert(std::move(node));
         lock.unlock();
-        if (is_lost) post_loss(held);
-        if (is_due) due.push_back(std::move(held));
+        if (work == lease_state::work::report_loss) notifiers_->post(held);
+        if (work == lease_state::work::renew) due.push_back(std::move(held));
         held.reset();  // the last owner's destructor takes the lock
         lock.lock();
     }
@@ -229,14 +211,12 @@ void io_loop::check_leases(time_point now) {
     if (!due.empty()) renew(due, now);
 }
 
-// The thread polls only for one round at a time. So a callback that it runs may poll for itself.
 void io_loop::wait_for_work() noexcept {
     const auto now = clock::now();
     std::unique_lock lock{mutex_};
     if (earliest_wake_ <= now) earliest_wake_ = time_point::max();  // all that was asked for is looked at below
     lock.unlock();
-    const std::array polled{&*transport_};
-    if (transport_->poll_if_needed(now)) sleeper_.poll_once(polled, plan_wait(time_point::max()));
+    if (transport_->poll_if_needed(now)) sleeper_.poll_once(*transport_, plan_wait(time_point::max()));
     else sleeper_.sleep_until(plan_wait(transport_->poller_needed_at()));
 }
 
@@ -247,7 +227,7 @@ clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     // It also wakes at `earliest_wake_` for a lease that has ended since, so that the next lease need not wake it.
     auto until = std::min(poller_needed_at, earliest_wake_);
     if (!suspended_.empty()) until = std::min(until, suspended_.begin()->first);
-    if (!watched_.empty()) until = std::min(until, watched_.begin()->first);
+    if (!watched_.empty()) until = std::min(until, wake_time_for(watched_.begin()->first));
     if (stopped_at_ || !not_started_.empty()) until = std::min(until, deadline_after(1ms));
     return sleeps_until_ = until;
 }

@@ -1,9 +1,15 @@
 #pragma once
 
-// What a guard points to: a held lock or permit, and its lease.
+// What a guard points to: a held lock or permit. It does the I/O that protocol/lease_state.hpp asks for.
+//
+// - The I/O thread calls on_timer(), sends the renewal (renewal.ipp), and passes its result to on_renewal().
+// - A loss is announced once: by a notifier if the I/O thread finds it, otherwise by the call that finds it.
+// - Threads and coroutines release by the same three steps: begin_release(), send_release() and end_release().
+//
+// Thread-safe. In a child after fork() it holds nothing and sends nothing.
 
+#include <tranca/detail/runtime/callback_queue.hpp>
 #include <tranca/detail/runtime/exchange.hpp>
-#include <tranca/guard.hpp>
 
 namespace tranca::detail {
 
@@ -16,38 +22,52 @@ struct holding {
 
     std::vector<held_key> keys;           ///< One for each key of the lock.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    clock::time_point lease_start{};      ///< The servers keep the lock for at least one ttl from this time.
+    lease_time lease_start{};             ///< The servers keep the lock for at least one ttl from this time.
     std::int64_t replicas = 0;            ///< See guard::replicas().
+    bool may_arrive_late = false;         ///< An acquire without a reply may still be on its way; see repeat_release().
 };
 
-/// See the top of this file. Thread-safe. In a child after fork() it holds nothing and sends nothing.
-class lease final : public std::enable_shared_from_this<lease> {
+/// How the requests of a lease reach its servers. testing::fake_lock replaces it.
+class lease_backend {
+public:
+    using request_maker = std::function<request(std::size_t index)>;
+
+    virtual ~lease_backend() = default;
+
+    /// See start_broadcast() and await_broadcast().
+    [[nodiscard]] virtual broadcast send(caller& requester, const lock_context& lock, const call_options& options,
+                                         const request_maker& make_request) const;
+    [[nodiscard]] virtual task<lock_result> await(caller& requester, const lock_context& lock, const broadcast& calls,
+                                                  wait_limit limit) const;
+};
+
+/// As a callback, it announces its loss.
+class lease final : public callback, public std::enable_shared_from_this<lease> {
 public:
     lease(std::shared_ptr<const lock_context> lock, holding&& acquired);
-    ~lease();
+    ~lease() override;
 
     /// Starts the renewals, if the options ask for them. Throws errc::no_resources if no thread or descriptor is left.
     void start_renewals();
 
-    [[nodiscard]] bool held() const noexcept;
-    [[nodiscard]] bool is_released() const noexcept { return state_ == state::ended; }
-    [[nodiscard]] bool is_releasing() const noexcept { return is_releasing_; }
-    [[nodiscard]] clock::time_point safe_until() const noexcept { return valid_until_; }
-    [[nodiscard]] std::stop_token lost() noexcept;
+    [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
     [[nodiscard]] const holding& acquired() const noexcept { return acquired_; }
-    [[nodiscard]] std::uint64_t fence() const noexcept { return fence_; }
-    void set_fence(std::uint64_t fence) noexcept { fence_ = fence; }
-    [[nodiscard]] bool may_upgrade() const noexcept { return may_upgrade_; }  // of a shared_mutex
-    void forbid_upgrade() noexcept { may_upgrade_ = false; }
     [[nodiscard]] const token& owner(std::size_t index = 0) const noexcept { return acquired_.keys[index].owner; }
     [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
-    void set_thread() noexcept { thread_ = std::this_thread::get_id(); }  // which acquired it
-    [[nodiscard]] bool was_acquired_by_this_thread() const noexcept { return thread_ == std::this_thread::get_id(); }
-    [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
+    [[nodiscard]] std::uint64_t fence() const noexcept { return fence_; }
 
-    /// See guard.
+    // For a shared_mutex.
+    void set_fence(std::uint64_t fence) noexcept { fence_ = fence; }
+    [[nodiscard]] bool may_upgrade() const noexcept { return may_upgrade_; }
+    void forbid_upgrade() noexcept { may_upgrade_ = false; }
+
+    // See guard.
+    [[nodiscard]] bool held() const noexcept;
+    [[nodiscard]] bool is_released() const noexcept { return state().has_ended(); }
+    [[nodiscard]] clock::time_point safe_until() const noexcept { return steady_time_of(state().valid_until()); }
+    [[nodiscard]] std::stop_token lost() noexcept;
     bool extend();
-    release_result release() noexcept { return release_until(deadline_after(context_->command_timeout())); }
+    release_result release() noexcept { return release_within(context_->command_timeout()); }
     void release_after(milliseconds time);
     void abandon() noexcept;
 
@@ -58,87 +78,82 @@ public:
     /// Releases without waiting. `done` gets the result, perhaps on the I/O thread.
     void release_in_background(std::function<void(release_result)> done = {}) noexcept;
 
-    /// The lease of the next holder in this process: the same token, a larger fence.
-    /// Null if no fence is left, if the lease is never renewed, or if its last grant or renewal is over 100 ms old.
+    /// Ends it without a release and without an event. False: it had ended before.
+    bool end_silently() noexcept;
+
+    /// Marks it as lost, and announces that in this call.
+    void report_lost(const char* reason) noexcept;
+
+    // For the local queue.
+
+    /// Also true until its release is queued in the transport: the next request must go behind that.
+    [[nodiscard]] bool is_held_or_releasing() const noexcept { return held() || state().is_releasing(); }
+
+    /// The lease of the next holder in this process: the same token, a larger fence. That holder must start the renewals,
+    /// so a thread that does not wake keeps the lock for one ttl at most.
+    /// Null if no fence is left, if the lease is never renewed, or if the server granted it over 100 ms ago.
     [[nodiscard]] std::shared_ptr<lease> create_successor();
 
-    /// Marks the lease as lost, and notifies its listeners in this call.
-    void report_lost(const char* why) noexcept;
-
-    /// For the local queue: detects a loss even if there is no listener.
+    /// Detects a loss even if it is not renewed and has no listener.
     void ensure_watched() noexcept;
 
-    /// What the I/O thread must do now, and when to check again.
-    struct due_work {
-        clock::time_point next = clock::time_point::max();
-        bool renew = false;
-        bool lost = false;
-    };
-    [[nodiscard]] due_work on_timer(clock::time_point now) noexcept;
+    // For the I/O thread.
 
-    /// Applies a renewal's result. True: this call marked the lease as lost; call notify_loss().
-    [[nodiscard]] bool on_extension(std::int64_t result, clock::time_point sent) noexcept;
-    void on_extension_failed(const error& failure) noexcept;
+    [[nodiscard]] lease_state::work on_timer(lease_time now) noexcept;
 
-    void notify_loss() noexcept;
+    /// `result`: see result_of().
+    void on_renewal(std::int64_t result, lease_time sent) noexcept;
+    void on_renewal_failed(const error& failure) noexcept;
 
-    /// For a renewal of a quorum: sets the lock again on a master that has lost it.
+    /// A master of a quorum does not have the lock. Sets it there if it is free, and renews again soon.
     void restore_key(std::size_t index);
-
-    /// Ends the renewals without a release and without an event: another lease takes the keys over.
-    void end_now() noexcept;
-
-    std::shared_ptr<lease> next_in_list{};  ///< For the list of lost leases.
 
 private:
     friend class io_loop;
-    enum class state { held, lost, ended };
 
-    [[nodiscard]] bool inherited() const noexcept { return generation_ != fork_generation(); }
-    [[nodiscard]] clock::time_point next_event() const noexcept { return std::min(renew_at_.load(), safe_until()); }
-    bool lose(const char* why) noexcept;
-    void restart(clock::time_point sent) noexcept;
-    void schedule_renewal(clock::time_point when) noexcept;
-    [[nodiscard]] lock_result set_ttl(clock::time_point valid_until, const auto& make_request);
-    [[nodiscard]] std::int64_t set_last_ttl(milliseconds left);
-    release_result release_until(clock::time_point until) noexcept;
+    [[nodiscard]] lease_state state() const noexcept;
+    [[nodiscard]] lease_time next_event() const noexcept { return state().next_event(); }
+    auto change_state(const auto& change) noexcept;
+    [[nodiscard]] const lease_backend& backend() const noexcept;
+
+    [[nodiscard]] lock_result set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request);
+    [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
+    void renew_helper_keys(lease_time now) noexcept;
+
+    void run() noexcept override;
+    [[nodiscard]] std::string announce_loss() noexcept;
+
+    release_result release_within(milliseconds time) noexcept;
     [[nodiscard]] bool begin_release() noexcept;
+    [[nodiscard]] bool pass_on() noexcept;
     [[nodiscard]] broadcast send_release(caller& requester);
-    [[nodiscard]] detached finish_release(std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
-                                          broadcast calls, std::function<void(release_result)> done);
-    [[nodiscard]] release_result end_release(const lock_result& outcome) noexcept;
+    [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
+                                         broadcast calls, std::function<void(release_result)> done);
+    release_result end_release(const lock_result& outcome) noexcept;
     void leave_local_queue() noexcept;
-    void report(release_result result, const lock_result& outcome) const noexcept;
     void report(event::kind what, std::string_view detail = {}) const noexcept;
 
     const std::shared_ptr<const lock_context> context_;
     io_loop& io_;  // owned by the client
     const holding acquired_;
-    const std::uint64_t generation_;
+    const process_mark made_in_;
+    const clock::time_point begun_ = clock::now();
     std::atomic<std::uint64_t> fence_;
-    std::uint64_t times_passed_on_ = 0;  // from thread to thread
     std::atomic<bool> may_upgrade_{true};
-    std::atomic<std::thread::id> thread_{};
-    const clock::time_point begun_;
 
-    std::atomic<state> state_{state::held};
-    std::atomic<bool> is_retiring_{false};        // release_after() changes its token
-    std::atomic<bool> is_releasing_{false};       // it has ended, but its release is not queued yet
-    std::atomic<clock::time_point> valid_until_;  // until when its holder may rely on it
-    std::atomic<clock::time_point> renew_at_{clock::time_point::max()};
-    std::atomic<clock::time_point> expired_by_;  // when the server has surely expired it
+    // Of the first thread that held this token. Set before another thread sees the lease.
+    lease_time granted_at_ = lease_now();
+    std::uint64_t times_passed_on_ = 0;
 
-    std::mutex request_mutex_;                       // held by extend() and release()
-    bool was_held_ = false;                          // when the first release began
-    std::atomic<bool> release_unconfirmed_ = false;  // a release may have been executed without a reply
-    std::atomic<bool> needs_release_ = false;        // the server has not replied to a release yet
-
-    std::mutex loss_mutex_;
+    // Nothing is sent, called back or locked while it is held.
+    mutable std::mutex mutex_;  // guards the next four
+    lease_state state_;
     std::optional<std::stop_source> loss_;
     std::unique_ptr<error> last_failure_;  // of a renewal
-    const char* why_lost_ = "";
+    lease_time helper_keys_renewed_at_ = acquired_.lease_start;
 
-    clock::time_point next_check_{};  // its key in io_loop::watched_; guarded by io_loop::mutex_
+    std::atomic<lease_time> held_until_;  // a copy from state_, so that held() needs no mutex
+    lease_time next_check_{};             // its key in io_loop::watched_; guarded by io_loop::mutex_
 };
 
 }  // namespace tranca::detail

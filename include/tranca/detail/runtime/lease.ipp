@@ -1,12 +1,13 @@
 #include <tranca/detail/runtime/lease.hpp>
 
-#include <fmt/format.h>
-
 #include <tranca/detail/runtime/io_loop.hpp>
 
 namespace tranca::detail {
 
 namespace {
+
+// The threads of a client pass a mutex on for this long. Then other processes get their turn.
+constexpr milliseconds longest_passing{100};
 
 // For a lease that cannot be watched: no memory is left, or it belongs to the parent process. To be safe, it counts as
 // lost. Created with the first lease, and never destroyed.
@@ -16,13 +17,11 @@ std::stop_token stopped_token() {
     return source->get_token();
 }
 
-// Why a lease was lost. The key of a semaphore or shared_mutex may still exist for other holders.
-const char* loss_reason(std::int64_t result, const lock_context& lock) {
+// Why the server has refused an extension; null: it has not.
+const char* refusal_in(std::int64_t result, const lock_context& lock) {
+    if (result == 1) return nullptr;
     if (result != 0) return "another owner has the key";
-    using enum lease_commands::kind;
-    const auto type = lock.commands_of().type();
-    const bool is_sorted_set = type == semaphore || type == numbered_semaphore || type == shared_mutex;
-    return is_sorted_set ? "it is no longer held" : "the key was gone";
+    return lock.commands_of().has_shared_key() ? "it is no longer held" : "the key was gone";
 }
 
 // The result of `work`, or the failure that it throws.
@@ -34,369 +33,358 @@ lock_result result_or_failure(const auto& work) noexcept try { return work(); } 
 
 }  // namespace
 
+broadcast lease_backend::send(caller& requester, const lock_context& lock, const call_options& options,
+                              const request_maker& make_request) const {
+    return start_broadcast(requester, lock, options, make_request);
+}
+
+task<lock_result> lease_backend::await(caller& requester, const lock_context& lock, const broadcast& calls,
+                                       wait_limit limit) const {
+    return await_broadcast(requester, lock, calls, limit);
+}
+
 lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
     : context_(std::move(lock)),
       io_(context_->client().io()),
       acquired_(std::move(acquired)),
-      generation_(fork_generation()),
       fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // several names have no common one
-      begun_(clock::now()) {
+      state_(context_->times, acquired_.lease_start, granted_at_),
+      held_until_(state_.held_until()) {
     stopped_token();  // allocates now: lost() needs it when no memory is left
-    restart(acquired_.lease_start);
+    for (const auto& client : context_->clients)
+        ++client->lease_count();
 }
 
 lease::~lease() {
-    if (!inherited()) io_.forget(*this);
+    if (made_in_.is_inherited()) return;
+    io_.forget(*this);
+    for (const auto& client : context_->clients)
+        --client->lease_count();
 }
+
+// In a child after fork() the mutex may be locked for ever, and no thread changes the state.
+lease_state lease::state() const noexcept {
+    if (made_in_.is_inherited()) return state_;
+    const std::lock_guard lock{mutex_};
+    return state_;
+}
+
+auto lease::change_state(const auto& change) noexcept {
+    const std::lock_guard lock{mutex_};
+    const scope_exit publish{[this] { held_until_ = state_.held_until(); }};
+    return change(lease_now());
+}
+
+const lease_backend& lease::backend() const noexcept {
+    static const auto* const redis = new lease_backend;  // never destroyed: static guards use it
+    return context_->backend ? *context_->backend : *redis;
+}
+
+// The second look waits for a renewal that is just being applied. So it never turns true again.
+bool lease::held() const noexcept {
+    const auto now = lease_now();
+    return !made_in_.is_inherited() && (now < held_until_.load() || now < state().held_until());
+}
+
+// Renewal.
 
 void lease::start_renewals() {
-    if (context_->times.renew_every() > milliseconds::zero()) io_.watch(shared_from_this());
+    if (context_->times.renew_every() == milliseconds::zero()) return;
+    change_state([&](lease_time) { state_.start_renewals(); });
+    io_.watch(shared_from_this());
 }
 
-// Restarts the lease: the server has executed a request sent at `sent`.
-void lease::restart(clock::time_point sent) noexcept {
-    const auto& rules = context_->times;
-    valid_until_ = std::max(safe_until(), rules.safe_until(sent));
-    expired_by_ = rules.expired_by(clock::now());
-    const clock::duration interval = rules.renew_every();
-    if (interval == clock::duration::zero()) return;
-    // Round the time down, so that many leases fall due together and one command renews them.
-    const auto next = sent + interval;
-    schedule_renewal(next - next.time_since_epoch() % (interval / 16));
+lease_state::work lease::on_timer(lease_time now) noexcept {
+    return change_state([&](lease_time) { return state_.on_timer(now); });
 }
 
-void lease::schedule_renewal(clock::time_point when) noexcept {
-    renew_at_ = when <= context_->times.renewed_until(begun_) ? when : clock::time_point::max();
+void lease::on_renewal(std::int64_t result, lease_time sent) noexcept {
+    if (apply_extension(result, sent)) io_.notifiers().post(shared_from_this());
+    else if (result == 1 && held()) context_->client().report(event::kind::renewed, context_->name(), {}, {}, begun_);
 }
 
-bool lease::held() const noexcept { return state_ == state::held && clock::now() < safe_until() && !inherited(); }
-
-lease::due_work lease::on_timer(clock::time_point now) noexcept {
-    if (state_ != state::held) return {};
-    if (now >= safe_until()) return {.lost = lose("the lease ended")};
-    if (now < renew_at_.load()) return {.next = next_event()};
-    renew_at_ = now + (safe_until() - now) / 4 * 3;  // in case there is no reply
-    expired_by_ = context_->times.expired_by(now);   // the server may execute it even then
-    return {.next = next_event(), .renew = true};
-}
-
-bool lease::on_extension(std::int64_t result, clock::time_point sent) noexcept {
-    if (state_ != state::held || is_retiring_) return false;
-    if (result != 1) return lose(loss_reason(result, *context_));
-    std::unique_lock lock{loss_mutex_};
-    const bool is_in_time = clock::now() < safe_until();  // a guard that was false stays false
-    if (is_in_time) {
-        restart(sent);
-        last_failure_.reset();
-    }
-    lock.unlock();
-    if (!is_in_time) return lose("the lease ended");
-    io_.reschedule(*this);
-    return false;
-}
-
-void lease::report_lost(const char* why) noexcept {
-    if (lose(why)) notify_loss();
-}
-
-void lease::on_extension_failed(const error& failure) noexcept {
-    bool is_new = false;
-    try {
-        const std::lock_guard lock{loss_mutex_};
-        is_new = !last_failure_ || last_failure_->reason() != failure.reason();
+void lease::on_renewal_failed(const error& failure) noexcept {
+    const bool is_new = change_state([&](lease_time now) {
+        state_.renew_soon(now);
+        const bool differs = !last_failure_ || last_failure_->reason() != failure.reason();
         // A time-out does not replace an earlier error, which explains more: the last retries have hardly any time.
-        if (!last_failure_ || failure.reason() != errc::timeout) last_failure_ = std::make_unique<error>(failure);
-    } catch (const std::exception&) {
-        // No memory for the reason.
-    }
-    if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
-    schedule_renewal(clock::now() + std::max(context_->times.renew_every() / 8, milliseconds{5}));
+        if (!last_failure_ || failure.reason() != errc::timeout) last_failure_.reset(new (std::nothrow) error{failure});
+        return differs;
+    });
     io_.reschedule(*this);
+    if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
 }
 
-bool lease::lose(const char* why) noexcept {
-    auto expected = state::held;
-    if (!state_.compare_exchange_strong(expected, state::lost)) return false;
-    const std::lock_guard lock{loss_mutex_};
-    why_lost_ = why;
-    return true;
+// True: this call has lost it.
+bool lease::apply_extension(std::int64_t result, lease_time sent) noexcept {
+    const bool is_lost = change_state([&](lease_time now) {
+        if (result == 1 && now < state_.held_until()) last_failure_.reset();
+        return state_.on_extension(refusal_in(result, *context_), sent, now);
+    });
+    io_.reschedule(*this);
+    if (result == 1 && !is_lost) renew_helper_keys(sent);
+    return is_lost;
 }
 
-void lease::notify_loss() noexcept {
-    // First, since a listener may wait for a thread that queues for this lock.
-    leave_local_queue();
-    std::optional<std::stop_source> listeners;
-    std::string why;
-    try {
-        const std::lock_guard lock{loss_mutex_};
-        listeners = loss_;
-        why = why_lost_;
-        if (last_failure_) why.append("; renewing it had failed: ").append(last_failure_->what());
-    } catch (const std::exception&) {
-        // No memory for the reason.
-    }
-    report(event::kind::lease_lost, why);
-    if (listeners) listeners->request_stop();
+// By a request of its own: while a hash slot moves, a Cluster refuses a request for keys on both nodes.
+void lease::renew_helper_keys(lease_time now) noexcept {
+    const auto interval = context_->commands_of().helper_renewal_interval();
+    const bool is_due = interval && change_state([&](lease_time) {
+                            if (now < helper_keys_renewed_at_ + *interval) return false;
+                            helper_keys_renewed_at_ = now;
+                            return true;
+                        });
+    if (!is_due) return;
+    send_in_background(*context_, 0,
+                       [&] { return context_->commands_of().renew_helper_keys(owner(), acquired_.permits); });
 }
 
-std::stop_token lease::lost() noexcept {
-    if (inherited()) return stopped_token();
-    try {
-        const auto self = shared_from_this();  // a listener or an event sink may destroy the guard
-        std::unique_lock lock{loss_mutex_};
-        if (!loss_) loss_.emplace();
-        auto source = *loss_;
-        lock.unlock();  // a listener may ask again
-        if (clock::now() >= safe_until()) report_lost("the lease ended");
-        if (state_ == state::lost) source.request_stop();
-        else if (state_ == state::held && !context_->times.is_endless()) io_.watch(self);
-        return source.get_token();
-    } catch (const std::exception&) {
-        return stopped_token();
-    }
-}
-
-void lease::ensure_watched() noexcept {
-    const bool is_watched = context_->times.renew_every() > milliseconds::zero();
-    if (is_watched || context_->times.is_endless() || state_ != state::held) return;
-    try {
-        io_.watch(shared_from_this());
-    } catch (const std::exception&) {
-        // No thread: waiters check the lease at their deadlines.
-    }
-}
-
-// Holds `request_mutex_`, so that the SET cannot follow the release.
 void lease::restore_key(std::size_t index) {
-    const std::unique_lock lock{request_mutex_, std::try_to_lock};
-    if (!lock || !held()) return;
+    if (!held()) return;
     const auto& commands = static_cast<const protocol&>(context_->commands_of(index));
     context_->client(index).transport().send_in_background(
         std::make_shared<call>(commands.acquire_plainly(owner(index)), call_options{}));
+    if (!held()) detail::release_in_background(*context_, index, owner(index));  // its release may have gone first
+    change_state([&](lease_time now) { state_.renew_soon(now); });
+    io_.reschedule(*this);
 }
 
 // Sends `make_request(index)` for each key, and repeats it after temporary failures while the lease lasts.
-lock_result lease::set_ttl(clock::time_point valid_until, const auto& make_request) {
-    const auto until = std::min(valid_until, deadline_after(context_->command_timeout()));
+lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request) {
+    const wait_limit limit{context_->reply_time_limit(), valid_until};
     return result_or_failure([&] {
         thread_caller this_thread;
-        const auto calls =
-            start_broadcast(this_thread, *context_, {.is_idempotent = true, .repeat_until = until}, make_request);
-        return await_broadcast(this_thread, *context_, calls, until).get();
+        const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
+        const auto calls = backend().send(this_thread, *context_, options, make_request);
+        return backend().await(this_thread, *context_, calls, limit).get();
     });
 }
 
-// Listeners and event sinks may use or destroy the guard. So the functions below keep `self`, and unlock before they
-// report.
+// Listeners and event sinks may destroy the guard. So the functions below keep `self` while they report.
 
 bool lease::extend() {
-    if (inherited()) return false;
+    if (made_in_.is_inherited()) return false;
     const auto self = shared_from_this();
-    std::unique_lock lock{request_mutex_};
-    bool is_lost = clock::now() >= safe_until() && lose("the lease ended");
-    if (state_ == state::held) {
-        expired_by_ = context_->times.expired_by(clock::now());  // the server may execute it without a reply
-        const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
+    bool is_lost = change_state([&](lease_time now) { return state_.lose_if_over(now); });
+    if (held()) {
+        const lease_clock_offset offset;
+        change_state([&](lease_time now) { state_.before_extension(now); });
+        const auto outcome = set_ttl(safe_until(), [this](std::size_t index) {
             return context_->commands_of(index).extend(owner(index), context_->times.ttl());
         });
         if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
-        is_lost = on_extension(outcome.value, outcome.sent);
+        is_lost = apply_extension(outcome.value, offset.lease_time_of(outcome.sent));
     }
-    lock.unlock();
-    if (is_lost) notify_loss();
-    return state_ == state::held;
+    if (is_lost) report(event::kind::lease_lost, announce_loss());
+    return held();
 }
 
-release_result lease::release_until(clock::time_point until) noexcept {
-    if (inherited()) return release_result::expired;
+// Loss.
+
+std::stop_token lease::lost() noexcept try {
+    if (made_in_.is_inherited()) return stopped_token();
     const auto self = shared_from_this();
-    std::unique_lock lock{request_mutex_};
-    if (state_ == state::ended && !needs_release_) return release_result::expired;
-    const auto outcome = result_or_failure([&] {
-        if (!begin_release()) return lock_result{.value = 1};
+    std::unique_lock lock{mutex_};
+    auto source = loss_ ? *loss_ : loss_.emplace();
+    lock.unlock();
+    if (change_state([&](lease_time now) { return state_.lose_if_over(now); }))
+        report(event::kind::lease_lost, announce_loss());
+    if (state().loss_reason() != nullptr) source.request_stop();
+    else if (next_event() != lease_time::max()) io_.watch(self);
+    return source.get_token();
+} catch (const std::exception&) {
+    return stopped_token();
+}
+
+void lease::ensure_watched() noexcept try {
+    if (next_event() != lease_time::max()) io_.watch(shared_from_this());
+} catch (const std::exception&) {
+    // No thread: waiters check the lease when they wake.
+}
+
+void lease::report_lost(const char* reason) noexcept {
+    const auto self = shared_from_this();
+    if (change_state([&](lease_time) { return state_.lose(reason); })) report(event::kind::lease_lost, announce_loss());
+}
+
+// On a notifier. A slow event handler must not keep it from the next loss.
+void lease::run() noexcept {
+    auto reason = announce_loss();
+    if (!context_->client().has_event_handlers()) return;
+    io_.callbacks().post(
+        [self = shared_from_this(), reason = std::move(reason)] { self->report(event::kind::lease_lost, reason); });
+}
+
+// Requests lost(). Returns the reason, for the event.
+std::string lease::announce_loss() noexcept try {
+    leave_local_queue();  // first, since a listener may wait for a thread that queues for this lock
+    std::unique_lock lock{mutex_};
+    auto listeners = loss_;
+    lock.unlock();
+    if (listeners) listeners->request_stop();
+    lock.lock();
+    const std::string reason = state_.loss_reason();
+    return last_failure_ ? reason + "; renewing it had failed: " + last_failure_->what() : reason;
+} catch (const std::exception&) {
+    return {};
+}
+
+// Release.
+
+release_result lease::release_within(milliseconds time) noexcept {
+    if (!begin_release()) return release_result::expired;
+    const auto self = shared_from_this();
+    if (pass_on()) return end_release({.value = 1});
+    return end_release(result_or_failure([&] {
         thread_caller this_thread;
         const auto calls = send_release(this_thread);
-        return await_broadcast(this_thread, *context_, calls, until).get();
-    });
-    const auto result = end_release(outcome);
-    lock.unlock();
-    report(result, outcome);
-    return result;
+        return backend().await(this_thread, *context_, calls, wait_limit{time}).get();
+    }));
+}
+
+release_result lease::release_if_held() noexcept {
+    const auto current = state();
+    if (current.has_ended()) return release_result::expired;
+    const auto now = lease_now();
+    if (now >= current.expired_by()) {
+        release_in_background();  // sends nothing
+        return release_result::expired;
+    }
+    // If the server is silent, release in the background: many guards must not wait one by one.
+    if (!made_in_.is_inherited() && context_->is_silent()) return release_within(milliseconds::zero());
+    return release_within(std::min(context_->command_timeout(), ceil_milliseconds(current.expired_by() - now)));
 }
 
 // Queues the release before it returns, so that a later request of this client goes behind it.
 void lease::release_in_background(std::function<void(release_result)> done) noexcept {
     if (!done) done = [](release_result) {};
-    if (inherited()) return done(release_result::expired);
+    if (is_released() || !begin_release()) return done(release_result::expired);
     const auto self = shared_from_this();
-    std::unique_lock lock{request_mutex_};
-    if (state_ == state::ended) {
-        lock.unlock();
-        return done(release_result::expired);
-    }
-    bool is_started = false;
-    const auto outcome = result_or_failure([&] {
-        if (!begin_release() || clock::now() >= expired_by_.load()) return lock_result{.value = 1};
-        if (context_->fake) return context_->fake->reply_to_holder();
+    if (pass_on() || lease_now() >= state().expired_by()) return done(end_release({.value = 1}));
+    const auto start = result_or_failure([&] {
         const auto requester = std::make_shared<io_caller>(context_->client());
-        requester->start(finish_release(self, requester, send_release(*requester), done));
-        is_started = true;
+        requester->start(await_release(self, requester, send_release(*requester), done));
         return lock_result{};
     });
-    if (is_started) return;
-    const auto result = end_release(outcome);
-    lock.unlock();
-    report(result, outcome);
-    done(result);
+    if (start.failure) done(end_release(start));
 }
 
-detached lease::finish_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
-                               broadcast calls, std::function<void(release_result)> done) {
+detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
+                              broadcast calls, std::function<void(release_result)> done) {
     lock_result outcome;
     try {
-        const auto until = std::min(deadline_after(context_->command_timeout()), expired_by_.load());
-        outcome = co_await await_broadcast(*requester, *context_, calls, until);
+        const wait_limit limit{context_->command_timeout(), steady_time_of(state().expired_by())};
+        outcome = co_await backend().await(*requester, *context_, calls, limit);
     } catch (const std::exception&) {
         outcome.failure = no_memory();
     }
-    const auto result = end_release(outcome);
-    report(result, outcome);
-    done(result);
+    done(end_release(outcome));
 }
 
-// Ends the lease locally. True: send a release. False: the lock was passed to a local waiter.
+// Ends the lease locally. False: there is nothing to release.
 bool lease::begin_release() noexcept {
-    if (state_ != state::ended) was_held_ = held();
-    is_releasing_ = true;  // before state_ changes, so that the local queue still sees a holder
-    state_ = state::ended;
-    io_.forget(*this);
-    const bool may_pass_on = !needs_release_ && was_held_ && context_->queues;
-    needs_release_ = !may_pass_on || !context_->queue().pass_on(*this);
-    is_releasing_ = needs_release_.load();
-    return needs_release_;
+    if (made_in_.is_inherited()) return false;
+    const bool has_begun = change_state([&](lease_time now) { return state_.begin_release(now); });
+    if (has_begun) io_.forget(*this);
+    return has_begun;
+}
+
+// True: a thread of this client has the lock now, so nothing is sent.
+bool lease::pass_on() noexcept {
+    return context_->queues && state().has_ended_in_time() && context_->queue().pass_on(*this);
 }
 
 // The transport repeats it until it is answered, or the lease has expired.
 broadcast lease::send_release(caller& requester) {
-    auto calls = start_broadcast(requester, *context_, {.is_idempotent = true, .repeat_until = expired_by_},
-                                 [&](std::size_t index) { return context_->commands_of(index).release(owner(index)); });
-    if (is_releasing_) leave_local_queue();
+    const call_options options{
+        .is_idempotent = true, .repeat_until = steady_time_of(state().expired_by()), .is_release = true};
+    auto calls = backend().send(requester, *context_, options, [this](std::size_t index) {
+        return context_->commands_of(index).release(owner(index));
+    });
+    leave_local_queue();
+    for (std::size_t index = 0; index < calls.size() && acquired_.may_arrive_late; ++index)
+        repeat_release(*context_, index, owner(index), calls[index]);
     return calls;
 }
 
-void lease::leave_local_queue() noexcept {
-    if (context_->queues) context_->queue().on_lease_ended(*this);
-    is_releasing_ = false;
-}
-
 release_result lease::end_release(const lock_result& outcome) noexcept {
-    if (is_releasing_) leave_local_queue();
-    const auto& failure = outcome.failure;
-    const bool may_still_run = failure && (failure->in_doubt() || !is_final(failure->reason()));
-    if (outcome.was_in_doubt || may_still_run) release_unconfirmed_ = true;
-    if (failure) return release_result::unknown;
-    needs_release_ = false;
-    // An earlier release without a reply may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
-    if (outcome.value < 0) return release_unconfirmed_ ? release_result::unknown : release_result::taken;
-    const bool is_ours = was_held_ && (outcome.value == 1 || release_unconfirmed_);
-    return is_ours ? release_result::released : release_result::expired;
-}
-
-void lease::report(release_result result, const lock_result& outcome) const noexcept {
-    switch (result) {
-    case release_result::released: return report(event::kind::released);
-    case release_result::expired:
-        return report(event::kind::release_expired, was_held_ ? "" : "the lease had ended before its release");
-    case release_result::taken: return report(event::kind::release_taken);
-    case release_result::unknown:
-        return report(event::kind::release_unknown, outcome.failure ? outcome.failure->what() : "");
-    }
-}
-
-void lease::report(event::kind what, std::string_view detail) const noexcept {
-    context_->client().report(what, context_->name(), detail, clock::now() - begun_, begun_);
-}
-
-release_result lease::release_if_held() noexcept {
-    if (state_ == state::ended || inherited()) return release_result::expired;
-    if (clock::now() >= expired_by_.load()) {  // there is nothing to send
-        release_in_background();
-        return release_result::expired;
-    }
-    // If the server is silent, release in the background: many guards must not wait one by one.
-    const auto limit = context_->is_silent() ? clock::now() : deadline_after(context_->command_timeout());
-    return release_until(std::min(limit, expired_by_.load()));
-}
-
-void lease::abandon() noexcept {
-    if (inherited()) return;
-    const auto self = shared_from_this();
-    std::unique_lock lock{request_mutex_};
-    if (state_ == state::ended) return;
-    const auto what = held() ? event::kind::released : event::kind::release_expired;
-    end_now();
-    lock.unlock();
-    report(what);
-}
-
-void lease::end_now() noexcept {
-    state_ = state::ended;
-    io_.forget(*this);
-    leave_local_queue();
-}
-
-void lease::release_after(milliseconds time) {
-    if (context_->times.is_endless() && !context_->fake)
-        refuse_argument("\"{}\" has no ttl that could end it", context_->name().printable());
-    const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
-    if (left <= milliseconds::zero() || inherited()) {
-        release();
-        return;
-    }
-    const auto self = shared_from_this();
-    std::unique_lock lock{request_mutex_};
-    if (state_ != state::held) return;
-    const bool has_ended = clock::now() >= safe_until();
-    const auto result = has_ended ? 0 : set_last_ttl(left);
-    const bool is_lost = result != 1 && lose(has_ended ? "the lease ended" : loss_reason(result, *context_));
-    end_now();
-    lock.unlock();
-    if (is_lost) notify_loss();
-    if (result == 1) report(event::kind::released);
-}
-
-// Stops the renewals, and lets the lock expire after `left`. Returns as result_of().
-std::int64_t lease::set_last_ttl(milliseconds left) {
-    io_.forget(*this);
-    is_retiring_ = true;  // a renewal that is under way will not find our token
-    const auto valid_until = safe_until();
-    if (left < context_->times.ttl()) {  // the key may expire early, even without a reply
-        const std::lock_guard lock{loss_mutex_};
-        valid_until_ = clock::now();
-    }
-    const auto outcome = set_ttl(
-        valid_until, [&](std::size_t index) { return context_->commands_of(index).expire(owner(index), left); });
-    if (!outcome.failure) return outcome.value;
-    is_retiring_ = false;
-    if (!context_->times.is_endless()) io_.watch(shared_from_this());
-    throw context_->cannot("extend", *outcome.failure);
+    const auto result = change_state([&](lease_time) { return state_.end_release(outcome); });
+    if (result != release_result::released) leave_local_queue();  // the release may not have been sent
+    if (result == release_result::released) report(event::kind::released);
+    else if (result == release_result::taken) report(event::kind::release_taken);
+    else if (result == release_result::unknown)
+        report(event::kind::release_unknown, outcome.failure ? outcome.failure->what() : "");
+    else
+        report(event::kind::release_expired,
+               state().has_ended_in_time() ? "" : "the lease had ended before its release");
+    return result;
 }
 
 std::shared_ptr<lease> lease::create_successor() {
     if (context_->times.renew_every() == milliseconds::zero())
         return nullptr;  // the next holder would get only the rest of the ttl
-    // The key may have been deleted meanwhile. Pass on only a lease that the server has just confirmed.
-    if (context_->times.safe_until(clock::now()) - safe_until() > milliseconds{100}) return nullptr;
+    const auto now = lease_now();
+    if (now - granted_at_ > longest_passing) return nullptr;
     const auto fence = fence_.load();
     if (times_passed_on_ + 1 == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0)) return nullptr;
     auto next = std::make_shared<lease>(context_, holding{acquired_});
+    next->granted_at_ = granted_at_;
     next->times_passed_on_ = times_passed_on_ + 1;
     next->fence_ = fence == 0 ? 0 : fence + 1;
-    next->valid_until_ = safe_until();
-    next->expired_by_ = expired_by_.load();
-    next->renew_at_ = std::min(next->renew_at_.load(), renew_at_.load());
-    next->start_renewals();
+    next->state_ = state().successor(now);
+    next->held_until_ = next->state_.held_until();
     return next;
+}
+
+// The ends without a release.
+
+bool lease::end_silently() noexcept {
+    if (made_in_.is_inherited() || !change_state([&](lease_time now) { return state_.end(now); })) return false;
+    io_.forget(*this);
+    leave_local_queue();
+    return true;
+}
+
+void lease::abandon() noexcept {
+    const auto self = shared_from_this();
+    if (end_silently()) report(state().has_ended_in_time() ? event::kind::released : event::kind::release_expired);
+}
+
+void lease::release_after(milliseconds time) {
+    if (!context_->commands_of().has_ttl())
+        refuse_argument("\"{}\" has no ttl that could end it", context_->name().printable());
+    const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
+    if (left <= milliseconds::zero() || made_in_.is_inherited()) {
+        release();
+        return;
+    }
+    const auto self = shared_from_this();
+    const auto valid_until = safe_until();
+    bool is_lost = change_state([&](lease_time now) { return state_.lose_if_over(now); });
+    if (!is_lost) {
+        if (!change_state([&](lease_time now) { return state_.begin_retirement(left, now); })) return;
+        const auto outcome = set_ttl(
+            valid_until, [&](std::size_t index) { return context_->commands_of(index).expire(owner(index), left); });
+        if (outcome.failure) {
+            change_state([&](lease_time) { state_.cancel_retirement(); });
+            ensure_watched();
+            throw context_->cannot("extend", *outcome.failure);
+        }
+        const auto* const refusal = refusal_in(outcome.value, *context_);
+        is_lost = refusal != nullptr && change_state([&](lease_time) { return state_.lose(refusal); });
+    }
+    const bool has_ended_here = end_silently();
+    if (is_lost) report(event::kind::lease_lost, announce_loss());
+    else if (has_ended_here) report(event::kind::released);
+}
+
+void lease::leave_local_queue() noexcept {
+    if (context_->queues) context_->queue().on_lease_ended(*this);
+}
+
+void lease::report(event::kind what, std::string_view detail) const noexcept {
+    if (context_->client().has_event_handlers())
+        context_->client().report(what, context_->name(), detail, clock::now() - begun_, begun_);
 }
 
 }  // namespace tranca::detail

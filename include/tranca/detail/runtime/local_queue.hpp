@@ -5,6 +5,7 @@
 //
 // First come, first served. After 64 holders in a row, or 100 ms, the lock is released for other processes.
 // A caller is told "taken" only if this process holds the lock. Otherwise it asks the server once at its deadline.
+// A thread that is stalled loses its turn, or the lease that was passed to it, after a ttl at most.
 
 #include <list>
 #include <map>
@@ -31,8 +32,11 @@ public:
     /// Takes the turn if nobody has it, holds the lock, or waits.
     [[nodiscard]] bool try_take_turn() noexcept;
 
+    /// The thread with the turn has asked the server again, so it is not stalled.
+    void keep_turn() noexcept { turn_kept_at_ = clock::now(); }
+
     /// Waits in the queue. Throws the error of fail_endless_waits().
-    [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline,
+    [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline, milliseconds ttl,
                                     std::shared_ptr<lease>& passed_lease);
 
     /// Ends a turn: with the lease that was acquired, or without.
@@ -65,7 +69,8 @@ private:
     };
 
     [[nodiscard]] bool is_held() const noexcept;
-    [[nodiscard]] task<entry> wait_in_queue(caller& requester, waiter& self);
+    [[nodiscard]] task<entry> wait_in_queue(caller& requester, waiter& self, milliseconds turn_life);
+    [[nodiscard]] clock::time_point end_turn_if_stalled(milliseconds turn_life) noexcept;
     void assign_turn(std::unique_lock<std::mutex> lock) noexcept;
     void serve_first(std::unique_lock<std::mutex> lock, entry result) noexcept;
     void set_holder(const std::shared_ptr<lease>& held) noexcept;
@@ -74,6 +79,7 @@ private:
     std::list<waiter*> waiters_;
     std::weak_ptr<lease> holder_;
     bool is_turn_taken_ = false;
+    std::atomic<clock::time_point> turn_kept_at_{};
     std::atomic<bool> is_contended_{false};
 };
 

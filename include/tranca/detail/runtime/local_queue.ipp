@@ -28,10 +28,9 @@ std::vector<std::shared_ptr<lease>> queue_registry::holders(std::string_view nam
     return leases;
 }
 
-// Also true until the release is queued in the transport: the next request must go behind it.
 bool local_queue::is_held() const noexcept {
     const auto holder = holder_.lock();
-    return holder && (holder->held() || holder->is_releasing());
+    return holder && holder->is_held_or_releasing();
 }
 
 std::shared_ptr<lease> local_queue::holder() {
@@ -42,25 +41,29 @@ std::shared_ptr<lease> local_queue::holder() {
 bool local_queue::try_take_turn() noexcept {
     const std::lock_guard lock{mutex_};
     if (is_turn_taken_ || !waiters_.empty() || is_held()) return false;
+    keep_turn();
     return is_turn_taken_ = true;
 }
 
-task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point deadline,
+task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point deadline, milliseconds ttl,
                                             std::shared_ptr<lease>& passed_lease) {
+    const auto turn_life = std::clamp(ttl, milliseconds{250}, longest_ticket);
     for (;;) {
         waiter self{requester.get_waker(), deadline};
-        const auto result = co_await wait_in_queue(requester, self);
+        const auto result = co_await wait_in_queue(requester, self, turn_life);
         if (self.failure) throw not_in_doubt(*self.failure);
         passed_lease = std::move(self.passed_lease);
-        if (result != entry::passed_lease || passed_lease->held()) co_return result;
-        passed_lease->release_in_background();  // this thread woke up after the lease had ended
+        if (result != entry::passed_lease) co_return result;
+        passed_lease->start_renewals();
+        if (passed_lease->held()) co_return result;
+        std::exchange(passed_lease, nullptr)->end_silently();  // this thread woke up after the lease had ended
     }
 }
 
-task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& self) {
+task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& self, milliseconds turn_life) {
     std::unique_lock lock{mutex_};
     const auto place = waiters_.insert(waiters_.end(), &self);
-    if (const auto holder = holder_.lock()) holder->ensure_watched();
+    if (const auto holder = holder_.lock(); holder && waiters_.size() == 1) holder->ensure_watched();
     for (;; lock = std::unique_lock{mutex_}) {
         if (self.result) co_return *self.result;
         if (requester.is_stopped() || clock::now() >= self.deadline) {
@@ -69,14 +72,23 @@ task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& s
             assign_turn(std::move(lock));
             co_return result;
         }
+        const auto next_check = end_turn_if_stalled(turn_life);
         assign_turn(std::move(lock));  // the lease may have expired before on_lease_ended() was called
-        co_await requester.wait_until(self.deadline);
+        co_await requester.wait_until(std::min(self.deadline, next_check));
     }
+}
+
+// Returns when to look again. If the stalled thread wakes, two threads wait on the server for a while.
+clock::time_point local_queue::end_turn_if_stalled(milliseconds turn_life) noexcept {
+    const auto now = clock::now(), turn_ends_at = turn_kept_at_.load() + turn_life;
+    if (now >= turn_ends_at) is_turn_taken_ = false;
+    return is_turn_taken_ ? turn_ends_at : now + turn_life;
 }
 
 void local_queue::assign_turn(std::unique_lock<std::mutex> lock) noexcept {
     if (is_turn_taken_ || waiters_.empty() || is_held()) return;
     is_turn_taken_ = true;
+    keep_turn();
     serve_first(std::move(lock), entry::turn);
 }
 

@@ -46,7 +46,7 @@ public:
     acquired_lease acquire(caller& requester, clock::time_point deadline) const override;
 
 private:
-    [[nodiscard]] driver make_driver(caller& requester, clock::time_point deadline) const;
+    [[nodiscard]] driver make_driver(caller& requester, clock::time_point deadline, wait_limit& limit) const;
     [[nodiscard]] acquired_lease start_lease_of(caller& requester, driver& one_key) const;
 };
 
@@ -58,7 +58,10 @@ private:
 /// `primitive` must outlive the task.
 [[nodiscard]] task<guard> acquire(caller& requester, const lock& primitive, clock::time_point deadline);
 
-/// Reports event::kind::waits_for_itself if the calling thread holds this lock.
+/// Does the calling thread hold something that may keep it from this lock? False if the client reports no events.
+[[nodiscard]] bool may_wait_for_itself(const lock_context& lock);
+
+/// Call it after a refusal. Reports event::kind::waits_for_itself if that is true.
 void report_if_held_here(const lock_context& lock);
 
 /// Throws errc::stopped if the client was destroyed.

@@ -3,6 +3,7 @@
 #include <set>
 
 #include <tranca/detail/runtime/driver.hpp>
+#include <tranca/detail/runtime/thread_leases.hpp>
 
 namespace tranca::detail {
 
@@ -34,11 +35,11 @@ task<std::int64_t> await_replicas(caller& requester, const lock_context& lock, s
     else commands.add("WAIT", wanted.count, wanted.within);
     const auto begun = clock::now();
     const auto time_limit = wanted.within + lock.command_timeout();
-    const time_limits limits{deadline_after(time_limit, begun)};
+    wait_limit limit{time_limit};
     const call_options options{
-        .is_idempotent = true, .repeat_until = limits.reply, .time_limit = time_limit, .needs_own_connection = true};
+        .is_idempotent = true, .repeat_until = limit.end(), .time_limit = time_limit, .needs_own_connection = true};
     const auto sent = start_call(requester, lock, index, std::move(commands), options);
-    const bool is_done = co_await await_call(requester, lock.clients, *sent, limits);
+    const bool is_done = co_await await_call(requester, lock.clients, *sent, limit);
     if (!is_done) sent->cancel();
     if (const auto failure = sent->failure())
         throw with_cure_if_unsupported(*failure, "if the server has no WAIT, leave out the option `replicas`");
@@ -63,9 +64,12 @@ void require_open(const lock_context& lock) {
     if (lock.client().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
 }
 
+bool may_wait_for_itself(const lock_context& lock) {
+    return lock.client().has_event_handlers() && lock.client().leases_by_thread().may_block(lock);
+}
+
 void report_if_held_here(const lock_context& lock) {
-    const auto holder = lock.queues ? lock.queue().holder() : nullptr;
-    if (holder && holder->held() && holder->was_acquired_by_this_thread())
+    if (may_wait_for_itself(lock))
         lock.client().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
 }
 
@@ -81,10 +85,15 @@ public:
     [[nodiscard]] guard finish(const caller& requester) {
         end_turn();
         if (!held && !requester.is_cancelled()) require_open(lock_);
-        if (held && requester.is_thread()) held->set_thread();
-        if (held) report(event::kind::acquired, {}, held->begun());
-        else report(event::kind::busy);
-        return guard{std::move(held)};
+        guard result{std::move(held)};
+        if (result.busy()) {
+            report(event::kind::busy);
+            return result;
+        }
+        auto& client = lock_.client();
+        if (requester.is_thread() && client.has_event_handlers()) client.leases_by_thread().add(result.lease());
+        report(event::kind::acquired, {}, result.lease()->begun());
+        return result;
     }
 
     // Call it while an exception is handled. Throws that again, with the key in its text.
@@ -122,7 +131,9 @@ task<guard> acquire(caller& requester, const lock& primitive, clock::time_point 
         if (requester.is_stopped()) scope.entry = entry::busy;
         else if (!primitive.context().queues) scope.entry = entry::ask_directly;
         else if (primitive.context().queue().try_take_turn()) scope.entry = entry::turn;
-        else scope.entry = co_await primitive.context().queue().enter(requester, deadline, scope.held);
+        else
+            scope.entry = co_await primitive.context().queue().enter(requester, deadline,
+                                                                     primitive.context().times.ttl(), scope.held);
         if (scope.entry == entry::turn || scope.entry == entry::ask_directly)
             scope.held = co_await primitive.acquire(requester, deadline);
         co_return scope.finish(requester);
@@ -132,13 +143,14 @@ task<guard> acquire(caller& requester, const lock& primitive, clock::time_point 
 }
 
 // Under contention a plain attempt would only be refused. Without a local queue, fairness::on forbids it.
-driver remote_lock::make_driver(caller& requester, clock::time_point deadline) const {
+driver remote_lock::make_driver(caller& requester, clock::time_point deadline, wait_limit& limit) const {
     const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
-    return {requester, context(), 0, token::generate(), {deadline, starts_plainly}};
+    return {requester, context(), 0, token::generate(), limit, {deadline, starts_plainly}};
 }
 
 acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
-    auto one_key = make_driver(requester, deadline);
+    auto limit = wait_limit::of_acquire(context(), deadline);
+    auto one_key = make_driver(requester, deadline, limit);
     const bool is_granted = co_await one_key.run();
     if (context().queues && deadline != clock::time_point::min())
         context().queue().set_contended(one_key.was_refused());
@@ -148,8 +160,10 @@ acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadlin
 
 acquired_lease remote_lock::start_lease_of(caller& requester, driver& one_key) const try {
     auto& result = one_key.result();
-    return start_replicated_lease(requester,
-                                  {{{one_key.owner(), result.fence}}, std::move(result.permits), result.lease_start});
+    return start_replicated_lease(requester, {.keys{{one_key.owner(), result.fence}},
+                                              .permits = std::move(result.permits),
+                                              .lease_start = one_key.lease_start(),
+                                              .may_arrive_late = one_key.is_in_doubt()});
 } catch (const std::bad_alloc&) {
     release_in_background(context(), 0, one_key.owner());
     throw;
@@ -180,7 +194,7 @@ acquired_lease lock::start_replicated_lease(caller& requester, holding&& granted
             const auto count = co_await await_replicas(requester, context(), index, acquired.keys[index].owner);
             acquired.replicas = std::min(acquired.replicas, count);
         }
-        const auto now = clock::now();
+        const auto now = lease_now();
         if (now >= context().times.safe_until(acquired.lease_start))
             throw context().times.late_grant(now - acquired.lease_start);
     } catch (const error& thrown) {

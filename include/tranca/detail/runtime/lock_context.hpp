@@ -5,26 +5,14 @@
 // A lock has one or more keys. A mutex has one. A multi_mutex has one for each name, and needs them all.
 // A quorum_mutex has one on each master, and needs a majority.
 
+#include <tranca/detail/protocol/lease_state.hpp>
 #include <tranca/detail/protocol/protocol.hpp>
 #include <tranca/detail/runtime/client_state.hpp>
 #include <tranca/detail/runtime/local_queue.hpp>
 
 namespace tranca::detail {
 
-/// The result of a release or an extension on the keys of a lock.
-struct lock_result {
-    std::int64_t value = 0;          ///< See result_of().
-    std::optional<error> failure{};  ///< If set, `value` has no meaning.
-    bool was_in_doubt = false;       ///< The command may have been executed more than once.
-    clock::time_point sent{};        ///< No command that got a reply was written earlier.
-};
-
-/// Replies in place of the servers; see testing.hpp.
-class fake_server {
-public:
-    virtual ~fake_server() = default;
-    [[nodiscard]] virtual lock_result reply_to_holder() = 0;
-};
+class lease_backend;
 
 struct lock_context {
     std::vector<std::shared_ptr<client_state>> clients;           ///< One, or one for each master of a quorum.
@@ -33,7 +21,9 @@ struct lock_context {
     tranca::replicas replicas{};
     std::size_t prefix_size = 0;                         ///< A key is a prefix of this size and a name.
     std::shared_ptr<per_process<local_queue>> queues{};  ///< Null: threads do not pass this lock on.
-    std::shared_ptr<fake_server> fake{};
+    std::shared_ptr<const lease_backend> backend{};      ///< Null: Redis.
+    std::optional<milliseconds> time_limit{};            ///< Of a quorum, for the replies of its masters.
+    bool has_plain_fences = false;  ///< It draws fences outside the script, if the server allows it.
 
     [[nodiscard]] bool is_quorum() const noexcept { return clients.size() > 1; }
     [[nodiscard]] std::size_t key_count() const noexcept { return std::max(clients.size(), commands.size()); }
@@ -51,6 +41,7 @@ struct lock_context {
 
     [[nodiscard]] local_queue& queue() const { return queues->get(); }
     [[nodiscard]] milliseconds command_timeout() const noexcept { return client().where().command_timeout; }
+    [[nodiscard]] milliseconds reply_time_limit() const noexcept { return time_limit.value_or(command_timeout()); }
 
     /// Has any of its servers ever replied?
     [[nodiscard]] bool was_reached() const noexcept { return std::ranges::any_of(clients, &client_state::was_reached); }

@@ -20,7 +20,8 @@ constexpr milliseconds shortest_time_limit{250};
 // The renewal of one lease, and the results on its keys.
 struct renewal {
     std::shared_ptr<lease> held;
-    clock::time_point begun;
+    lease_time begun;
+    clock::duration time_left = held->safe_until() - steady_time_of(begun);
     tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
     std::vector<std::size_t> missing_keys{};
     bool is_decided = false;
@@ -29,13 +30,11 @@ struct renewal {
         const auto result = votes.result();
         if (is_decided || (!result && !votes.is_complete())) return;
         is_decided = true;
-        const auto& lock = held->context();
-        if (!result) held->on_extension_failed(*votes.failure);
-        else if (held->on_extension(*result, begun)) lock.client().io().post_loss(held);
-        else if (*result == 1) lock.client().report(event::kind::renewed, lock.name(), {}, {}, held->begun());
+        if (result) held->on_renewal(*result, begun);
+        else held->on_renewal_failed(*votes.failure);
     }
 
-    // Sets the lock again on the masters of a quorum that lost their data, once a majority has confirmed it.
+    // Sets the lock again on the masters of a quorum that do not have it, once a majority has confirmed it.
     void restore_missing_keys() {
         const auto& lock = held->context();
         if (!lock.is_quorum() || votes.done < votes.needed) return;
@@ -51,7 +50,7 @@ struct key_renewal {
 
     [[nodiscard]] const lock_context& lock() const noexcept { return whole->held->context(); }
     [[nodiscard]] const token& owner() const noexcept { return whole->held->owner(index); }
-    [[nodiscard]] clock::duration time_left() const noexcept { return whole->held->safe_until() - whole->begun; }
+    [[nodiscard]] clock::duration time_left() const noexcept { return whole->time_left; }
 
     void add_result(const auto& result_or_error) const {
         whole->votes.add(result_or_error);
@@ -87,7 +86,7 @@ void start_renewal(batch keys);
 
 void apply_single_result(const key_renewal& renewed, call& answered) try {
     const auto result = read_result(renewed.lock(), answered);
-    if (result == 0) renewed.whole->missing_keys.push_back(renewed.index);
+    if (result != 1) renewed.whole->missing_keys.push_back(renewed.index);
     renewed.add_result(result);
 } catch (const error& failure) {
     renewed.add_result(failure);
@@ -140,7 +139,7 @@ bool can_batch(const key_renewal& renewed) {
 
 }  // namespace
 
-void renew(const std::vector<std::shared_ptr<lease>>& due, clock::time_point now) {
+void renew(const std::vector<std::shared_ptr<lease>>& due, lease_time now) {
     std::map<std::pair<const client_state*, milliseconds>, batch> batches;  // by server and ttl
     for (const auto& held : due) {
         const auto whole = std::make_shared<renewal>(renewal{.held = held, .begun = now});

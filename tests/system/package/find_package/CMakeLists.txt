@@ -10,3 +10,6 @@ target_link_libraries(consumer PRIVATE tranca::tranca)
 add_library(plugin MODULE plugin.cpp)
 target_link_libraries(plugin PRIVATE tranca::tranca)
 target_link_options(plugin PRIVATE -Wl,--no-undefined)
+
+add_executable(host host.cpp)
+target_link_libraries(host PRIVATE tranca::tranca ${CMAKE_DL_LIBS})

@@ -1,0 +1,109 @@
+#pragma once
+
+// The state machine of one lease: when it is renewed, when it is lost, and what the reply to its release means.
+//
+//     lease_state state{times, sent, now};
+//     if (state.on_timer(now) == lease_state::work::renew) send_renewal();
+//     const bool is_lost = state.on_extension(result, sent, now);
+//
+//     held      -> lost       its time is up, or the server does not have it
+//     held      -> retiring   release_after() changes its token; back to held if that fails
+//     any       -> releasing  -> ended, or unreleased if the server has not replied; then it may be released again
+//     any       -> ended      without a release
+//
+// It has no socket, thread or clock; runtime/lease.ipp does the I/O. For one thread at a time.
+
+#include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/guard.hpp>
+
+namespace tranca::detail {
+
+/// The result of a release or an extension on the keys of a lock.
+struct lock_result {
+    std::int64_t value = 0;          ///< See result_of().
+    std::optional<error> failure{};  ///< If set, `value` has no meaning.
+    bool was_in_doubt = false;       ///< The command may have been executed more than once.
+    clock::time_point sent{};        ///< No command that got a reply was written earlier.
+};
+
+class lease_state {
+public:
+    enum class work { none, renew, report_loss };
+
+    /// The servers keep the lock for a ttl from `start`. `times` must outlive it.
+    lease_state(const lease_times& times, lease_time start, lease_time now) noexcept;
+
+    /// The lease of the next holder in this process. It ends when this one would.
+    [[nodiscard]] lease_state successor(lease_time now) const noexcept;
+
+    /// Until then the holder may rely on it. min(): it is lost or has ended.
+    [[nodiscard]] lease_time held_until() const noexcept { return is_live() ? valid_until_ : lease_time::min(); }
+    [[nodiscard]] lease_time valid_until() const noexcept { return valid_until_; }
+
+    /// By then the server has surely expired it.
+    [[nodiscard]] lease_time expired_by() const noexcept { return expired_by_; }
+
+    [[nodiscard]] bool is_releasing() const noexcept { return phase_ == phase::releasing; }
+
+    /// Has its holder released or abandoned it?
+    [[nodiscard]] bool has_ended() const noexcept { return !is_live() && phase_ != phase::lost; }
+
+    /// Was it still held when its holder ended it?
+    [[nodiscard]] bool has_ended_in_time() const noexcept { return has_ended_in_time_; }
+
+    /// Null: it was not lost.
+    [[nodiscard]] const char* loss_reason() const noexcept { return loss_reason_; }
+
+    // Renewal and loss. The functions that return a bool say whether this call has lost it. That happens once.
+
+    /// Until this call it is not renewed.
+    void start_renewals() noexcept { is_renewed_ = true; }
+
+    /// When to call on_timer(). max(): never.
+    [[nodiscard]] lease_time next_event() const noexcept;
+    [[nodiscard]] work on_timer(lease_time now) noexcept;
+
+    /// An extension is about to be sent. The server may execute it without a reply.
+    void before_extension(lease_time now) noexcept { expired_by_ = times_->expired_by(now); }
+
+    /// `refusal`: why the server has not extended it; null: it has.
+    [[nodiscard]] bool on_extension(const char* refusal, lease_time sent, lease_time now) noexcept;
+
+    /// After a renewal that has failed.
+    void renew_soon(lease_time now) noexcept;
+
+    [[nodiscard]] bool lose(const char* reason) noexcept;
+    [[nodiscard]] bool lose_if_over(lease_time now) noexcept { return now >= valid_until_ && lose("the lease ended"); }
+
+    // The ways in which its holder ends it.
+
+    /// False: there is nothing to release, or a release is under way.
+    [[nodiscard]] bool begin_release(lease_time now) noexcept;
+    [[nodiscard]] release_result end_release(const lock_result& outcome) noexcept;
+
+    /// For release_after(), whose request lets the key expire after `time_left`. False: it is not held.
+    [[nodiscard]] bool begin_retirement(milliseconds time_left, lease_time now) noexcept;
+    void cancel_retirement() noexcept;
+
+    /// Without a release. False: it had ended before.
+    [[nodiscard]] bool end(lease_time now) noexcept;
+
+private:
+    enum class phase : std::uint8_t { held, retiring, lost, releasing, unreleased, ended };
+
+    [[nodiscard]] bool is_live() const noexcept { return phase_ == phase::held || phase_ == phase::retiring; }
+    void restart(lease_time sent, lease_time now) noexcept;
+
+    const lease_times* times_;
+    lease_time begun_;
+    lease_time valid_until_ = lease_time::min();
+    lease_time renew_at_ = lease_time::max();
+    lease_time expired_by_{};
+    const char* loss_reason_ = nullptr;
+    phase phase_ = phase::held;
+    bool is_renewed_ = false;
+    bool has_ended_in_time_ = false;
+    bool may_be_released_ = false;  // a release may have been executed without a reply
+};
+
+}  // namespace tranca::detail

@@ -1,0 +1,101 @@
+#include <tranca/detail/protocol/lease_state.hpp>
+
+#include <tranca/detail/protocol/failure.hpp>
+
+namespace tranca::detail {
+
+lease_state::lease_state(const lease_times& times, lease_time start, lease_time now) noexcept
+    : times_(&times), begun_(now) {
+    restart(start, now);
+}
+
+lease_state lease_state::successor(lease_time now) const noexcept {
+    lease_state next{*times_, now, now};
+    next.valid_until_ = valid_until_;
+    next.renew_at_ = renew_at_;
+    next.expired_by_ = expired_by_;
+    return next;
+}
+
+// The server has executed a request that was sent at `sent`.
+void lease_state::restart(lease_time sent, lease_time now) noexcept {
+    valid_until_ = std::max(valid_until_, times_->safe_until(sent));
+    expired_by_ = times_->expired_by(now);
+    const clock::duration interval = times_->renew_every();
+    if (interval == clock::duration::zero()) return;
+    // Round the time down, so that many leases fall due together and one command renews them.
+    const auto next = sent + interval;
+    renew_at_ = next - next.time_since_epoch() % (interval / 16);
+}
+
+lease_time lease_state::next_event() const noexcept {
+    if (phase_ != phase::held) return lease_time::max();
+    const bool has_renewal = is_renewed_ && renew_at_ < valid_until_;
+    return has_renewal && times_->is_renewed_after(renew_at_ - begun_) ? renew_at_ : valid_until_;
+}
+
+lease_state::work lease_state::on_timer(lease_time now) noexcept {
+    if (now < next_event()) return work::none;
+    if (lose_if_over(now)) return work::report_loss;
+    renew_at_ = now + (valid_until_ - now) / 4 * 3;  // in case there is no reply
+    before_extension(now);
+    return work::renew;
+}
+
+bool lease_state::on_extension(const char* refusal, lease_time sent, lease_time now) noexcept {
+    if (phase_ != phase::held) return false;  // while it retires, a renewal does not find its token
+    if (refusal != nullptr) return lose(refusal);
+    if (lose_if_over(now)) return true;  // a guard that was false stays false
+    restart(sent, now);
+    return false;
+}
+
+void lease_state::renew_soon(lease_time now) noexcept {
+    renew_at_ = std::min(renew_at_, now + std::max(times_->renew_every() / 8, milliseconds{5}));
+}
+
+bool lease_state::lose(const char* reason) noexcept {
+    if (!is_live()) return false;
+    phase_ = phase::lost;
+    loss_reason_ = reason;
+    return true;
+}
+
+bool lease_state::begin_release(lease_time now) noexcept {
+    if (!end(now) && phase_ != phase::unreleased) return false;
+    phase_ = phase::releasing;
+    return true;
+}
+
+release_result lease_state::end_release(const lock_result& outcome) noexcept {
+    const auto& failure = outcome.failure;
+    phase_ = failure ? phase::unreleased : phase::ended;
+    const bool may_still_run = failure && (failure->in_doubt() || !is_final(failure->reason()));
+    may_be_released_ = may_be_released_ || outcome.was_in_doubt || may_still_run;
+    if (failure) return release_result::unknown;
+    // An earlier release without a reply may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
+    if (outcome.value < 0) return may_be_released_ ? release_result::unknown : release_result::taken;
+    const bool was_ours = has_ended_in_time_ && (outcome.value == 1 || may_be_released_);
+    return was_ours ? release_result::released : release_result::expired;
+}
+
+bool lease_state::begin_retirement(milliseconds time_left, lease_time now) noexcept {
+    if (phase_ != phase::held) return false;
+    phase_ = phase::retiring;
+    // The key may expire early, even without a reply.
+    if (time_left < times_->ttl()) valid_until_ = std::min(valid_until_, now);
+    return true;
+}
+
+void lease_state::cancel_retirement() noexcept {
+    if (phase_ == phase::retiring) phase_ = phase::held;
+}
+
+bool lease_state::end(lease_time now) noexcept {
+    if (has_ended()) return false;
+    has_ended_in_time_ = now < held_until();
+    phase_ = phase::ended;
+    return true;
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,140 @@
+#include <tranca/detail/runtime/server_check.hpp>
+
+namespace tranca::detail {
+
+namespace {
+
+// With two servers, a proxy that ignores hash tags passes the check once in a million times.
+constexpr std::size_t test_keys = 20;
+
+// KEYS a lock that does not exist, and helper keys of it
+constexpr script create_streams{R"lua(
+for i = 2, #KEYS do
+  redis.call('PEXPIRE', KEYS[i], '1000')  -- fails first for an account without this right
+  redis.call('XADD', KEYS[i], 'MAXLEN', '0', '*', 'f', '1')
+  redis.call('PEXPIRE', KEYS[i], '1000')
+end
+)lua"};
+
+// Needs no other right than the script above.
+constexpr script delete_streams{"for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], '0') end"};
+
+// A script creates streams. A plain XADD must find each of them.
+request fence_test(std::string_view key_prefix) {
+    std::vector keys{fmt::format("{}probe-{}", key_prefix, token::generate().text())};
+    while (keys.size() <= test_keys)
+        keys.push_back(helper_key(keys.front(), "probe") + std::to_string(keys.size()));
+    auto commands = script::with_text(create_streams.call(keys));
+    for (const auto& stream : std::span{keys}.subspan(1))
+        commands.add("XADD", stream, "NOMKSTREAM", "MAXLEN", 0, "*", "f", 1);
+    return std::move(commands.add_request(script::with_text(delete_streams.call(keys))));
+}
+
+// Empty: the server was unavailable, so try again. A lost connection counts: twemproxy closes it at the first XADD.
+std::optional<bool> result_of_fence_test(call& answered) {
+    if (const auto failure = answered.failure()) {
+        const bool is_answer = is_final(failure->reason()) || failure->reason() == errc::connection_lost;
+        return is_answer && answered.was_written() ? std::optional{false} : std::nullopt;
+    }
+    const auto is_id = [](const reply& received) { return received.what() == reply_view::kind::text; };
+    return std::ranges::all_of(std::span{answered.replies()}.subspan(1, test_keys), is_id);
+}
+
+// Sentinels and the nodes of a Cluster name real servers.
+bool may_be_a_proxy(const client_state& client) { return client.where().servers == endpoint::deployment::single; }
+
+bool needs_fence_test(const lock_context& lock, std::size_t index) {
+    return lock.has_plain_fences && may_be_a_proxy(lock.client(index));
+}
+
+// An extension and a release for a token that holds nothing. The release is sent as text, which needs the right to
+// EVAL. Afterwards the server knows the scripts by their hashes.
+request rights_test(const lease_commands& commands) {
+    const auto nobody = token::generate();
+    auto probe = commands.extend(nobody, milliseconds{1'000});
+    return std::move(probe.add_request(script::with_text(commands.probe(nobody))));
+}
+
+// Before version 7.2, Redis does not say which key it has refused.
+error lack_of_rights(const lock_context& lock, std::string_view refusal) {
+    auto text = "the account may not release or renew it: " + printable(refusal, 500);
+    if (refusal.find("key") != refusal.npos)
+        text += fmt::format("; it needs all keys that begin with \"{}\"", lock.name().printable());
+    return {errc::no_permission, text};
+}
+
+}  // namespace
+
+// These two take the result of a test that has ended. Call them with `mutex_` locked.
+
+server_checks::probe& server_checks::rights_for(const lock_context& lock, std::size_t index) {
+    auto& rights = rights_[{lock.commands_of(index).type(), lock.client(index).address_for(lock.name(index).bytes())}];
+    if (rights.running && rights.running->is_done()) rights.result = !std::exchange(rights.running, nullptr)->failure();
+    return rights;
+}
+
+server_checks::probe& server_checks::plain_fences() {
+    auto& [running, result] = plain_fences_;
+    if (running && running->is_done()) result = result_of_fence_test(*std::exchange(running, nullptr));
+    return plain_fences_;
+}
+
+bool server_checks::has_passed(const lock_context& lock, std::size_t index) {
+    const std::lock_guard guard{mutex_};
+    return rights_for(lock, index).result == true && (!needs_fence_test(lock, index) || plain_fences().result);
+}
+
+bool server_checks::allows_plain_fences() {
+    const std::lock_guard guard{mutex_};
+    return plain_fences().result == true;
+}
+
+std::shared_ptr<call> server_checks::start(const lock_context& lock, std::size_t index) {
+    auto& client = lock.client(index);
+    const auto lock_key = lock.name(index).bytes();
+    const auto send = [&](request commands, const call_options& options) {
+        auto outgoing = std::make_shared<call>(std::move(commands), options);
+        client.transport().send(outgoing);
+        return outgoing;
+    };
+    const std::lock_guard guard{mutex_};
+    auto& rights = rights_for(lock, index);
+    if (rights.running) return rights.running;
+    if (needs_fence_test(lock, index) && !plain_fences().result && !plain_fences_.running)
+        plain_fences_.running = send(fence_test(lock_key.substr(0, lock.prefix_size)), {});
+    return rights.running =
+               send(rights_test(lock.commands_of(index)), {.slot = client.slot_of(lock_key), .is_idempotent = true});
+}
+
+std::int64_t read_rights(const lock_context& lock, call& probe) {
+    if (probe.replies().empty()) throw *probe.failure();
+    for (const auto& received : probe.replies()) {
+        const auto reason = reason_in(received);
+        if (reason == errc::no_permission) throw lack_of_rights(lock, received.text());
+        if (is_temporary(reason)) throw error(reason, printable(received.text(), 500));
+    }
+    return 1;
+}
+
+task<void> check_server(caller& requester, const lock_context& lock, std::size_t index, wait_limit& limit) {
+    auto& client = lock.client(index);
+    const auto begun = clock::now();
+    // The second round is for a server that was found only by the first.
+    for (int round = 0; round < 2 && !is_server_checked(lock, index); ++round) {
+        const auto probe = client.checks().start(lock, index);
+        probe->add_waker(requester.get_waker());
+        const bool is_done = co_await await_call(requester, lock.clients_of(index), *probe, limit);
+        try {
+            if (!is_done) throw no_reply(client, *probe, requester.is_stopped() ? clock::time_point::min() : begun);
+            read_rights(lock, *probe);
+        } catch (const error& failure) {
+            throw not_in_doubt(failure);
+        }
+    }
+}
+
+bool allows_plain_fences(const lock_context& lock, std::size_t index) {
+    return !needs_fence_test(lock, index) || lock.client(index).checks().allows_plain_fences();
+}
+
+}  // namespace tranca::detail

@@ -1,0 +1,74 @@
+// Rule 9: the work of a script does not grow with the queue.
+#include "contract/queue_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class QueueBounds : public queue_fixture {
+protected:
+    static constexpr int dead_count = 1'000;
+
+    /// Tickets that have expired, with the scores from `first_score` up.
+    void add_dead_tickets(int first_score) {
+        command_text queue{"ZADD", primitive.queue_key()}, tickets{"HSET", primitive.tickets_key()};
+        for (int i = 0; i < dead_count; ++i) {
+            const auto owner = std::string{token::generate().text()} + "|1|dead";
+            queue.insert(queue.end(), {std::to_string(first_score + i), owner});
+            tickets.insert(tickets.end(), {owner, "1 1 0 "});
+        }
+        raw.must(queue);
+        raw.must(tickets);
+    }
+
+    /// The most commands that one script has run.
+    [[nodiscard]] static int longest_script(monitor_reader& monitor) {
+        int longest = 0, current = 0;
+        for (const auto& command : monitor.take())
+            longest = std::max(longest, current = command.is_of_script ? current + 1 : 0);
+        return longest;
+    }
+};
+INSTANTIATE_TEST_SUITE_P(, QueueBounds, ::testing::ValuesIn(queued_primitives()),
+                         [](const auto& shown) { return shown.param.title; });
+
+TEST_P(QueueBounds, ReleaseSkipsDeadTicketsInSeveralScripts) {
+    auto held = hold();
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    add_dead_tickets(-dead_count);
+    monitor_reader monitor{server};
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(next.is_granted_within(at_once));
+    EXPECT_LT(longest_script(monitor), dead_count / 2);
+}
+
+TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
+    const auto held = hold();
+    const waiting_client next{server.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(1));
+    monitor_reader monitor{server};
+    add_dead_tickets(1'000);
+    EXPECT_TRUE(eventually(patience, [&] { return raw.must({"ZCARD", primitive.queue_key()}) == 1; }));
+    EXPECT_EQ(tickets_on(raw).size(), 1U);
+    EXPECT_LT(longest_script(monitor), dead_count / 2);
+}
+
+// The releaser is gone after its first script.
+TEST_P(QueueBounds, UnfinishedHandOverIsNotOvertakenAndTheWaiterFinishesIt) {
+    tcp_proxy proxy{server.tcp()};
+    const client releaser{proxy.url()};
+    auto held = async::guard{primitive.make(releaser, {.ttl = 60s}).acquire()};
+    waiting_client next{server.url(), primitive};
+    ASSERT_TRUE(asleep(1));
+    add_dead_tickets(-dead_count);
+    proxy.black_hole(direction::to_client);
+    held.release();
+    ASSERT_TRUE(eventually(patience, [&] { return tickets_on(raw).size() < dead_count; }));
+    proxy.refuse_connections();
+    proxy.cut();
+    EXPECT_TRUE(make().try_acquire().busy());
+    EXPECT_TRUE(next.is_granted_within(patience));
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,145 @@
+// A participant that is slow or stalled harms only itself. The promises have the numbers of detail/README.md.
+#include "contract/contract.hpp"
+#include "support/sleeping_thread.hpp"
+
+namespace tranca::testing {
+namespace {
+
+/// Blocks every thread that calls it, until it is opened or the test ends.
+class blocker {
+public:
+    ~blocker() { open(); }
+
+    [[nodiscard]] auto function() const {
+        return [shared = shared_](const auto&...) {
+            ++shared->blocked;
+            shared->is_open.wait(false);
+        };
+    }
+    [[nodiscard]] bool blocks(int count) const {
+        return eventually(patience, [&] { return shared_->blocked >= count; });
+    }
+    void open() {
+        shared_->is_open = true;
+        shared_->is_open.notify_all();
+    }
+
+private:
+    struct state {
+        std::atomic<int> blocked = 0;
+        std::atomic<bool> is_open = false;
+    };
+    std::shared_ptr<state> shared_ = std::make_shared<state>();
+};
+
+class Sickness : public contract_with_proxies {
+protected:
+    const lock_settings renewed_often{.name = "renewed", .renew_every = 100ms};
+
+    [[nodiscard]] static bool is_renewed(const guard& held) {
+        const auto end = held.safe_until() + 300ms;
+        return eventually(5s, [&] { return held.safe_until() > end; });
+    }
+};
+OVER_SAMPLE_WHERE(!of.polls, Sickness);
+
+// Promise 1.
+TEST_P(Sickness, StalledWaiterDelaysNoOtherThreadOfItsClient) {
+    const auto others = connect();
+    const auto taken = rival_on(others).acquire();
+    std::stop_source stop;
+    sleeping_thread waiter{[&] { EXPECT_TRUE(make().try_acquire_for(60s, stop.get_token()).busy()); }};
+    const fault ends_the_wait{[&] { stop.request_stop(); }};
+    ASSERT_TRUE(wait_for_a_sleeper() && waiter.sleeps());
+    const auto stall = waiter.stalled();
+    const auto held = make(renewed_often).try_acquire();
+    ASSERT_TRUE(held);
+    EXPECT_TRUE(is_renewed(held));
+}
+
+TEST_P(Sickness, SlowSinkOrExecutorDelaysNoRenewal) {
+    struct slow_sink : event_sink {
+        void on(const event& happening) noexcept override {
+            if (happening.what == event::kind::renewed) block();
+        }
+        std::function<void()> block;
+    };
+    for (const bool is_of_sink : {true, false}) {
+        const auto sink = std::make_shared<slow_sink>();
+        const auto own = connect("", {.sink = is_of_sink ? sink : nullptr});
+        blocker slow;
+        sink->block = slow.function();
+        const auto held = make_on(own, renewed_often).acquire();
+        const auto executor = [block = slow.function()](const std::function<void()>& work) { block(), work(); };
+        if (!is_of_sink) async::acquire(make_on(own), 0ms, executor, [](const auto&, auto) {});
+        ASSERT_TRUE(slow.blocks(1));
+        EXPECT_TRUE(is_renewed(held)) << is_of_sink;
+    }
+}
+
+// Promise 2.
+TEST_P(Sickness, SlowCallbacksDelayNoOtherLoss) {
+    constexpr int count = 12;
+    blocker slow;
+    const auto own = connect("", {.on_event = slow.function()});
+    std::vector<guard> guards;
+    std::deque<std::stop_callback<std::function<void()>>> callbacks;
+    for (int i = 0; i < count; ++i) {
+        guards.push_back(make_on(own, {.name = "thing" + std::to_string(i), .renew_every = 100ms}).acquire());
+        callbacks.emplace_back(guards.back().lost(), slow.function());
+    }
+    drain(own);
+    flush();
+    EXPECT_TRUE(slow.blocks(count));
+    slow.open();
+}
+
+// Promise 3.
+TEST_P(Sickness, WaiterWhoseRepliesAreLostDoesNotKeepTheLock) {
+    const lock_settings brief{.ttl = 2s};
+    const auto slow = connect_through_proxies(short_timeouts);
+    static_cast<void>(make_on(slow, brief).try_acquire_for(patience));
+    drain(slow);
+    for (auto& proxy : proxies)
+        proxy.black_hole(direction::to_client);
+    reset_stats();
+    const std::jthread waiter{[&](const std::stop_token& stop) {
+        static_cast<void>(thrown_by([&] { return make_on(slow, brief).try_acquire_for(60s, stop); }));
+    }};
+    ASSERT_TRUE(eventually(patience, [&] { return holders() == 1; }));
+    EXPECT_TRUE(rival(brief).try_acquire_for(4 * brief.ttl));
+}
+
+TEST_P(Sickness, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
+    const auto slow = connect_through_proxies(short_timeouts);
+    const auto lock = make_on(slow, {.ttl = 60s});
+    static_cast<void>(lock.try_acquire_for(patience));
+    drain(slow);
+    for (auto& proxy : proxies)
+        proxy.hold(any_command());
+    EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }));
+    ASSERT_TRUE(eventually_on_majority([](tcp_proxy& proxy) { return proxy.connections_seen() > 1; }));
+    EXPECT_TRUE(make_on(slow, {.name = "other"}).try_acquire_for(patience));  // behind the release
+    monitor_reader monitor{masters.front().server};
+    for (auto& proxy : proxies)
+        proxy.let_go();
+    ASSERT_TRUE(eventually(patience, [&] { return !monitor.take().empty(); }));
+    EXPECT_TRUE(eventually(30s, [&] { return holders() == 0; }));
+}
+
+// Its client reports the event, so it must not go through the asynchronous front.
+class WaitForItself : public contract {};
+OVER_MODELS_WHERE(!of.title.starts_with("async"), WaitForItself);
+
+TEST_P(WaitForItself, IsReported) {
+    std::stop_source stop;
+    const std::jthread stuck{[&] {
+        const auto held = make().acquire();
+        EXPECT_TRUE(fails_with(errc::stopped, [&] { return rival().acquire(stop.get_token()); }));
+    }};
+    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
+    stop.request_stop();
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,92 @@
+// The rules of a lease, without a server, a thread or a clock.
+#include <tranca/detail/protocol/lease_state.hpp>
+
+namespace tranca::testing {
+namespace {
+
+class LeaseState : public ::testing::Test {
+protected:
+    using work = lease_state::work;
+
+    LeaseState() { state.start_renewals(); }
+
+    [[nodiscard]] release_result release_at(lease_time now, const lock_result& outcome) {
+        EXPECT_TRUE(state.begin_release(now));
+        return state.end_release(outcome);
+    }
+
+    const lease_time start{1'000h};
+    const lease_times times{{.ttl = 48s, .max_hold = 40s}};  // renewed every 16 s, at whole seconds
+    lease_state state{times, start, start};
+    const lock_result no_reply{.failure = error{errc::timeout, "", effect::in_doubt}};
+};
+
+TEST_F(LeaseState, CountsFromWhenTheRenewalWasSent) {
+    EXPECT_EQ(state.on_timer(start + 15s), work::none);
+    EXPECT_EQ(state.on_timer(start + 16s), work::renew);
+    EXPECT_FALSE(state.on_extension(nullptr, start + 16s, start + 20s));
+    EXPECT_EQ(state.held_until(), times.safe_until(start + 16s));
+    EXPECT_EQ(state.next_event(), start + 32s);
+}
+
+TEST_F(LeaseState, IsRenewedAgainIfNoReplyComesAndThenLostOnce) {
+    int renewals = 0;
+    while (state.on_timer(state.next_event()) == work::renew)
+        ++renewals;
+    EXPECT_EQ(renewals, 2);  // a third would come after max_hold
+    EXPECT_STREQ(state.loss_reason(), "the lease ended");
+    EXPECT_EQ(state.next_event(), lease_time::max());
+    EXPECT_FALSE(state.lose("again"));
+}
+
+TEST_F(LeaseState, LateReplyToAnExtensionDoesNotReviveIt) {
+    const auto end = state.held_until();
+    EXPECT_TRUE(state.on_extension(nullptr, end - 1s, end));
+    EXPECT_EQ(state.held_until(), lease_time::min());
+}
+
+TEST_F(LeaseState, OlderReplyDoesNotShortenIt) {
+    EXPECT_FALSE(state.on_extension(nullptr, start + 9s, start + 10s));
+    EXPECT_FALSE(state.on_extension(nullptr, start + 1s, start + 10s));
+    EXPECT_EQ(state.held_until(), times.safe_until(start + 9s));
+}
+
+TEST_F(LeaseState, FailedRenewalIsRepeatedSoon) {
+    EXPECT_EQ(state.on_timer(start + 16s), work::renew);
+    state.renew_soon(start + 17s);
+    EXPECT_EQ(state.next_event(), start + 19s);
+}
+
+TEST_F(LeaseState, SuccessorIsNotRenewedUntilItsHolderWakes) {
+    auto next = state.successor(start + 50ms);
+    EXPECT_EQ(next.next_event(), state.held_until());
+    next.start_renewals();
+    EXPECT_EQ(next.next_event(), state.next_event());
+}
+
+TEST_F(LeaseState, ReleaseAfterItsEndIsExpiredEvenIfTheKeyWasThere) {
+    EXPECT_EQ(release_at(state.held_until(), {.value = 1}), release_result::expired);
+    EXPECT_FALSE(state.begin_release(start));
+}
+
+TEST_F(LeaseState, ReleaseWithoutAReplyMayBeRepeated) {
+    EXPECT_EQ(release_at(start, no_reply), release_result::unknown);
+    EXPECT_EQ(state.held_until(), lease_time::min());
+    EXPECT_EQ(release_at(start + 1h, {.value = 0}), release_result::released) << "the first one has freed it";
+}
+
+TEST_F(LeaseState, RenewalThatMissesARetiredTokenIsNoLoss) {
+    ASSERT_TRUE(state.begin_retirement(1h, start));
+    EXPECT_FALSE(state.on_extension("another owner has the key", start, start));
+    state.cancel_retirement();
+    EXPECT_EQ(state.next_event(), start + 16s);
+}
+
+TEST_F(LeaseState, EndsAtOnceIfItsKeyMayExpireEarly) {
+    ASSERT_TRUE(state.begin_retirement(1s, start));
+    state.cancel_retirement();
+    EXPECT_EQ(state.on_timer(start), work::report_loss);
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,48 @@
+// Which thread does the I/O of a client.
+#include <tranca/detail/net/poller_role.hpp>
+
+namespace tranca::testing {
+namespace {
+
+class PollerRole : public ::testing::Test {
+protected:
+    /// One whole wait. True: the thread has polled.
+    [[nodiscard]] bool polls(std::thread::id thread, bool has_leases = false) {
+        const bool is_poller = role.begin_wait(thread, now, has_leases);
+        if (is_poller) role.leave();
+        role.end_wait();
+        return is_poller;
+    }
+
+    poller_role role;
+    clock::time_point now{1'000h};
+    const std::thread::id first = std::this_thread::get_id(), second{};
+};
+
+TEST_F(PollerRole, OnlyUserPollsForItselfEvenWithALease) {
+    EXPECT_TRUE(polls(first));
+    EXPECT_TRUE(polls(first, true));
+}
+
+TEST_F(PollerRole, NoCallerPollsWhileTheLeaseOfAnotherThreadMayDependOnIt) {
+    EXPECT_TRUE(polls(first));
+    EXPECT_FALSE(polls(second, true));
+    now += 1h;
+    EXPECT_FALSE(polls(second, true));
+    EXPECT_TRUE(polls(second, false));
+}
+
+TEST_F(PollerRole, IsTakenFromAPollerOnlyWhileItSleeps) {
+    ASSERT_TRUE(role.begin_wait(first, now, false));
+    EXPECT_FALSE(role.take());
+    role.begin_sleep();
+    EXPECT_FALSE(role.has_followers());
+    role.begin_following(now);
+    EXPECT_TRUE(role.has_followers());
+    EXPECT_TRUE(role.take());
+    role.leave();
+    EXPECT_FALSE(role.end_sleep());
+}
+
+}  // namespace
+}  // namespace tranca::testing
