@@ -79,7 +79,9 @@ bool is_free(std::uint16_t port) {
     const auto name = tcp_name("127.0.0.1", port);
     const unique_fd fd = new_socket(AF_INET);
     set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-    return ::bind(fd.get(), name.get(), name.size) == 0 && ::listen(fd.get(), 1) == 0;
+    const bool is_bound = ::bind(fd.get(), name.get(), name.size) == 0 && ::listen(fd.get(), 1) == 0;
+    ::shutdown(fd.get(), SHUT_RDWR);  // a child that another thread has just forked would keep it listening
+    return is_bound;
 }
 
 // Other users run tests here, too.
