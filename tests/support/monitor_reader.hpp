@@ -15,6 +15,8 @@
 #include <string>
 #include <vector>
 
+#include <gtest/gtest.h>
+
 #include "support/raw_client.hpp"
 #include "support/redis_server.hpp"
 

@@ -3,14 +3,15 @@ find_package(CLI11 REQUIRED)
 find_package(fmt REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_register.cpp history.cpp liveness.cpp search.cpp)
+add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_register.cpp history.cpp liveness.cpp
+                                         observer.cpp promises.cpp search.cpp)
 target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_json::nlohmann_json)
 
 tranca_add_tests(faults_checker_test checker_test.cpp)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
 
 # One client process, and the programme that starts servers and clients, and injects the faults.
-add_executable(tranca_faults_worker worker.cpp workload.cpp)
+add_executable(tranca_faults_worker sickness.cpp worker.cpp workload.cpp)
 add_executable(tranca_faults arena.cpp cells.cpp nemesis.cpp programme.cpp)
 target_link_libraries(tranca_faults PRIVATE CLI11::CLI11 fmt::fmt)
 add_dependencies(tranca_faults tranca_faults_worker)
@@ -20,6 +21,8 @@ foreach(target tranca_faults_checker tranca_faults_worker tranca_faults)
   tranca_test_flags(${target})
   tranca_sanitize(${target})
 endforeach()
+# Without optimisation, writing and reading the histories takes a third of the processor time of a run.
+target_compile_options(tranca_faults_checker PRIVATE -O1)
 foreach(target tranca_faults_worker tranca_faults)
   target_link_libraries(${target} PRIVATE tranca::tranca tranca_faults_checker)
 endforeach()

@@ -21,6 +21,9 @@ arena::arena(const arena_settings& settings, std::uint64_t seed)
     auto& load = settings_.load;
     load.resource = home_ / "register.sock";
     resource_.emplace(load.resource, home_ / "register.jsonl", settings.checks);
+    if (settings.has_sick_client)
+        for (auto* const master : masters())
+            observers_.emplace_back(*master, home_ / "servers.jsonl");
     begun_ = now();
     clients_.resize(settings.clients);
     for (std::size_t number = 0; number < settings.clients; ++number)
@@ -64,6 +67,7 @@ void arena::start_servers() {
         for (std::size_t i = 0; i < testing::cluster_set::size; ++i)
             add_account(cluster_->server(i));
     }
+    if (settings_.has_sick_client) return;  // on a slow link a login would time out before any request is sent
     for (auto& url : urls)
         url.insert(url.find("//") + 2, std::string{account} + ":" + account + "@");
 }
@@ -110,8 +114,18 @@ tcp_proxy& arena::proxy() {
     return pair_ ? pair_->proxy() : *proxies_.at(below(proxies_.size()));
 }
 
+std::vector<std::string> arena::urls_of(std::size_t client) const {
+    if (!settings_.has_sick_client || client == sick_client || servers_.empty()) return settings_.load.urls;
+    std::vector<std::string> urls;
+    for (const auto& master : servers_)
+        urls.push_back(master->url());
+    return urls;
+}
+
 void arena::start_client(std::size_t number) {
     auto load = settings_.load;
+    load.urls = urls_of(number);
+    if (number == sick_client) load.order_file = home_ / "order";
     load.file = home_ / ("client-" + std::to_string(started_++) + ".jsonl");
     load.seed = random_();
     load.client = static_cast<std::int64_t>(number);
@@ -120,20 +134,34 @@ void arena::start_client(std::size_t number) {
         testing::process::start({program, nlohmann::json(load).dump()}, {.output = home_ / "clients.log"});
 }
 
-void arena::kill_client() {
-    const auto number = below(clients_.size());
+void arena::kill_client(std::size_t number) {
     log_.write({.attempt = "kill", .target = clients_[number].pid()});
     clients_[number].kill_hard();
     start_client(number);
 }
 
-void arena::stop_client(milliseconds time) {
-    auto& victim = clients_[below(clients_.size())];
+void arena::stop_client(std::size_t number, milliseconds time) {
+    auto& victim = clients_[number];
     log_.write({.attempt = "stop", .target = victim.pid()});
     victim.freeze();
     std::this_thread::sleep_for(time);
     victim.resume();
     log_.write({.attempt = "continue", .target = victim.pid()});
+}
+
+void arena::order_sickness(const std::string& name) {
+    std::ofstream{home_ / "draft"} << name;
+    std::filesystem::rename(home_ / "draft", home_ / "order");
+    testing::wait_or_throw(settings_.load.sick_time + 20s, "a sickness does not end",
+                           [&] { return !std::filesystem::exists(home_ / "order"); });
+}
+
+void arena::record_health(const std::string& change) {
+    log_.write({.attempt = change, .target = clients_[sick_client].pid()});
+}
+
+void arena::record_service(const std::string& change, const std::string& lock) {
+    log_.write({.lock = lock, .attempt = change});
 }
 
 // Whatever takes time takes more on a busy machine: by how much is recorded, and the checkers allow for it.
@@ -171,6 +199,8 @@ std::vector<std::string> arena::leftovers() {
             const auto ttl = raw.pttl(key);
             const bool is_lock = key.starts_with("lock:") && key.find(":{") == std::string::npos;
             if (ttl == -1) result.push_back(key + " without a ttl");
+            // After release_after() a sorted set may outlive its last member.
+            if (is_lock && settings_.load.pace == pace::steady && owners_of(raw, key).empty()) continue;
             if (ttl >= 0 && is_lock) result.push_back(key + " for " + std::to_string(ttl) + " ms more");
         }
     }
@@ -180,6 +210,7 @@ std::vector<std::string> arena::leftovers() {
 history arena::end() {
     end_clients();
     watcher_ = {};
+    observers_.clear();
     std::vector<std::string> keys;
     const auto limit = std::min<milliseconds>(settings_.load.ttl, 1s) + 1s;
     const bool is_clean = testing::eventually(limit, [&] { return (keys = leftovers()).empty(); });

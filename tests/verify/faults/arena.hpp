@@ -9,6 +9,7 @@
 // it.
 #pragma once
 
+#include <list>
 #include <memory>
 #include <optional>
 #include <random>
@@ -25,6 +26,7 @@
 #include "support/tcp_proxy.hpp"
 #include "support/temporary_directory.hpp"
 #include "verify/faults/fenced_register.hpp"
+#include "verify/faults/observer.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {
@@ -37,8 +39,9 @@ struct arena_settings {
     deployment kind{deployment::separate};
     std::size_t servers{1};
     std::size_t clients{6};
-    bool on_disk{false};      // appendonly, fsync always
-    bool has_channels{true};  // false: the clients' account may use none, so waiters poll
+    bool on_disk{false};          // appendonly, fsync always
+    bool has_channels{true};      // false: the clients' account may use none, so waiters poll
+    bool has_sick_client{false};  // only the first client is behind the proxies, and the servers are observed
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
 };
@@ -46,6 +49,7 @@ struct arena_settings {
 class arena {
 public:
     static constexpr const char* account = "worker";  // of the clients; also its password
+    static constexpr std::size_t sick_client = 0;
 
     arena(const arena_settings& settings, std::uint64_t seed);
     ~arena();
@@ -70,12 +74,19 @@ public:
     [[nodiscard]] testing::cluster_set& cluster() { return *cluster_; }
     [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
-    void kill_client();  // by kill -9; another one takes its place
-    void stop_client(milliseconds time);
+    [[nodiscard]] const std::vector<std::unique_ptr<testing::tcp_proxy>>& proxies() const { return proxies_; }
+    [[nodiscard]] std::size_t any_client() { return below(clients_.size()); }
+    void kill_client(std::size_t number);  // by kill -9; another one takes its place
+    void stop_client(std::size_t number, milliseconds time);
+    void order_sickness(const std::string& name);   // of sickness.cpp; returns when it is over
+    void record_health(const std::string& change);  // of the sick client: "sick" or "cured"
+    /// "outage", "restored" or "restart". By default it concerns all locks.
+    void record_service(const std::string& change, const std::string& lock = {});
 
 private:
     void start_servers();
     void start_shards();
+    [[nodiscard]] std::vector<std::string> urls_of(std::size_t client) const;
     void start_client(std::size_t number);
     void end_clients();
     [[nodiscard]] std::vector<std::string> leftovers();
@@ -91,6 +102,7 @@ private:
     std::optional<testing::replica_pair> pair_;
     std::optional<testing::sentinel_set> sentinels_;
     std::optional<testing::cluster_set> cluster_;
+    std::list<observer> observers_;
     std::optional<fenced_register> resource_;
     std::vector<testing::process> clients_;
     std::size_t started_{0};

@@ -92,8 +92,80 @@ cell make_mistaken(mistake which, const std::string& title, names breaks, names 
     return result;
 }
 
-std::vector<cell> make_cells() {
+// Every primitive at once, with random options. The first client meets one sickness, which lasts for `sick_time`.
+cell make_sick(const std::string& sickness, milliseconds sick_time, milliseconds ttl = 900ms) {
+    cell result{.name = "sick_" + sickness, .faults = {sickness}, .warm_up = 500ms, .time = 1'500ms, .calm = 300ms};
+    result.arena = {.servers = 3, .clients = 3, .has_sick_client = true};
+    result.arena.load = {.kind = "mixed",
+                         .threads = 7,
+                         .ttl = ttl,
+                         .wait = 10s,
+                         .hold = 60ms,
+                         .limit = 2,
+                         .pace = pace::steady,
+                         .command_timeout = 500ms,
+                         .time_limit = 300ms,
+                         .keepers = 7,
+                         .sick_time = sick_time};
+    result.by = {.limit = 2, .lateness = 2'000ms, .idle = 60s, .promises = {{.ttl = ttl, .time_limit = 300ms}}};
+    result.by.ahead = 5s;  // a quorum's fence may lead the clock by twice the slowest round trip
+    return result;
+}
+
+// A crowd is real work for its client and the server, so the time limits are longer.
+cell make_crowded(const std::string& sickness, const std::string& lock, milliseconds ttl) {
+    auto result = make_sick(sickness, 0ms, ttl);
+    result.name += "_" + lock;
+    result.time = 500ms;
+    result.calm = ttl * 2 / 3;
+    result.arena.load.crowded_lock = lock;
+    result.arena.load.command_timeout = ttl * 5 / 6;
+    result.arena.load.time_limit = result.by.promises->time_limit = ttl / 2;
+    result.by.promises->delay = ttl;
+    result.by.lateness += result.arena.load.command_timeout;
+    return result;
+}
+
+std::vector<cell> make_sick_cells() {
     std::vector<cell> table;
+    const auto add = [&](cell result) -> cell& { return table.emplace_back(std::move(result)); };
+
+    // Four ttls: a sick waiter may block the others for two.
+    add(make_sick("slow_link", 3'600ms));
+    add(make_sick("slow_quorum_link", 3'600ms));
+    add(make_sick("stalled_threads", 3'600ms)).arena.load.threads = 14;
+    add(make_sick("late_requests", 2s));
+    add(make_sick("paused_process", 1'500ms));
+    add(make_sick("large_value", 1'500ms));
+    // A waiter without notices asks every third of its ttl, which must be longer than the delay that P4 allows.
+    add(make_sick("deaf_subscription", 3s, 6s));
+    add(make_sick("slow_lost_callbacks", 2'500ms)).arena.load.keepers = 21;
+    // These may delay the completions of their own client, and so keep the guards in them.
+    for (const std::string sickness : {"slow_sink", "slow_executor"})
+        add(make_sick(sickness, 1'800ms)).arena.load.uses_async = false;
+    add(make_crowded("crowd_dies", "fair", 2s));
+    add(make_crowded("crowd_dies", "semaphore", 2s));
+    add(make_crowded("crowd_stops", "shared", 3s));
+    auto& migrating = add(make_sick("paused_migration", 1'500ms));
+    migrating.arena.kind = deployment::cluster;
+    migrating.arena.load.keepers = 18;
+    migrating.calm = 1s;
+    // A holder that has only two masters loses its majority with one of them.
+    auto& restarting = add(make_sick("restarted_masters", 0ms));
+    restarting.arena.load.kind = "quorum";
+    restarting.arena.load.threads = restarting.arena.load.keepers = 1;
+    restarting.arena.load.hold = 3s;
+    restarting.may_break = {"C1", "C5", "C7"};
+    // The control: the checkers must be silent.
+    auto& healthy = add(make_sick("nobody", 0ms));
+    healthy.faults = {};
+    healthy.time = 2'500ms;
+    healthy.arena.load.threads = 14;
+    return table;
+}
+
+std::vector<cell> make_cells() {
+    auto table = make_sick_cells();  // the longest first, so that all jobs end together
     const auto add = [&](cell result) -> cell& { return table.emplace_back(std::move(result)); };
     const names kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
 

@@ -20,6 +20,7 @@ struct cell {
     std::vector<std::string>
         breaks{};  // one of these checkers must find something, and no other may; empty: it is safe
     std::vector<std::string> may_break{};  // these may find something, too
+    milliseconds warm_up{0};               // before the faults
     milliseconds time{1'500};              // for which faults are injected
     milliseconds pause{60};                // between two of them, at most
     milliseconds calm{0};                  // after the last one: a dead client may have held the lock for its ttl

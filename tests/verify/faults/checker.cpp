@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -143,9 +144,10 @@ std::ostream& operator<<(std::ostream& out, const violation& what) {
 
 violations check(const history& all, const rules& by, std::string_view only) {
     static const std::vector<std::pair<std::string, void (*)(const evidence&, const reporter&)>> checkers{
-        {"C1", check_exclusion}, {"C2", check_limit},     {"C3", check_fences},
-        {"C4", check_clock},     {"C5", check_register},  {"C6", check_waits},
-        {"C7", check_results},   {"C8", check_leftovers}, {"C9", search_order}};
+        {"C1", check_exclusion}, {"C2", check_limit},       {"C3", check_fences},       {"C4", check_clock},
+        {"C5", check_register},  {"C6", check_waits},       {"C7", check_results},      {"C8", check_leftovers},
+        {"C9", search_order},    {"P1", check_kept_leases}, {"P2", check_loss_reports}, {"P3", check_owners},
+        {"P4", check_service},   {"P5", check_scripts}};
     const evidence of{all, by};
     violations result;
     for (const auto& [name, run] : checkers)
@@ -158,8 +160,9 @@ violations check(const history& all, const rules& by, std::string_view only) {
 
 totals totals_of(const history& all, const rules& by) {
     totals sum;
+    const std::set<std::string> no_faults{"continue", "stall", "sick", "cured", "outage", "restored", "restart"};
     for (const auto& line : all)
-        if (line.operation == op::nemesis && line.attempt != "continue" && line.attempt != "stall") ++sum.faults;
+        if (line.operation == op::nemesis && !no_faults.contains(line.attempt)) ++sum.faults;
     for (const auto& [lock, own] : evidence{all, by}.locks) {
         sum.grants += static_cast<std::size_t>(std::ranges::count_if(own, &attempt::granted));
         for (const auto& span : idle_spans(own, by.limit))

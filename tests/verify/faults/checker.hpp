@@ -12,12 +12,21 @@
 //   C8  A lock, or a key without a ttl, is left when all is over.
 //   C9  No order of the operations explains the replies. A search, on histories of few attempts.
 //
+// With rules::promises, a sick participant must harm only itself:
+//
+//   P1  A healthy holder lost its lease before its options end it.
+//   P2  lost() was requested late.
+//   P3  A server shows a lock as taken for more than two ttls, while its owner has no guard.
+//   P4  A healthy waiter got an error, or waited longer than for the holders before it and two ttls for each sick rival.
+//   P5  One script ran too many commands.
+//
 // An unknown outcome is read in the library's favour. checker_test.cpp has a violation of each kind.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <string_view>
@@ -29,6 +38,16 @@ namespace tranca::faults_test {
 
 using std::chrono::milliseconds;
 
+/// The bounds of P1 to P5. The checkers add the time in which the machine stood still.
+struct promise_limits {
+    milliseconds ttl{900};                // the longest that a client uses
+    milliseconds time_limit{250};         // the shortest that a client has for a reply
+    milliseconds loss_report{400};        // from the end of a lease to its lost()
+    milliseconds delay{1'000};            // of a waiter, by hand-overs and by the overtaking that the library allows
+    milliseconds recovery{700};           // after a sickness or an outage, to connect and to ask again
+    std::int64_t script_commands{1'500};  // in one script
+};
+
 /// What a history is judged by.
 struct rules {
     std::int64_t limit{1};            // permits of a semaphore
@@ -38,6 +57,7 @@ struct rules {
     bool exclusion_may_break{false};  // the fault takes the lock from its holder, whom the register may then refuse
     bool search{false};               // C9, for histories in which no lease ends
     bool resends{false};              // replies get lost: a request sent again finds what the first one did
+    std::optional<promise_limits> promises{};
 };
 
 struct violation {

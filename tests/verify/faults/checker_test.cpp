@@ -136,6 +136,51 @@ const auto late = acquire("a", 0, 700, {.wait = 100, .outcome = phase::failed});
 const rules search{.search = true};
 const rules search_resends{.search = true, .resends = true};
 
+// For P1 to P5, with the default limits: a ttl of 900 ms, and 1 s of delay for a waiter.
+const rules promises{.promises = promise_limits{}};
+
+history of_attempt(op operation, phase outcome, const std::string& attempt, instant at) {
+    return {{.time = at * per_ms, .operation = operation, .phase = outcome, .lock = "lock", .attempt = attempt}};
+}
+history loss(const std::string& attempt, instant at) { return of_attempt(op::loss, phase::invoked, attempt, at); }
+history not_reported(const std::string& attempt, instant at) {
+    return of_attempt(op::loss, phase::failed, attempt, at);
+}
+history promised(history lines, instant until) {
+    lines.back().promised_until = until * per_ms;
+    return lines;
+}
+history sick(std::int64_t process, instant from, instant to, std::int64_t thread = 0) {
+    auto lines = joined(fault("sick", from, process), fault("cured", to, process));
+    lines.front().thread = lines.back().thread = thread;
+    return lines;
+}
+history outage(instant from, instant to) { return joined(fault("outage", from), fault("restored", to)); }
+history owned(const std::string& token, instant from, instant to) {
+    history samples;
+    for (auto at = from; at <= to; at += 100)
+        samples.push_back({.time = at * per_ms, .operation = op::owner, .lock = "lock", .attempt = token, .target = 1});
+    return samples;
+}
+history holds_in_turn(instant from, instant to, instant length) {
+    history lines;
+    for (auto at = from; at < to; at += length)
+        lines =
+            joined(lines, acquire(std::to_string(at), at, at), release(std::to_string(at), at + length, at + length));
+    return lines;
+}
+history throwing(const std::string& attempt, instant asked, instant replied) {
+    auto lines = acquire(attempt, asked, replied, {.outcome = phase::failed});
+    lines.back().why = "no reply in time";
+    return lines;
+}
+history script(std::int64_t commands) { return {{.time = 1, .operation = op::script, .value = commands}}; }
+
+const auto lost_early = joined(promised(acquire("a", 0, 1), 5'000), loss("a", 2'000));
+const auto reported_late = joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'600));
+const auto long_hold = joined(acquire("a", 0, 1), release("a", 2'500, 2'501));
+const auto slow_rival = joined(acquire("slow", 0, 9'000, {.outcome = phase::failed, .process = 2}), sick(2, 0, 9'000));
+
 const std::vector<example> examples{
     accepts("", "EverythingInOrder", clean),
     // C1 to C3: what they must accept is in the cells of the programme that are safe.
@@ -219,6 +264,40 @@ const std::vector<example> examples{
             search_resends),
     finds("C9", "TwoGrantsAfterOneTakenBack",
           joined(busy("a", 0, 1), acquire("c", 3, 4, {.fence = 2}), acquire("b", 5, 6, {.fence = 3})), search_resends),
+    finds("P1", "HealthyHolderLosesItsLease", lost_early, promises),
+    finds("P1", "LossBesideASickProcess", joined(lost_early, sick(2, 0, 3'000)), promises),
+    finds("P1", "LossBesideASickThread", joined(lost_early, sick(1, 0, 3'000, 7)), promises),
+    finds("P1", "LossDuringAnOutage", joined(lost_early, outage(500, 3'000)), promises),
+    accepts("P1", "SickHolderLosesItsLease", joined(lost_early, sick(1, 500, 1'900)), promises),
+    finds("P1", "LossByALateRestart", joined(lost_early, fault("restart", 1'800)), promises),
+    accepts("P1", "LossByARestartJustAfterTheGrant",
+            joined(promised(acquire("a", 0, 1), 5'000), fault("restart", 20), loss("a", 400)), promises),
+    accepts("P1", "LossAfterMaxHold", joined(promised(acquire("a", 0, 1), 1'500), loss("a", 2'000)), promises),
+    accepts("P1", "LossOnAStalledMachine", joined(lost_early, fault("stall", 1'700, 0, 250)), promises),
+    finds("P2", "LateLost", reported_late, promises),
+    finds("P2", "LateLostOfASickHolder", joined(reported_late, sick(1, 0, 3'000)), promises),
+    accepts("P2", "PromptLost", joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'050)), promises),
+    accepts("P2", "LateLostOfAStoppedProcess",
+            joined(reported_late, fault("stop", 1'010, 1), fault("continue", 1'590, 1)), promises),
+    finds("P3", "TakenForAWaiter", joined(without_reply("a", 0), owned("t", 0, 2'500)), promises),
+    finds("P3", "TakenAfterItsRelease", joined(long_hold, owned("t", 0, 5'000)), promises),
+    accepts("P3", "TakenByAGuard", joined(long_hold, owned("t", 0, 2'500)), promises),
+    accepts("P3", "TakenByOneTokenAfterAnother", joined(owned("t", 0, 1'500), owned("u", 1'600, 3'000)), promises),
+    accepts("P3", "KeptByReleaseAfter",
+            joined(acquire("a", 0, 1), promised(release("a", 5, 6, phase::unknown), 2'500), owned("t", 0, 2'500)),
+            promises),
+    accepts("P3", "TakenDuringAnOutage", joined(owned("t", 0, 2'500), outage(100, 2'000)), promises),
+    finds("P4", "WaitsForNobody", acquire("b", 0, 1'500), promises),
+    finds("P4", "OvertakenAgainAndAgain", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 100)), promises),
+    accepts("P4", "OvertakenOnce", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 2'500)), promises),
+    finds("P4", "WaitsTooLongForASickRival", joined(slow_rival, acquire("b", 5, 3'000)), promises),
+    finds("P4", "ErrorOfAHealthyWaiter", throwing("b", 0, 300), promises),
+    accepts("P4", "WaitsForAnEarlierHolder", joined(long_hold, acquire("b", 5, 2'600)), promises),
+    accepts("P4", "WaitsTwoTtlsForASickRival", joined(slow_rival, acquire("b", 5, 2'000)), promises),
+    accepts("P4", "SickWaiterIsNotServed", slow_rival, promises),
+    accepts("P4", "ErrorDuringAnOutage", joined(throwing("b", 0, 300), outage(100, 200)), promises),
+    finds("P5", "LongScript", script(4'000), promises),
+    accepts("P5", "BoundedScript", script(600), promises),
 };
 
 INSTANTIATE_TEST_SUITE_P(Histories, Checker, ::testing::ValuesIn(examples),

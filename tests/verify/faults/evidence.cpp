@@ -13,11 +13,15 @@ void take_acquire(attempt& acquisition, const record& line) {
         acquisition.asked = line.time;
         acquisition.lease = line.lease;
         acquisition.wait = line.wait;
+        acquisition.thread = line.thread;
+        acquisition.has_several_names = line.has_several_names;
         return;
     }
     acquisition.replied = line.time;
     acquisition.outcome = line.phase;
     acquisition.busy = line.why == "busy";
+    acquisition.error = acquisition.busy ? "" : line.why;
+    acquisition.promised_until = line.promised_until;
     acquisition.fence = line.fence;
     acquisition.permits = line.permits;
     acquisition.wall = line.wall;
@@ -35,6 +39,7 @@ void take(attempt& acquisition, const record& line) {
         if (acquisition.extension_asked > acquisition.valid_until) acquisition.revived = line.time;
         acquisition.valid_until = std::max(acquisition.valid_until, line.valid_until);
         return;
+    case op::loss: (is_invoked ? acquisition.lost_at : acquisition.unreported_at) = line.time; return;
     case op::check:
         if (line.phase != phase::ok) return;
         acquisition.last_valid = std::max(acquisition.last_valid, line.time);
@@ -46,6 +51,7 @@ void take(attempt& acquisition, const record& line) {
             return;
         }
         acquisition.released = line.time;
+        acquisition.kept_until = line.promised_until;
         acquisition.release_outcome = line.phase;
         return;
     default: return;
@@ -69,12 +75,15 @@ void conclude(attempt& acquisition) {
 
 }  // namespace
 
-evidence::evidence(const history& records, const rules& judged_by) : all{records}, by{judged_by} {
+evidence::evidence(const history& records, const rules& judged_by)
+    : all{records}, by{judged_by}, sicknesses_{episodes("sick", "cured")}, outages_{episodes("outage", "restored")} {
     attempts acquisitions;
     std::unordered_map<std::string, std::size_t> index_of;
     std::unordered_map<std::int64_t, instant> deaths;
     for (const auto& line : all) {
         if (line.operation == op::nemesis && line.attempt == "kill") deaths.emplace(line.target, line.time);
+        if (line.operation == op::nemesis && line.attempt == "stall")
+            stalls_.push_back({line.time, line.time + line.value});
         if (line.operation > op::check) continue;
         const auto [position, is_new] = index_of.try_emplace(line.attempt, acquisitions.size());
         if (is_new) acquisitions.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});
@@ -85,6 +94,7 @@ evidence::evidence(const history& records, const rules& judged_by) : all{records
         if (const auto death = deaths.find(acquisition.process); death != deaths.end())
             acquisition.died = death->second;
         conclude(acquisition);
+        acquisition.is_sick = is_sick(acquisition);
         locks[acquisition.lock].push_back(std::move(acquisition));
     }
 }
@@ -107,10 +117,40 @@ instant evidence::stopped(std::int64_t process, instant from, instant to) const 
 
 instant evidence::stalled(instant from, instant to) const {
     instant sum = 0;
-    for (const auto& line : all)
-        if (line.operation == op::nemesis && line.attempt == "stall")
-            sum += std::max<instant>(std::min(to, line.time + line.value) - std::max(from, line.time), 0);
+    for (const auto& stall : stalls_) {
+        sum += std::max<instant>(std::min(to, stall.to) - std::max(from, stall.from), 0);
+        from = std::max(from, stall.to);  // the stalls of the machine and of the servers overlap
+    }
     return sum;
+}
+
+std::vector<interval> evidence::outages_of(const std::string& lock) const {
+    std::vector<interval> times;
+    for (const auto& outage : outages_)
+        if (outage.begin->lock.empty() || outage.begin->lock == lock) times.push_back(outage.time);
+    return times;
+}
+
+std::vector<evidence::episode> evidence::episodes(std::string_view begin, std::string_view end) const {
+    std::vector<episode> result;
+    if (!by.promises) return result;
+    for (const auto& line : all) {
+        if (line.operation != op::nemesis) continue;
+        if (line.attempt == begin) result.push_back({&line, {line.time, never}});
+        if (line.attempt != end) continue;
+        for (auto& [first, time] : result)
+            if (time.to == never && first->target == line.target && first->thread == line.thread)
+                time.to = line.time + by.promises->recovery.count() * per_ms;
+    }
+    return result;
+}
+
+bool evidence::is_sick(const attempt& acquisition) const {
+    return std::ranges::any_of(sicknesses_, [&](const episode& sickness) {
+        const auto thread = sickness.begin->thread;
+        return sickness.begin->target == acquisition.process && (thread == 0 || thread == acquisition.thread) &&
+               sickness.time.overlaps(acquisition.lifetime());
+    });
 }
 
 }  // namespace tranca::faults_test

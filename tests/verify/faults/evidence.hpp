@@ -13,11 +13,22 @@ namespace tranca::faults_test {
 
 inline constexpr instant never = std::numeric_limits<instant>::max();
 
+[[nodiscard]] inline std::string in_ms(instant time) { return std::to_string(time / per_ms) + " ms"; }
+
+struct interval {
+    instant from;
+    instant to;
+
+    [[nodiscard]] bool overlaps(const interval& other) const { return from < other.to && other.from < to; }
+};
+
 struct attempt {
     std::string lock;
     std::string id;
     std::int64_t process{0};
+    std::int64_t thread{0};
     bool shared{false};
+    bool has_several_names{false};
     std::uint64_t fence{0};
     std::vector<std::int64_t> permits{};
     std::int64_t lease{0};  // ms
@@ -37,12 +48,24 @@ struct attempt {
     phase release_outcome{phase::unknown};
     instant died{never};
 
+    std::string error{};        // that the acquire threw
+    instant promised_until{0};  // by its options
+    instant lost_at{never};     // when its guard was found false
+    instant unreported_at{0};   // when its lost() was last found not requested
+    instant kept_until{0};      // by release_after()
+    bool is_sick{false};  // its thread or process was sick or killed, at some time from the acquire to the release
+
     /// A hold lasts from the reply to the first of: the release's invocation, the death of the process, the end of the
     /// lease.
     instant held_until{0};
     instant free_by{never};  // when nothing of it can be left on the server
 
     [[nodiscard]] bool granted() const { return outcome == phase::ok; }
+    /// From the acquire to the last reply. The lease or the ticket of a dead process lasts for one more ttl.
+    [[nodiscard]] interval lifetime() const {
+        const auto last_reply = granted() ? released : replied;
+        return {asked, last_reply == never && died != never ? died + lease * per_ms : last_reply};
+    }
     [[nodiscard]] std::int64_t weight() const {
         return permits.empty() ? 1 : static_cast<std::int64_t>(permits.size());
     }
@@ -57,9 +80,26 @@ struct evidence {
     const rules& by;
     std::map<std::string, attempts> locks;  // each in the order of the invocations
 
-    /// For how long a process was stopped, or the whole machine stood still, between two moments.
+    /// For how long a process was stopped, or the whole machine or a server stood still, between two moments.
     [[nodiscard]] instant stopped(std::int64_t process, instant from, instant to) const;
     [[nodiscard]] instant stalled(instant from, instant to) const;
+
+    /// When the servers could not serve the waiters of a lock, with the time to recover.
+    [[nodiscard]] std::vector<interval> outages_of(const std::string& lock) const;
+
+private:
+    /// From a record of the nemesis to the record that ends it.
+    struct episode {
+        const record* begin;
+        interval time;
+    };
+
+    [[nodiscard]] std::vector<episode> episodes(std::string_view begin, std::string_view end) const;
+    [[nodiscard]] bool is_sick(const attempt& acquisition) const;
+
+    std::vector<episode> sicknesses_;
+    std::vector<episode> outages_;
+    std::vector<interval> stalls_;
 };
 
 /// Each time that something was free while somebody waited for it.
@@ -69,10 +109,15 @@ struct idle_span {
 };
 [[nodiscard]] std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit);
 
-// The checkers of liveness.cpp and search.cpp; the others are in checker.cpp.
+// The checkers of liveness.cpp, search.cpp and promises.cpp; the others are in checker.cpp.
 using reporter = std::function<void(const std::string& lock, instant when, const std::string& text)>;
 void check_waits(const evidence& of, const reporter& report);
 void check_results(const evidence& of, const reporter& report);
 void search_order(const evidence& of, const reporter& report);
+void check_kept_leases(const evidence& of, const reporter& report);
+void check_loss_reports(const evidence& of, const reporter& report);
+void check_owners(const evidence& of, const reporter& report);
+void check_service(const evidence& of, const reporter& report);
+void check_scripts(const evidence& of, const reporter& report);
 
 }  // namespace tranca::faults_test

@@ -17,10 +17,13 @@ namespace tranca::faults_test {
 NLOHMANN_JSON_SERIALIZE_ENUM(op, {{op::acquire, "acquire"},
                                   {op::release, "release"},
                                   {op::extend, "extend"},
+                                  {op::loss, "loss"},
                                   {op::check, "check"},
                                   {op::access, "access"},
                                   {op::nemesis, "nemesis"},
-                                  {op::leftover, "leftover"}})
+                                  {op::leftover, "leftover"},
+                                  {op::owner, "owner"},
+                                  {op::script, "script"}})
 NLOHMANN_JSON_SERIALIZE_ENUM(
     phase, {{phase::invoked, "inv"}, {phase::ok, "ok"}, {phase::failed, "fail"}, {phase::unknown, "info"}})
 
@@ -46,6 +49,9 @@ void each_field(record& one, const auto& use) {
     use("writes", one.writes);
     use("value", one.value);
     use("target", one.target);
+    use("thread", one.thread);
+    use("several", one.has_several_names);
+    use("promised_until", one.promised_until);
     use("why", one.why);
 }
 

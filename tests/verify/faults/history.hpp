@@ -18,7 +18,9 @@
 namespace tranca::faults_test {
 
 /// access: to the fenced register, which writes it itself. leftover: a key found when all was over.
-enum class op { acquire, release, extend, check, access, nemesis, leftover };
+/// loss: a guard was found false (invoked), and its lost() was not yet requested (failed).
+/// owner: a server shows a token in a lock. script: the longest that a server has run lately.
+enum class op { acquire, release, extend, loss, check, access, nemesis, leftover, owner, script };
 
 /// failed: not done (busy, lost, refused). unknown: it may have been done, and the reply was lost.
 enum class phase { invoked, ok, failed, unknown };
@@ -45,8 +47,11 @@ struct record {
     instant valid_until{0};               // as the guard says
     std::int64_t wall{0};                 // microseconds since 1970 when the fence was read
     bool writes{false};                   // an access that writes
-    std::int64_t value{0};                // of an access; of a machine that stood still: for how long
-    std::int64_t target{0};               // the process that a fault hit
+    std::int64_t value{0};                // of an access; how long a machine stood still; the commands of a script
+    std::int64_t target{0};               // the process that a fault hit, or that owns a lock
+    std::int64_t thread{0};               // counts from 1 in each process; of a fault, 0: all threads
+    bool has_several_names{false};        // of a multi_mutex
+    instant promised_until{0};            // of a grant: how long its options keep it; of a release: release_after()
     std::string why{};
 };
 

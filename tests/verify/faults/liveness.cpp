@@ -8,8 +8,6 @@ namespace tranca::faults_test {
 
 namespace {
 
-std::string in_ms(instant time) { return std::to_string(time / per_ms) + " ms"; }
-
 bool exclude_each_other(const attempt& acquisition, const attempt& other) {
     if (acquisition.permits.empty()) return !(acquisition.shared && other.shared);
     return std::ranges::any_of(acquisition.permits, [&](std::int64_t number) {
@@ -55,7 +53,7 @@ void check_waits(const evidence& of, const reporter& report) {
             const auto until = acquisition.asked + (acquisition.wait + of.by.lateness.count()) * per_ms;
             // One that never returned is late if the history goes on for long enough.
             const auto end = std::min({acquisition.replied, acquisition.died, of.all.back().time});
-            if (end <= until) continue;
+            if (end <= until || acquisition.is_sick) continue;
             const auto late = end - until - of.stopped(acquisition.process, acquisition.asked, end) -
                               of.stalled(acquisition.asked, end);
             if (late > 0) report(lock, acquisition.asked, acquisition.id + " returned " + in_ms(late) + " too late");

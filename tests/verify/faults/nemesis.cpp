@@ -108,6 +108,111 @@ void fail_over(arena& in) {
     in.pair().fail_over();
 }
 
+// Makes each link of the sick client sick, and later cures them.
+template <auto Sickness>
+void on_sick_links(arena& in) {
+    in.record_health("sick");
+    for (const auto& proxy : in.proxies())
+        Sickness(in, *proxy);
+    sleep_for(in.load().sick_time);
+    for (const auto& proxy : in.proxies())
+        proxy->pass();
+    in.record_health("cured");
+}
+
+// Requests arrive, but their replies come too late.
+void exceed_command_timeout(arena& in, testing::tcp_proxy& link) {
+    link.delay_replies(in.load().command_timeout + 100ms, named(std::string{requests} + "|XADD"));
+}
+
+void exceed_time_limit(arena& in, testing::tcp_proxy& link) {
+    link.delay_replies((in.load().time_limit + in.load().command_timeout) / 2);
+}
+
+// Each request arrives after its client has given up on the connection, and has gone on with a new one.
+void deliver_requests_late(arena& in) {
+    in.record_health("sick");
+    for (const testing::deadline end{in.load().sick_time}; !end.expired(); sleep_for(100ms)) {
+        for (const auto& proxy : in.proxies())
+            proxy->hold(named(requests));
+        sleep_for(in.load().command_timeout + in.between(50ms, in.load().ttl));
+        for (const auto& proxy : in.proxies())
+            proxy->let_go();
+    }
+    in.record_health("cured");
+}
+
+void pause_beyond_timeout(arena& in) {
+    in.record_health("sick");
+    for (const testing::deadline end{in.load().sick_time}; !end.expired(); sleep_for(150ms))
+        in.stop_client(arena::sick_client, in.load().command_timeout + in.between(10ms, 100ms));
+    in.record_health("cured");
+}
+
+// The subscriptions stay open and carry nothing, for ever. The client misses a notice, finds its grant when it asks
+// again, and tests the subscription. From then on it counts as healthy.
+void deafen_subscriptions(arena& in) {
+    in.record_health("sick");
+    for (const auto& proxy : in.proxies())
+        for (const auto& command : proxy->commands())
+            if (command.arguments.front().ends_with("SUBSCRIBE"))
+                for (const auto flow : {direction::to_server, direction::to_client})
+                    proxy->black_hole(flow, command.connection);
+    sleep_for(in.load().ttl / 3 + in.load().command_timeout);
+    in.record_health("cured");
+    sleep_for(in.load().sick_time);
+}
+
+// A megabyte takes more than a second on this link. Small replies pass at once, so the client stays healthy.
+void read_large_value(arena& in) {
+    in.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(1'000'000, 'x')});
+    auto& link = *in.proxies().front();
+    link.fragment_replies(4'096, 5ms);
+    in.order_sickness("large_value");
+    link.pass();
+    in.masters().front()->must({"DEL", large_value_key});
+}
+
+// The lock that the dead client held for its crowd ends with its ttl.
+void kill_crowd(arena& in) {
+    in.order_sickness("crowd_dies");
+    in.record_health("sick");
+    in.kill_client(arena::sick_client);
+    sleep_for(in.load().ttl);
+    in.record_service("restored", in.load().crowded_lock);
+}
+
+// The main keys of one node have moved, and their helper keys have not.
+void pause_migration(arena& in) {
+    auto& cluster = in.cluster();
+    const auto source_index = in.below(testing::cluster_set::masters);
+    auto& source = cluster.server(source_index);
+    auto& target = cluster.server((source_index + 1) % testing::cluster_set::masters);
+    auto connection = source.raw();
+    std::set<unsigned> slots;
+    in.record_service("outage");
+    for (const auto& key : main_keys(connection)) {
+        const auto slot = static_cast<unsigned>(source.must({"CLUSTER", "KEYSLOT", key}).integer);
+        if (slots.insert(slot).second) cluster.begin_move(slot, source, target);
+        source.must({"MIGRATE", "127.0.0.1", std::to_string(target.port()), key, "0", "5000"});
+    }
+    sleep_for(in.load().sick_time);
+    for (const auto slot : slots)
+        cluster.end_move(slot, source, target);
+    in.record_service("restored");
+}
+
+// A ttl apart, so that each holder has had the time to put its lock back on the master that restarted before.
+void restart_masters_in_turn(arena& in) {
+    for (auto* const master : in.masters()) {
+        in.record_service("outage");
+        in.record_service("restart");
+        master->restart();
+        in.record_service("restored");
+        sleep_for(in.load().ttl);
+    }
+}
+
 template <auto Fault>
 void for_100ms(arena& in) {
     const auto state = Fault(in.server());
@@ -116,8 +221,8 @@ void for_100ms(arena& in) {
 
 const std::map<std::string, std::function<void(arena&)>> faults{
     // Clients.
-    {"kill_client", [](arena& in) { in.kill_client(); }},
-    {"stop_client", [](arena& in) { in.stop_client(in.between(10ms, in.load().ttl * 3 / 2)); }},
+    {"kill_client", [](arena& in) { in.kill_client(in.any_client()); }},
+    {"stop_client", [](arena& in) { in.stop_client(in.any_client(), in.between(10ms, in.load().ttl * 3 / 2)); }},
     // Servers. One that restarts has what it had on its disk: nothing, or everything.
     {"restart_server", [](arena& in) { in.server().restart(); }},
     {"freeze_server",
@@ -154,6 +259,21 @@ const std::map<std::string, std::function<void(arena&)>> faults{
      [](arena& in) {
          in.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", arena::account});
      }},
+    // Sick participants. The healthy ones must not be harmed.
+    {"slow_link", on_sick_links<exceed_command_timeout>},
+    {"slow_quorum_link", on_sick_links<exceed_time_limit>},
+    {"late_requests", deliver_requests_late},
+    {"paused_process", pause_beyond_timeout},
+    {"deaf_subscription", deafen_subscriptions},
+    {"large_value", read_large_value},
+    {"stalled_threads", [](arena& in) { in.order_sickness("stalled_threads"); }},
+    {"slow_lost_callbacks", [](arena& in) { in.order_sickness("slow_lost_callbacks"); }},
+    {"slow_sink", [](arena& in) { in.order_sickness("slow_sink"); }},
+    {"slow_executor", [](arena& in) { in.order_sickness("slow_executor"); }},
+    {"crowd_stops", [](arena& in) { in.order_sickness("crowd_stops"); }},
+    {"crowd_dies", kill_crowd},
+    {"paused_migration", pause_migration},
+    {"restarted_masters", restart_masters_in_turn},
     // Connections.
     {"cut_links", [](arena& in) { in.proxy().cut(); }},
     {"delay_links",

@@ -51,6 +51,7 @@ struct result {
 history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, instant& begun) {
     arena running{spec.arena, seed};
     begun = running.begun();
+    std::this_thread::sleep_for(spec.warm_up);
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
     while (!end.expired()) {
@@ -160,8 +161,9 @@ private:
         const std::lock_guard lock{reporting_};
         std::cout << text_of(outcome, spec) << std::endl;
         if (!outcome.is_as_expected) {
-            for (std::size_t i = 0; i < std::min<std::size_t>(outcome.found.size(), 5); ++i)
-                std::cout << "       " << outcome.found[i] << '\n';
+            std::map<std::string, int> printed;
+            for (const auto& finding : outcome.found)
+                if (++printed[finding.checker] <= 3) std::cout << "       " << finding << '\n';
             if (outcome.failure.empty())
                 std::cout << "       history: " << (chosen_.keep / spec.name).string() << ".history.jsonl" << std::endl;
         }

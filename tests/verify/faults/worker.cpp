@@ -4,7 +4,10 @@
 
 #include <atomic>
 #include <chrono>
+#include <deque>
+#include <future>
 #include <iostream>
+#include <limits>
 #include <random>
 #include <thread>
 #include <vector>
@@ -15,6 +18,7 @@
 #include "support/process_usage.hpp"
 #include "verify/faults/fenced_register.hpp"
 #include "verify/faults/history.hpp"
+#include "verify/faults/sickness.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {
@@ -28,17 +32,23 @@ constinit std::atomic<bool> is_to_end{false};
 
 class worker {
 public:
-    worker(const workload_settings& settings, const workload& load, std::int64_t thread)
+    worker(const workload_settings& settings, const workload& load, std::int64_t thread, stallable_thread& self,
+           std::stop_token stop)
         : settings_{settings},
           load_{load},
+          thread_{thread},
+          self_{self},
+          stop_{std::move(stop)},
           log_{settings.file},
           resource_{settings.resource},
           random_{settings.seed + 7'919 * static_cast<std::uint64_t>(thread)},
           prefix_{std::to_string(::getpid()) + "." + std::to_string(thread) + "."} {}
 
     void run() {
+        self_.attach();
         while (!is_to_end) {
-            turn_ = load_.next(random_);
+            turn_ = load_.next(random_, thread_);
+            is_async_ = is_steady() && settings_.uses_async && below(3) == 0;
             if (auto held = acquire(); !held.busy()) {
                 work(held);
                 leave(held);
@@ -49,6 +59,8 @@ public:
 
 private:
     [[nodiscard]] bool makes(mistake which) const { return settings_.mistake == which; }
+    [[nodiscard]] bool is_steady() const { return settings_.pace == pace::steady; }
+    [[nodiscard]] bool is_keeper() const { return thread_ >= settings_.threads; }
     [[nodiscard]] std::int64_t below(std::int64_t bound) {
         return static_cast<std::int64_t>(random_() % static_cast<std::uint64_t>(std::max<std::int64_t>(bound, 1)));
     }
@@ -60,7 +72,9 @@ private:
     }
     void write_for(const std::string& name, record entry) const {
         entry.shared = turn_->shared;
-        entry.lease = settings_.ttl.count();
+        entry.lease = turn_->lease.ttl.count();
+        entry.thread = thread_ + 1;
+        entry.has_several_names = turn_->names.size() > 1;
         entry.lock = name;
         entry.attempt = attempt_on(name);
         log_.write(entry);
@@ -79,8 +93,9 @@ private:
         ++count_;
         const auto wait = next_wait();
         write({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()});
+        asked_ = now();
         try {
-            auto held = turn_->from.try_acquire_for(wait);
+            auto held = is_async_ ? acquire_async(wait) : acquire_blocking(wait);
             if (makes(mistake::returns_late)) sleep_for(1'500ms);
             if (held.busy()) write({.operation = op::acquire, .phase = phase::failed, .why = "busy"});
             else write_grant(held);
@@ -90,6 +105,28 @@ private:
             write({.operation = op::acquire, .phase = outcome, .why = failure.what()});
             return {};
         }
+    }
+
+    guard acquire_blocking(milliseconds wait) {
+        const stallable_thread::waiting scope{self_};
+        return turn_->from.try_acquire_for(wait, stop_);
+    }
+
+    guard acquire_async(milliseconds wait) {
+        const auto result = std::make_shared<std::promise<guard>>();
+        const auto complete = [result](const std::exception_ptr& failure, async::guard held) {
+            if (failure) result->set_exception(failure);
+            else result->set_value(std::move(held).take());
+        };
+        async::acquire(turn_->from, wait, run_inline, complete, stop_);
+        return result->get_future().get();
+    }
+
+    static release_result release_async(guard& held) {
+        const auto result = std::make_shared<std::promise<release_result>>();
+        async::guard{std::move(held)}.release(run_inline,
+                                              [result](release_result outcome) { result->set_value(outcome); });
+        return result->get_future().get();
     }
 
     void write_grant(const guard& held) {
@@ -102,7 +139,8 @@ private:
                      .phase = phase::ok,
                      .permits = permits_,
                      .valid_until = end_of(held),
-                     .wall = std::chrono::duration_cast<microseconds>(wall).count()};
+                     .wall = std::chrono::duration_cast<microseconds>(wall).count(),
+                     .promised_until = promised_end_of(held)};
         for (const auto& name : turn_->names) {
             grant.fence = name == turn_->names.front() ? fence_ : held.fence(name).value_or(0);
             write_for(name, grant);
@@ -114,24 +152,56 @@ private:
         return (until + (makes(mistake::ignores_the_end) ? 5s : 0s)).time_since_epoch().count();
     }
 
+    // Until when the options keep the lease of a healthy holder.
+    [[nodiscard]] instant promised_end_of(const guard& held) const {
+        const auto& lease = turn_->lease;
+        if (lease.renew_every == 0ms) return end_of(held);
+        if (lease.max_hold > 0ms) return std::max(end_of(held), asked_ + lease.max_hold.count() * per_ms);
+        return std::numeric_limits<instant>::max();
+    }
+
+    [[nodiscard]] microseconds next_hold() {
+        if (is_keeper()) return settings_.ttl + milliseconds{below(2 * settings_.ttl.count())};
+        return microseconds{below(settings_.hold.count() * 1'000)};
+    }
+
+    [[nodiscard]] microseconds next_check() {
+        if (is_keeper()) return 30ms;
+        return microseconds{(200 + below(800)) * (is_steady() ? 15 : 1)};
+    }
+
     void work(guard& held) {
+        const auto lost = is_steady() ? held.lost() : std::stop_token{};
         const auto value = access(false, 0);
-        const auto leaves = clock::now() + microseconds{below(settings_.hold.count() * 1'000)};
+        const auto leaves = clock::now() + next_hold();
         if (below(4) == 0) extend(held);
         if (turn_->shared && below(3) == 0) change_side(held);
         const bool outlives_its_lease = makes(mistake::ignores_the_end) || makes(mistake::deletes_the_key);
         if (outlives_its_lease && below(3) == 0) sleep_for(settings_.ttl * 3 / 2);
         do {
-            sleep_for(microseconds{200 + below(800)});
+            sleep_for(next_check());
             // The time is read first: by then it was as the guard says.
             write({.time = now(),
                    .operation = op::check,
                    .phase = held ? phase::ok : phase::failed,
                    .valid_until = end_of(held)});
-        } while (clock::now() < leaves && held);
+        } while (clock::now() < leaves && held && !stop_.stop_requested());
+        if (is_steady() && !held) await_loss_report(lost);
         if (turn_->shared) return;
         if (value) access(true, *value + 1);
         if (turn_->changes_by && below(3) == 0) change_side(held);
+    }
+
+    void await_loss_report(const std::stop_token& lost) {
+        write({.operation = op::loss, .phase = phase::invoked});
+        instant unreported_at = 0;
+        static_cast<void>(testing::eventually(1s, [&] {
+            const auto time = now();
+            if (lost.stop_requested()) return true;
+            unreported_at = time;
+            return false;
+        }));
+        if (unreported_at != 0) write({.time = unreported_at, .operation = op::loss, .phase = phase::failed});
     }
 
     void extend(guard& held) {
@@ -153,7 +223,7 @@ private:
         write_next({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()}, !turn_->shared);
         auto result = upgrade_result::upgraded;
         try {
-            if (turn_->shared) result = turn_->changes_by->try_upgrade_for(held, wait);
+            if (turn_->shared) result = turn_->changes_by->try_upgrade_for(held, wait, stop_);
             else if (!turn_->changes_by->downgrade(held)) result = upgrade_result::lost;
         } catch (const error&) {  // it is one of both, and released soon
             return write_next({.operation = op::acquire, .phase = phase::unknown}, !turn_->shared);
@@ -176,7 +246,8 @@ private:
 
     // Several names protect one register each; the first is enough.
     std::optional<std::int64_t> access(bool writes, std::int64_t value) {
-        if (settings_.kind == "semaphore" || settings_.kind == "guarded_semaphore")
+        const bool is_plain_semaphore = settings_.kind == "semaphore" || settings_.kind == "guarded_semaphore";
+        if (is_plain_semaphore || (is_steady() && fence_ == 0))
             return std::nullopt;  // several at a time, without numbers
         record asked{.process = ::getpid(), .operation = op::access, .fence = fence_, .writes = writes, .value = value};
         asked.lock = turn_->names.front();
@@ -193,19 +264,34 @@ private:
             held.abandon();
             return write({.operation = op::release, .phase = phase::unknown, .why = "abandoned"});
         }
+        if (is_steady() && below(24) == 0) return release_later(held);
         auto result = release_result::released;
         if (makes(mistake::deletes_the_key)) {
             held.abandon();
             load_.redis().command("DEL", key);
         } else {
-            result = held.release();
+            result = is_async_ ? release_async(held) : held.release();
         }
         const bool is_done = result == release_result::released || makes(mistake::hides_the_loss);
         const bool is_unknown = result == release_result::unknown;
         write({.operation = op::release, .phase = is_done ? phase::ok : is_unknown ? phase::unknown : phase::failed});
     }
 
+    void release_later(guard& held) {
+        const milliseconds time{below(150)};
+        record outcome{.operation = op::release, .phase = phase::unknown, .why = "release_after"};
+        try {
+            held.release_after(time);
+        } catch (const error& failure) {
+            outcome.why = failure.what();
+            held = {};
+        }
+        outcome.promised_until = now() + time.count() * per_ms;
+        write(outcome);
+    }
+
     void pause() {
+        if (is_steady()) return sleep_for(milliseconds{below(20)});
         if (settings_.pace == pace::dense) return sleep_for(microseconds{below(1'500)});
         if (settings_.pace == pace::brief) return sleep_for(microseconds{2'000 + below(6'000)});
         constexpr instant round = 250 * per_ms;  // all clients come back at the same time
@@ -216,11 +302,16 @@ private:
 
     const workload_settings& settings_;
     const workload& load_;
+    std::int64_t thread_;
+    stallable_thread& self_;
+    std::stop_token stop_;
     history_writer log_;
     register_client resource_;
     std::mt19937_64 random_;
     std::string prefix_;
     std::optional<turn> turn_;
+    bool is_async_{false};
+    instant asked_{0};
     std::uint64_t count_{0};  // of attempts
     std::uint64_t fence_{0};
     std::vector<std::int64_t> permits_;
@@ -230,11 +321,31 @@ void report_leftover(const workload_settings& settings, const std::string& entry
     history_writer{settings.file}.write({.operation = op::leftover, .why = entry});
 }
 
+// A client needs time to connect, as after an outage. A short wait may fail meanwhile.
+void record_start(const workload_settings& settings) {
+    const history_writer log{settings.file};
+    for (const auto* const change : {"outage", "restored"})
+        log.write({.attempt = change, .target = ::getpid()});
+}
+
 void run(const workload_settings& settings) {
-    const workload load{settings};
+    const bool is_steady = settings.pace == pace::steady;
+    const workload load{settings, {.sink = is_steady ? std::make_shared<slow_sink>() : nullptr}};
+    if (is_steady) record_start(settings);
+    std::stop_source end_of_waits;  // only the waits of pace::steady are long enough to need it
+    const auto stop = is_steady ? end_of_waits.get_token() : std::stop_token{};
+    std::deque<stallable_thread> states;
     std::vector<std::jthread> threads;
-    for (std::int64_t thread = 0; thread < settings.threads; ++thread)
-        threads.emplace_back([&settings, &load, thread] { worker{settings, load, thread}.run(); });
+    for (std::int64_t thread = 0; thread < settings.threads + settings.keepers; ++thread)
+        threads.emplace_back([&, thread, &state = states.emplace_back()] {
+            worker{settings, load, thread, state, stop}.run();
+        });
+    if (is_steady) {
+        for (const patient process{settings, load, states}; !is_to_end; sleep_for(10ms))
+            run_ordered_sickness(process);
+        end_of_waits.request_stop();
+        return;  // a sickness may take much memory
+    }
     for (const testing::deadline warm_up{1s}; !is_to_end && !warm_up.expired();)
         sleep_for(1ms);
     const auto memory = testing::resident_bytes();

@@ -1,7 +1,8 @@
 #include "verify/faults/workload.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
-#include <array>
 #include <span>
 #include <stdexcept>
 #include <utility>
@@ -12,46 +13,82 @@ namespace tranca::faults_test {
 
 using namespace std::chrono_literals;
 
-workload::workload(workload_settings settings) : settings_{std::move(settings)} {
+workload::workload(workload_settings settings, const client_options& options) : settings_{std::move(settings)} {
+    const auto timeout = std::to_string(settings_.command_timeout.count()) + "ms";
     for (const auto& url : settings_.urls)
-        clients_.emplace_back(url + "?command_timeout=300ms&connect_timeout=300ms");
+        clients_.emplace_back(url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout, options);
     // Every other client is renewed in the background; the others call extend(), or do not.
     lease_ = {.ttl = settings_.ttl};
     if (settings_.client % 2 == 0) lease_.renew_every = 0ms;
-    if (settings_.kind == "quorum")
+    if (settings_.kind == "quorum" && settings_.pace != pace::steady)
         quorum_.emplace(std::span<const client>{clients_}, "thing",
-                        quorum_options{.lease = lease_, .time_limit = 60ms});
+                        quorum_options{.lease = lease_, .time_limit = settings_.time_limit});
 }
 
-turn workload::next(std::mt19937_64& random) const {
-    auto kind = settings_.kind;
+std::vector<std::string> workload::kinds() const {
+    if (settings_.kind != "mixed") return {settings_.kind};
+    std::vector<std::string> all{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
+    if (clients_.size() > 1) all.emplace_back("quorum");
+    return all;
+}
+
+turn workload::next(std::mt19937_64& random, std::int64_t thread) const {
+    const bool is_steady = settings_.pace == pace::steady;
+    const auto choices = kinds();
+    const auto& kind = choices[(is_steady ? static_cast<std::size_t>(thread) : random()) % choices.size()];
     std::string name = settings_.pace == pace::brief ? "thing-" + std::to_string(now() / (25 * per_ms)) : "thing";
-    if (kind == "mixed") {
-        constexpr std::array kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
-        name = kind = kinds[random() % kinds.size()];
+    if (settings_.kind == "mixed") name = kind;
+    if (thread >= settings_.threads) name = kind + "_of_" + std::to_string(::getpid()) + "_" + std::to_string(thread);
+    const auto lease = is_steady ? draw_lease(random) : lease_;
+    auto result = make_turn(kind, name, lease, random);
+    result.lease = lease;
+    return result;
+}
+
+// Half of the leases are the same, since only threads with the same options pass a mutex on.
+lease_options workload::draw_lease(std::mt19937_64& random) const {
+    lease_options lease{.ttl = settings_.ttl};
+    if (random() % 2 == 0) return lease;
+    lease.ttl = settings_.ttl * static_cast<int>(75 + random() % 26) / 100;
+    switch (random() % 4) {
+    case 0: lease.renew_every = 0ms; break;
+    case 1: lease.renew_every = lease.ttl / 5; break;
+    case 2: lease.max_hold = lease.ttl / 2; break;
+    default: break;
     }
+    return lease;
+}
+
+turn workload::make_turn(const std::string& kind, const std::string& name, const lease_options& lease,
+                         std::mt19937_64& random) const {
+    const bool is_steady = settings_.pace == pace::steady;
     if (kind == "mutex" || kind == "fair") {
-        const auto order = kind == "fair" ? fairness::on : fairness::off;
-        return {{name}, mutex{redis(), name, {.lease = lease_, .fairness = order}}};
+        const auto order = kind == "fair" || (is_steady && random() % 8 == 0) ? fairness::on : fairness::off;
+        return {{name}, mutex{redis(), name, {.lease = lease, .fairness = order}}};
     }
     if (kind == "semaphore" || kind == "numbered") {
-        const semaphore calls{redis(), name, settings_.limit, {.lease = lease_, .numbered = kind == "numbered"}};
-        const std::int64_t permits = settings_.pace == pace::dense && settings_.limit > 2 && random() % 8 == 0 ? 2 : 1;
+        const semaphore calls{redis(), name, settings_.limit, {.lease = lease, .numbered = kind == "numbered"}};
+        const std::int64_t permits =
+            (settings_.pace == pace::dense || is_steady) && settings_.limit > 2 && random() % 8 == 0 ? 2 : 1;
         return {{name}, calls.weighted(permits), permits};
     }
     if (kind == "shared") {
-        const shared_mutex lock{redis(), name, {.lease = lease_}};
+        const shared_mutex lock{redis(), name, {.lease = lease}};
         if (random() % 3 == 0) return {{name}, lock, 0, lock};
         return {{name}, lock.shared(), 0, lock, true};
     }
     if (kind == "multi") {  // one or two of three names in any order; a single one by a mutex
-        std::vector<std::string> names{"a", "b", "c"};
+        std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
         std::ranges::shuffle(names, random);
         names.resize(1 + random() % 2);
-        if (names.size() == 1) return {names, mutex{redis(), names.front(), {.lease = lease_}}};
-        return {names, multi_mutex{redis(), std::span<const std::string>{names}, {.lease = lease_}}};
+        if (names.size() == 1) return {names, mutex{redis(), names.front(), {.lease = lease}}};
+        return {names, multi_mutex{redis(), std::span<const std::string>{names}, {.lease = lease}}};
     }
-    if (kind == "quorum") return {{name}, *quorum_};
+    if (kind == "quorum" && quorum_) return {{name}, *quorum_};
+    if (kind == "quorum")
+        return {{name},
+                quorum_mutex{
+                    std::span<const client>{clients_}, name, {.lease = lease, .time_limit = settings_.time_limit}}};
     if (kind == "naive") return {{name}, ladder::naive_lock{redis(), name}};
     if (kind == "px") return {{name}, ladder::px_lock{redis(), name, {.lease = {.ttl = settings_.ttl}}}};
     if (kind == "guarded_semaphore")

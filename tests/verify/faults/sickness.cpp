@@ -1,0 +1,191 @@
+#include "verify/faults/sickness.hpp"
+
+#include <csignal>
+#include <poll.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <fstream>
+#include <functional>
+#include <list>
+#include <map>
+#include <set>
+#include <thread>
+
+#include <tranca/async.hpp>
+
+#include "support/deadline.hpp"
+
+namespace tranca::faults_test {
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::this_thread::sleep_for;
+
+// A busy machine gathers fewer: waiters ask again every 3 s, and their requests alone would overload its server.
+constexpr int crowd_size = 2'000;
+constexpr auto gathering_time = 2s;
+
+constinit thread_local stallable_thread* current_thread = nullptr;
+constinit std::atomic<bool> is_sink_blocked{false};
+
+// One thread of each contended lock, so that the next thread of that lock is healthy.
+void stall_threads(const patient& process) {
+    const auto candidates = process.load.kinds().size();
+    std::set<std::size_t> stalled;
+    const auto record_change = [&](const char* change, std::size_t thread) {
+        process.log.write({.attempt = change, .target = ::getpid(), .thread = static_cast<std::int64_t>(thread) + 1});
+    };
+    for (const testing::deadline end{process.settings.sick_time}; !end.expired(); sleep_for(2ms))
+        for (std::size_t thread = 0; thread < candidates; ++thread)
+            if (!stalled.contains(thread) && process.threads[thread].try_stall()) {
+                stalled.insert(thread);
+                record_change("sick", thread);
+            }
+    for (const auto thread : stalled) {
+        process.threads[thread].resume();
+        record_change("cured", thread);
+    }
+}
+
+// Eight leases end, and each has a callback that does not return until the sickness is over.
+void block_lost_callbacks(const patient& process) {
+    const testing::deadline end{process.settings.sick_time};
+    std::vector<guard> guards;
+    std::list<std::stop_callback<std::function<void()>>> callbacks;
+    for (int i = 0; i < 8; ++i) {
+        const mutex lock{
+            process.load.redis(), "sick" + std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
+        guards.push_back(lock.acquire());
+        callbacks.emplace_back(guards.back().lost(), [&end] { sleep_for(end.left()); });
+    }
+    sleep_for(end.left());
+}
+
+// The sink sleeps when this lock is renewed.
+void block_sink(const patient& process) {
+    const auto held = mutex{process.load.redis(), "sick", {.lease = {.ttl = 300ms}}}.acquire();
+    is_sink_blocked = true;
+    sleep_for(process.settings.sick_time);
+    is_sink_blocked = false;
+    is_sink_blocked.notify_all();
+}
+
+void block_executor(const patient& process) {
+    const auto time = process.settings.sick_time;
+    const mutex lock{process.load.redis(), "sick"};
+    async::acquire(lock, 1s, run_inline, [time](const std::exception_ptr&, async::guard held) {
+        held.release();
+        sleep_for(time);
+    });
+    sleep_for(time);
+}
+
+void read_large_value(const patient& process) {
+    for (const testing::deadline end{process.settings.sick_time}; !end.expired();) {
+        try {
+            static_cast<void>(fenced_read(process.load.redis(), large_value_key, 1));
+        } catch (const error&) {  // the read may time out: only the locks must not notice
+        }
+    }
+}
+
+// A client's requests are executed in their order. So the crowd gathers no faster than a busy machine can serve it.
+void await_earlier_requests(const client& redis) { const auto held = mutex{redis, "sick"}.acquire(); }
+
+// Takes a contended lock, and queues a crowd behind it. The healthy waiters of that lock queue among the crowd.
+guard gather_crowd(const patient& process, const std::stop_token& stop) {
+    const auto& redis = process.load.redis();
+    const auto& name = process.settings.crowded_lock;
+    const auto lock_with = [&](const lease_options& lease) -> acquirable {
+        if (name == "fair") return mutex{redis, name, {.lease = lease, .fairness = fairness::on}};
+        if (name == "shared") return shared_mutex{redis, name, {.lease = lease}};
+        return semaphore{redis, name, process.settings.limit, {.lease = lease}}.weighted(process.settings.limit);
+    };
+    process.log.write({.lock = name, .attempt = "outage"});
+    auto held = lock_with({.ttl = process.settings.ttl}).acquire();
+    const auto lock = lock_with({});
+    const testing::deadline end{gathering_time};
+    for (int i = 0; i < crowd_size && !end.expired(); ++i) {
+        async::acquire(
+            lock, 1h, run_inline, [](const std::exception_ptr&, async::guard) {}, stop);
+        if (i % 100 == 99) await_earlier_requests(redis);
+    }
+    return held;
+}
+
+void stop_crowd(const patient& process) {
+    std::stop_source stop;
+    auto held = gather_crowd(process, stop.get_token());
+    stop.request_stop();
+    held.release();
+    process.log.write({.lock = process.settings.crowded_lock, .attempt = "restored"});
+}
+
+// The nemesis kills the process when the file is gone.
+void leave_crowd(const patient& process) {
+    const auto held = gather_crowd(process, {});
+    std::filesystem::remove(process.settings.order_file);
+    sleep_for(1h);
+}
+
+const std::map<std::string, void (*)(const patient&)> sicknesses{
+    {"stalled_threads", stall_threads}, {"slow_lost_callbacks", block_lost_callbacks},
+    {"slow_sink", block_sink},          {"slow_executor", block_executor},
+    {"large_value", read_large_value},  {"crowd_stops", stop_crowd},
+    {"crowd_dies", leave_crowd}};
+
+}  // namespace
+
+void stallable_thread::attach() {
+    current_thread = this;
+    std::signal(SIGUSR1, on_signal);
+    id_ = ::gettid();
+}
+
+void stallable_thread::on_signal(int) {
+    auto& thread = *current_thread;
+    const int saved_errno = errno;
+    thread.is_stalled_ = thread.is_waiting_.load();
+    while (thread.is_stalled_ && thread.must_stall_)
+        ::poll(nullptr, 0, 10);
+    thread.is_stalled_ = false;
+    errno = saved_errno;
+}
+
+// The library promises nothing for a thread that stalls while it holds an internal mutex. A thread that has slept for a
+// millisecond without a context switch holds none.
+bool stallable_thread::is_asleep() const {
+    const auto read_status = [this] {
+        std::ifstream file{"/proc/self/task/" + std::to_string(id_) + "/status"};
+        std::string status;
+        for (std::string line; std::getline(file, line);)
+            if (line.starts_with("State:") || line.starts_with("voluntary_ctxt_switches:")) status += line;
+        return status;
+    };
+    const auto status = read_status();
+    sleep_for(1ms);
+    return status.find("sleeping") != std::string::npos && read_status() == status;
+}
+
+bool stallable_thread::try_stall() {
+    if (!is_waiting_ || !is_asleep() || !is_waiting_) return false;
+    must_stall_ = true;
+    ::tgkill(::getpid(), id_, SIGUSR1);
+    must_stall_ = testing::eventually(200ms, [this] { return is_stalled_.load(); });
+    return must_stall_;
+}
+
+void slow_sink::on(const event& happening) noexcept {
+    if (happening.what == event::kind::renewed && happening.key == "lock:sick") is_sink_blocked.wait(true);
+}
+
+void run_ordered_sickness(const patient& process) {
+    std::string name;
+    if (!(std::ifstream{process.settings.order_file} >> name)) return;
+    sicknesses.at(name)(process);
+    std::filesystem::remove(process.settings.order_file);
+}
+
+}  // namespace tranca::faults_test
