@@ -34,7 +34,7 @@ struct options {
     std::string only{".*"};
     std::uint64_t seed{std::random_device{}()};
     double minutes{0};
-    int jobs{2};
+    int jobs{4};
     std::filesystem::path keep{"fault-histories"};
     bool list{false};
 };
