@@ -24,7 +24,7 @@ class client;
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That a caller who does not get all names has taken none. A try gives them back after two round trips. A waiter keeps the names
+/// - That a caller who does not get all names has taken none. A try gives them back at once. A waiter keeps the names
 ///   before the one that it waits for: for up to half a second at first, and twice as long after each new start.
 ///   It renews them itself, whatever its lease options. If its thread is stalled, they expire after a ttl.
 class multi_mutex : public acquirable {

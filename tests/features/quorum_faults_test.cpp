@@ -139,22 +139,13 @@ TEST_F(QuorumFaults, TryAndExtendKeepTheirTimeLimitWithAFrozenMajority) {
     EXPECT_LT(since_start.elapsed(), 10s);
 }
 
-// A refused attempt of another client raises the fences between the winner's second and third request.
-TEST_F(QuorumFaults, WinnerIsNotDisturbedByLargerFencesOfOthers) {
-    tcp_proxy link{node(0).tcp()};
-    const voters own{{link.url()}};
-    const auto lock = own.lock(quorum_lasting(60s, 10s));
-    const auto raise_fence = [](milliseconds ahead) {
-        node(0).must({"XADD", fence_key, "MAXLEN", "0", fence_id(ahead), "f", "1"});
-    };
-    static_cast<void>(lock.acquire());
-    raise_fence(1h);
-    link.hold(text_like("^EVALSHA .*:fences [0-9]+-[0-9]+ "));
-    auto result = std::async(std::launch::async, [&] { return lock.try_acquire(); });
-    ASSERT_TRUE(link.wait_until_held(patience));
-    raise_fence(2h);
-    link.let_go();
-    EXPECT_TRUE(result.get());
+// Otherwise the winner, which may need three requests for its fence, could fail to store it.
+TEST_F(QuorumFaults, RefusedAttemptStoresNoFence) {
+    for (std::size_t i = 0; i < 3; ++i)
+        occupy(i);
+    EXPECT_TRUE(mine.lock().try_acquire().busy());
+    for (std::size_t i = 0; i < 3; ++i)
+        EXPECT_EQ(node(i).must({"EXISTS", fence_key}), 0);
 }
 
 }  // namespace

@@ -114,7 +114,8 @@ TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     ASSERT_TRUE(proxy.wait_until_held(patience));
     seconds_suspended += 120;
     proxy.let_go();
-    EXPECT_FALSE(result.get());
+    const auto held = result.get();
+    EXPECT_FALSE(held);
 }
 
 }  // namespace

@@ -58,7 +58,6 @@ using PassingOn = mutex_fixture;
 TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
     const auto lock = lock_with(lasting(60s));
     auto held = lock.acquire();
-    const auto before = held.fence();
     monitor_reader monitor{server};
     EXPECT_TRUE(lock.try_acquire().busy());
     const stopwatch since_start;
@@ -68,8 +67,13 @@ TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
     EXPECT_TRUE(stopped.is_queued());
     stopped.stop.request_stop();
     EXPECT_TRUE(stopped.done_within(10s));
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
+    held.release();
+    held = lock.acquire();  // it is passed on only for 100 ms after the grant
+    const auto before = held.fence();
+    static_cast<void>(monitor.take());
     auto next = passed_on(std::move(held), lock);
-    EXPECT_THAT(monitor.take_names(), ElementsAre("EVALSHA")) << "more than the extension";
+    EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_TRUE(next);
     EXPECT_GT(next.fence(), before);
     EXPECT_TRUE(next.extend());
@@ -102,7 +106,6 @@ TEST_F(PassingOn, NeedsEnoughAcknowledgementsOfReplicas) {
         {
             const sleeping_thread waiter{[&] { next = lock_for(one_replica).try_acquire_for(30s); }};
             EXPECT_TRUE(waiter.sleeps());
-            EXPECT_TRUE(held.extend());  // only a lease that the server has just confirmed is passed on
             held.release();
         }
         EXPECT_EQ(next.replicas(), 1);

@@ -22,7 +22,9 @@ function(run_contract_in place)
 endfunction()
 
 # The ladder always polls, so channels mean nothing to it.
-run_contract_in(no_channels MODELS mutex semaphore multi_mutex shared_mutex quorum)
+# A waiter that polls does not sleep long enough to be stalled in its sleep.
+set(needs_notices "Sickness.StalledWaiter*")
+run_contract_in(no_channels MODELS mutex semaphore multi_mutex shared_mutex quorum WITHOUT ${needs_notices})
 
 run_contract_in(haproxy MODELS px_lock mutex semaphore shared_mutex)
 
@@ -30,7 +32,8 @@ run_contract_in(haproxy MODELS px_lock mutex semaphore shared_mutex)
 run_contract_in(
   twemproxy
   MODELS mutex semaphore numbered_semaphore multi_mutex shared_mutex shared_side quorum
-  WITHOUT # twemproxy has no SELECT.
+  WITHOUT ${needs_notices}
+          # twemproxy has no SELECT.
           "Release.FindsItsDatabaseAgainAfterEveryReconnect/*"
           # It closes a client's first connection, at the test for a plain XADD. The error then says that.
           "UnknownOutcome.TimeoutOfTheRightsCheckIsNotInDoubt/*mutex"

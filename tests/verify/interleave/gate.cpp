@@ -62,17 +62,28 @@ void gate::read_from_client() {
 }
 
 void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
-    for (bool is_first = true; !bytes.empty(); is_first = false) {
+    for (bool is_first = true; !bytes.empty();) {
         const auto command = take_frame(bytes);
         const auto words = testing::command_words(command);
         if (words[0] == "SUBSCRIBE") return subscribe(connection, command);
-        if (is_first || words[0] == "SET" || words[0].starts_with("EVAL")) requests_.push_back({connection.get()});
+        if (words[0] == "EVAL" && words.back() == "test") {
+            answer_test(connection, words[3]);
+            continue;
+        }
+        if (std::exchange(is_first, false) || words[0] == "SET" || words[0].starts_with("EVAL"))
+            requests_.push_back({connection.get()});
         requests_.back().bytes += command;
         ++requests_.back().commands;
         const bool is_release = std::ranges::count(words, "release") > 0 ||
                                 std::ranges::count(words, detail::scripts::release_mutex().sha1()) > 0;
         if (is_release) released_tokens_.insert(tokens_in(command).at(0));
     }
+}
+
+// The test of a subscription changes nothing on the server, so it is no step of a schedule. It is written first.
+void gate::answer_test(const unique_fd& connection, const std::string& channel) {
+    if (is_subscribed()) testing::send_all(subscriber_, request{"message", channel, "test"}.bytes());
+    testing::send_all(connection, ":1\r\n");
 }
 
 void gate::subscribe(unique_fd& connection, std::string_view command) {

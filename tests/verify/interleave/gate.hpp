@@ -57,6 +57,7 @@ public:
 private:
     void queue_requests(testing::unique_fd& connection, std::string_view bytes);
     void subscribe(testing::unique_fd& connection, std::string_view command);
+    void answer_test(const testing::unique_fd& connection, const std::string& channel);
 
     testing::temporary_directory home_;
     testing::address address_ = testing::address::unix_socket(home_ / "gate.sock");

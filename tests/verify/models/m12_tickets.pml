@@ -1,17 +1,20 @@
 /* M12: the queue of tickets of a mutex (detail/protocol/queue_script.hpp, mutex_protocol.ipp, acquisition.ipp).
  *
- * Each of N clients makes one acquisition with one token. The server may execute each request that was ever sent: at
- * any time, in any order, many times or never. A client may read a reply or a notice at any time, or never. Time may
- * pass between any two steps, so a client may freeze anywhere. The server may miss the subscription of a live client.
+ * Each of N clients is one token. An acquisition that replaces its token is two clients: one releases, the other begins.
+ * The server may execute each request that was ever sent, also a release: at any time, in any order, many times or never.
+ * A client may read a reply or a notice at any time, or never. Time may pass between any two steps, so a client may
+ * freeze anywhere. The server may miss the subscription of a live client. A hand-over may stop at any dead ticket.
  *
  * Checks
  * - Two clients never both consider their lease valid.
  * - Each holder has a larger fence than all holders before it.
- * - A script never leaves the lock free while the queue has a ticket.
+ * - A script never leaves the lock free while the queue has a ticket. So no plain SET NX overtakes a hand-over.
+ * - A script leaves the lock reserved only if it has itself stopped at a dead ticket.
  * - A killed waiter never gets the lock.
  * - A frozen waiter blocks the lock only for the life of its ticket.
  *
  * NO_FENCES      no fences: a smaller search, for three clients
+ * NO_KILLS       no killed waiters, for the same reason. To other clients, a killed waiter looks like a frozen one
  *
  * Each of these switches leaves out a rule:
  * REUSE_TOKEN    rule 1: a client acquires again with a token that it has released
@@ -21,7 +24,9 @@
  * NEW_EXPIRY     rule 4: the server gives the first ticket a new ttl
  * NO_NUMSUB      rule 7: the server does not look for the subscription
  * KEEP_EXPIRED   rule 7: the server does not skip expired tickets
- * PUBLISH_FIRST  rule 7: the server publishes, and skips the ticket if PUBLISH counts no receiver */
+ * PUBLISH_FIRST  rule 7: the server publishes, and skips the ticket if PUBLISH counts no receiver
+ * NO_RESERVATION rule 9: an unfinished hand-over leaves the lock free
+ * NO_CONTINUE    rule 9: a script takes a reserved lock for a held one */
 /* search: depth first */
 #ifndef N
 #define N 2
@@ -34,6 +39,8 @@
 #endif
 #define POLLING_TICKET 1        /* the life of a ticket without a channel */
 #define NOBODY N
+#define RESERVED (N + 1)        /* the holder during an unfinished hand-over */
+#define RESERVATION 1           /* its life */
 
 mtype = { IDLE, TRYING, WAITING, HOLDING, RELEASED, KILLED };  /* TRYING: the last request is the plain SET NX */
 
@@ -58,7 +65,7 @@ byte largest_fence;             /* of all holders so far */
 byte may_block_for[N];          /* for how long the client's executed requests entitle it to the lock */
 
 byte i, j, first;               /* 0 between steps */
-bit is_live, is_used;
+bit is_live, is_used, is_unfinished;
 
 #define IS_VALID(c) (state[c] == HOLDING && age[c] < TTL)
 
@@ -100,7 +107,7 @@ inline end_step() {
 #ifndef NO_FENCES
 		renumber_fences();
 #endif
-		i = 0; j = 0; first = 0; is_live = 0; is_used = 0
+		i = 0; j = 0; first = 0; is_live = 0; is_used = 0; is_unfinished = 0
 	}
 }
 
@@ -144,8 +151,11 @@ inline check_ticket(c) {
 #endif
 }
 
-/* Gives a free lock to the first live ticket. `caller` is the client that acquires, or NOBODY. */
-inline serve_queue(caller) {
+/* Gives a free or reserved lock to the first live ticket. `caller` is the client that acquires, or NOBODY. */
+inline hand_over(caller) {
+#ifndef NO_CONTINUE
+	if :: holder == RESERVED -> set_lock(NOBODY, 0) :: else fi;
+#endif
 	do
 	:: holder == NOBODY && queue[0] != NOBODY ->
 	   first = queue[0];
@@ -161,14 +171,21 @@ inline serve_queue(caller) {
 	         set_lock(first, ticket_left[first]);
 #endif
 	         if :: ticket_has_channel[first] -> publish(first) :: else fi
-	      :: else
+	      :: !is_live
+	      :: !is_live ->            /* the script has no steps left */
+	         is_unfinished = 1;
+#ifndef NO_RESERVATION
+	         set_lock(RESERVED, RESERVATION);
+#endif
+	         break
 	      fi
 	   fi;
 	   remove_ticket(first);
 	   if :: is_live -> break :: else fi
 	:: else -> break
 	od;
-	assert(holder != NOBODY || queue[0] == NOBODY)
+	assert(holder != NOBODY || queue[0] == NOBODY);
+	assert(holder != RESERVED || is_unfinished)
 }
 
 inline write_ticket(c, is_last_request) {
@@ -185,7 +202,7 @@ inline write_ticket(c, is_last_request) {
 }
 
 inline run_acquire(c, is_last_request) {
-	serve_queue(c);
+	hand_over(c);
 	if
 	:: holder == NOBODY || holder == c ->
 	   set_lock(c, TTL); may_block_for[c] = TTL;
@@ -200,8 +217,7 @@ inline run_acquire(c, is_last_request) {
 
 inline run_release(c) {
 	if :: holder == c -> set_lock(c, 0) :: else -> remove_ticket(c) fi;
-	if :: holder == NOBODY && queue[0] == c -> remove_ticket(c) :: else fi;
-	if :: holder == NOBODY -> serve_queue(NOBODY) :: else fi
+	hand_over(NOBODY)
 }
 
 /* ---- The state machine ---- */
@@ -248,8 +264,10 @@ end:	do
 #ifdef REUSE_TOKEN
 	   :: state[me] == RELEASED -> send_acquire(me)
 #endif
+#ifndef NO_KILLS
 	   /* A waiter is killed. Any other crash is a freeze that never ends. */
 	   :: state[me] == WAITING && ticket_has_channel[me] && holder != me -> state[me] = KILLED; age[me] = 0
+#endif
 
 	   /* The server executes one of the client's requests. */
 	   :: state[me] != IDLE && state[me] != KILLED && holder == NOBODY ->   /* the plain SET NX */
@@ -260,7 +278,7 @@ end:	do
 	   :: sent_release[me] -> run_release(me)
 	   fi;
 	   end_step();
-	   assert(holder == NOBODY || (state[holder] != KILLED && lease_left <= may_block_for[holder]))
+	   assert(holder >= NOBODY || (state[holder] != KILLED && lease_left <= may_block_for[holder]))
 	   }
 	od
 }

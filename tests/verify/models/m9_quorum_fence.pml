@@ -1,78 +1,122 @@
-/* M9: the fencing numbers of a lock on three independent masters (detail/locks/quorum_mutex.ipp).
+/* M9: the fences of a lock on three independent masters (try_all and raise_fence in detail/locks/quorum_mutex.ipp).
  *
- * Each master keeps the largest number it has seen, and accepts only a larger one. A client proposes a number, near the time of the day.
- * If a majority accepts it, it is the fence. Otherwise the client asks the masters for new numbers, and proposes one more than the
- * largest; without a majority for that one, the acquisition fails.
+ * Each master keeps the largest number that it has seen, and stores only a larger one.
+ * ATTEMPT  A client asks for the lock, and proposes a number. If a majority grants and stores, that is the fence.
+ * READ     Otherwise a client with a majority of grants asks any majority for new numbers.
+ * STORE    It proposes one more than the largest. That is the fence if a majority has granted the lock and stores it.
+ *          Otherwise the client may go back to READ.
  *
- * There is no lock here at all, and no time: any client may take a number at any moment, requests and replies may be lost, and clients
- * may stop anywhere. What holds here holds whatever becomes of the lock.
+ * The two clients are any two acquisitions that succeed. All other requests can only raise a master's number: those of
+ * failed attempts, and those whose replies are lost. The process `others` stands for them, and for the masters' clocks.
  *
- * Checks: no two clients get the same fence, and a client that begins after another one has its fence gets a larger one.
+ * Check: the second holder has a larger fence than the first.
  *
- * COUNT   instead: each master counts, and the largest count of a majority is the fence
- * EQUAL   a master also accepts the number that it has already
- * FORGET  a master may lose its memory, once */
-#ifndef ROUNDS
-#define ROUNDS 1
+ * EARLY_EXPIRY   A key may expire at any time, as if a master's clock jumps. So both clients may hold the lock.
+ *                Checks: their fences differ. A client that begins after the other has its fence gets a larger one.
+ *
+ * Each of these switches leaves out a rule or adds a fault:
+ * ANY_MASTER     STORE also counts a master that has not granted the lock
+ * COUNT_REFUSAL  STORE also counts a master that replies "equal or smaller" (needs EARLY_EXPIRY)
+ * NO_STORE       a client takes its fence from READ, and does not store it
+ * FORGET         a master may lose its number */
+/* search: depth first */
+#ifndef MAX
+#define MAX 5                   /* the largest number */
 #endif
-#ifndef PMAX
-#define PMAX 3                  /* proposals are 1..PMAX */
-#endif
-#define MAJORITY 2
-#ifdef EQUAL
-#define ACCEPTS <=
-#else
-#define ACCEPTS <
-#endif
+#define NOBODY 2
+
+/* A set of masters has one bit for each. */
+#define ALL 7
+#define HAS(set, master) ((set >> master) & 1)
+#define ADD(set, master) set = set | (1 << master)
+#define IS_MAJORITY(set) (set == 3 || set >= 5)
+
+mtype = { IDLE, ATTEMPT, READ, STORE, DONE };
+
+/* The masters. */
 byte largest[3];
-byte latest = 0;                /* fence that somebody has */
-int used = 0;                   /* all of them, as bits */
+byte owner[3] = NOBODY;
 
-/* To all masters, in this order. With two clients each master may still be reached by either one first. */
-inline propose(number) {
-	accepted = 0; i = 0;
-	do
-	:: i < 3 -> atomic {
-	     if
-	     :: largest[i] ACCEPTS number -> largest[i] = number; if :: accepted++ :: skip fi       /* or the reply is lost */
-	     :: skip                                                                               /* refused, or the request is lost */
-	     fi; i++ }
-	:: else -> break
-	od
-}
+/* The clients. */
+mtype round[2] = IDLE;
+byte fence[2];
+byte granted[2], counted[2];    /* sets of masters; `counted` is that of the current round */
+bit must_be_larger[2];
 
-proctype client() {
-	byte i, accepted, fence, before, seen, round;
-	do
-	:: round == ROUNDS -> break
-	:: else ->
-	   atomic { round++; before = latest; select(fence : 1 .. PMAX) };
-#ifndef COUNT
-	   propose(fence);
-	   if :: accepted >= MAJORITY -> goto has_it :: else fi;
-#endif
-	   atomic { seen = 0; accepted = 0; i = 0 };
-	   do
-	   :: i < 3 -> atomic {
-	        if
-	        :: largest[i]++; if :: accepted++; if :: largest[i] > seen -> seen = largest[i] :: else fi :: skip fi
-	        :: skip
-	        fi; i++ }
-	   :: else -> break
-	   od;
-#ifdef COUNT
-	   fence = seen;
+#define me _pid
+#define other (1 - _pid)
+
+#ifdef ANY_MASTER
+#define MAY_COUNT(master) true
 #else
-	   fence = seen + 1;
-	   propose(fence);
+#define MAY_COUNT(master) HAS(granted[me], master)
 #endif
-	   if :: accepted < MAJORITY -> goto failed :: else fi;
-has_it:    atomic { assert(fence > before && !(used & (1 << fence)));
-	     used = used | (1 << fence); if :: fence > latest -> latest = fence :: else fi };
-failed:	   atomic { accepted = 0; fence = 0; before = 0; seen = 0 }
+#ifdef NO_STORE
+#define LAST_ROUND READ
+#else
+#define LAST_ROUND STORE
+#endif
+
+inline begin() {
+	round[me] = ATTEMPT;
+	do :: fence[me] < MAX -> fence[me]++ :: fence[me] > 0 -> break od;
+#ifdef EARLY_EXPIRY
+	granted[me] = ALL; must_be_larger[me] = (round[other] == DONE)
+#else
+	must_be_larger[me] = 1
+#endif
+}
+
+/* The code checks last that the lease is still valid. So the client's keys last until here. */
+inline hold_and_release() {
+	if
+	:: round[other] == DONE -> assert(fence[me] > fence[other] || (!must_be_larger[me] && fence[me] != fence[other]))
+	:: else
+	fi;
+	round[me] = DONE; granted[me] = 0; counted[me] = 0; must_be_larger[me] = 0;
+	for (master : 0 .. 2) { if :: owner[master] == me -> owner[master] = NOBODY :: else fi }
+}
+
+active [2] proctype client() {
+	byte master;                /* 0 between steps */
+end:	do
+	:: atomic {
+	   if :: master = 0 :: master = 1 :: master = 2 fi;
+	   if
+	   /* The client's own steps. */
+	   :: round[me] == IDLE -> begin()
+	   :: (round[me] == ATTEMPT && IS_MAJORITY(granted[me])) || round[me] == STORE ->
+	      round[me] = READ; counted[me] = 0; fence[me] = 0
+	   :: round[me] == READ && IS_MAJORITY(counted[me]) -> round[me] = STORE; counted[me] = 0
+	   :: (round[me] == ATTEMPT || round[me] == LAST_ROUND) && IS_MAJORITY(counted[me]) -> hold_and_release()
+
+	   /* The master executes a command, and the client reads the reply. */
+	   :: round[me] == ATTEMPT && !HAS(granted[me], master) && owner[master] == NOBODY ->
+	      owner[master] = me; ADD(granted[me], master)
+	   :: round[me] == ATTEMPT && HAS(granted[me], master) && largest[master] < fence[me] ->
+	      largest[master] = fence[me]; ADD(counted[me], master)
+	   :: round[me] == READ && !HAS(counted[me], master) && largest[master] + 1 < MAX ->
+	      largest[master]++; ADD(counted[me], master);
+	      if :: largest[master] >= fence[me] -> fence[me] = largest[master] + 1 :: else fi
+	   :: round[me] == STORE && MAY_COUNT(master) && largest[master] < fence[me] ->
+	      largest[master] = fence[me]; ADD(counted[me], master)
+#ifdef COUNT_REFUSAL
+	   :: round[me] == STORE && MAY_COUNT(master) && largest[master] >= fence[me] -> ADD(counted[me], master)
+#endif
+	   :: else
+	   fi;
+	   master = 0
+	   }
 	od
 }
+
+active proctype others() {
+end:	do
+	:: d_step { largest[0] < MAX -> largest[0]++ }
+	:: d_step { largest[1] < MAX -> largest[1]++ }
+	:: d_step { largest[2] < MAX -> largest[2]++ }
 #ifdef FORGET
-active proctype restart() { end: if :: largest[0] > 0 -> largest[0] = 0 fi }
+	:: largest[0] = 0
 #endif
-init { atomic { byte c = 0; do :: c < 2 -> run client(); c++ :: else -> break od } }
+	od
+}

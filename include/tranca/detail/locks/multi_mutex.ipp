@@ -37,10 +37,10 @@ public:
         auto keep_until = clock::time_point::max();
         bool has_waited = false;
         while (next() < lock_.key_count()) {
-            co_await try_remaining();
+            const bool is_refused = co_await try_remaining();
             if (next() == lock_.key_count()) break;
+            if (is_refused && clock::now() >= deadline_) co_return false;
             if (next() > 0) keep_until = std::min(keep_until, clock::now() + keep_time);
-            // Even after the deadline: only the script tells a lock from a key of another type.
             const bool is_granted = co_await wait_for_next(std::min(deadline_, keep_until));
             if (!is_granted) co_return false;
             has_waited = true;
@@ -83,8 +83,8 @@ private:
     }
 
     // Tries all remaining names in one write. Keeps those before the first that is not granted, and gives the later
-    // ones back. Throws the error of that name, unless a retry may help.
-    task<void> try_remaining() {
+    // ones back. True: that name was refused. Throws its error, unless a retry may help.
+    task<bool> try_remaining() {
         for (std::size_t index = next(); index < lock_.key_count(); ++index)
             if (!is_server_checked(lock_, index)) co_await check_server(requester_, lock_, index, limit_);
         const lease_clock_offset offset;
@@ -97,20 +97,22 @@ private:
         const bool is_plain = allows_plain_fences(lock_, 0);
         for (std::size_t index = first; index < lock_.key_count(); ++index) {
             auto attempt = is_plain ? commands_of(index).acquire_plainly(owner) : commands_of(index).acquire(owner, {});
+            if (is_plain) attempt.add("GET", lock_.name(index));  // SET NX takes a key of another type for a lock
             calls.push_back(start_call(requester_, lock_, index, std::move(attempt)));
         }
         for (const auto& sent : calls) {
             const bool is_done = co_await await_call(requester_, lock_.clients, *sent, limit_);
-            if (requester_.is_stopped()) co_return;
+            if (requester_.is_stopped()) co_return false;
             if (const auto failure = is_done ? sent->failure() : detail::give_up(lock_.client(), *sent, begun)) {
                 if (!may_be_stale(failure->reason()) && !is_redirect(failure->reason())) throw *failure;
-                co_return;
+                co_return false;
             }
             const auto result = commands_of(next()).read(sent->replies());
             const auto* const success = std::get_if<grant>(&result);
-            if (success == nullptr) co_return;
+            if (success == nullptr) co_return std::holds_alternative<refusal>(result) && !sent->has_overtaken();
             keep(owner, success->fence, offset.lease_time_of(sent->sent_at()));
         }
+        co_return false;
     }
 
     void give_back_unkept(const broadcast& calls, std::size_t first, const token& owner) noexcept {

@@ -31,10 +31,13 @@ constexpr milliseconds rank_life = 30s;
 
 // These two name the lock first, so that a proxy sends them to its server.
 
-// KEYS lock, fences   ARGV a stream id or '*', life of the key   Reply: the id. An error: the stream has a larger one
+// Only the holder of a master stores a fence there. So a refused attempt changes nothing that the winner depends on.
+// KEYS lock, fences   ARGV token, a stream id or '*', life of the key
+// Reply: the id; nil: it is not the holder; an error: the stream has a larger id
 constexpr script store_fence{R"lua(
-local id = redis.call('XADD', KEYS[2], 'MAXLEN', '0', ARGV[1], 'f', '1')
-redis.call('PEXPIRE', KEYS[2], ARGV[2])
+if string.sub(redis.call('GET', KEYS[1]) or '', 1, 32) ~= ARGV[1] then return false end
+local id = redis.call('XADD', KEYS[2], 'MAXLEN', '0', ARGV[2], 'f', '1')
+redis.call('PEXPIRE', KEYS[2], ARGV[3])
 return id
 )lua"};
 
@@ -94,23 +97,17 @@ struct quorum_settings {
     mutable fence_proposer fences{};
 };
 
-// A call_reader for an attempt. An error of the XADD behind it only means that the master has had a larger fence.
+// A call_reader for an attempt. An error of store_fence behind it only means that the master has had a larger fence.
 std::int64_t read_vote(const lock_context& lock, call& answered) {
     const auto attempt = std::span{answered.replies()}.first(1);
     if (attempt.front().is_error()) throw *answered.failure();
     return std::holds_alternative<grant>(static_cast<const protocol&>(lock.commands_of()).read(attempt)) ? 1 : 0;
 }
 
-// A call_reader for which every reply but an error is a success.
-std::int64_t read_any(const lock_context&, call& answered) {
+// A call_reader for store_fence.
+std::int64_t read_stored(const lock_context&, call& answered) {
     if (const auto failure = answered.failure()) throw *failure;
-    return 1;
-}
-
-// A call_reader for storing a fence. A master that already has a larger one protects ours, too.
-std::int64_t read_stored(const lock_context& lock, call& answered) {
-    const auto failure = answered.failure();
-    return failure && failure->text().find("equal or smaller") != std::string::npos ? 1 : read_any(lock, answered);
+    return answered.replies().front().is_nil() ? 0 : 1;
 }
 
 // One acquisition. Unless it wins, it releases what the masters may hold for it when it is destroyed.
@@ -147,6 +144,8 @@ public:
                 failure = thrown;
             }
             if (!failure) continue;
+            for (auto& node : masters_)
+                node.may_arrive_late = node.may_arrive_late || (node.attempt && node.attempt->is_in_doubt());
             give_back_all();
             if (failure->reason() == errc::timeout) widen_time_limit();
             co_await retries.pause_after(requester_, *failure);
@@ -207,8 +206,10 @@ private:
 
     // The same for an acquisition that goes on. A late copy of that release must not end a later grant.
     std::shared_ptr<call> give_back(std::size_t index) {
+        end_attempt(masters_[index]);
+        if (!masters_[index].needs_release) return nullptr;
         auto sent = release(index);
-        if (sent) masters_[index].owner = token::generate();
+        masters_[index].owner = token::generate();
         return sent;
     }
 
@@ -235,10 +236,6 @@ private:
     // Returns as soon as a majority has decided, on a stop request, or after the time limit.
     [[nodiscard]] task<lock_result> await_majority(const broadcast& calls, call_reader read) {
         return await_broadcast(requester_, lock_, calls, wait_limit{time_limit()}, read);
-    }
-
-    [[nodiscard]] broadcast send_to_all(const request& commands) {
-        return start_broadcast(requester_, lock_, {}, [&](std::size_t) { return commands; });
     }
 
     // Throws unless the account may release and renew on a majority of the masters.
@@ -279,7 +276,7 @@ private:
             const auto vote = vote_of(node);
             replied += vote ? 1U : 0U;
             result.replicas += vote.value_or(0);
-            with_fence += vote == 1 && !node.attempt->failure() ? 1U : 0U;
+            with_fence += vote == 1 && !node.attempt->failure() && !node.attempt->replies().back().is_nil() ? 1U : 0U;
         }
         if (outcome.failure && replied < lock_.keys_needed()) throw *outcome.failure;
         if (outcome.failure || outcome.value != 1) co_return std::nullopt;
@@ -303,40 +300,39 @@ private:
             end_attempt(node);
             const auto index = attempts.size();
             auto attempt = is_plain ? commands().acquire_plainly(node.owner) : commands().acquire(node.owner, {});
-            if (fence != 0) add_fence(attempt, fence, index);
+            if (fence != 0) attempt.add_request(script::with_text(fence_script(index, id_of(fence))));
             node.attempt = start_call(requester_, lock_, index, std::move(attempt));
             attempts.push_back(node.attempt);
         }
         return attempts;
     }
 
-    void add_fence(request& attempt, std::uint64_t fence, std::size_t index) const {
-        const auto fences = key_for("fences");
-        if (!allows_plain_fences(lock_, index)) attempt.add_request(script::with_text(fence_script(id_of(fence))));
-        else attempt.add("XADD", fences, "MAXLEN", 0, id_of(fence), "f", 1).add("PEXPIRE", fences, quorum_fence_life);
+    [[nodiscard]] request fence_script(std::size_t index, std::string_view id) const {
+        return store_fence.call({lock_.name().bytes(), key_for("fences")}, masters_[index].owner, id,
+                                quorum_fence_life);
     }
 
-    [[nodiscard]] request fence_script(std::string_view id) const {
-        return store_fence.call({lock_.name().bytes(), key_for("fences")}, id, quorum_fence_life);
+    // Throws unless a majority has stored it.
+    task<broadcast> store_on_majority(std::string id) {
+        auto calls = start_broadcast(requester_, lock_, {}, [&](std::size_t index) { return fence_script(index, id); });
+        const auto outcome = co_await await_majority(calls, read_stored);
+        if (outcome.failure) throw *outcome.failure;
+        if (outcome.value < 0) throw error(errc::wrong_type, "the key of the fences");
+        if (outcome.value == 0) throw error(errc::try_again, "the lock was gone before its fence was stored");
+        co_return calls;
     }
 
-    // The masters have had larger fences: asks for the largest, and stores a larger one on a majority.
+    // The masters have had larger fences: asks for the largest, and stores a larger one.
     task<std::uint64_t> raise_fence() {
         const auto sent_at = clock::now();
-        const auto next_ids = send_to_all(fence_script("*"));
-        const auto outcome = co_await await_majority(next_ids, read_any);
-        if (outcome.failure) throw *outcome.failure;
-        if (outcome.value != 1) throw error(errc::wrong_type, "the key of the fences");
+        const auto next_ids = co_await store_on_majority("*");
         std::uint64_t fence = 0;
         for (const auto& sent : next_ids)
-            if (sent->is_done() && !sent->failure())
+            if (sent->is_done() && !sent->failure() && !sent->replies().front().is_nil())
                 fence = std::max(fence, fence_after(sent->replies().front().text()));
         // Backdated, so that our next id is ahead. Otherwise clients that alternate refuse each other's ids.
         settings_.fences.learn(fence, sent_at - 2 * (clock::now() - sent_at));
-        const auto larger_ids = send_to_all(fence_script(id_of(fence)));
-        const auto stored = co_await await_majority(larger_ids, read_stored);
-        if (stored.failure) throw *stored.failure;
-        if (stored.value != 1) throw error(errc::wrong_type, "the key of the fences");
+        co_await store_on_majority(id_of(fence));
         co_return fence;
     }
 
@@ -487,7 +483,6 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
     context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),
                                                                 checked_label(options.label), 0ms));
     const bool has_fences = options.fencing == fencing::on;
-    context.has_plain_fences = has_fences;
     const auto queue_options = fmt::format("quorum|{}|{}|{}", identities, has_fences, options.label);
     return std::make_shared<quorum_lock>(with_local_queue(std::move(context), queue_options), has_fences);
 }

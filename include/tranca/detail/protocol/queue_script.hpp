@@ -70,12 +70,18 @@ local function notify(ticket, stamp, fence)
   redis.pcall('PUBLISH', ticket.channel, string.sub(ticket.owner, 1, 32) .. ' ' .. stamp .. ' ' .. fence)
 end
 
+-- A waiter that is only late keeps its place for a while, as long as it does not hold the queue up.
+local function is_abandoned(text)
+  local expiry, channel = string.match(text, '(%d+) %d+ %d+ (.*)')
+  return is_expired(expiry) and (math.abs(now - expiry) > 9000 or not may_be_listening(channel))
+end
+
 -- Finds dead tickets behind live ones, by small samples. True: there may be more.
-local function remove_expired_tickets()
+local function remove_abandoned_tickets()
   while steps_left > 0 do
     local sample, steps_before = redis.call('HRANDFIELD', tickets, '3', 'WITHVALUES'), steps_left
     for i = 1, #sample, 2 do
-      if is_expired(string.match(sample[i + 1], '%d+')) then remove_ticket({owner = sample[i]}) end
+      if is_abandoned(sample[i + 1]) then remove_ticket({owner = sample[i]}) end
     end
     if steps_left == steps_before then return false end
   end
@@ -98,7 +104,7 @@ local function refuse(caller, time_left, holder_notifies, goes_first)
   redis.call('HSET', tickets, caller.owner, text)
   redis.call('PEXPIRE', tickets, '10000')
   local takes_sample = not is_unfinished and (not is_new or score % 16 == 0)
-  if takes_sample and remove_expired_tickets() then time_left = 0 end
+  if takes_sample and remove_abandoned_tickets() then time_left = 0 end
   return {time_left, is_seen and 1 or 0, is_notified and -1 or redis.call('ZRANK', queue, caller.owner)}
 end
 )lua";
