@@ -37,8 +37,8 @@ struct client_options {
     std::function<void(const event&)> on_event{};
     /// Called for every event, failures included; tranca::counters is one. May be empty.
     std::shared_ptr<event_sink> sink{};
-    /// How many connections for command(), fenced values and `replicas` stay open. Others are closed a second after their last
-    /// use.
+    /// How many connections for command(), fenced values and `replicas` stay open. Others are closed a second
+    /// after their last use.
     std::size_t max_idle_connections = 16;
     /// A connection that was idle for longer is not used again: firewalls and load balancers forget such connections
     /// silently.

@@ -23,8 +23,8 @@ namespace tranca {
 ///
 /// Not guaranteed
 /// - A particular thread: callbacks must be thread-safe. What on_event throws is dropped.
-/// - That a slow callback delays nothing. It delays the call that reports the event, or else the later events and
-///   asynchronous completions of its client. It delays no renewal and no lost().
+/// - That a slow callback delays nothing. It delays the call that reports the event, or else the later events of its
+///   client. A slow sink also delays asynchronous completions. Neither delays a renewal or lost().
 struct event {
     /// What happened.
     enum class kind {

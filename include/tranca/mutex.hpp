@@ -21,7 +21,7 @@ class client;
 /// - Acquire and release take one round trip each.
 /// - Waiters are served in the order of their arrival; see tranca::fairness. A release hands the lock to the next one.
 /// - A waiter that was killed delays nobody. A frozen one delays the others by one ttl, and by 10 s at most.
-/// - A waiter whose replies do not arrive holds it for two ttls at most, however long it retries.
+/// - If a client gets no replies, a grant that it never saw blocks the others for two ttls at most.
 /// - The lease is renewed in the background. held.lost() is requested before the key can expire, even if Redis hangs.
 /// - held.fence() is larger for every later holder. Pass it to the resource, and let the resource refuse smaller
 ///   numbers.
@@ -31,7 +31,7 @@ class client;
 /// - Exclusion if the server's clock jumps forward: its keys expire early. The fence covers that, too.
 /// - A larger fence for a grant in the very millisecond in which its keys were lost, as by FLUSHALL.
 /// - Waiting without polling, if the account has no channels, or another program's SET NX PX lock has the key.
-/// - A turn for such another program, while tranca's waiters keep the queue full.
+/// - That such another program ever gets the lock while tranca's queue is not empty.
 ///
 /// On the server a name costs one key while it is held, and one for client_options::max_clock_setback.
 class mutex : public acquirable {

@@ -38,12 +38,12 @@ private:
 /// - Each holder has a lease of its own, which is renewed.
 /// - Readers and writers are served in the order of their arrival, so neither starves. An upgrade goes first.
 /// - Upgrade and downgrade are atomic.
-/// - A writer's fence() is larger than all before. Readers whose holds overlap share a larger one: a resource that checks
-///   reads, too, refuses a late writer.
+/// - A writer's fence() is larger than all before. Readers whose holds overlap share a larger one: a resource that
+///   checks reads, too, refuses a late writer.
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - A larger fence for a reader that joins others after a failover, if the new master has missed a writer between them.
+/// - A larger fence for a reader that joins others after a failover, if the new master has missed the last writer.
 /// - That a killed writer delays nobody. The readers behind it may wait up to 3 s longer.
 /// - That a downgrade lasts: a delayed upgrade request can undo it. Other readers then wait until the release.
 /// - Thread safety of concurrent upgrades or downgrades of one guard.

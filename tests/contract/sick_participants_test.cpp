@@ -94,6 +94,20 @@ TEST_P(Sickness, SlowCallbacksDelayNoOtherLoss) {
     slow.open();
 }
 
+TEST_P(Sickness, SlowEventHandlerDelaysNoCompletion) {
+    std::atomic<bool> has_completed = false;
+    blocker slow;
+    const auto own = connect("", {.on_event = slow.function()});
+    auto held = make_on(own, renewed_often).acquire();
+    drain(own);
+    flush();
+    EXPECT_TRUE(slow.blocks(1));
+    async::acquire(
+        make_on(own), 0ms, [](const auto& work) { work(); }, [&](const auto&, auto) { has_completed = true; });
+    EXPECT_TRUE(eventually(patience, [&] { return has_completed.load(); }));
+    slow.open();
+}
+
 // Promise 3.
 TEST_P(Sickness, WaiterWhoseRepliesAreLostDoesNotKeepTheLock) {
     const lock_settings brief{.ttl = 2s};

@@ -1,4 +1,6 @@
 // Waiting for a quorum: sleeps, stop requests, split votes, and bounded resources.
+#include <tranca/detail/runtime/lock.hpp>
+
 #include "features/quorum_fixture.hpp"
 #include "support/event_loop.hpp"
 
@@ -173,6 +175,31 @@ TEST_F(QuorumWait, WidensItsTimeLimitForDistantMasters) {
     const auto lock = distant.lock(quorum_lasting(10s, 50ms));
     EXPECT_TRUE(lock.try_acquire_for(patience));
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); }));
+}
+
+// Only the first wait after a hand-over begins in the queue of the first master, which may have restarted.
+TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
+    const voters others{urls(3)};
+    const auto lock = mine.lock();
+    auto held = held_on_all(others.lock(), 3);
+    auto handed_over = std::async(std::launch::async, [&] { return !lock.try_acquire_for(patience).busy(); });
+    master_with_sleepers(1);
+    held.release();
+    ASSERT_TRUE(handed_over.get());
+    held = held_on_all(others.lock(), 3);
+    EXPECT_TRUE(lock.try_acquire_for(50ms).busy());
+    EXPECT_FALSE(lock.impl()->context().queue().is_contended());
+}
+
+TEST_F(QuorumWait, KeepsItsDeadlineIfTheMasterOnWhichItSleepsFreezes) {
+    auto all = urls(3);
+    for (auto& url : all)
+        url += "?command_timeout=60s";
+    const voters patient{all};
+    const auto held = held_on_all(mine.lock(), 3);
+    auto wait = std::async(std::launch::async, [&] { return patient.lock().try_acquire_for(2s).busy(); });
+    const auto silence = frozen(node(master_with_sleepers(1)));
+    EXPECT_EQ(wait.wait_for(20s), std::future_status::ready);
 }
 
 }  // namespace

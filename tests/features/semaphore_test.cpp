@@ -380,5 +380,13 @@ TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {
     EXPECT_THAT(permits_of(permits.acquire()), ElementsAre(1));
 }
 
+TEST_F(PermitNumbers, OfALongReleaseAfterAreNotCutShortByAChangedLimit) {
+    const auto permits = numbered(3);
+    permits.set_limit(2);
+    permits.acquire().release_after(72h);
+    static_cast<void>(permits.acquire());
+    EXPECT_GT(milliseconds{raw.pttl(state_key)}, 71h);
+}
+
 }  // namespace
 }  // namespace tranca::testing

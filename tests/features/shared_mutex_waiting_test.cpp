@@ -211,5 +211,13 @@ TEST_F(SharedWaiting, SecondReadOfAThreadIsReportedOnlyBehindAWriter) {
     EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
 }
 
+TEST_F(SharedWaiting, ReaderSharesItsFenceHoweverLongItHolds) {
+    const client forgetful{server.url(), {.max_clock_setback = 100ms}};
+    const auto own = shared_mutex{forgetful, "thing", shared_lasting(1500ms)}.shared();
+    const auto first = own.acquire();
+    EXPECT_TRUE(throughout(2s, [&] { return raw.exists(helper_key("lock:thing", "state")) == 1; }));
+    EXPECT_EQ(own.acquire().fence(), first.fence());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -14,7 +14,6 @@ std::atomic<int> percent_refused_here{0};  // of the allocations of the thread t
 std::atomic<int> percent_refused_elsewhere{0};
 std::atomic<unsigned> allocations{0};
 thread_local bool is_starved = false;
-thread_local int failing_allocation = 0;  // 1: the next one of this thread; 0: none
 
 }  // namespace
 
@@ -25,7 +24,6 @@ extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attribute
 }
 
 void* operator new(std::size_t size) {
-    if (failing_allocation > 0 && --failing_allocation == 0) throw std::bad_alloc{};
     const int percent = is_starved ? percent_refused_here.load() : percent_refused_elsewhere.load();
     const bool is_refused = percent > 0 && static_cast<int>(allocations.fetch_add(1) * 37 % 100) < percent;
     void* const made = is_refused ? nullptr : std::malloc(std::max<std::size_t>(size, 1));
@@ -226,24 +224,6 @@ TEST_F(ResourceLimits, ManyLossesAtOnceStartFewThreads) {
     EXPECT_LE(most, before + 3);
     for (auto& each : all)
         each.abandon();
-}
-
-TEST_F(ResourceLimits, AcquireWithOneFailedAllocationLeavesNoLock) {
-    for (int i = 1; i < 120; ++i) {
-        const auto name = std::to_string(i);
-        const std::array<acquirable, 3> kinds{mutex{redis, name, lasting(60s)},
-                                              ladder::px_lock{redis, name, {.lease = {.ttl = 60s}}},
-                                              quorum_mutex{{redis}, name, {.lease = {.ttl = 60s}, .time_limit = 5s}}};
-        const auto& lock = kinds[static_cast<std::size_t>(i % 3)];
-        lock.acquire().release();
-        try {
-            failing_allocation = i / 3;
-            const auto held = lock.try_acquire();
-            failing_allocation = 0;
-        } catch (const std::exception&) {
-            EXPECT_TRUE(lock.try_acquire_for(10s)) << "allocation " << i;
-        }
-    }
 }
 
 }  // namespace

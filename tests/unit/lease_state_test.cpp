@@ -39,6 +39,16 @@ TEST_F(LeaseState, IsRenewedAgainIfNoReplyComesAndThenLostOnce) {
     EXPECT_FALSE(state.lose("again"));
 }
 
+// Otherwise the I/O thread would never leave its loop over the leases that are due.
+TEST_F(LeaseState, IsDueOnlyOnceAtOneTime) {
+    const auto last_moment = state.held_until() - 1ns;
+    const lease_times unlimited{{.ttl = 48s}};
+    state = {unlimited, start, start};
+    state.start_renewals();
+    EXPECT_EQ(state.on_timer(last_moment), work::renew);
+    EXPECT_GT(state.next_event(), last_moment);
+}
+
 TEST_F(LeaseState, LateReplyToAnExtensionDoesNotReviveIt) {
     const auto end = state.held_until();
     EXPECT_TRUE(state.on_extension(nullptr, end - 1s, end));

@@ -138,9 +138,9 @@ TEST(Renewal, DefaultIntervalFitsALargeMargin) {
 
 TEST(Renewal, EndsAfterMaxHold) {
     const lease_times limited{{.ttl = 30s, .max_hold = 5min}};
-    EXPECT_TRUE(limited.is_renewed_after(5min));
-    EXPECT_FALSE(limited.is_renewed_after(5min + 1ms));
-    EXPECT_TRUE(lease_times{{.ttl = 30s}}.is_renewed_after(1'000h));
+    EXPECT_TRUE(limited.is_within_max_hold(5min));
+    EXPECT_FALSE(limited.is_within_max_hold(5min + 1ms));
+    EXPECT_TRUE(lease_times{{.ttl = 30s}}.is_within_max_hold(1'000h));
 }
 
 }  // namespace

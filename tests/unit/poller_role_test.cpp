@@ -7,8 +7,8 @@ namespace {
 class PollerRole : public ::testing::Test {
 protected:
     /// One whole wait. True: the thread has polled.
-    [[nodiscard]] bool polls(std::thread::id thread, bool has_leases = false) {
-        const bool is_poller = role.begin_wait(thread, now, has_leases);
+    [[nodiscard]] bool polls(std::thread::id thread, bool renews_leases = false) {
+        const bool is_poller = role.begin_wait(thread, now, renews_leases);
         if (is_poller) role.leave();
         role.end_wait();
         return is_poller;
@@ -19,17 +19,17 @@ protected:
     const std::thread::id first = std::this_thread::get_id(), second{};
 };
 
-TEST_F(PollerRole, OnlyUserPollsForItselfEvenWithALease) {
+TEST_F(PollerRole, OnlyUserPollsForItselfUnlessALeaseDependsOnIt) {
     EXPECT_TRUE(polls(first));
-    EXPECT_TRUE(polls(first, true));
+    EXPECT_FALSE(polls(first, true));
+    EXPECT_TRUE(polls(first));
 }
 
-TEST_F(PollerRole, NoCallerPollsWhileTheLeaseOfAnotherThreadMayDependOnIt) {
+TEST_F(PollerRole, NoCallerPollsForAWhileAfterAChangeOfUsers) {
     EXPECT_TRUE(polls(first));
-    EXPECT_FALSE(polls(second, true));
-    now += 1h;
-    EXPECT_FALSE(polls(second, true));
-    EXPECT_TRUE(polls(second, false));
+    EXPECT_FALSE(polls(second));
+    now += 1s;
+    EXPECT_TRUE(polls(second));
 }
 
 TEST_F(PollerRole, IsTakenFromAPollerOnlyWhileItSleeps) {

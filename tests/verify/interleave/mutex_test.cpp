@@ -75,6 +75,18 @@ TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
     expect_holders(setup, "A B C p A C+", "ACB");
 }
 
+// Rule 9. One script does not remove them all.
+TEST_F(InterleavedMutex, FinishesAHandOverAcrossManyDeadTickets) {
+    auto setup = mutex_scenario("dead tickets", {wait_for_mutex, wait_for_fair_mutex, try_mutex});
+    setup.alike = false;
+    setup.prepare = [] {
+        constexpr const char* add_tickets =
+            "for i = 1, 150 do redis.call('ZADD', KEYS[1], i, i) end redis.call('PEXPIRE', KEYS[1], 10000)";
+        server().must({"EVAL", add_tickets, "1", helper_key("lock:thing", "queue")});
+    };
+    expect_no_flaw_in_a_sample(setup);
+}
+
 TEST_F(InterleavedMutex, ServesAWaiterThatPollsInItsTurn) {
     const auto setup = mutex_scenario("a waiter that polls", times(3, wait_for_fair_mutex), two_faults);
     expect_holders(setup, "A B B/ B C t A", "ABC");

@@ -37,6 +37,7 @@ worker::worker(shared_state& shared, std::size_t number, const testing::address&
     const auto is_occupied = begun.get_future();
     requester->start(occupy(requester, std::move(begun), frees_io_thread_.get_future()));
     is_occupied.wait();
+    redis_.state()->renewed_leases() -= 1'000;  // so the client's thread does all I/O, even while it holds a lease
 }
 
 void worker::reset() {

@@ -43,7 +43,7 @@ acquirable::~acquirable() {
 guard acquirable::acquire(std::stop_token stop) const {
     const auto primitive = impl_;  // *this may be destroyed during the wait
     const auto& lock = primitive->context();
-    // A second reader, for instance, waits for itself only if it is refused.
+    // Tries once before it warns: a thread that already reads may get a second read lock at once.
     if (may_wait_for_itself(lock)) {
         if (auto held = try_acquire_until(clock::time_point::min(), stop); !held.busy()) return held;
         report_if_held_here(lock);

@@ -90,6 +90,7 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     client.io().callbacks().start();
     const auto running = std::make_shared<operation>(primitive.impl(), std::move(where), std::move(done));
     std::function<void()> report = [running] { running->done(running->failure, std::move(running->held)); };
+    requester->listen_for_stop();
     const auto coroutine = acquire_and_report(requester, *running, deadline);
     running->report = std::move(report);
     requester->start_when_uncongested(coroutine);

@@ -7,13 +7,13 @@ namespace tranca {
 bool fenced_write(const client& redis, std::string_view resource, std::uint64_t fence, std::string_view value) {
     const key name{std::string{resource}};
     const auto command = detail::scripts::fenced_write.call({name.bytes()}, fence, value);
-    return detail::run_idempotent_apart(redis.state(), command).integer() == 1;
+    return detail::run_on_own_connection(redis.state(), command).integer() == 1;
 }
 
 fenced_value fenced_read(const client& redis, std::string_view resource, std::uint64_t fence) {
     const key name{std::string{resource}};
     const auto received =
-        detail::run_idempotent_apart(redis.state(), detail::scripts::fenced_read.call({name.bytes()}, fence));
+        detail::run_on_own_connection(redis.state(), detail::scripts::fenced_read.call({name.bytes()}, fence));
     if (received.what() == reply_view::kind::integer) return {.refused = true};
     if (received.size() == 0) return {};
     return {.value = std::string{received[0].text()}};

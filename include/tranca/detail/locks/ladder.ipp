@@ -254,8 +254,6 @@ public:
             failure = context().times.late_grant(now - acquired.lease_start);
         } catch (const error& thrown) {
             failure = thrown;
-        } catch (const std::exception&) {
-            failure = no_memory();
         }
         if (!server.has_written()) throw *failure;
         const std::array release{release_in_background(context(), 0, owner)};

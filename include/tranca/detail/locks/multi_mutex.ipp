@@ -70,16 +70,16 @@ private:
         kept_.keys.push_back({owner, fence});
     }
 
-    void release(std::size_t index, const token& owner, bool may_arrive_late) noexcept {
+    void release(std::size_t index, const token& owner, bool acquire_may_arrive_late) noexcept {
         auto sent = release_in_background(lock_, index, owner);
-        if (may_arrive_late) repeat_release(lock_, index, owner, sent);
+        if (acquire_may_arrive_late) repeat_release(lock_, index, owner, sent);
         if (releases_.size() == releases_.capacity()) releases_.clear();  // so that this never allocates
         releases_.push_back(std::move(sent));
     }
 
     void release_kept() noexcept {
         for (; !kept_.keys.empty(); kept_.keys.pop_back())
-            release(next() - 1, kept_.keys.back().owner, kept_.may_arrive_late);
+            release(next() - 1, kept_.keys.back().owner, kept_.acquire_may_arrive_late);
     }
 
     // Tries all remaining names in one write. Keeps those before the first that is not granted, and gives the later
@@ -97,7 +97,7 @@ private:
         const bool is_plain = allows_plain_fences(lock_, 0);
         for (std::size_t index = first; index < lock_.key_count(); ++index) {
             auto attempt = is_plain ? commands_of(index).acquire_plainly(owner) : commands_of(index).acquire(owner, {});
-            if (is_plain) attempt.add("GET", lock_.name(index));  // SET NX takes a key of another type for a lock
+            if (is_plain) attempt.add("GET", lock_.name(index));  // unlike SET NX, it fails for a key of another type
             calls.push_back(start_call(requester_, lock_, index, std::move(attempt)));
         }
         for (const auto& sent : calls) {
@@ -130,7 +130,7 @@ private:
         const bool is_granted = co_await one_key.run();
         if (!is_granted) co_return false;
         keep(one_key.owner(), one_key.result().fence, one_key.lease_start());
-        kept_.may_arrive_late = kept_.may_arrive_late || one_key.is_in_doubt();
+        kept_.acquire_may_arrive_late = kept_.acquire_may_arrive_late || one_key.is_in_doubt();
         co_return true;
     }
 
@@ -138,7 +138,7 @@ private:
         return commands_of(index).extend(kept_.keys[index].owner, lock_.times.ttl());
     }
 
-    // The waiter itself does this, so the names of one that is stalled expire. check_leases() finds out if one has.
+    // The waiting thread renews these names, so they expire if it stalls. check_leases() detects that.
     void renew_kept() {
         const auto now = clock::now();
         if (now - renewed_at_ < clock::duration{lock_.times.ttl()} / 4) return;

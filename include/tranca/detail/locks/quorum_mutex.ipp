@@ -104,6 +104,8 @@ std::int64_t read_vote(const lock_context& lock, call& answered) {
     return std::holds_alternative<grant>(static_cast<const protocol&>(lock.commands_of()).read(attempt)) ? 1 : 0;
 }
 
+bool has_stored_fence(call& attempt) { return !attempt.failure() && !attempt.replies().back().is_nil(); }
+
 // A call_reader for store_fence.
 std::int64_t read_stored(const lock_context&, call& answered) {
     if (const auto failure = answered.failure()) throw *failure;
@@ -145,8 +147,9 @@ public:
             }
             if (!failure) continue;
             for (auto& node : masters_)
-                node.may_arrive_late = node.may_arrive_late || (node.attempt && node.attempt->is_in_doubt());
-            give_back_all();
+                node.acquire_may_arrive_late =
+                    node.acquire_may_arrive_late || (node.attempt && node.attempt->is_in_doubt());
+            release_all();
             if (failure->reason() == errc::timeout) widen_time_limit();
             co_await retries.pause_after(requester_, *failure);
         }
@@ -155,16 +158,16 @@ public:
 
     // Releases all masters. Waits only for those that have granted the lock: others may be silent.
     task<bool> give_up() {
-        give_back_all();
+        release_all();
         return await_releases(requester_, lock_.clients, releases_of_grants_, deadline_after(*lock_.time_limit));
     }
 
 private:
     struct master {
         token owner;
-        std::shared_ptr<call> attempt{};  // of the last try_all()
-        bool needs_release = false;       // for an earlier attempt, or for a ticket
-        bool may_arrive_late = false;     // see repeat_release()
+        std::shared_ptr<call> attempt{};       // of the last try_all()
+        bool needs_release = false;            // for an earlier attempt, or for a ticket
+        bool acquire_may_arrive_late = false;  // see repeat_release()
     };
 
     [[nodiscard]] const protocol& commands() const noexcept {
@@ -190,7 +193,7 @@ private:
         if (!node.attempt) return;
         node.attempt->cancel();
         if (vote_of(node) != 0 && may_have_run(*node.attempt)) node.needs_release = true;
-        node.may_arrive_late = node.may_arrive_late || node.attempt->has_lost_reply();
+        node.acquire_may_arrive_late = node.acquire_may_arrive_late || node.attempt->has_lost_reply();
         node.attempt.reset();
     }
 
@@ -199,13 +202,13 @@ private:
         end_attempt(masters_[index]);
         if (!std::exchange(masters_[index].needs_release, false)) return nullptr;
         auto sent = release_in_background(lock_, index, masters_[index].owner);
-        if (std::exchange(masters_[index].may_arrive_late, false))
+        if (std::exchange(masters_[index].acquire_may_arrive_late, false))
             repeat_release(lock_, index, masters_[index].owner, sent);
         return sent;
     }
 
     // The same for an acquisition that goes on. A late copy of that release must not end a later grant.
-    std::shared_ptr<call> give_back(std::size_t index) {
+    std::shared_ptr<call> release_and_replace_token(std::size_t index) {
         end_attempt(masters_[index]);
         if (!masters_[index].needs_release) return nullptr;
         auto sent = release(index);
@@ -213,15 +216,16 @@ private:
         return sent;
     }
 
-    void give_back_all() {
+    void release_all() {
         std::erase_if(releases_of_grants_, [](const auto& sent) { return sent->is_done(); });
         for (std::size_t index = 0; index < masters_.size(); ++index) {
             const bool has_granted = vote_of(masters_[index]) == 1;
-            if (auto sent = give_back(index); sent && has_granted) releases_of_grants_.push_back(std::move(sent));
+            if (auto sent = release_and_replace_token(index); sent && has_granted)
+                releases_of_grants_.push_back(std::move(sent));
         }
     }
 
-    // The masters may be well, but far away.
+    // After a time-out, doubles the limit: the masters may only be far away.
     void widen_time_limit() noexcept {
         const auto longest = std::min(lock_.command_timeout(), lock_.times.ttl() / 4);
         widened_limit_ = std::max(widened_limit_, std::min(2 * widened_limit_, longest));
@@ -276,7 +280,7 @@ private:
             const auto vote = vote_of(node);
             replied += vote ? 1U : 0U;
             result.replicas += vote.value_or(0);
-            with_fence += vote == 1 && !node.attempt->failure() && !node.attempt->replies().back().is_nil() ? 1U : 0U;
+            with_fence += vote == 1 && has_stored_fence(*node.attempt) ? 1U : 0U;
         }
         if (outcome.failure && replied < lock_.keys_needed()) throw *outcome.failure;
         if (outcome.failure || outcome.value != 1) co_return std::nullopt;
@@ -285,7 +289,7 @@ private:
         if (now >= lock_.times.safe_until(result.lease_start)) throw lock_.times.late_grant(now - result.lease_start);
         for (const auto& node : masters_) {
             result.keys.push_back({node.owner, fence});
-            result.may_arrive_late = result.may_arrive_late || node.may_arrive_late;
+            result.acquire_may_arrive_late = result.acquire_may_arrive_late || node.acquire_may_arrive_late;
         }
         masters_.clear();  // the lease releases them
         lock_.queue().set_contended(was_handed_over_);
@@ -367,19 +371,21 @@ private:
             order, [&](std::size_t index) { return !masters_[index].attempt || vote_of(masters_[index]) == 0; });
         const bool has_queue = queue_at != order.end();
         const bool keeps_earlier = has_queue && queue_at != order.begin() && clock::now() < keeps_masters_until_;
-        const std::span kept{keeps_earlier ? order.begin() : queue_at, has_queue ? queue_at + 1 : queue_at};
+        std::span<const std::size_t> kept;
+        if (has_queue) kept = {queue_at, 1};
+        if (keeps_earlier) kept = {order.begin(), queue_at + 1};
         for (std::size_t index = 0; index < masters_.size(); ++index)
-            if (std::ranges::find(kept, index) == kept.end()) give_back(index);
+            if (std::ranges::find(kept, index) == kept.end()) release_and_replace_token(index);
         if (has_queue) {
             const bool has_waited = co_await wait_at(*queue_at, keeps_earlier ? keeps_masters_until_ : next_try());
             if (has_waited) co_return;
-            if (keeps_earlier) give_back_all();
+            if (keeps_earlier) release_all();
         }
         const auto pause = retry_delay(errc::try_again) * (1 + token::generate().jitter());
         co_await sleep_until(requester_, std::min(deadline_, deadline_after(ceil_milliseconds(pause))));
     }
 
-    // A stale key on the master with the queue must block nobody.
+    // When to try all masters again, in case the master with the queue has a stale key.
     [[nodiscard]] clock::time_point next_try() const {
         const auto now = clock::now();
         const auto longest = std::min<clock::duration>(3s, clock::duration{lock_.times.ttl()} / 3);
@@ -390,16 +396,17 @@ private:
     task<bool> wait_at(std::size_t index, clock::time_point until) {
         auto& node = masters_[index];
         node.needs_release = true;
-        auto limit = wait_limit::of_acquire(lock_, std::min(deadline_, until));
+        auto limit = wait_limit::after(std::min(deadline_, until), widened_limit_);
         driver one_master{requester_, lock_, index,
                           node.owner, limit, {.deadline = std::min(deadline_, until), .use = token_use::quorum}};
         try {
             const bool is_granted = co_await one_master.run();
             was_handed_over_ = is_granted && one_master.was_refused();
-            if (is_granted) keeps_masters_until_ = deadline_after(std::min(2 * widened_limit_, lock_.times.ttl() / 10));
+            if (was_handed_over_)
+                keeps_masters_until_ = deadline_after(std::min(2 * widened_limit_, lock_.times.ttl() / 10));
             co_return true;
         } catch (const error& failure) {
-            node.may_arrive_late = node.may_arrive_late || failure.in_doubt();
+            node.acquire_may_arrive_late = node.acquire_may_arrive_late || failure.in_doubt();
             co_return false;
         }
     }
@@ -431,6 +438,7 @@ public:
         } catch (const error&) {
             failure = std::current_exception();
         }
+        context().queue().set_contended(false);  // the queue of the first master may not be the holder's
         co_await acquisition.give_up();
         if (failure) std::rethrow_exception(failure);
         co_return nullptr;

@@ -82,6 +82,7 @@ private:
     friend class pipeline;
     friend class transport;
 
+    [[nodiscard]] std::unique_lock<std::mutex> lock_unless_done() const noexcept;
     [[nodiscard]] bool begin_write(clock::time_point now) noexcept;
     void set_failure(const std::optional<error>& failure) noexcept;
     [[nodiscard]] bool lacks_evalsha() const;

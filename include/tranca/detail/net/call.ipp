@@ -9,23 +9,28 @@ void call::add_waker(std::weak_ptr<waker> to_wake) {
     if (!is_done_) wakers_.push_back(std::move(to_wake));
 }
 
+// Nothing changes a call that is done.
+std::unique_lock<std::mutex> call::lock_unless_done() const noexcept {
+    return is_done_ ? std::unique_lock<std::mutex>{} : std::unique_lock{mutex_};
+}
+
 void call::cancel() noexcept {
-    const std::lock_guard lock{mutex_};
+    const auto lock = lock_unless_done();
     is_cancelled_ = true;
 }
 
 bool call::is_in_doubt() const noexcept {
-    const std::lock_guard lock{mutex_};
+    const auto lock = lock_unless_done();
     return is_in_flight_ || was_in_doubt_;
 }
 
 bool call::has_lost_reply() const noexcept {
-    const std::lock_guard lock{mutex_};
+    const auto lock = lock_unless_done();
     return was_in_doubt_;
 }
 
 std::optional<error> call::failure() const noexcept {
-    const std::lock_guard lock{mutex_};
+    const auto lock = lock_unless_done();
     return failure_;
 }
 

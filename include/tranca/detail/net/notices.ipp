@@ -19,7 +19,7 @@ connection subscribed(connection redis, const std::string& channel) {
     return redis;
 }
 
-// Without the right to ask for the id, a node takes this client's waiters for dead once their hash slot has moved.
+// Without the right to CLUSTER MYID the channel has no node id. After a migration the new node then skips our tickets.
 std::string new_channel(connection& redis, endpoint::deployment servers) {
     auto channel = std::string{"tranca:"}.append(token::generate().text());
     if (servers != endpoint::deployment::cluster) return channel;

@@ -34,7 +34,7 @@ public:
     /// Reads what has arrived. Calls that have all their replies go to answered().
     void read(clock::time_point now);
 
-    /// Throws if the server has been silent for too long. Reads once more before that: this process may have been paused.
+    /// Throws if the server has been silent for too long. Reads once more first: this process may have paused.
     void require_progress(clock::time_point now);
 
     /// Closes the connection, and returns all calls, each with this failure.
@@ -97,8 +97,9 @@ private:
     // When bytes last arrived, or a call was written to an idle connection.
     clock::time_point silent_since_{};
 
-    // For the calls behind the first that were written since then; see call_options::time_limit.
-    std::optional<milliseconds> short_limit_to_start_;
+    // The shortest call_options::time_limit of the calls that are being written, and when such a limit ends.
+    // Bytes that arrive cancel it.
+    std::optional<milliseconds> pending_time_limit_;
     clock::time_point short_limit_ends_at_ = clock::time_point::max();
 
     // While the server is out of reach.

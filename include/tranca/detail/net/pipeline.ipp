@@ -40,7 +40,7 @@ void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& co
 void pipeline::start_time_limits(bool was_idle) noexcept {
     const auto now = clock::now();
     if (was_idle) silent_since_ = now;
-    if (const auto limit = std::exchange(short_limit_to_start_, std::nullopt))
+    if (const auto limit = std::exchange(pending_time_limit_, std::nullopt))
         short_limit_ends_at_ = std::min(short_limit_ends_at_, deadline_after(*limit, now));
 }
 
@@ -99,7 +99,7 @@ void pipeline::write_queued(clock::time_point now) {
         else connection_->queue(next.commands_);
         if (is_dedicated_ && changes_connection(next.commands_)) retire();
         const auto& limit = next.options_.time_limit;
-        if (limit && *limit < short_limit_to_start_.value_or(server_.command_timeout)) short_limit_to_start_ = limit;
+        if (limit && *limit < pending_time_limit_.value_or(server_.command_timeout)) pending_time_limit_ = limit;
         size += next.commands_.bytes().size();
     }
 }
@@ -168,7 +168,7 @@ call_list pipeline::fail_all(const error& failure) noexcept {
             failed->set_failure(failure_of(*failed, failure, calls == &in_flight_));
         }
     connection_.reset();
-    short_limit_to_start_.reset();
+    pending_time_limit_.reset();
     short_limit_ends_at_ = clock::time_point::max();
     is_retired_ = has_first_attempt_ = false;
     call_list result = std::move(to_resend_);

@@ -5,8 +5,8 @@
 // That is the I/O thread, unless one thread of the program is the only user of the client. That thread writes and reads
 // for itself, which saves two thread switches. But it may be stalled at any time, so nobody else may depend on it:
 // - While it sleeps in poll(), the I/O thread takes the role over as soon as anybody else has work.
-// - Once a second thread, a coroutine or a renewal has used the transport, callers only follow: they sleep until the
-//   I/O thread wakes them. That lasts for 100 ms after the last change of users, and while any lease exists.
+// - While any lease is renewed, callers only follow: they sleep until the I/O thread wakes them.
+// - They also follow for 100 ms after another thread or a coroutine has used the transport.
 //
 // Not thread-safe: the transport locks it. It reads no clock.
 
@@ -20,11 +20,10 @@ namespace tranca::detail {
 class poller_role {
 public:
     /// A thread begins to wait. True: it is the poller. Either way it counts as a waiter until end_wait().
-    [[nodiscard]] bool begin_wait(std::thread::id thread, clock::time_point now, bool has_leases) noexcept {
+    [[nodiscard]] bool begin_wait(std::thread::id thread, clock::time_point now, bool renews_leases) noexcept {
         if (last_user_ && *last_user_ != thread) share(now);
         last_user_ = thread;
-        if (shared_until_ && now >= *shared_until_ && !has_leases) shared_until_.reset();
-        return ++waiters_ == 1 && !shared_until_ && take();
+        return ++waiters_ == 1 && !renews_leases && now >= shared_until_ && take();
     }
 
     /// Somebody begins to wait who never polls, such as a coroutine.
@@ -59,7 +58,7 @@ private:
     poller poller_ = poller::none;
     std::size_t waiters_ = 0;
     std::optional<std::thread::id> last_user_;
-    std::optional<clock::time_point> shared_until_;
+    clock::time_point shared_until_ = clock::time_point::min();
 };
 
 }  // namespace tranca::detail

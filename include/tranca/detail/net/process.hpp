@@ -82,7 +82,7 @@ private:
     clock::duration offset_;
 };
 
-/// The inverse, unless the machine is suspended before that time.
+/// Converts a lease time to the steady clock. A later suspension makes the result too late.
 [[nodiscard]] clock::time_point steady_time_of(lease_time time) noexcept;
 
 /// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets errno.
@@ -100,7 +100,7 @@ void join_or_detach(std::thread& thread);
 /// For the thread of a background_task: `stop` cancels its waits, and must outlive them.
 void set_cancellation(const std::stop_token& stop) noexcept;
 
-/// Until when the calling thread may block at once: `deadline`, or sooner in a background_task.
+/// The latest time at which a blocking call must return: `deadline`, or sooner in a background_task.
 /// Throws errc::stopped if that task was cancelled.
 [[nodiscard]] clock::time_point next_cancellation_check(clock::time_point deadline);
 

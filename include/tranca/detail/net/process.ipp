@@ -96,8 +96,8 @@ lease_time lease_now() noexcept {
     return lease_time{std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec}};
 }
 
-// By how much the clock of leases is ahead. Each reading is too small by the time between its two calls. So the largest
-// one counts, and small differences are ignored: conversions must agree with one another.
+// CLOCK_BOOTTIME minus the steady clock. Readings err low, so it keeps the largest. It ignores changes below 1 ms, so
+// that conversions agree with one another.
 static clock::duration time_suspended() noexcept {
     static std::atomic<clock::duration> known{clock::duration::min()};
     const auto with_suspensions = lease_now().time_since_epoch();

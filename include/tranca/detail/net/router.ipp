@@ -10,7 +10,7 @@ namespace {
 constexpr milliseconds pause_between_searches{50};
 
 // What a source gets at first, beyond the usual time for a reply.
-constexpr milliseconds short_limit{100};
+constexpr milliseconds first_try_margin{100};
 
 bool is_in(const std::vector<endpoint::address>& some, const endpoint::address& one) {
     return std::ranges::find(some, one) != some.end();
@@ -58,7 +58,8 @@ private:
         lock.unlock();
         std::vector<address> slow_sources;
         for (const auto& source : sources) {
-            const auto deadline = std::min(full_deadline(), clock::now() + short_limit + 2 * owner_.last_reply_time_);
+            const auto deadline =
+                std::min(full_deadline(), clock::now() + first_try_margin + 2 * owner_.last_reply_time_);
             if (auto map = ask(source, sources.size() == 1 ? full_deadline() : deadline)) {
                 if (accept(std::move(*map), source)) return true;
             } else if (sources.size() > 1 && clock::now() >= deadline) {

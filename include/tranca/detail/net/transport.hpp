@@ -4,8 +4,8 @@
 // Sentinel.
 //
 //     transport.send(some_call);
-//     if (transport.begin_wait()) { prepare(); poll(); receive(); end_polling(); }     // see runtime/caller.ipp
-//     else { sleep until woken; end_wait(); }
+//     if (!transport.begin_wait()) { sleep until woken; end_wait(); }                  // see runtime/caller.ipp
+//     else { prepare(); begin_sleep(); poll(); if (end_sleep()) { receive(); end_polling(); } }
 //
 // Each server has one pipeline for all calls, and one subscription for notices. Calls are executed in the order of
 // send(), unless one fails and is repeated later. A call that may block gets a dedicated pipeline.
@@ -25,9 +25,9 @@ namespace tranca::detail {
 class transport {
 public:
     /// `request_poller(when)`: call poll_if_needed() at that time. It must not block.
-    /// `lease_count`: see poller_role.hpp; it must outlive the transport.
+    /// `renewed_leases`: see poller_role.hpp; it must outlive the transport.
     /// Throws errc::no_resources if no descriptor is left.
-    transport(endpoint where, const client_options& options, const std::atomic<std::size_t>& lease_count,
+    transport(endpoint where, const client_options& options, const std::atomic<std::ptrdiff_t>& renewed_leases,
               std::function<void(clock::time_point)> request_poller);
 
     // For any thread.
@@ -125,7 +125,7 @@ private:
     const endpoint where_;
     const std::size_t max_idle_connections_;
     const milliseconds max_idle_time_;
-    const std::atomic<std::size_t>& lease_count_;
+    const std::atomic<std::ptrdiff_t>& renewed_leases_;
     const std::function<void(clock::time_point)> request_poller_;
     const std::shared_ptr<connector> connector_;
     const std::shared_ptr<interrupt> interrupt_ = std::make_shared<interrupt>();
@@ -155,9 +155,9 @@ private:
     clock::time_point next_idle_check_ = clock::time_point::max();
     std::optional<background_task<std::monostate>> search_;
     clock::time_point holds_calls_until_{};  // for a sentinel's answer
-    bool is_closing_now_ = false;            // this round applies close()
-    bool lacks_evalsha_ = false;             // so scripts are sent as text
-    std::size_t first_entry_ = 0;            // of ours for poll()
+    bool this_poll_applies_close_ = false;
+    bool lacks_evalsha_ = false;   // so scripts are sent as text
+    std::size_t first_entry_ = 0;  // of ours for poll()
 };
 
 }  // namespace tranca::detail

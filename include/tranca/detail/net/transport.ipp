@@ -23,12 +23,12 @@ static std::size_t hash_of_key(const request& commands) noexcept try {
     return 0;
 }
 
-transport::transport(endpoint where, const client_options& options, const std::atomic<std::size_t>& lease_count,
+transport::transport(endpoint where, const client_options& options, const std::atomic<std::ptrdiff_t>& renewed_leases,
                      std::function<void(clock::time_point)> request_poller)
     : where_(std::move(where)),
       max_idle_connections_(options.max_idle_connections),
       max_idle_time_(options.max_idle_time),
-      lease_count_(lease_count),
+      renewed_leases_(renewed_leases),
       request_poller_(std::move(request_poller)),
       connector_(std::make_shared<connector>(where_, options.credentials)) {
     if (interrupt_->descriptor() < 0 || waiter_interrupt_.descriptor() < 0)
@@ -76,7 +76,7 @@ bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
 bool transport::begin_wait() noexcept {
     const auto now = clock::now();
     std::unique_lock lock{mutex_};
-    const bool is_poller = role_.begin_wait(std::this_thread::get_id(), now, lease_count_ > 0);
+    const bool is_poller = role_.begin_wait(std::this_thread::get_id(), now, renewed_leases_ > 0);
     if (is_poller) take_inbox();
     unlock_and_request_poller(lock);
     return is_poller;
@@ -130,7 +130,7 @@ clock::time_point transport::needed_at() const noexcept {
 void transport::take_inbox() noexcept {
     has_calls_ = has_calls_ || !inbox_.empty();
     unrouted_.splice(unrouted_.end(), inbox_);
-    is_closing_now_ = is_close_pending_;
+    this_poll_applies_close_ = is_close_pending_;
 }
 
 void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) noexcept {
@@ -142,7 +142,7 @@ void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) no
 // Wakes the senders last. Each may then become the poller for its next call.
 void transport::end_polling() noexcept {
     const call_list finished = std::move(finished_);
-    const bool has_closed = std::exchange(is_closing_now_, false);
+    const bool has_closed = std::exchange(this_poll_applies_close_, false);
     const bool awaits_replies = !unrouted_.empty() || !std::ranges::all_of(pipelines_, &pipeline::is_idle);
     const bool has_calls = awaits_replies || !returned_.empty() || !delayed_.empty();
     const auto due_at = awaits_replies ? std::min(next_time(), clock::now() + unattended_time) : next_time();
@@ -158,7 +158,7 @@ void transport::end_polling() noexcept {
 
 // When there is work even if nothing arrives.
 clock::time_point transport::next_time() const noexcept {
-    if (!returned_.empty() || !finished_.empty() || is_closing_now_) return clock::time_point::min();
+    if (!returned_.empty() || !finished_.empty() || this_poll_applies_close_) return clock::time_point::min();
     auto next = std::min(next_repeat_, next_idle_check_);
     if (!unrouted_.empty() && holds_calls_until_ != clock::time_point{}) next = std::min(next, holds_calls_until_);
     for (const auto& target : pipelines_)
@@ -189,12 +189,12 @@ clock::time_point transport::prepare(std::vector<pollfd>& entries) {
 }
 
 void transport::take_due_repeats(clock::time_point now) noexcept {
-    if (now < next_repeat_ && !is_closing_now_) return;
+    if (now < next_repeat_ && !this_poll_applies_close_) return;
     next_repeat_ = clock::time_point::max();
     for (call_list all = std::move(delayed_); !all.empty();) {
         const auto when = all.front()->repeat_at_;
         const bool is_due =
-            is_closing_now_ || when <= now + 5ms;  // a little early, so that the list is seldom searched
+            this_poll_applies_close_ || when <= now + 5ms;  // a little early, so that the list is seldom searched
         move_first(all, is_due ? returned_ : delayed_);
         if (!is_due) next_repeat_ = std::min(next_repeat_, when);
     }

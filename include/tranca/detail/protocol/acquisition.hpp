@@ -7,9 +7,9 @@
 //     step next = machine.on_replies(replies, sent, now);       // or on_failure(), on_notice()
 //
 // It has no socket, thread or clock; runtime/driver.ipp does the I/O. The rules are those of detail/README.md.
-// There is only one kind of request. It takes the lock, waits in the queue, and recovers from a lost reply.
+// One script takes the lock, waits in the queue, and recovers from a lost reply.
 //
-// Each such request renews a grant, even if its reply never arrives. So after half a ttl without a reply, the machine
+// Each call of it renews a grant, even if its reply never arrives. So after half a ttl without a reply, the machine
 // releases the token. It starts over with a new one only when the server has answered that release.
 
 #include <tranca/detail/protocol/failure.hpp>

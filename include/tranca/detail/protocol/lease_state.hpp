@@ -4,12 +4,15 @@
 //
 //     lease_state state{times, sent, now};
 //     if (state.on_timer(now) == lease_state::work::renew) send_renewal();
-//     const bool is_lost = state.on_extension(result, sent, now);
+//     const bool is_lost = state.on_extension(refusal, sent, now);
 //
-//     held      -> lost       its time is up, or the server does not have it
-//     held      -> retiring   release_after() changes its token; back to held if that fails
-//     any       -> releasing  -> ended, or unreleased if the server has not replied; then it may be released again
-//     any       -> ended      without a release
+// Its phases:
+//     held
+//     retiring      release_after() is changing its token. If that fails, it is held again.
+//     lost          Its time is up, or the server does not have it. Its holder may still release it.
+//     releasing     Its release awaits the reply.
+//     unconfirmed   Its release has failed, and may be repeated.
+//     ended         Released, abandoned or retired.
 //
 // It has no socket, thread or clock; runtime/lease.ipp does the I/O. For one thread at a time.
 
@@ -36,8 +39,10 @@ public:
     /// The lease of the next holder in this process. It ends when this one would.
     [[nodiscard]] lease_state successor(lease_time now) const noexcept;
 
-    /// Until then the holder may rely on it. min(): it is lost or has ended.
+    /// The same as valid_until(), but min() once it is lost or has ended.
     [[nodiscard]] lease_time held_until() const noexcept { return is_live() ? valid_until_ : lease_time::min(); }
+
+    /// Until then the holder may rely on it: see lease_times::safe_until().
     [[nodiscard]] lease_time valid_until() const noexcept { return valid_until_; }
 
     /// By then the server has surely expired it.
@@ -57,7 +62,9 @@ public:
     // Renewal and loss. The functions that return a bool say whether this call has lost it. That happens once.
 
     /// Until this call it is not renewed.
-    void start_renewals() noexcept { is_renewed_ = true; }
+    void start_renewals() noexcept { has_started_renewals_ = true; }
+
+    [[nodiscard]] bool is_renewed() const noexcept { return has_started_renewals_ && is_live(); }
 
     /// When to call on_timer(). max(): never.
     [[nodiscard]] lease_time next_event() const noexcept;
@@ -89,7 +96,7 @@ public:
     [[nodiscard]] bool end(lease_time now) noexcept;
 
 private:
-    enum class phase : std::uint8_t { held, retiring, lost, releasing, unreleased, ended };
+    enum class phase : std::uint8_t { held, retiring, lost, releasing, unconfirmed, ended };
 
     [[nodiscard]] bool is_live() const noexcept { return phase_ == phase::held || phase_ == phase::retiring; }
     void restart(lease_time sent, lease_time now) noexcept;
@@ -101,9 +108,9 @@ private:
     lease_time expired_by_{};
     const char* loss_reason_ = nullptr;
     phase phase_ = phase::held;
-    bool is_renewed_ = false;
+    bool has_started_renewals_ = false;
     bool has_ended_in_time_ = false;
-    bool may_be_released_ = false;  // a release may have been executed without a reply
+    bool is_release_in_doubt_ = false;  // a release may have been executed without a reply
 };
 
 }  // namespace tranca::detail

@@ -30,14 +30,15 @@ void lease_state::restart(lease_time sent, lease_time now) noexcept {
 
 lease_time lease_state::next_event() const noexcept {
     if (phase_ != phase::held) return lease_time::max();
-    const bool has_renewal = is_renewed_ && renew_at_ < valid_until_;
-    return has_renewal && times_->is_renewed_after(renew_at_ - begun_) ? renew_at_ : valid_until_;
+    const bool has_renewal = has_started_renewals_ && renew_at_ < valid_until_;
+    return has_renewal && times_->is_within_max_hold(renew_at_ - begun_) ? renew_at_ : valid_until_;
 }
 
 lease_state::work lease_state::on_timer(lease_time now) noexcept {
     if (now < next_event()) return work::none;
     if (lose_if_over(now)) return work::report_loss;
-    renew_at_ = now + (valid_until_ - now) / 4 * 3;  // in case there is no reply
+    // In case there is no reply.
+    renew_at_ = now + std::max<clock::duration>((valid_until_ - now) / 4 * 3, milliseconds{1});
     before_extension(now);
     return work::renew;
 }
@@ -62,20 +63,20 @@ bool lease_state::lose(const char* reason) noexcept {
 }
 
 bool lease_state::begin_release(lease_time now) noexcept {
-    if (!end(now) && phase_ != phase::unreleased) return false;
+    if (!end(now) && phase_ != phase::unconfirmed) return false;
     phase_ = phase::releasing;
     return true;
 }
 
 release_result lease_state::end_release(const lock_result& outcome) noexcept {
     const auto& failure = outcome.failure;
-    phase_ = failure ? phase::unreleased : phase::ended;
+    phase_ = failure ? phase::unconfirmed : phase::ended;
     const bool may_still_run = failure && (failure->in_doubt() || !is_final(failure->reason()));
-    may_be_released_ = may_be_released_ || outcome.was_in_doubt || may_still_run;
+    is_release_in_doubt_ = is_release_in_doubt_ || outcome.was_in_doubt || may_still_run;
     if (failure) return release_result::unknown;
     // An earlier release without a reply may have freed the lock. Then 0 or -1 does not prove that the lease had ended.
-    if (outcome.value < 0) return may_be_released_ ? release_result::unknown : release_result::taken;
-    const bool was_ours = has_ended_in_time_ && (outcome.value == 1 || may_be_released_);
+    if (outcome.value < 0) return is_release_in_doubt_ ? release_result::unknown : release_result::taken;
+    const bool was_ours = has_ended_in_time_ && (outcome.value == 1 || is_release_in_doubt_);
     return was_ours ? release_result::released : release_result::expired;
 }
 

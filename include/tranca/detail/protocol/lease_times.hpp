@@ -28,10 +28,9 @@ public:
     /// The interval between renewals; zero: it is not renewed.
     [[nodiscard]] milliseconds renew_every() const noexcept { return renew_every_; }
 
-    /// Is a lease still renewed after it was held for this time?
-    [[nodiscard]] bool is_renewed_after(clock::duration held_for) const noexcept {
-        return renew_every_ > milliseconds::zero() &&
-               (max_hold_ == milliseconds::zero() || std::chrono::ceil<milliseconds>(held_for) <= max_hold_);
+    /// May a lease still be renewed after it was held for this time?
+    [[nodiscard]] bool is_within_max_hold(clock::duration held_for) const noexcept {
+        return max_hold_ == milliseconds::zero() || std::chrono::ceil<milliseconds>(held_for) <= max_hold_;
     }
 
     /// A lease without an end, as of a lock without ttl.

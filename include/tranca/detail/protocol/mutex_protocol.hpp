@@ -27,8 +27,10 @@ for i = 1, #results do
   local value = results[i]
   if not value then results[i] = 0
   elseif string.sub(value, 1, 32) ~= ARGV[i + 1] then results[i] = -1
-  elseif redis.call('PTTL', KEYS[i]) >= tonumber(ARGV[1]) then results[i] = 1
-  else results[i] = redis.call('PEXPIRE', KEYS[i], ARGV[1]) end
+  else
+    local time_left = redis.call('PTTL', KEYS[i])  -- it always writes, since WAIT counts only writes
+    results[i] = redis.call('PEXPIRE', KEYS[i], time_left > tonumber(ARGV[1]) and time_left or ARGV[1])
+  end
 end
 return results
 )lua"};

@@ -40,13 +40,12 @@ end
 constexpr std::string_view mutex_acquire = R"lua(
 local lock, owner, ttl, fence_life = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 if not owner then return end  -- the script is only being loaded
-local caller = {owner = owner, expiry = string.format('%.0f', now + ttl), fence_life = fence_life,
-                stamp = ARGV[4], channel = ARGV[5]}
+local caller = {owner = owner, expiry = now + ttl, fence_life = fence_life, stamp = ARGV[4], channel = ARGV[5]}
 local holder = redis.call('GET', lock)
 if not holder or holder == 'reserved' then holder = hand_over(caller) end
 if holder and holder ~= owner then
   local is_of_tranca = string.find(holder, '%X') == 33 and string.sub(holder, 33, 33) == '-'
-  return refuse(caller, redis.call('PTTL', lock), is_of_tranca or is_unfinished)
+  return refuse(caller, redis.call('PTTL', lock), not (is_of_tranca or is_unfinished) and 'poll')
 end
 if not holder or redis.call('PTTL', lock) < tonumber(ttl) then redis.call('SET', lock, owner, 'PX', ttl) end
 return fence_life == '0' and redis.status_reply('OK') or next_fence(fence_life)

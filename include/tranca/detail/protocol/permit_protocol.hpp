@@ -46,7 +46,9 @@ for i = 4, #ARGV do
   if (tonumber(redis.call('ZSCORE', KEYS[1], ARGV[i])) or 0) >= now then members[#members + 1] = ARGV[i] end
 end
 if #members == 0 then return 0 end
-for i, key in ipairs(KEYS) do redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ARGV[i]))) end
+for i, key in ipairs(KEYS) do
+  redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ARGV[i])))
+end
 for _, member in ipairs(members) do
   local new_member = ARGV[3] .. string.sub(member, 33)
   redis.call('ZADD', KEYS[1], now + ARGV[1], new_member)
@@ -55,10 +57,10 @@ end
 return 1
 )lua"};
 
-// Keeps the state of a semaphore for a holder, and restores its part if the state was lost.
+// Keeps the state for a holder. If it was lost, restores a semaphore's limit and the holder's numbers.
 // KEYS holders (only so that a proxy picks its server), state   ARGV life of the state, limit, token, its numbers or ''
 inline constexpr script renew_state{R"lua(
-redis.call('HSETNX', KEYS[2], 'limit', ARGV[2])
+if ARGV[2] ~= '0' then redis.call('HSETNX', KEYS[2], 'limit', ARGV[2]) end
 if ARGV[4] ~= '' then redis.call('HSETNX', KEYS[2], string.sub(ARGV[3], 1, 31), ARGV[4]) end
 if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[1]) then redis.call('PEXPIRE', KEYS[2], ARGV[1]) end
 )lua"};

@@ -8,14 +8,19 @@ namespace tranca::detail {
 
 namespace {
 
-// Both scripts have the KEYS holders, queue, tickets, state, and the ARGV operation, owner, and the declared limit ('0' for
-// a shared_mutex). Then follow, for each operation:
-//   'release'    all members that the owner may have. Reply: 1 released, 0 it held nothing; see also is_unfinished()
+// KEYS holders, queue, tickets, state
+// ARGV operation, owner, the declared limit ('0' for a shared_mutex), and then for each operation:
+//   'release'    all members that the owner may have
 //   'acquire'    ttl, life of the state, and for a waiter its stamp and channel
-//                Reply: 'OK', or the fence and the numbers as one text. If it is busy: see refuse().
-//                The recorded limit if that differs, or 0 if its numbers were lost. For an upgrade: -1 it holds nothing, 0 another upgrade waits.
-//   'set_limit'  nothing. Reply: 1
-//   'downgrade'  ttl, life of the state. Reply: the reader's fence as text, or -1: it holds nothing
+//   'downgrade'  ttl, life of the state
+//   'set_limit'  nothing
+// Replies:
+//   'release'    1 released, 0 it held nothing; see also is_unfinished()
+//   'acquire'    'OK', or the fence and the numbers as one text; if it is busy, see refuse()
+//                of a semaphore also: the recorded limit if that differs; 0 if the numbers of the grant were lost
+//                of an upgrade also: -1 it holds nothing; 0 another upgrade waits
+//   'downgrade'  the reader's fence as text; -1 it holds nothing
+//   'set_limit'  1
 //
 // A release without waiters ends in this part, before the cost of defining the functions.
 constexpr std::string_view permits_release = R"lua(
@@ -24,7 +29,9 @@ local operation, owner, limit = ARGV[1], ARGV[2], ARGV[3]
 local function role_of(member) return string.match(member, '^|(%w+)|', 33) or '' end
 local function is_numbered(member) return string.sub(role_of(member), -1) == 'n' end
 local function numbers_field(member) return string.sub(member, 1, 31) end
-local function with_flag(in_use, number, flag) return string.sub(in_use, 1, number) .. flag .. string.sub(in_use, number + 2) end
+local function with_flag(flags, number, flag)
+  return string.sub(flags, 1, number) .. flag .. string.sub(flags, number + 2)
+end
 
 local released = operation == 'release' and math.min(redis.call('ZREM', holders, unpack(ARGV, 4)), 1)
 if (released == 0 or operation == 'downgrade') and redis.call('HDEL', KEYS[3], owner) == 1 then
@@ -49,9 +56,10 @@ local function keep_for_at_least(key, life)
   if redis.call('PTTL', key) < tonumber(life) then redis.call('PEXPIRE', key, life) end
 end
 
--- Larger than the last one, and by the time since 2012, as for a mutex. So it also grows if the state was lost.
+-- At least 4096 for each millisecond since 2012, as for a mutex. So it grows even if the state was lost.
 local function next_fence(life)
-  local fence = string.format('%.0f', math.max((redis.call('HGET', state, 'fence') or 0) + 1, (now - 1325376000000) * 4096))
+  local last = redis.call('HGET', state, 'fence') or 0
+  local fence = string.format('%.0f', math.max(last + 1, (now - 1325376000000) * 4096))
   redis.call('HSET', state, 'fence', fence)
   keep_for_at_least(state, life)
   return fence
@@ -100,7 +108,7 @@ constexpr std::string_view semaphore_operations = R"lua(
 if operation == 'set_limit' then redis.call('HSET', state, 'limit', limit .. '*') end
 local recorded = redis.call('HGET', state, 'limit')
 if recorded and string.sub(recorded, -1) == '*' then
-  redis.call('PEXPIRE', state, '86400000')
+  keep_for_at_least(state, '86400000')
 elseif caller and recorded and recorded ~= limit then
   return tonumber(recorded)
 elseif caller and not recorded then
@@ -171,8 +179,10 @@ if is_granted then
   local numbers = redis.call('HGET', state, numbers_field(owner))
   return numbers and next_fence(caller.fence_life) .. numbers or 0
 end
-if weight_of(owner) > limit then return caller.stamp and {1000, 1, -1} or {1000} end
-return refuse(caller, time_left(first_ticket), true)
+if weight_of(owner) > limit then  -- it gets no ticket, and asks again in a second
+  return caller.stamp and {1000, 1, -1} or {1000}
+end
+return refuse(caller, time_left(first_ticket))
 )lua";
 
 constexpr std::string_view shared_mutex_operations = R"lua(
@@ -221,12 +231,12 @@ if role_of(owner) == 'u' then
   if not held_role then return -1 end
   if caller and held_role == 'r' then
     if first_ticket and first_ticket.owner ~= owner and role_of(first_ticket.owner) == 'u' then return 0 end
-    if not admit(caller) then return refuse(caller, time_left(), true, true) end
+    if not admit(caller) then return refuse(caller, time_left(), 'first') end
   end
 elseif held_role then
   add_holder({owner = with_role(owner, held_role), expiry = caller.expiry}, 1)
 elseif first_ticket or is_unfinished or not admit(caller) then
-  return refuse(caller, time_left(first_ticket), true)
+  return refuse(caller, time_left(first_ticket))
 end
 return current_fence(ARGV[5])
 )lua";
@@ -341,10 +351,8 @@ request permit_protocol::extend(const token& owner, milliseconds ttl) const {
     return scripts::extend_permits.call({main_key()}, ttl, members_of(owner));
 }
 
-// The state outlives a lease by fence_life. The holders of a shared_mutex do not depend on it.
-std::optional<milliseconds> permit_protocol::helper_renewal_interval() const noexcept {
-    return is_semaphore() ? std::optional{rules_.fence_life / 2} : std::nullopt;
-}
+// The state outlives a lease by fence_life.
+std::optional<milliseconds> permit_protocol::helper_renewal_interval() const noexcept { return rules_.fence_life / 2; }
 
 request permit_protocol::renew_helper_keys(const token& owner, std::span<const std::int64_t> permits) const {
     std::string numbers;

@@ -75,8 +75,8 @@ public:
     /// See result_of().
     [[nodiscard]] virtual request extend(const token& owner, milliseconds ttl) const = 0;
 
-    /// Sets the remaining time for the last time. A lock that is renewed also gets owner.retired() as its token, so that a late
-    /// renewal or acquire cannot change the time again.
+    /// Sets the final ttl, for release_after(). A lock that is renewed also gets owner.retired() as its token, so that
+    /// a late renewal or acquire cannot change the ttl again.
     [[nodiscard]] virtual request expire(const token& owner, milliseconds ttl) const { return extend(owner, ttl); }
 
     /// How often a holder must send renew_helper_keys(). Empty: it depends on no other key than that of the lock.

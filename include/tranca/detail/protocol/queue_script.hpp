@@ -27,7 +27,10 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local steps_left, is_unfinished, is_queue_empty = 100, false, false
 
-local function is_expired(expiry) return expiry - now <= 0 or expiry - now > 10000 end  -- or the clock was set back
+local function is_expired(expiry)
+  local time_left = expiry - now
+  return time_left <= 0 or time_left > 15000  -- the second: the clock was set back by seconds
+end
 
 -- An error, as for an account without this right, counts as subscribed.
 local function is_subscribed(channel) return redis.pcall('PUBSUB', 'NUMSUB', channel)[2] ~= 0 end
@@ -50,14 +53,15 @@ local function first_live_ticket(caller)
   while not is_queue_empty do
     local front = redis.call('ZRANGE', queue, '0', '1')
     if not front[1] then return end
-    local ticket = {owner = front[1], is_last = not front[2]}
-    if caller and caller.owner == ticket.owner then  -- it is alive, and gets its result in the reply
-      ticket.expiry, ticket.fence_life, ticket.channel = caller.expiry, caller.fence_life, ''
-      return ticket
+    local owner, is_last = front[1], not front[2]
+    if caller and caller.owner == owner then  -- it is alive, and gets its result in the reply
+      return {owner = owner, is_last = is_last, expiry = caller.expiry, fence_life = caller.fence_life, channel = ''}
     end
-    local text = redis.call('HGET', tickets, ticket.owner) or '0 0 0 '
-    ticket.expiry, ticket.stamp, ticket.fence_life, ticket.channel = string.match(text, '(%d+) (%d+) (%d+) (.*)')
-    if not is_expired(ticket.expiry) and may_be_listening(ticket.channel) then return ticket end
+    local text = redis.call('HGET', tickets, owner) or '0 0 0 '
+    local expiry, stamp, fence_life, channel = string.match(text, '(%d+) (%d+) (%d+) (.*)')
+    local ticket = {owner = owner, is_last = is_last, expiry = expiry, stamp = stamp, fence_life = fence_life,
+                    channel = channel}
+    if not is_expired(expiry) and may_be_listening(channel) then return ticket end
     is_unfinished = steps_left <= 0
     if is_unfinished then return end
     remove_ticket(ticket)
@@ -70,7 +74,7 @@ local function notify(ticket, stamp, fence)
   redis.pcall('PUBLISH', ticket.channel, string.sub(ticket.owner, 1, 32) .. ' ' .. stamp .. ' ' .. fence)
 end
 
--- A waiter that is only late keeps its place for a while, as long as it does not hold the queue up.
+-- A waiter that may only be late keeps its place for 9 s more, unless it reaches the front.
 local function is_abandoned(text)
   local expiry, channel = string.match(text, '(%d+) %d+ %d+ (.*)')
   return is_expired(expiry) and (math.abs(now - expiry) > 9000 or not may_be_listening(channel))
@@ -89,21 +93,23 @@ local function remove_abandoned_tickets()
 end
 
 -- Writes the caller's ticket, if it waits. `time_left`: until what blocks it may end.
+-- `option`: 'first' for the front of the queue, or 'poll' if the holder will send no notice.
 -- Returns {time_left}. For a waiter: {time_left, 1 if its subscription is seen, its position or -1 if it is notified}.
-local function refuse(caller, time_left, holder_notifies, goes_first)
+local function refuse(caller, time_left, option)
   if is_unfinished then time_left = 'unfinished' end
   if not caller.stamp then return {time_left} end
   local is_seen = caller.channel ~= '' and is_subscribed(caller.channel)
-  local is_notified = is_seen and holder_notifies
+  local is_notified = is_seen and option ~= 'poll'
   local expiry = now + math.min(caller.expiry - now, is_notified and 10000 or 1000)
-  local text = string.format('%.0f %s %s %s', expiry, caller.stamp, caller.fence_life, is_notified and caller.channel or '')
-  local edge = goes_first and '0' or '-1'
-  local score = (redis.call('ZRANGE', queue, edge, edge, 'WITHSCORES')[2] or 0) + (goes_first and -1 or 1)
+  local channel = is_notified and caller.channel or ''
+  local text = string.format('%.0f %s %s %s', expiry, caller.stamp, caller.fence_life, channel)
+  local edge = option == 'first' and '0' or '-1'
+  local score = (redis.call('ZRANGE', queue, edge, edge, 'WITHSCORES')[2] or 0) + (option == 'first' and -1 or 1)
   local is_new = redis.call('ZADD', queue, 'NX', string.format('%.0f', score), caller.owner) == 1
   redis.call('PEXPIRE', queue, '10000')
   redis.call('HSET', tickets, caller.owner, text)
   redis.call('PEXPIRE', tickets, '10000')
-  local takes_sample = not is_unfinished and (not is_new or score % 16 == 0)
+  local takes_sample = not is_unfinished and (not is_new or score % 64 == 0)  -- and every 64th new waiter
   if takes_sample and remove_abandoned_tickets() then time_left = 0 end
   return {time_left, is_seen and 1 or 0, is_notified and -1 or redis.call('ZRANK', queue, caller.owner)}
 end

@@ -6,8 +6,11 @@ namespace tranca::detail {
 
 using namespace std::chrono_literals;
 
-// A callback gets a thread of its own if none has ended for the first time, or if it has waited for the second.
-constexpr milliseconds longest_standstill{2}, longest_callback_delay{50};
+// Another thread runs a waiting callback if no callback has ended for this long.
+constexpr milliseconds longest_standstill{2};
+
+// The same if the callback has waited for this long.
+constexpr milliseconds longest_callback_delay{50};
 
 void callback_queue::start() {
     if (is_started_) return;

@@ -50,11 +50,6 @@ public:
     }
 
 protected:
-    struct wake_function {
-        waker* target;
-        void operator()() const noexcept { target->wake(); }
-    };
-
     std::stop_token stop_;
     std::stop_token closing_;
 
@@ -74,7 +69,7 @@ public:
     void sleep_until(clock::time_point when) noexcept { flag_.wait_until(when); }
 
     /// For the I/O thread, which is the poller: writes, polls and reads once, and then ends the polling.
-    void poll_once(transport& polled, clock::time_point when) noexcept;
+    void poll_once(transport& polled, clock::time_point when);
 
     /// The same for a waiter, which may lose the role while it sleeps.
     void poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept;
@@ -98,6 +93,11 @@ public:
     std::shared_ptr<waker> get_waker() override { return sleeper_ ? sleeper_ : sleeper_ = std::make_shared<sleeper>(); }
 
 private:
+    struct wake_function {
+        waker* target;
+        void operator()() const noexcept { target->wake(); }
+    };
+
     void begin_wait(clock::time_point when, client_list clients) override;
 
     std::shared_ptr<sleeper> sleeper_;  // made when it is first needed

@@ -21,15 +21,11 @@ void sleeper::poll(interrupt& on_wake, clock::time_point when) {
     set_interrupt(nullptr);
 }
 
-void sleeper::poll_once(transport& polled, clock::time_point when) noexcept {
-    try {
-        entries_.clear();
-        poll(polled.poll_interrupt(), std::min(when, polled.prepare(entries_)));
-        polled.receive(entries_);
-    } catch (const std::exception&) {
-        sleep_until(std::min(when, deadline_after(milliseconds{1})));  // no memory: try again soon
-    }
-    polled.end_polling();
+void sleeper::poll_once(transport& polled, clock::time_point when) {
+    const scope_exit end_polling{[&] { polled.end_polling(); }};
+    entries_.clear();
+    poll(polled.poll_interrupt(), std::min(when, polled.prepare(entries_)));
+    polled.receive(entries_);
     flag_.take();  // the thread now looks at all that it waits for
 }
 

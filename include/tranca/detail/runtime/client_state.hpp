@@ -27,8 +27,8 @@ public:
     [[nodiscard]] server_checks& checks() const;
     [[nodiscard]] thread_leases& leases_by_thread() const;
 
-    /// How many leases exist; see poller_role.hpp.
-    [[nodiscard]] std::atomic<std::size_t>& lease_count() const;
+    /// How many leases are being renewed; see poller_role.hpp.
+    [[nodiscard]] std::atomic<std::ptrdiff_t>& renewed_leases() const;
 
     /// How many requests are in flight by which waiters only renew their tickets.
     [[nodiscard]] std::atomic<int>& routine_asks() const;
@@ -39,14 +39,18 @@ public:
     /// Ends waits, closes idle connections, and drains: the process may end next. Guards can still release.
     void close() noexcept;
 
-    /// Waits until the releases in the background are answered and the callbacks have ended, for command_timeout at most.
+    /// Waits until the releases in the background are answered and the callbacks have ended.
+    /// It takes command_timeout at most.
     void drain() noexcept;
 
     [[nodiscard]] bool has_event_handlers() const noexcept { return options_.sink || options_.on_event; }
 
-    /// Reports an event to the sink and the handler in the client_options: in this call, unless it is on the I/O thread.
+    /// Reports an event to the sink and the handler in the client_options. On the I/O thread it calls report_later().
     void report(event::kind what, const key& name, std::string_view detail = {}, std::chrono::nanoseconds elapsed = {},
                 clock::time_point since = {}) const noexcept;
+
+    /// The same on other threads, for a caller that must not wait for the user's code.
+    void report_later(const event& happening) const noexcept;
 
     /// See transport. Both are false before the first call.
     [[nodiscard]] bool was_reached() const noexcept;
@@ -68,7 +72,7 @@ private:
     struct of_process;
 
     [[nodiscard]] of_process& current() const;
-    void call_handlers(const event& happening) const noexcept;
+    void call_on_event(const event& happening) const noexcept;
 
     endpoint where_;
     client_options options_;

@@ -36,7 +36,7 @@ io_loop& client_state::io() const { return *current().io; }
 queue_registry& client_state::queues() const { return current().queues; }
 server_checks& client_state::checks() const { return current().checks; }
 thread_leases& client_state::leases_by_thread() const { return current().leases_by_thread; }
-std::atomic<std::size_t>& client_state::lease_count() const { return io().lease_count; }
+std::atomic<std::ptrdiff_t>& client_state::renewed_leases() const { return io().renewed_leases; }
 std::atomic<int>& client_state::routine_asks() const { return current().routine_asks; }
 const std::stop_token& client_state::closing() const { return current().closing_token; }
 
@@ -68,24 +68,35 @@ void client_state::drain() noexcept {
 }
 
 void client_state::report(event::kind what, const key& name, std::string_view detail, std::chrono::nanoseconds elapsed,
-                          clock::time_point since) const noexcept try {
-    if (!options_.sink && !(options_.on_event && is_failure(what))) return;
-    if (!io().is_this_thread()) return call_handlers({what, name.bytes(), detail, elapsed, since});
-    io().callbacks().post([self = shared_from_this(), what, name, text = std::string{detail}, elapsed, since] {
-        self->call_handlers({what, name.bytes(), text, elapsed, since});
-    });
+                          clock::time_point since) const noexcept {
+    if (!has_event_handlers()) return;
+    const event happening{what, name.bytes(), detail, elapsed, since};
+    if (io().is_this_thread()) return report_later(happening);
+    if (options_.sink) options_.sink->on(happening);
+    if (options_.on_event && is_failure(what)) call_on_event(happening);
+}
+
+// The sink shares a queue with the completions, so it sees `acquired` before the caller gets its guard.
+void client_state::report_later(const event& happening) const noexcept try {
+    const auto post = [&](callback_queue& queue, auto handler) {
+        queue.post([handler, copy = happening, name = std::string{happening.key},
+                    detail = std::string{happening.detail}]() mutable {
+            copy.key = name;
+            copy.detail = detail;
+            handler(copy);
+        });
+    };
+    if (options_.sink) post(io().callbacks(), std::bind_front(&event_sink::on, options_.sink));
+    if (options_.on_event && is_failure(happening.what))
+        post(io().failure_reports(), std::bind_front(&client_state::call_on_event, shared_from_this()));
 } catch (const std::exception&) {
     // No memory for the copy.
 }
 
-void client_state::call_handlers(const event& happening) const noexcept {
-    if (options_.sink) options_.sink->on(happening);
-    if (!options_.on_event || !is_failure(happening.what)) return;
-    try {
-        options_.on_event(happening);
-    } catch (...) {
-        // Nobody else can be notified.
-    }
+void client_state::call_on_event(const event& happening) const noexcept try {
+    options_.on_event(happening);
+} catch (...) {
+    // Nobody else can be notified.
 }
 
 }  // namespace tranca::detail

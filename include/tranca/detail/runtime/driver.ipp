@@ -90,7 +90,7 @@ task<void> driver::ask() {
     }
     if (machine_.starts_plainly() && !allows_plain_fences(lock_, index_)) machine_.use_script();
     if (before_ask_ != nullptr) (*before_ask_)();
-    offset_ = {};
+    offset_ = lease_clock_offset{};  // reads the clocks
     const auto now = clock::now();
     const auto channel = machine_.wants_ticket(now) ? listen_for_notices() : std::string{};
     const call_options options{.expected_server = server_if_replaceable(lock_, index_),

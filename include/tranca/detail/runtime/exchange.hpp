@@ -20,6 +20,9 @@ public:
     explicit wait_limit(milliseconds length, clock::time_point latest = clock::time_point::max()) noexcept
         : wait_limit(clock::now(), length, latest) {}
 
+    /// For a wait with this deadline, whose last reply may come `length` later.
+    [[nodiscard]] static wait_limit after(clock::time_point deadline, milliseconds length) noexcept;
+
     /// For an acquire that starts now. Its last reply may come command_timeout after the deadline.
     [[nodiscard]] static wait_limit of_acquire(const lock_context& lock, clock::time_point deadline) noexcept;
 
@@ -75,7 +78,7 @@ reply run_idempotent(const std::shared_ptr<client_state>& client, request comman
                      clock::time_point until = clock::time_point::max());
 
 /// The same on a connection of its own, for the user's values. They may be large, and must not delay the locks.
-reply run_idempotent_apart(const std::shared_ptr<client_state>& client, request commands);
+reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands);
 
 /// Sends an idempotent request for one key. The transport repeats it until it is answered, or the ttl is over.
 /// Null: there is no memory for it.
@@ -86,8 +89,9 @@ std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t i
 /// The same for the release of a token that has ended without a lease.
 std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept;
 
-/// An acquire without a reply may still be in an old connection, and arrive after the release. So this sends the release
-/// four more times after `first` is done, within 22 s. Only for a token that is never used again.
+/// An acquire without a reply may still be in an old connection, and arrive after the release. So this sends the
+/// release up to four more times after `first` is done, with growing pauses until one reaches the ttl.
+/// Only for a token that is never used again.
 void repeat_release(const lock_context& lock, std::size_t index, const token& owner,
                     std::shared_ptr<call> first) noexcept;
 

@@ -12,11 +12,15 @@ constexpr milliseconds transport_head_start{10};
 // A very short wait still gets this long to connect, as on a new client.
 constexpr milliseconds shortest_connect_time{250};
 
-wait_limit wait_limit::of_acquire(const lock_context& lock, clock::time_point deadline) noexcept {
+wait_limit wait_limit::after(clock::time_point deadline, milliseconds length) noexcept {
     const auto now = clock::now();
-    wait_limit limit{std::max(now, deadline), lock.command_timeout() + transport_head_start, clock::time_point::max()};
+    wait_limit limit{std::max(now, deadline), length, clock::time_point::max()};
     if (deadline > now) limit.connect_deadline_ = deadline;
     return limit;
+}
+
+wait_limit wait_limit::of_acquire(const lock_context& lock, clock::time_point deadline) noexcept {
+    return after(deadline, lock.command_timeout() + transport_head_start);
 }
 
 wait_limit wait_limit::with_connecting(const endpoint& where) noexcept {
@@ -112,7 +116,7 @@ reply run_idempotent(const std::shared_ptr<client_state>& client, request comman
     return last_reply_of(*run_call(client, std::move(commands), options, limit));
 }
 
-reply run_idempotent_apart(const std::shared_ptr<client_state>& client, request commands) {
+reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands) {
     const auto& where = client->where();
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .is_idempotent = true,
@@ -141,27 +145,25 @@ std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_
         lock, index, [&] { return commands.release(owner); }, true);
 }
 
-static detached run_repeats(std::shared_ptr<caller> requester, lock_context lock, std::size_t index, token owner,
+static detached run_repeats(std::shared_ptr<caller> requester, lock_context lock, token owner,
                             std::shared_ptr<call> last) {
-    try {
-        for (const auto pause : {250ms, 1'000ms, 4'000ms, 16'000ms}) {
-            if (last) last->add_waker(requester->get_waker());
-            while (last && !last->is_done() && !requester->is_stopped())
-                co_await requester->wait_until(clock::time_point::max(), lock.clients_of(index));
-            co_await sleep_until(*requester, deadline_after(pause));
-            if (requester->is_stopped()) break;
-            last = release_in_background(lock, index, owner);
-            if (pause >= lock.times.ttl() && !lock.times.is_endless()) break;
-        }
-    } catch (const std::exception&) {
-        // No memory: the ttl ends the lock.
+    for (const auto pause : {250ms, 1'000ms, 4'000ms, 16'000ms}) {
+        if (last) last->add_waker(requester->get_waker());
+        while (last && !last->is_done() && !requester->is_stopped())
+            co_await requester->wait_until(clock::time_point::max(), lock.clients);
+        co_await sleep_until(*requester, deadline_after(pause));
+        if (requester->is_stopped()) break;
+        last = release_in_background(lock, 0, owner);
+        if (pause >= lock.times.ttl()) break;
     }
 }
 
 void repeat_release(const lock_context& lock, std::size_t index, const token& owner,
                     std::shared_ptr<call> first) noexcept try {
-    const auto requester = std::make_shared<io_caller>(lock.client(), std::stop_token{}, lock.client().closing());
-    requester->start(run_repeats(requester, lock, index, owner, std::move(first)));
+    const auto& client = lock.clients_of(index).front();
+    const auto requester = std::make_shared<io_caller>(*client, std::stop_token{}, client->closing());
+    const lock_context one_key{{client}, {lock.commands[lock.is_quorum() ? 0 : index]}, lock.times};
+    requester->start(run_repeats(requester, one_key, owner, std::move(first)));
 } catch (const std::exception&) {
     // No memory: the ttl ends the lock.
 }

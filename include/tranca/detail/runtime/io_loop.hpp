@@ -6,7 +6,7 @@
 //     auto requester = std::make_shared<io_caller>(client);
 //     requester->start(some_coroutine(requester));
 //
-// It runs no code of the user, which may be slow. Two callback queues do that.
+// It runs no code of the user, which may be slow. Three callback queues do that.
 
 #include <set>
 
@@ -33,7 +33,8 @@ public:
     /// The same for a new acquisition. It waits while the transport has a backlog, since a request takes more memory.
     void start_when_uncongested(detached coroutine) noexcept;
 
-    /// Stop requests no longer wake it. Call this before the last owner ends.
+    /// The user's stop requests wake it between these two calls. Call the second before the last owner ends.
+    void listen_for_stop();
     void ignore_stop() noexcept { listener_.reset(); }
 
     bool is_thread() const noexcept override { return false; }
@@ -49,9 +50,15 @@ private:
     void begin_wait(clock::time_point when, client_list clients) override;
     void suspend(std::coroutine_handle<> coroutine) noexcept override;
     void resume();
+    void wake_in(shared_list<io_caller>& list) noexcept;
+
+    struct stop_function {
+        io_caller* target;
+        void operator()() const noexcept;
+    };
 
     std::shared_ptr<io_loop> loop_;
-    std::unique_ptr<stop_listener<wake_function>> listener_;  // of the user's token; for the client's see wake_all()
+    std::unique_ptr<stop_listener<stop_function>> listener_;  // of the user's token; for the client's see wake_all()
     std::coroutine_handle<> waiting_{};                       // null: it runs, or has not begun
     bool is_started_ = false;                                 // guarded by the mutex of the loop
     clock::time_point until_{};
@@ -80,10 +87,13 @@ public:
 
     [[nodiscard]] bool is_this_thread() const noexcept { return thread_id_.load() == std::this_thread::get_id(); }
 
-    /// Runs the events and completions that arise on the I/O thread, in their order.
+    /// Runs the sink and the executors for the I/O thread, in their order.
     [[nodiscard]] callback_queue& callbacks() const noexcept { return *callbacks_; }
 
-    /// Runs the listeners of lost leases.
+    /// The same for client_options::on_event, which often writes to a log.
+    [[nodiscard]] callback_queue& failure_reports() const noexcept { return *failure_reports_; }
+
+    /// Runs the callbacks of lost().
     [[nodiscard]] callback_queue& notifiers() const noexcept { return *notifiers_; }
 
     /// Starts to watch a lease. The loop must be running. Throws errc::no_resources if no thread is left.
@@ -94,7 +104,7 @@ public:
 
     void forget(lease& ended) noexcept;
 
-    std::atomic<std::size_t> lease_count = 0;  ///< Of all leases with a key on this client's servers.
+    std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< How many with a key on this client's servers.
 
 private:
     friend class io_caller;
@@ -105,8 +115,9 @@ private:
     void check_leases();
     [[nodiscard]] std::shared_ptr<io_caller> next_to_resume(time_point now);
     void resume_callers(time_point now);
-    void wait_for_work() noexcept;
+    void wait_for_work();
     [[nodiscard]] time_point plan_wait(time_point poller_needed_at) noexcept;
+    [[nodiscard]] bool has_deferred_callers() const noexcept { return !stopped_.empty() || !not_started_.empty(); }
     [[nodiscard]] bool may_end() noexcept;
     void wake_at(time_point when) noexcept;
     void unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept;
@@ -118,16 +129,20 @@ private:
     std::atomic<std::thread::id> thread_id_{};
     sleeper sleeper_;
     const std::shared_ptr<callback_queue> callbacks_ = std::make_shared<callback_queue>(callback_queue::mode::in_order);
+    const std::shared_ptr<callback_queue> failure_reports_ =
+        std::make_shared<callback_queue>(callback_queue::mode::in_order);
     const std::shared_ptr<callback_queue> notifiers_ =
         std::make_shared<callback_queue>(callback_queue::mode::independent);
 
     // Only the I/O thread uses these.
     io_caller::timers suspended_;
-    bool may_start_ = true;  // the transport is not congested
+    bool is_uncongested_ = true;
 
     std::mutex mutex_;  // guards all below
     std::optional<time_point> stopped_at_;
     shared_list<io_caller> woken_;
+    // These two wait while the transport is congested. So a mass of new or stopped waits delays no other request.
+    shared_list<io_caller> stopped_;
     shared_list<io_caller> not_started_;
     bool must_wake_all_ = false;
     std::set<std::pair<lease_time, lease*>> watched_;

@@ -37,25 +37,26 @@ void io_caller::start_when_uncongested(detached coroutine) noexcept {
     if (is_first) loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
+void io_caller::wake() noexcept { wake_in(loop_->woken_); }
+void io_caller::stop_function::operator()() const noexcept { target->wake_in(target->loop_->stopped_); }
+
 // A call that was sent for the coroutine may be done before that is started.
-void io_caller::wake() noexcept {
+void io_caller::wake_in(shared_list<io_caller>& list) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
-    if (!is_started_ || loop_->woken_.contains(*this)) return;
-    loop_->woken_.push(self);
+    if (!is_started_ || loop_->woken_.contains(*this) || loop_->stopped_.contains(*this)) return;
+    list.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
-// Must not throw: the coroutine may be in a local queue.
+void io_caller::listen_for_stop() {
+    if (stop_.stop_possible())
+        listener_ = std::make_unique<stop_listener<stop_function>>(stop_, std::stop_token{}, stop_function{this});
+}
+
 void io_caller::begin_wait(clock::time_point when, client_list clients) {
     until_ = when;
     followed_ = clients;
-    try {
-        if (!listener_ && stop_.stop_possible())
-            listener_ = std::make_unique<stop_listener<wake_function>>(stop_, std::stop_token{}, wake_function{this});
-    } catch (const std::bad_alloc&) {
-        until_ = std::min(when, deadline_after(10ms));  // looks for a stop request by itself
-    }
 }
 
 void io_caller::suspend(std::coroutine_handle<> coroutine) noexcept {
@@ -77,7 +78,7 @@ void io_caller::resume() {
 void io_loop::start_thread_once(const endpoint& where, const client_options& options) {
     const std::lock_guard lock{mutex_};
     if (is_running_) return;
-    transport_.emplace(where, options, lease_count, [this](time_point when) { wake_at(when); });
+    transport_.emplace(where, options, renewed_leases, [this](time_point when) { wake_at(when); });
     thread_ = start_thread([self = shared_from_this()] { self->run(); });
     is_running_ = true;
 }
@@ -89,10 +90,13 @@ void io_loop::stop() noexcept {
     join_or_detach(thread_);
     notifiers_->stop();
     callbacks_->stop();
+    failure_reports_->stop();
 }
 
 // In this order, since each may cause work for the next.
-bool io_loop::has_work() const noexcept { return coroutines_ > 0 || notifiers_->has_work() || callbacks_->has_work(); }
+bool io_loop::has_work() const noexcept {
+    return coroutines_ > 0 || notifiers_->has_work() || callbacks_->has_work() || failure_reports_->has_work();
+}
 
 // The timers of the steady clock stand still while the machine is suspended, but leases run on.
 static clock::time_point wake_time_for(lease_time event) noexcept {
@@ -145,10 +149,11 @@ void io_loop::run() {
         try {
             check_leases();
             resume_callers(clock::now());
+            wait_for_work();
         } catch (const std::exception&) {
             // No memory. An interrupted renewal is due again before its lease ends.
+            std::this_thread::sleep_for(1ms);
         }
-        wait_for_work();
     }
 }
 
@@ -160,7 +165,7 @@ void io_loop::resume_callers(time_point now) {
     if (must_wake_all)
         for (const auto& [when, requester] : suspended_)
             requester->wake();
-    may_start_ = !transport_->is_congested(now);
+    is_uncongested_ = !transport_->is_congested(now);
     for (int count = 0; count < max_resumed_in_a_row; ++count) {
         const auto requester = next_to_resume(now);
         if (!requester) return;
@@ -172,7 +177,8 @@ std::shared_ptr<io_caller> io_loop::next_to_resume(time_point now) {
     const std::lock_guard lock{mutex_};
     if (!woken_.empty()) return woken_.pop();
     if (!suspended_.empty() && suspended_.begin()->first <= now) return suspended_.begin()->second->shared_from_this();
-    return may_start_ ? not_started_.pop() : nullptr;
+    if (!is_uncongested_) return nullptr;
+    return stopped_.empty() ? not_started_.pop() : stopped_.pop();
 }
 
 void io_loop::wake_all() noexcept {
@@ -211,7 +217,7 @@ void io_loop::check_leases() {
     if (!due.empty()) renew(due, now);
 }
 
-void io_loop::wait_for_work() noexcept {
+void io_loop::wait_for_work() {
     const auto now = clock::now();
     std::unique_lock lock{mutex_};
     if (earliest_wake_ <= now) earliest_wake_ = time_point::max();  // all that was asked for is looked at below
@@ -223,12 +229,12 @@ void io_loop::wait_for_work() noexcept {
 // Decides when the next wait ends, and publishes that for other threads.
 clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     const std::lock_guard lock{mutex_};
-    if (!woken_.empty() || must_wake_all_ || (may_start_ && !not_started_.empty())) return time_point::min();
+    if (!woken_.empty() || must_wake_all_ || (is_uncongested_ && has_deferred_callers())) return time_point::min();
     // It also wakes at `earliest_wake_` for a lease that has ended since, so that the next lease need not wake it.
     auto until = std::min(poller_needed_at, earliest_wake_);
     if (!suspended_.empty()) until = std::min(until, suspended_.begin()->first);
     if (!watched_.empty()) until = std::min(until, wake_time_for(watched_.begin()->first));
-    if (stopped_at_ || !not_started_.empty()) until = std::min(until, deadline_after(1ms));
+    if (stopped_at_ || has_deferred_callers()) until = std::min(until, deadline_after(1ms));
     return sleeps_until_ = until;
 }
 

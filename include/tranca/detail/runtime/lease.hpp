@@ -24,7 +24,8 @@ struct holding {
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
     lease_time lease_start{};             ///< The servers keep the lock for at least one ttl from this time.
     std::int64_t replicas = 0;            ///< See guard::replicas().
-    bool may_arrive_late = false;         ///< An acquire without a reply may still be on its way; see repeat_release().
+    bool acquire_may_arrive_late =
+        false;  ///< An acquire without a reply may still be on its way; see repeat_release().
 };
 
 /// How the requests of a lease reach its servers. testing::fake_lock replaces it.
@@ -41,7 +42,7 @@ public:
                                                   wait_limit limit) const;
 };
 
-/// As a callback, it announces its loss.
+/// It is a callback, so that posting its loss to a notifier needs no memory.
 class lease final : public callback, public std::enable_shared_from_this<lease> {
 public:
     lease(std::shared_ptr<const lock_context> lock, holding&& acquired);
@@ -89,12 +90,12 @@ public:
     /// Also true until its release is queued in the transport: the next request must go behind that.
     [[nodiscard]] bool is_held_or_releasing() const noexcept { return held() || state().is_releasing(); }
 
-    /// The lease of the next holder in this process: the same token, a larger fence. That holder must start the renewals,
-    /// so a thread that does not wake keeps the lock for one ttl at most.
+    /// The lease of the next holder in this process: the same token, a larger fence. That holder must start the
+    /// renewals, so a thread that does not wake keeps the lock for one ttl at most.
     /// Null if no fence is left, if the lease is never renewed, or if the server granted it over 100 ms ago.
     [[nodiscard]] std::shared_ptr<lease> create_successor();
 
-    /// Detects a loss even if it is not renewed and has no listener.
+    /// Detects the loss of a lease that is never renewed, even if nobody has called lost().
     void ensure_watched() noexcept;
 
     // For the I/O thread.
@@ -113,6 +114,8 @@ private:
 
     [[nodiscard]] lease_state state() const noexcept;
     [[nodiscard]] lease_time next_event() const noexcept { return state().next_event(); }
+    void publish_state() noexcept;
+    void watch();
     auto change_state(const auto& change) noexcept;
     [[nodiscard]] const lease_backend& backend() const noexcept;
 
@@ -120,7 +123,9 @@ private:
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
     void renew_helper_keys(lease_time now) noexcept;
 
-    void run() noexcept override;
+    [[nodiscard]] bool lose_if_over() noexcept;
+    void report_loss() noexcept { report(event::kind::lease_lost, announce_loss()); }
+    void run() noexcept override;  // announces the loss, on a notifier
     [[nodiscard]] std::string announce_loss() noexcept;
 
     release_result release_within(milliseconds time) noexcept;
@@ -145,9 +150,10 @@ private:
     lease_time granted_at_ = lease_now();
     std::uint64_t times_passed_on_ = 0;
 
-    // Nothing is sent, called back or locked while it is held.
-    mutable std::mutex mutex_;  // guards the next four
+    // While the mutex is locked, the lease sends nothing, runs no callback, and locks no other mutex.
+    mutable std::mutex mutex_;  // guards the next five
     lease_state state_;
+    bool is_counted_ = false;  // in client_state::renewed_leases()
     std::optional<std::stop_source> loss_;
     std::unique_ptr<error> last_failure_;  // of a renewal
     lease_time helper_keys_renewed_at_ = acquired_.lease_start;

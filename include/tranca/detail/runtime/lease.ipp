@@ -51,15 +51,13 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
       state_(context_->times, acquired_.lease_start, granted_at_),
       held_until_(state_.held_until()) {
     stopped_token();  // allocates now: lost() needs it when no memory is left
-    for (const auto& client : context_->clients)
-        ++client->lease_count();
 }
 
 lease::~lease() {
     if (made_in_.is_inherited()) return;
     io_.forget(*this);
-    for (const auto& client : context_->clients)
-        --client->lease_count();
+    static_cast<void>(state_.end(lease_now()));
+    publish_state();
 }
 
 // In a child after fork() the mutex may be locked for ever, and no thread changes the state.
@@ -71,8 +69,16 @@ lease_state lease::state() const noexcept {
 
 auto lease::change_state(const auto& change) noexcept {
     const std::lock_guard lock{mutex_};
-    const scope_exit publish{[this] { held_until_ = state_.held_until(); }};
+    const scope_exit publish{[this] { publish_state(); }};
     return change(lease_now());
+}
+
+// Copies to atomics what others read without the mutex.
+void lease::publish_state() noexcept {
+    held_until_ = state_.held_until();
+    if (std::exchange(is_counted_, state_.is_renewed()) == state_.is_renewed()) return;
+    for (const auto& client : context_->clients)
+        client->renewed_leases() += is_counted_ ? 1 : -1;
 }
 
 const lease_backend& lease::backend() const noexcept {
@@ -80,7 +86,7 @@ const lease_backend& lease::backend() const noexcept {
     return context_->backend ? *context_->backend : *redis;
 }
 
-// The second look waits for a renewal that is just being applied. So it never turns true again.
+// If the atomic deadline has passed, it checks again under the mutex: a renewal may be in progress. So false is final.
 bool lease::held() const noexcept {
     const auto now = lease_now();
     return !made_in_.is_inherited() && (now < held_until_.load() || now < state().held_until());
@@ -92,6 +98,10 @@ void lease::start_renewals() {
     if (context_->times.renew_every() == milliseconds::zero()) return;
     change_state([&](lease_time) { state_.start_renewals(); });
     io_.watch(shared_from_this());
+}
+
+void lease::watch() {
+    if (next_event() != lease_time::max()) io_.watch(shared_from_this());
 }
 
 lease_state::work lease::on_timer(lease_time now) noexcept {
@@ -160,12 +170,12 @@ lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::r
     });
 }
 
-// Listeners and event sinks may destroy the guard. So the functions below keep `self` while they report.
+// Callbacks of lost() and event handlers may destroy the guard. So the functions below keep `self` while they report.
 
 bool lease::extend() {
     if (made_in_.is_inherited()) return false;
     const auto self = shared_from_this();
-    bool is_lost = change_state([&](lease_time now) { return state_.lose_if_over(now); });
+    bool is_lost = lose_if_over();
     if (held()) {
         const lease_clock_offset offset;
         change_state([&](lease_time now) { state_.before_extension(now); });
@@ -175,11 +185,16 @@ bool lease::extend() {
         if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
         is_lost = apply_extension(outcome.value, offset.lease_time_of(outcome.sent));
     }
-    if (is_lost) report(event::kind::lease_lost, announce_loss());
+    if (is_lost) report_loss();
     return held();
 }
 
 // Loss.
+
+// True: this call has lost it.
+bool lease::lose_if_over() noexcept {
+    return change_state([&](lease_time now) { return state_.lose_if_over(now); });
+}
 
 std::stop_token lease::lost() noexcept try {
     if (made_in_.is_inherited()) return stopped_token();
@@ -187,41 +202,39 @@ std::stop_token lease::lost() noexcept try {
     std::unique_lock lock{mutex_};
     auto source = loss_ ? *loss_ : loss_.emplace();
     lock.unlock();
-    if (change_state([&](lease_time now) { return state_.lose_if_over(now); }))
-        report(event::kind::lease_lost, announce_loss());
+    if (lose_if_over()) report_loss();
     if (state().loss_reason() != nullptr) source.request_stop();
-    else if (next_event() != lease_time::max()) io_.watch(self);
+    else watch();
     return source.get_token();
 } catch (const std::exception&) {
     return stopped_token();
 }
 
 void lease::ensure_watched() noexcept try {
-    if (next_event() != lease_time::max()) io_.watch(shared_from_this());
+    if (context_->times.renew_every() == milliseconds::zero()) watch();
 } catch (const std::exception&) {
     // No thread: waiters check the lease when they wake.
 }
 
 void lease::report_lost(const char* reason) noexcept {
     const auto self = shared_from_this();
-    if (change_state([&](lease_time) { return state_.lose(reason); })) report(event::kind::lease_lost, announce_loss());
+    if (change_state([&](lease_time) { return state_.lose(reason); })) report_loss();
 }
 
 // On a notifier. A slow event handler must not keep it from the next loss.
 void lease::run() noexcept {
-    auto reason = announce_loss();
-    if (!context_->client().has_event_handlers()) return;
-    io_.callbacks().post(
-        [self = shared_from_this(), reason = std::move(reason)] { self->report(event::kind::lease_lost, reason); });
+    const auto reason = announce_loss();
+    context_->client().report_later(
+        {event::kind::lease_lost, context_->name().bytes(), reason, clock::now() - begun_, begun_});
 }
 
 // Requests lost(). Returns the reason, for the event.
 std::string lease::announce_loss() noexcept try {
-    leave_local_queue();  // first, since a listener may wait for a thread that queues for this lock
+    leave_local_queue();  // first, since a callback may wait for a thread that queues for this lock
     std::unique_lock lock{mutex_};
-    auto listeners = loss_;
+    auto loss = loss_;
     lock.unlock();
-    if (listeners) listeners->request_stop();
+    if (loss) loss->request_stop();
     lock.lock();
     const std::string reason = state_.loss_reason();
     return last_failure_ ? reason + "; renewing it had failed: " + last_failure_->what() : reason;
@@ -260,7 +273,8 @@ void lease::release_in_background(std::function<void(release_result)> done) noex
     if (!done) done = [](release_result) {};
     if (is_released() || !begin_release()) return done(release_result::expired);
     const auto self = shared_from_this();
-    if (pass_on() || lease_now() >= state().expired_by()) return done(end_release({.value = 1}));
+    const bool needs_no_request = pass_on() || lease_now() >= state().expired_by();
+    if (needs_no_request) return done(end_release({.value = 1}));
     const auto start = result_or_failure([&] {
         const auto requester = std::make_shared<io_caller>(context_->client());
         requester->start(await_release(self, requester, send_release(*requester), done));
@@ -302,7 +316,7 @@ broadcast lease::send_release(caller& requester) {
         return context_->commands_of(index).release(owner(index));
     });
     leave_local_queue();
-    for (std::size_t index = 0; index < calls.size() && acquired_.may_arrive_late; ++index)
+    for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late; ++index)
         repeat_release(*context_, index, owner(index), calls[index]);
     return calls;
 }
@@ -326,7 +340,9 @@ std::shared_ptr<lease> lease::create_successor() {
     const auto now = lease_now();
     if (now - granted_at_ > longest_passing) return nullptr;
     const auto fence = fence_.load();
-    if (times_passed_on_ + 1 == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0)) return nullptr;
+    const bool has_no_fence_left =
+        times_passed_on_ + 1 == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0);
+    if (has_no_fence_left) return nullptr;
     auto next = std::make_shared<lease>(context_, holding{acquired_});
     next->granted_at_ = granted_at_;
     next->times_passed_on_ = times_passed_on_ + 1;
@@ -360,21 +376,21 @@ void lease::release_after(milliseconds time) {
     }
     const auto self = shared_from_this();
     const auto valid_until = safe_until();
-    bool is_lost = change_state([&](lease_time now) { return state_.lose_if_over(now); });
+    bool is_lost = lose_if_over();
     if (!is_lost) {
         if (!change_state([&](lease_time now) { return state_.begin_retirement(left, now); })) return;
         const auto outcome = set_ttl(
             valid_until, [&](std::size_t index) { return context_->commands_of(index).expire(owner(index), left); });
         if (outcome.failure) {
             change_state([&](lease_time) { state_.cancel_retirement(); });
-            ensure_watched();
+            watch();
             throw context_->cannot("extend", *outcome.failure);
         }
         const auto* const refusal = refusal_in(outcome.value, *context_);
         is_lost = refusal != nullptr && change_state([&](lease_time) { return state_.lose(refusal); });
     }
     const bool has_ended_here = end_silently();
-    if (is_lost) report(event::kind::lease_lost, announce_loss());
+    if (is_lost) report_loss();
     else if (has_ended_here) report(event::kind::released);
 }
 

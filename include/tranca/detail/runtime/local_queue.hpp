@@ -4,7 +4,7 @@
 // A holder passes its lease on to the next in the queue, without a round trip.
 //
 // First come, first served. After 64 holders in a row, or 100 ms, the lock is released for other processes.
-// A caller is told "taken" only if this process holds the lock. Otherwise it asks the server once at its deadline.
+// A caller gets `busy` only if this process holds the lock. Otherwise it asks the server once at its deadline.
 // A thread that is stalled loses its turn, or the lease that was passed to it, after a ttl at most.
 
 #include <list>
@@ -29,7 +29,7 @@ public:
         busy,          ///< Another thread of this process held it until the deadline, or the caller was stopped.
     };
 
-    /// Takes the turn if nobody has it, holds the lock, or waits.
+    /// Takes the turn if it is free, no thread holds the lock, and the queue is empty.
     [[nodiscard]] bool try_take_turn() noexcept;
 
     /// The thread with the turn has asked the server again, so it is not stalled.

@@ -63,7 +63,7 @@ task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point
 task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& self, milliseconds turn_life) {
     std::unique_lock lock{mutex_};
     const auto place = waiters_.insert(waiters_.end(), &self);
-    if (const auto holder = holder_.lock(); holder && waiters_.size() == 1) holder->ensure_watched();
+    if (const auto holder = holder_.lock()) holder->ensure_watched();
     for (;; lock = std::unique_lock{mutex_}) {
         if (self.result) co_return *self.result;
         if (requester.is_stopped() || clock::now() >= self.deadline) {

@@ -32,7 +32,7 @@ protected:
 
     /// The same, after the replicas that the options ask for have acknowledged all keys. If too few do, releases it and
     /// throws.
-    [[nodiscard]] acquired_lease start_replicated_lease(caller& requester, holding&& granted_keys) const;
+    [[nodiscard]] acquired_lease start_replicated_lease(caller& requester, holding acquired) const;
 
 private:
     std::shared_ptr<const lock_context> context_;

@@ -158,15 +158,12 @@ acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadlin
     co_return co_await start_lease_of(requester, one_key);
 }
 
-acquired_lease remote_lock::start_lease_of(caller& requester, driver& one_key) const try {
+acquired_lease remote_lock::start_lease_of(caller& requester, driver& one_key) const {
     auto& result = one_key.result();
     return start_replicated_lease(requester, {.keys{{one_key.owner(), result.fence}},
                                               .permits = std::move(result.permits),
                                               .lease_start = one_key.lease_start(),
-                                              .may_arrive_late = one_key.is_in_doubt()});
-} catch (const std::bad_alloc&) {
-    release_in_background(context(), 0, one_key.owner());
-    throw;
+                                              .acquire_may_arrive_late = one_key.is_in_doubt()});
 }
 
 std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
@@ -181,8 +178,7 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     }
 }
 
-acquired_lease lock::start_replicated_lease(caller& requester, holding&& granted_keys) const {
-    auto acquired = std::move(granted_keys);  // only now: without memory for the frame, the caller must release them
+acquired_lease lock::start_replicated_lease(caller& requester, holding acquired) const {
     if (!context().replicas.wanted()) co_return start_lease(std::move(acquired));
     std::optional<error> failure;
     try {
@@ -199,8 +195,6 @@ acquired_lease lock::start_replicated_lease(caller& requester, holding&& granted
             throw context().times.late_grant(now - acquired.lease_start);
     } catch (const error& thrown) {
         failure = thrown;
-    } catch (const std::exception&) {
-        failure = no_memory();
     }
     if (!failure) co_return start_lease(std::move(acquired));
     broadcast releases;

@@ -81,7 +81,8 @@ server_checks::probe& server_checks::plain_fences() {
 
 bool server_checks::has_passed(const lock_context& lock, std::size_t index) {
     const std::lock_guard guard{mutex_};
-    return rights_for(lock, index).result == true && (!needs_fence_test(lock, index) || plain_fences().result);
+    return rights_for(lock, index).result == true &&
+           (!needs_fence_test(lock, index) || plain_fences().result.has_value());
 }
 
 bool server_checks::allows_plain_fences() {
@@ -100,7 +101,7 @@ std::shared_ptr<call> server_checks::start(const lock_context& lock, std::size_t
     const std::lock_guard guard{mutex_};
     auto& rights = rights_for(lock, index);
     if (rights.running) return rights.running;
-    if (needs_fence_test(lock, index) && !plain_fences().result && !plain_fences_.running)
+    if (needs_fence_test(lock, index) && !plain_fences().result.has_value() && !plain_fences_.running)
         plain_fences_.running = send(fence_test(lock_key.substr(0, lock.prefix_size)), {});
     return rights.running =
                send(rights_test(lock.commands_of(index)), {.slot = client.slot_of(lock_key), .is_idempotent = true});
@@ -119,7 +120,7 @@ std::int64_t read_rights(const lock_context& lock, call& probe) {
 task<void> check_server(caller& requester, const lock_context& lock, std::size_t index, wait_limit& limit) {
     auto& client = lock.client(index);
     const auto begun = clock::now();
-    // The second round is for a server that was found only by the first.
+    // With Sentinel or a Cluster, the first round may only discover the key's server. The second checks that server.
     for (int round = 0; round < 2 && !is_server_checked(lock, index); ++round) {
         const auto probe = client.checks().start(lock, index);
         probe->add_waker(requester.get_waker());

@@ -85,7 +85,7 @@ private:
     std::function<void()> action_;
 };
 
-/// A coroutine that nobody awaits. It starts when `frame` is resumed, and must not throw.
+/// A coroutine that nobody awaits. It starts when `frame` is resumed. An exception, as for lack of memory, ends it.
 struct detached {
     struct promise_type {
         [[nodiscard]] detached get_return_object() noexcept {
@@ -94,7 +94,7 @@ struct detached {
         [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
         [[nodiscard]] std::suspend_never final_suspend() const noexcept { return {}; }
         void return_void() const noexcept {}
-        [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
+        void unhandled_exception() const noexcept {}
     };
     std::coroutine_handle<> frame;
 };
