@@ -209,6 +209,8 @@ TEST_F(SharedWaiting, SecondReadOfAThreadIsReportedOnlyBehindAWriter) {
     has_read.get_future().wait();
     const auto writer = wait_for(another());
     EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
+    reader.stop();
+    EXPECT_TRUE(reader.is_done(patience));  // before the writer gives up
 }
 
 TEST_F(SharedWaiting, ReaderSharesItsFenceHoweverLongItHolds) {

@@ -1,5 +1,6 @@
 #include <tranca/detail/runtime/callback_queue.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace tranca::detail {

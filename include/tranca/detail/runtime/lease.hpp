@@ -117,7 +117,7 @@ private:
     void publish_state() noexcept;
     void watch();
     auto change_state(const auto& change) noexcept;
-    [[nodiscard]] const lease_backend& backend() const noexcept;
+    [[nodiscard]] const lease_backend& backend() const;
 
     [[nodiscard]] lock_result set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request);
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;

@@ -50,7 +50,9 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
       fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // several names have no common one
       state_(context_->times, acquired_.lease_start, granted_at_),
       held_until_(state_.held_until()) {
-    stopped_token();  // allocates now: lost() needs it when no memory is left
+    // Both allocate on their first call. lost() and release() need them when no memory is left.
+    stopped_token();
+    static_cast<void>(backend());
 }
 
 lease::~lease() {
@@ -81,7 +83,7 @@ void lease::publish_state() noexcept {
         client->renewed_leases() += is_counted_ ? 1 : -1;
 }
 
-const lease_backend& lease::backend() const noexcept {
+const lease_backend& lease::backend() const {
     static const auto* const redis = new lease_backend;  // never destroyed: static guards use it
     return context_->backend ? *context_->backend : *redis;
 }
@@ -166,7 +168,10 @@ lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::r
         thread_caller this_thread;
         const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
         const auto calls = backend().send(this_thread, *context_, options, make_request);
-        return backend().await(this_thread, *context_, calls, limit).get();
+        auto outcome = backend().await(this_thread, *context_, calls, limit).get();
+        if (outcome.failure)
+            std::ranges::for_each(calls, &call::cancel);  // not sent again after the caller has its error
+        return outcome;
     });
 }
 
