@@ -214,7 +214,9 @@ TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
     auto freeze = inject(frozen);
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire(); }));
     freeze.end();
-    EXPECT_TRUE(other.try_acquire_for(0ms).busy());
+    // The server first works off what has arrived meanwhile, so a request may still time out.
+    const auto is_answered = [&] { return !thrown_by([&] { EXPECT_TRUE(other.try_acquire().busy()); }); };
+    EXPECT_TRUE(eventually(patience, is_answered));
     EXPECT_EQ(owner_of("other"), "foreign");
 }
 

@@ -1,5 +1,8 @@
 // A majority renews the lease, a loss is reported in time, and a release reaches every master.
+#include <tranca/detail/runtime/client_state.hpp>
+
 #include "features/quorum_fixture.hpp"
+#include "support/script_calls.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -123,6 +126,25 @@ TEST_F(QuorumHolder, ReleaseSucceedsThoughOneMasterFailsFirst) {
     held.release([](const std::function<void()>& report) { report(); },
                  [&](release_result found) { result.set_value(found); });
     EXPECT_EQ(result.get_future().get(), release_result::released);
+}
+
+// The slowest master knows the script that releases, but not the one that acquires.
+TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
+    tcp_proxy link{node(2).tcp()};
+    const voters own{{node(0).url(), node(1).url(), link.url() + "?command_timeout=60s"}};
+    const auto lock = own.lock(quorum_lasting(60s));
+    static_cast<void>(held_on_all(lock, 3).release());
+    ASSERT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+    flush_scripts(node(2));
+    node(2).must({"SCRIPT", "LOAD", std::string{scripts::release_mutex().text}});
+    // The first attempt is plain, and is refused. The later ones use the script.
+    occupy(0, 500ms);
+    occupy(1, 500ms);
+    link.hold_reply(calling(scripts::acquire_mutex()));
+    EXPECT_EQ(lock.acquire().release(), release_result::released);
+    link.let_go();
+    own[2].state()->drain();
+    EXPECT_TRUE(throughout(200ms, [&] { return !exists(2); }));
 }
 
 }  // namespace

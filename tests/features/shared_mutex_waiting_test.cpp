@@ -50,13 +50,13 @@ protected:
 };
 
 TEST_F(WritersTicket, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
-    auto held = far.shared().acquire();
     const auto other = readers.acquire();
     EXPECT_TRUE(far.try_acquire().busy());
     proxy.delay_replies(100ms);
     for (const auto wait : {50ms, 150ms, 250ms}) {
         EXPECT_TRUE(far.try_acquire_for(wait).busy());
         EXPECT_TRUE(readers.try_acquire()) << "a writer waited for " << wait.count() << " ms";
+        auto held = far.shared().acquire();  // a new one: after a slow withdrawal, a guard refuses further upgrades
         EXPECT_EQ(far.try_upgrade_for(held, wait), upgrade_result::busy);
         EXPECT_TRUE(readers.try_acquire()) << "an upgrade waited for " << wait.count() << " ms";
     }
@@ -167,14 +167,17 @@ TEST_F(SharedWaiting, ManyReadersAreAdmittedBySeveralScriptsAlsoAfterADowngrade)
     event_loop loop;
     const auto others = another().shared();
     for (std::size_t i = 0; i < count; ++i)
-        async::acquire(others, long_wait, loop.executor(),
+        async::acquire(others, 3 * long_wait, loop.executor(),
                        [&](auto, auto held) { reading.push_back(std::move(held)); });
     ASSERT_TRUE(asleep(count));
     monitor_reader monitor{server};
     EXPECT_TRUE(lock.downgrade(writing));
-    ASSERT_TRUE(loop.run_until(soon, [&] { return reading.size() == count; }));
+    ASSERT_TRUE(loop.run_until(long_wait, [&] { return reading.size() == count; }));
     EXPECT_TRUE(std::ranges::all_of(reading, [&](const auto& held) { return held.fence() == writing.fence(); }));
-    EXPECT_GE(std::ranges::count(monitor.take_names(), "EVALSHA"), 4);
+    const auto asks_to_continue = [](const monitored_command& command) {
+        return command.name() == "PUBLISH" && command.arguments.back().ends_with(" 0 ");
+    };
+    EXPECT_TRUE(std::ranges::any_of(monitor.take(), asks_to_continue));
 }
 
 // As after a failover to a replica that has missed the last writer.

@@ -163,11 +163,12 @@ void deafen_subscriptions(arena& in) {
     sleep_for(in.load().sick_time);
 }
 
-// A megabyte takes more than a second on this link. Small replies pass at once, so the client stays healthy.
+// The value takes more than a second on this link. Small replies pass at once, so the client stays healthy.
+// A larger value would stall the server, which quotes it for MONITOR one character at a time.
 void read_large_value(arena& in) {
-    in.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(1'000'000, 'x')});
+    in.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(100'000, 'x')});
     auto& link = *in.proxies().front();
-    link.fragment_replies(4'096, 5ms);
+    link.fragment_replies(400, 5ms);
     in.order_sickness("large_value");
     link.pass();
     in.masters().front()->must({"DEL", large_value_key});

@@ -289,6 +289,7 @@ private:
         if (now >= lock_.times.safe_until(result.lease_start)) throw lock_.times.late_grant(now - result.lease_start);
         for (const auto& node : masters_) {
             result.keys.push_back({node.owner, fence});
+            if (!node.attempt->is_done()) result.pending_acquires.push_back(node.attempt);
             result.acquire_may_arrive_late = result.acquire_may_arrive_late || node.acquire_may_arrive_late;
         }
         masters_.clear();  // the lease releases them

@@ -26,6 +26,8 @@ struct holding {
     std::int64_t replicas = 0;            ///< See guard::replicas().
     bool acquire_may_arrive_late =
         false;  ///< An acquire without a reply may still be on its way; see repeat_release().
+    broadcast
+        pending_acquires{};  ///< To the slower masters of a quorum. They must not be sent again after the release.
 };
 
 /// How the requests of a lease reach its servers. testing::fake_lock replaces it.

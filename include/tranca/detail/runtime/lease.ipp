@@ -315,6 +315,7 @@ bool lease::pass_on() noexcept {
 
 // The transport repeats it until it is answered, or the lease has expired.
 broadcast lease::send_release(caller& requester) {
+    std::ranges::for_each(acquired_.pending_acquires, &call::cancel);
     const call_options options{
         .is_idempotent = true, .repeat_until = steady_time_of(state().expired_by()), .is_release = true};
     auto calls = backend().send(requester, *context_, options, [this](std::size_t index) {

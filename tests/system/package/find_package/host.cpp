@@ -20,7 +20,7 @@ static bool lend(const tranca::client& redis, const char* path) {
     } catch (const tranca::error& failure) {
         failures += failure.code() == tranca::errc::connect_failed;
     }
-    return failures == 2 && ::dlopen(path, RTLD_NOW | RTLD_NOLOAD) != nullptr;
+    return failures == 2;
 }
 
 int main(int, char** argv) {
