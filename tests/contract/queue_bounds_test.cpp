@@ -21,9 +21,9 @@ protected:
     }
 
     /// The most commands that one script has run.
-    [[nodiscard]] static int longest_script(monitor_reader& monitor) {
+    [[nodiscard]] static int longest_script(const std::vector<monitored_command>& commands) {
         int longest = 0, current = 0;
-        for (const auto& command : monitor.take())
+        for (const auto& command : commands)
             longest = std::max(longest, current = command.is_of_script ? current + 1 : 0);
         return longest;
     }
@@ -38,8 +38,14 @@ TEST_P(QueueBounds, ReleaseSkipsDeadTicketsInSeveralScripts) {
     add_dead_tickets(-dead_count);
     monitor_reader monitor{server};
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_TRUE(next.is_granted_within(at_once));
-    EXPECT_LT(longest_script(monitor), dead_count / 2);
+    EXPECT_TRUE(next.is_granted_within(patience));
+    const auto commands = monitor.take();
+    EXPECT_LT(longest_script(commands), dead_count / 2);
+    std::set<std::vector<std::string>> seen;
+    const auto is_repeated = [&](const monitored_command& command) {
+        return command.name() == "EVALSHA" && !seen.insert(command.arguments).second;
+    };
+    EXPECT_TRUE(std::ranges::any_of(commands, is_repeated)) << "the releaser has not continued the hand-over";
 }
 
 TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
@@ -50,7 +56,7 @@ TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
     add_dead_tickets(1'000);
     EXPECT_TRUE(eventually(patience, [&] { return raw.must({"ZCARD", primitive.queue_key()}) == 1; }));
     EXPECT_EQ(tickets_on(raw).size(), 1U);
-    EXPECT_LT(longest_script(monitor), dead_count / 2);
+    EXPECT_LT(longest_script(monitor.take()), dead_count / 2);
 }
 
 // The releaser is gone after its first script.

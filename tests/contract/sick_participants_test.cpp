@@ -16,9 +16,7 @@ public:
             shared->is_open.wait(false);
         };
     }
-    [[nodiscard]] bool blocks(int count) const {
-        return eventually(patience, [&] { return shared_->blocked >= count; });
-    }
+    [[nodiscard]] int blocked() const { return shared_->blocked; }
     void open() {
         shared_->is_open = true;
         shared_->is_open.notify_all();
@@ -35,6 +33,14 @@ private:
 class Sickness : public contract_with_proxies {
 protected:
     const lock_settings renewed_often{.name = "renewed", .renew_every = 100ms};
+
+    /// More than once, since a renewal of a quorum may restore one master before the next is emptied.
+    [[nodiscard]] bool deletes_keys_until(const std::function<bool()>& condition) {
+        return eventually(patience, [&] {
+            flush();
+            return condition();
+        });
+    }
 
     [[nodiscard]] static bool is_renewed(const guard& held) {
         const auto end = held.safe_until() + 300ms;
@@ -72,7 +78,7 @@ TEST_P(Sickness, SlowSinkOrExecutorDelaysNoRenewal) {
         const auto held = make_on(own, renewed_often).acquire();
         const auto executor = [block = slow.function()](const std::function<void()>& work) { block(), work(); };
         if (!is_of_sink) async::acquire(make_on(own), 0ms, executor, [](const auto&, auto) {});
-        ASSERT_TRUE(slow.blocks(1));
+        ASSERT_TRUE(eventually(patience, [&] { return slow.blocked() > 0; }));
         EXPECT_TRUE(is_renewed(held)) << is_of_sink;
     }
 }
@@ -88,9 +94,7 @@ TEST_P(Sickness, SlowCallbacksDelayNoOtherLoss) {
         guards.push_back(make_on(own, {.name = "thing" + std::to_string(i), .renew_every = 100ms}).acquire());
         callbacks.emplace_back(guards.back().lost(), slow.function());
     }
-    drain(own);
-    flush();
-    EXPECT_TRUE(slow.blocks(count));
+    EXPECT_TRUE(deletes_keys_until([&] { return slow.blocked() >= count; }));
     slow.open();
 }
 
@@ -99,9 +103,7 @@ TEST_P(Sickness, SlowEventHandlerDelaysNoCompletion) {
     blocker slow;
     const auto own = connect("", {.on_event = slow.function()});
     auto held = make_on(own, renewed_often).acquire();
-    drain(own);
-    flush();
-    EXPECT_TRUE(slow.blocks(1));
+    EXPECT_TRUE(deletes_keys_until([&] { return slow.blocked() > 0; }));
     async::acquire(
         make_on(own), 0ms, [](const auto& work) { work(); }, [&](const auto&, auto) { has_completed = true; });
     EXPECT_TRUE(eventually(patience, [&] { return has_completed.load(); }));

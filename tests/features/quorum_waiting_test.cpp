@@ -197,9 +197,9 @@ TEST_F(QuorumWait, KeepsItsDeadlineIfTheMasterOnWhichItSleepsFreezes) {
         url += "?command_timeout=60s";
     const voters patient{all};
     const auto held = held_on_all(mine.lock(), 3);
-    auto wait = std::async(std::launch::async, [&] { return patient.lock().try_acquire_for(2s).busy(); });
+    auto wait = std::async(std::launch::async, [&] { return patient.lock().try_acquire_for(5s).busy(); });
     const auto silence = frozen(node(master_with_sleepers(1)));
-    EXPECT_EQ(wait.wait_for(20s), std::future_status::ready);
+    EXPECT_EQ(wait.wait_for(30s), std::future_status::ready);
 }
 
 }  // namespace

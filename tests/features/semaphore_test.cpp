@@ -355,9 +355,9 @@ using PermitNumbers = semaphore_fixture;
 
 TEST_F(PermitNumbers, OutliveTheKeyThatRecordsThem) {
     const client forgetful{server.url(), {.max_clock_setback = 100ms}};
-    const semaphore permits{forgetful, "thing", 2, {.lease = {.ttl = 1500ms}, .numbered = true}};
+    const semaphore permits{forgetful, "thing", 2, {.lease = {.ttl = 3s}, .numbered = true}};
     const auto first = permits.acquire();
-    EXPECT_TRUE(throughout(2s, [&] { return raw.exists(state_key) == 1; }));
+    EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(state_key) == 1; }));
     EXPECT_THAT(permits_of(permits.try_acquire()), ElementsAre(1));
 }
 

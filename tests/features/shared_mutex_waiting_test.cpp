@@ -218,9 +218,9 @@ TEST_F(SharedWaiting, SecondReadOfAThreadIsReportedOnlyBehindAWriter) {
 
 TEST_F(SharedWaiting, ReaderSharesItsFenceHoweverLongItHolds) {
     const client forgetful{server.url(), {.max_clock_setback = 100ms}};
-    const auto own = shared_mutex{forgetful, "thing", shared_lasting(1500ms)}.shared();
+    const auto own = shared_mutex{forgetful, "thing", shared_lasting(3s)}.shared();
     const auto first = own.acquire();
-    EXPECT_TRUE(throughout(2s, [&] { return raw.exists(helper_key("lock:thing", "state")) == 1; }));
+    EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(helper_key("lock:thing", "state")) == 1; }));
     EXPECT_EQ(own.acquire().fence(), first.fence());
 }
 
