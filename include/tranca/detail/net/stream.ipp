@@ -65,7 +65,7 @@ struct resolver_result {
 };
 
 // It may run after the client has ended, so it uses only the C library.
-resolver_result ask_resolver(const std::string& host, const std::string& port) noexcept {
+resolver_result ask_resolver(const std::string& host, const std::string& port) {
     addrinfo hints{};
     hints.ai_family = AF_UNSPEC;
     hints.ai_socktype = SOCK_STREAM;
