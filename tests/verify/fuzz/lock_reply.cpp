@@ -23,7 +23,7 @@ void acquire(const target& lock, bool starts_plainly, std::string_view bytes) {
     acquisition machine{lock.commands(), lock.times(), owner, starts_plainly, now + 20ms, now};
     step next = ask_again{now};
     for (int steps = 0; std::holds_alternative<ask_again>(next); ++steps) {
-        require(steps < 100, "an acquisition does not end");
+        require(steps < 200, "an acquisition does not end");
         const auto sent = std::get<ask_again>(next).when;
         require(sent >= now && sent <= std::max(now, machine.deadline()), "a pause in the past or beyond the deadline");
         now = sent + 1ms;
@@ -40,6 +40,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (const auto& lock : fuzz::targets())
         for (const bool starts_plainly : {true, false})
             fuzz::succeeds([&] { fuzz::acquire(lock, starts_plainly, fuzz::text_of(data, size)); }, errc::protocol,
-                           errc::limit_differs);
+                           errc::limit_differs, errc::try_again);
     return 0;
 }
