@@ -27,13 +27,14 @@ inline void require(bool holds, const char* what) {
 
 /// What `body` threw may be one of these, and nothing else.
 template <class Body>
-bool succeeds(Body&& body, errc one, errc other) {
+bool succeeds(Body&& body, std::same_as<errc> auto... expected) {
     try {
         body();
         return true;
     } catch (const error& failure) {
-        if (failure.reason() != one && failure.reason() != other) std::fprintf(stderr, "threw: %s\n", failure.what());
-        require(failure.reason() == one || failure.reason() == other, "a failure is of no kind that its header names");
+        const bool is_expected = ((failure.reason() == expected) || ...);
+        if (!is_expected) std::fprintf(stderr, "threw: %s\n", failure.what());
+        require(is_expected, "a failure is of no kind that its header names");
         return false;
     }
 }
