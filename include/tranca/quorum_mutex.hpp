@@ -39,7 +39,8 @@ concept owns_clients =
 /// - A majority for an account that lacks rights on some of the masters: give it the same rights on all.
 /// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let
 ///   them sync every write.
-/// - A strict order: a caller that tries all masters during a hand-over may overtake the first waiter.
+/// - A strict order: a caller that tries all masters during a hand-over may overtake the first waiter. That waiter
+///   then queues on all masters, so it does not starve.
 /// - A prompt hand-over if the master with the queue freezes or has a stale key. Waiters try all masters every 3 s.
 ///
 /// After its last use each name takes about 250 bytes on each master for 15 minutes, unless fencing is off.

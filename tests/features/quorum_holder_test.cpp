@@ -1,5 +1,5 @@
 // A majority renews the lease, a loss is reported in time, and a release reaches every master.
-#include <tranca/detail/runtime/client_state.hpp>
+#include <tranca/detail/runtime/lease.hpp>
 
 #include "features/quorum_fixture.hpp"
 #include "support/script_calls.hpp"
@@ -30,6 +30,34 @@ TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
     }
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+}
+
+// It has won without the master on which it waited. Its release must not hand that master to its own ticket.
+TEST_F(QuorumHolder, LeavesNoTicketOnAMasterThatARenewalHasRestored) {
+    occupy(0);
+    auto held = mine.lock().acquire();
+    const auto owner = held.lease()->owner(0);
+    const auto& commands = dynamic_cast<const protocol&>(held.lease()->context().commands_of());
+    client first{node(0).url()};
+    run_idempotent(first.state(), commands.acquire(owner, ticket{1, ""}));
+    node(0).must({"DEL", lock_key});
+    held.lease()->restore_key(0);
+    EXPECT_TRUE(eventually(patience, [&] { return value(0).starts_with(owner.text()); }));
+    EXPECT_EQ(node(0).must({"EXISTS", helper_key(lock_key, "queue")}).integer, 0);
+}
+
+TEST_F(QuorumHolder, ExtensionCountsFromTheRequestsThatSucceeded) {
+    auto held = held_on_all(mine.lock(quorum_lasting(60s, 20s)), 3);
+    node(0).must({"DEL", lock_key});  // it refuses at once
+    std::array states{no_replicas(node(1)), no_replicas(node(2))};
+    auto well_again = clock::time_point::max();
+    auto ending = call_after(1s, [&] {
+        well_again = clock::now();
+        std::ranges::for_each(states, &fault::end);
+    });
+    EXPECT_TRUE(held.extend());
+    ending.join();
+    EXPECT_GE(held.safe_until(), held.lease()->context().times.safe_until(well_again - 500ms));
 }
 
 TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {

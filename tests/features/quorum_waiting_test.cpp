@@ -177,6 +177,30 @@ TEST_F(QuorumWait, WidensItsTimeLimitForDistantMasters) {
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); }));
 }
 
+// The near client is back before the notice has reached the distant one, and finds all other masters free.
+TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
+    std::deque<tcp_proxy> links;
+    std::vector<std::string> distant_urls;
+    for (std::size_t i = 0; i < 3; ++i) {
+        links.emplace_back(node(i).tcp()).delay_requests(10ms);
+        distant_urls.push_back(links.back().url());
+    }
+    const voters distant{distant_urls};
+    const auto options = quorum_lasting(5s);  // a waiter keeps a master for 500 ms
+    auto held = held_on_all(mine.lock(options), 3);
+    std::atomic<bool> is_served = false;
+    const std::jthread waiter{
+        [&](const std::stop_token& stop) { is_served = !distant.lock(options).try_acquire_for(60s, stop).busy(); }};
+    master_with_sleepers(1);
+    int overtakings = 0;
+    for (; !is_served && overtakings < 6; ++overtakings) {
+        held.release();
+        held = mine.lock(options).acquire();
+        static_cast<void>(eventually(1s, [&] { return is_served.load(); }));  // how long it holds
+    }
+    EXPECT_LE(overtakings, 3);
+}
+
 // Only the first wait after a hand-over begins in the queue of the first master, which may have restarted.
 TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
     const voters others{urls(3)};

@@ -105,14 +105,6 @@ bool expectation_failed() {
     return result != nullptr && result->result()->Failed();
 }
 
-#if defined(__SANITIZE_THREAD__)
-constexpr bool thread_sanitizer = true;
-#elif defined(__has_feature)
-constexpr bool thread_sanitizer = __has_feature(thread_sanitizer);
-#else
-constexpr bool thread_sanitizer = false;
-#endif
-
 // In the child. The thread sanitizer assumes that the parent's threads live on here, and refuses a thread of the child
 // that gets the stack of one of them; larger stacks are always new ones.
 void use_new_stacks() {

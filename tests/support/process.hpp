@@ -22,6 +22,16 @@
 
 namespace tranca::testing {
 
+// The thread sanitizer does not lock its allocator around fork(). If a thread of the parent starts at that moment, the
+// child hangs when it starts a thread.
+#if defined(__SANITIZE_THREAD__)
+inline constexpr bool thread_sanitizer = true;
+#elif defined(__has_feature)
+inline constexpr bool thread_sanitizer = __has_feature(thread_sanitizer);
+#else
+inline constexpr bool thread_sanitizer = false;
+#endif
+
 struct exit_status {
     bool by_signal{false};
     int code{0};  // exit status or signal number

@@ -1,4 +1,6 @@
 // Slots that move while their locks are held, waited for, renewed and released.
+#include <tranca/detail/runtime/client_state.hpp>
+
 #include "support/cluster_fixture.hpp"
 #include "support/contenders.hpp"
 
@@ -172,6 +174,21 @@ TEST_F(ClusterMigration, TryAfterOwnReleaseSucceedsDespiteARedirect) {
         EXPECT_TRUE(next || (failure && failure->reason() == errc::try_again && !is_moved)) << is_moved;
         if (!is_moved) set.end_move(slot, source, target);
     }
+}
+
+// The client learns the new node from another request, while the old one has not yet answered the release.
+TEST_F(ClusterMigration, TryWaitsForOwnReleaseThatIsStillAtTheOldNode) {
+    const client patient{set.url() + "?command_timeout=30s"};
+    const mutex lock{patient, name, {.lease = {.ttl = 60s}}};
+    async::guard held{lock.acquire()};
+    set.move_slot(slot, set.index_of(*to));
+    auto silence = frozen(*from);
+    held.release();
+    EXPECT_TRUE(throughout(500ms, [&] { return to->must({"EXISTS", "lock:" + name}).integer == 1; }));
+    auto& servers = patient.state()->transport().servers();
+    servers.learn({redirect::kinds::moved, slot, {servers.known(slot).host, to->port()}});
+    const auto thawing = call_after(1s, [&] { silence.end(); });
+    EXPECT_TRUE(lock.try_acquire());
 }
 
 // The redirect arrives after the waiter has given up.

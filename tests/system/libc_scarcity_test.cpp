@@ -182,15 +182,17 @@ TEST_F(ResourceLimits, AsynchronousAcquisitionsCompleteWhenAllocationsFailNowAnd
 }
 
 TEST_F(ResourceLimits, RenewalGoesOnAfterTheMemoryHadRunOut) {
-    const auto all = acquire_many(20, lasting(1500ms));
-    const auto brief = lock_with(lasting(150ms)).acquire();  // lost while there is none
-    const std::stop_callback on_loss{brief.lost(), [] {}};
+    const auto all = acquire_many(20, lasting(8s, 500ms));
+    const auto brief = lock_with(lasting(1s)).acquire();
+    const auto lost = brief.lost();
+    auto renewed_until = clock::time_point::max();
     {
         const scarce no_memory{percent_refused_elsewhere, 100};
-        std::this_thread::sleep_for(600ms);  // the first renewals are due after 500 ms
+        EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));  // the others' renewals have failed
+        renewed_until = clock::now() + 7'200ms;
     }
-    EXPECT_TRUE(throughout(
-        3s, [&] { return std::ranges::all_of(all, [](const guard& each) { return static_cast<bool>(each); }); }));
+    const auto is_renewed_since = [&](const guard& held) { return held.safe_until() > renewed_until; };
+    EXPECT_TRUE(eventually(patience, [&] { return std::ranges::all_of(all, is_renewed_since); }));
 }
 
 TEST_F(ResourceLimits, BackgroundThreadsSurviveAllocationsThatFailNowAndThen) {

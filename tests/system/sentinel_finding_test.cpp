@@ -133,7 +133,7 @@ TEST_F(SentinelSearch, IsRepeatedUntilTheDeadline) {
 // sentinel.
 TEST_F(SentinelSearch, IsDoneAnewByAChild) {
     auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
-    where.check_every = 1ms;
+    where.check_every = thread_sanitizer ? 0ms : 1ms;  // each check starts a thread
     client redis{where};
     const auto held = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.acquire();
     std::jthread busy{[&](const std::stop_token& stop) {

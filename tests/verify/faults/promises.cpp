@@ -120,8 +120,7 @@ void check_delay(const evidence& of, const attempt& waiter, const attempts& riva
     for (const auto& gap : uncovered(wait, explained_times(of, waiter, rivals)))
         delay += running_time(of, gap);
     const auto sick_rivals = count_sick_rivals(wait, rivals);
-    const auto allowed = waiter.lock == "quorum" ? 2 * limits.delay : limits.delay;  // it keeps no strict order
-    if (delay > to_instant(allowed + 2 * limits.ttl * sick_rivals))
+    if (delay > to_instant(limits.delay + 2 * limits.ttl * sick_rivals))
         report(waiter.lock, waiter.asked,
                waiter.id + " waited " + in_ms(delay) +
                    " longer than the holders before it held; sick rivals: " + std::to_string(sick_rivals));

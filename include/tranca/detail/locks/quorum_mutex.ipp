@@ -4,8 +4,11 @@
 // the first master that refused. All clients use the same order of masters, so their waiters meet in one queue.
 // When a waiter gets that master, and every few seconds, it tries all masters again.
 //
-// The holder's release reaches the masters one after another. So a waiter that has just got a master keeps it for a
-// moment while it waits for the next one. It keeps nothing longer: the holder may need a master that has restarted.
+// A waiter that was handed that master is next. From then on its attempts leave a ticket on each master that refuses.
+// So if a quicker caller has taken the other masters, that caller's release hands them all to this waiter.
+//
+// A release reaches the masters one after another. So a waiter that was just handed a master keeps it for a moment.
+// It keeps nothing longer: the holder may need a master that has restarted.
 
 #include <tranca/quorum_mutex.hpp>
 
@@ -117,11 +120,7 @@ class quorum_acquisition {
 public:
     quorum_acquisition(caller& requester, const lock_context& lock, const quorum_settings& settings,
                        clock::time_point deadline)
-        : requester_(requester),
-          lock_(lock),
-          settings_(settings),
-          deadline_(deadline),
-          masters_(lock.key_count(), master{token::generate()}) {}
+        : requester_(requester), lock_(lock), settings_(settings), deadline_(deadline), masters_(lock.key_count()) {}
     quorum_acquisition(const quorum_acquisition&) = delete;
     ~quorum_acquisition() {
         for (std::size_t index = 0; index < masters_.size(); ++index)
@@ -141,7 +140,8 @@ public:
                 if (!result && has_overtaken_own_release() && ++overtakings_ <= max_redirects) continue;
                 if (result || (tries_all && clock::now() >= deadline_)) co_return result;
                 retries.on_success();
-                co_await wait_at_first_refusal();
+                if (is_next_) co_await wait_at_all_refusals();
+                else co_await wait_at_first_refusal();
             } catch (const error& thrown) {
                 failure = thrown;
             }
@@ -164,10 +164,12 @@ public:
 
 private:
     struct master {
-        token owner;
-        std::shared_ptr<call> attempt{};       // of the last try_all()
-        bool needs_release = false;            // for an earlier attempt, or for a ticket
-        bool acquire_may_arrive_late = false;  // see repeat_release()
+        token owner = token::generate();
+        std::shared_ptr<call> attempt{};                // of the last try_all()
+        std::unique_ptr<notices::listener> listener{};  // for the ticket of an attempt
+        std::string channel{};                          // of that ticket
+        bool needs_release = false;                     // for an earlier attempt, or for a ticket
+        bool acquire_may_arrive_late = false;           // see repeat_release()
     };
 
     [[nodiscard]] const protocol& commands() const noexcept {
@@ -212,6 +214,7 @@ private:
         end_attempt(masters_[index]);
         if (!masters_[index].needs_release) return nullptr;
         auto sent = release(index);
+        masters_[index].listener.reset();
         masters_[index].owner = token::generate();
         return sent;
     }
@@ -269,7 +272,7 @@ private:
             co_await requester_.wait_until(std::min(until, deadline_after(20ms)), lock_.clients);
     }
 
-    // Asks all masters at once, without a ticket. Empty: no majority has granted it.
+    // Asks all masters at once. Empty: no majority has granted it.
     task<std::optional<holding>> try_all() {
         holding result{.keys = {}, .lease_start = lease_now()};
         auto fence = settings_.has_fences ? settings_.fences.next() : 0;
@@ -293,7 +296,7 @@ private:
             result.acquire_may_arrive_late = result.acquire_may_arrive_late || node.acquire_may_arrive_late;
         }
         masters_.clear();  // the lease releases them
-        lock_.queue().set_contended(was_handed_over_);
+        lock_.queue().set_contended(is_next_);
         co_return result;
     }
 
@@ -304,12 +307,26 @@ private:
         for (auto& node : masters_) {
             end_attempt(node);
             const auto index = attempts.size();
-            auto attempt = is_plain ? commands().acquire_plainly(node.owner) : commands().acquire(node.owner, {});
+            auto attempt =
+                is_plain ? commands().acquire_plainly(node.owner) : commands().acquire(node.owner, ticket_for(index));
             if (fence != 0) attempt.add_request(script::with_text(fence_script(index, id_of(fence))));
             node.attempt = start_call(requester_, lock_, index, std::move(attempt));
             attempts.push_back(node.attempt);
         }
         return attempts;
+    }
+
+    // Only the waiter that is next has tickets on all masters. A notice makes it try again, so it needs no stamp.
+    [[nodiscard]] std::optional<ticket> ticket_for(std::size_t index) {
+        if (!is_next_) return std::nullopt;
+        auto& node = masters_[index];
+        auto& subscriptions = lock_.client(index).transport().subscriptions();
+        if (!node.listener)
+            node.listener = std::make_unique<notices::listener>(subscriptions, node.owner, *requester_.get_waker());
+        node.listener->take();
+        node.channel = subscriptions.channel_of(address_of(lock_.client(index).where()));
+        node.needs_release = true;
+        return ticket{.channel = node.channel};
     }
 
     [[nodiscard]] request fence_script(std::size_t index, std::string_view id) const {
@@ -341,6 +358,17 @@ private:
         co_return fence;
     }
 
+    // Waits for the replies of all masters that are not known to be silent.
+    task<void> await_each(const broadcast& calls) {
+        const auto begun = clock::now();
+        wait_limit limit{time_limit()};
+        for (std::size_t index = 0; index < calls.size(); ++index) {
+            auto& client = lock_.client(index);
+            if (!client.is_silent()) co_await await_call(requester_, lock_.clients, *calls[index], limit);
+            if (!calls[index]->is_done()) client.transport().remember_silence(begun);
+        }
+    }
+
     // Returns the masters that answer, in an order on which all clients agree, however they spell the addresses:
     // by a random rank that the first waiter has stored on each.
     task<std::vector<std::size_t>> rank_masters() {
@@ -348,15 +376,11 @@ private:
         const auto calls = start_broadcast(requester_, lock_, {}, [&](std::size_t) {
             return read_rank.call({lock_.name().bytes(), rank}, token::generate(), rank_life);
         });
-        const auto begun = clock::now();
-        wait_limit limit{time_limit()};
+        co_await await_each(calls);
         std::map<std::string, std::size_t> by_rank;
-        for (std::size_t index = 0; index < calls.size(); ++index) {
-            auto& sent = *calls[index];
-            if (!lock_.client(index).is_silent()) co_await await_call(requester_, lock_.clients, sent, limit);
-            if (!sent.is_done()) lock_.client(index).transport().remember_silence(begun);
-            else if (!sent.failure()) by_rank.emplace(sent.replies().front().text(), index);
-        }
+        for (std::size_t index = 0; index < calls.size(); ++index)
+            if (calls[index]->is_done() && !calls[index]->failure())
+                by_rank.emplace(calls[index]->replies().front().text(), index);
         std::vector<std::size_t> order;
         for (const auto& [value, index] : by_rank)
             order.push_back(index);
@@ -371,16 +395,11 @@ private:
         const auto queue_at = std::ranges::find_if(
             order, [&](std::size_t index) { return !masters_[index].attempt || vote_of(masters_[index]) == 0; });
         const bool has_queue = queue_at != order.end();
-        const bool keeps_earlier = has_queue && queue_at != order.begin() && clock::now() < keeps_masters_until_;
-        std::span<const std::size_t> kept;
-        if (has_queue) kept = {queue_at, 1};
-        if (keeps_earlier) kept = {order.begin(), queue_at + 1};
         for (std::size_t index = 0; index < masters_.size(); ++index)
-            if (std::ranges::find(kept, index) == kept.end()) release_and_replace_token(index);
+            if (!has_queue || index != *queue_at) release_and_replace_token(index);
         if (has_queue) {
-            const bool has_waited = co_await wait_at(*queue_at, keeps_earlier ? keeps_masters_until_ : next_try());
+            const bool has_waited = co_await wait_at(*queue_at);
             if (has_waited) co_return;
-            if (keeps_earlier) release_all();
         }
         const auto pause = retry_delay(errc::try_again) * (1 + token::generate().jitter());
         co_await sleep_until(requester_, std::min(deadline_, deadline_after(ceil_milliseconds(pause))));
@@ -394,22 +413,53 @@ private:
     }
 
     // False: the master has failed.
-    task<bool> wait_at(std::size_t index, clock::time_point until) {
+    task<bool> wait_at(std::size_t index) {
         auto& node = masters_[index];
         node.needs_release = true;
-        auto limit = wait_limit::after(std::min(deadline_, until), widened_limit_);
-        driver one_master{requester_, lock_, index,
-                          node.owner, limit, {.deadline = std::min(deadline_, until), .use = token_use::quorum}};
+        const auto until = std::min(deadline_, next_try());
+        auto limit = wait_limit::after(until, widened_limit_);
+        driver one_master{requester_, lock_, index, node.owner, limit, {.deadline = until, .use = token_use::quorum}};
         try {
             const bool is_granted = co_await one_master.run();
-            was_handed_over_ = is_granted && one_master.was_refused();
-            if (was_handed_over_)
-                keeps_masters_until_ = deadline_after(std::min(2 * widened_limit_, lock_.times.ttl() / 10));
+            is_next_ = is_granted && one_master.was_refused();
+            if (is_next_) keep_masters_for_a_moment();
             co_return true;
         } catch (const error& failure) {
             node.acquire_may_arrive_late = node.acquire_may_arrive_late || failure.in_doubt();
             co_return false;
         }
+    }
+
+    void keep_masters_for_a_moment() {
+        keeps_masters_until_ = deadline_after(std::min(2 * widened_limit_, lock_.times.ttl() / 10));
+    }
+
+    // For the waiter that is next. Returns when a master has sent a notice, or when it is time to try all again.
+    task<void> wait_at_all_refusals() {
+        lock_.queue().keep_turn();
+        broadcast attempts;
+        std::ranges::transform(masters_, std::back_inserter(attempts), &master::attempt);
+        co_await await_each(attempts);
+        auto until = std::min(deadline_, next_try());
+        for (std::size_t index = 0; index < masters_.size(); ++index) {
+            if (vote_of(masters_[index]) == 0) until = std::min(until, on_ticket_written(index));
+            else if (clock::now() < keeps_masters_until_) until = std::min(until, keeps_masters_until_);
+            else release_and_replace_token(index);
+        }
+        const auto has_notice = [](const master& node) { return node.listener && node.listener->has_notice(); };
+        while (std::ranges::none_of(masters_, has_notice) && clock::now() < until && !requester_.is_stopped())
+            co_await requester_.wait_until(until, lock_.clients);
+        if (std::ranges::any_of(masters_, has_notice)) keep_masters_for_a_moment();
+    }
+
+    // Subscribes on a master that has refused, if necessary. Returns when to ask it again.
+    clock::time_point on_ticket_written(std::size_t index) {
+        const auto& node = masters_[index];
+        const auto reason = read_refusal(node.attempt->replies().front());
+        lock_.client(index).transport().subscriptions().on_lock_refused(node.attempt->server(), node.channel,
+                                                                        reason.is_subscription_seen);
+        const auto now = clock::now();
+        return now + time_until_next_ask(reason, lock_.times.ttl(), now - begun_);
     }
 
     caller& requester_;
@@ -423,7 +473,7 @@ private:
     clock::time_point keeps_masters_until_ = clock::time_point::min();
     unsigned overtakings_ = 0;
     bool is_first_request_ = true;
-    bool was_handed_over_ = false;  // the last wait ended with a grant
+    bool is_next_ = false;  // it was handed the master on which it waited
 };
 
 class quorum_lock final : public lock {

@@ -61,6 +61,7 @@ public:
     [[nodiscard]] clock::time_point next_time() const noexcept;
 
     [[nodiscard]] bool is_idle() const noexcept { return queued_.empty() && in_flight_.empty() && !has_resends(); }
+    [[nodiscard]] bool has_release_for(unsigned slot) const noexcept;
     [[nodiscard]] bool has_backlog() const noexcept { return connection_ && !queued_.empty(); }
     [[nodiscard]] bool is_connected() const noexcept { return connection_.has_value(); }
     [[nodiscard]] bool is_connecting() const noexcept { return !connection_ && (connecting_ || !queued_.empty()); }

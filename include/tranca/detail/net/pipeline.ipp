@@ -196,6 +196,12 @@ call_list pipeline::take_if_drained() noexcept {
     return result;
 }
 
+bool pipeline::has_release_for(unsigned slot) const noexcept {
+    const auto matches = [slot](const auto& sent) { return sent->options_.is_release && sent->options_.slot == slot; };
+    return connection_ && (std::ranges::any_of(in_flight_, matches) || std::ranges::any_of(to_resend_, matches) ||
+                           std::ranges::any_of(queued_, matches));
+}
+
 void pipeline::close_if_idle_since(clock::time_point time) noexcept {
     if (in_flight_.empty() && last_reply_at_ != clock::time_point{} && last_reply_at_ <= time) connection_.reset();
 }

@@ -111,6 +111,7 @@ private:
     void add_first(call_list& from, pipeline& target) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);
     [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, bool is_dedicated);
+    [[nodiscard]] bool keeps_order(const call_options& options, const pipeline& target);
     void close_idle_pipelines(clock::time_point now) noexcept;
     void plan_idle_check(clock::time_point now) noexcept;
 
@@ -147,9 +148,10 @@ private:
 
     // Only the poller uses these.
     std::list<pipeline> pipelines_;
-    call_list unrouted_;  // in their order
-    call_list returned_;  // to be routed again, before all others
-    call_list delayed_;   // to be repeated later
+    std::vector<const pipeline*> last_route_;  // of each hash slot; only in a Cluster
+    call_list unrouted_;                       // in their order
+    call_list returned_;                       // to be routed again, before all others
+    call_list delayed_;                        // to be repeated later
     call_list finished_;
     clock::time_point next_repeat_ = clock::time_point::max();
     clock::time_point next_idle_check_ = clock::time_point::max();

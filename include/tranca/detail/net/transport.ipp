@@ -250,7 +250,7 @@ void transport::add_first(call_list& from, pipeline& target) noexcept {
     target.add(from);
 }
 
-// Null: the call must wait, for a search or for a dedicated pipeline.
+// Null: the call must wait: for a search, a dedicated pipeline, or an earlier release.
 pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     const auto& options = outgoing.options_;
     if (lacks_evalsha_ && script::starts_with_evalsha(outgoing.commands_))
@@ -266,7 +266,20 @@ pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
         if (options.expected_server && *options.expected_server != outgoing.server_)
             throw error(errc::moved, "its server has been replaced");
     }
-    return pipeline_to(outgoing.server_, options.needs_own_connection);
+    auto* const target = pipeline_to(outgoing.server_, options.needs_own_connection);
+    return target != nullptr && keeps_order(options, *target) ? target : nullptr;
+}
+
+// False: the hash slot has moved, and the call would overtake a release that its old node has not answered yet.
+// Only an acquire must stay behind that.
+bool transport::keeps_order(const call_options& options, const pipeline& target) {
+    if (where_.servers != endpoint::deployment::cluster || options.node || target.is_dedicated()) return true;
+    last_route_.resize(cluster_slots);
+    auto& last = last_route_[options.slot];
+    if (last != nullptr && last != &target && last->has_release_for(options.slot))
+        return options.is_idempotent || options.is_urgent;
+    last = &target;
+    return true;
 }
 
 pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedicated) {

@@ -26,7 +26,7 @@ struct lock_result {
     std::int64_t value = 0;          ///< See result_of().
     std::optional<error> failure{};  ///< If set, `value` has no meaning.
     bool was_in_doubt = false;       ///< The command may have been executed more than once.
-    clock::time_point sent{};        ///< No command that got a reply was written earlier.
+    clock::time_point sent{};        ///< No command that has succeeded was written earlier.
 };
 
 class lease_state {

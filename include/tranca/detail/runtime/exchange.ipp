@@ -217,10 +217,16 @@ namespace {
 tally count_results(const lock_context& lock, const broadcast& calls, call_reader read) {
     tally votes{.keys = calls.size(), .needed = lock.keys_needed()};
     for (const auto& sent : calls) {
+        if (!sent) votes.add(1);
+        if (!sent || !sent->is_done()) continue;
         try {
-            if (!sent) votes.add(1);
-            else if (sent->is_done() && sent->replies().empty()) votes.add(*sent->failure());
-            else if (sent->is_done()) votes.add(read(lock, *sent));
+            if (sent->replies().empty()) {
+                votes.add(*sent->failure());
+                continue;
+            }
+            const auto result = read(lock, *sent);
+            votes.add(result);
+            if (result == 1) votes.first_sent = std::min(votes.first_sent, sent->sent_at());
         } catch (const error& failure) {
             votes.add(failure);
         }
@@ -233,12 +239,9 @@ bool is_decided(const lock_context& lock, const tally& votes) {
 }
 
 lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes) {
-    lock_result result{.value = votes.result().value_or(0), .sent = clock::time_point::max()};
-    for (const auto& sent : calls) {
-        if (!sent || (!sent->is_done() && votes.result())) continue;
-        result.was_in_doubt = result.was_in_doubt || sent->is_in_doubt();
-        if (sent->is_done() && !sent->replies().empty()) result.sent = std::min(result.sent, sent->sent_at());
-    }
+    lock_result result{.value = votes.result().value_or(0), .sent = votes.first_sent};
+    result.was_in_doubt = std::ranges::any_of(
+        calls, [&](const auto& sent) { return sent && (sent->is_done() || !votes.result()) && sent->is_in_doubt(); });
     if (votes.result()) return result;
     result.failure = votes.failure->in_doubt_if(result.was_in_doubt);
     if (lock.is_quorum()) {
