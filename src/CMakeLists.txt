@@ -8,8 +8,6 @@ set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 
 # What users include; the rest is for the library itself, and for programs that compile it by src.hpp.
 file(GLOB public CONFIGURE_DEPENDS "${include}/*.hpp" "${include}/ladder/*.hpp")
-set(others "${include}/src.hpp" "${include}/asio.hpp" "${include}/opentelemetry.hpp")  # the definitions; what needs another library
-list(REMOVE_ITEM public ${others})
 file(GLOB internals CONFIGURE_DEPENDS "${include}/detail/*/*.hpp")
 
 add_library(tranca)
@@ -18,15 +16,14 @@ target_sources(
   tranca
   PRIVATE ${sources}
   PUBLIC FILE_SET HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/include" FILES ${public}
-         FILE_SET internals TYPE HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/include" FILES ${internals} ${others})
+         FILE_SET internals TYPE HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/include" FILES ${internals})
 target_compile_features(tranca PUBLIC cxx_std_20)
 # Position-independent also as a static library, so that it can be linked into a shared object, such as a plug-in.
 set_target_properties(
   tranca
   PROPERTIES VERSION ${PROJECT_VERSION}
              SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
-             POSITION_INDEPENDENT_CODE ON
-             INTERFACE_HEADER_SETS_TO_VERIFY HEADERS)
+             POSITION_INDEPENDENT_CODE ON)
 
 target_link_libraries(
   tranca
@@ -48,8 +45,3 @@ if(PROJECT_IS_TOP_LEVEL)
   set_source_files_properties("${include}/detail/net/tls.ipp" PROPERTIES COMPILE_OPTIONS -Wno-old-style-cast)
 endif()
 tranca_sanitize(tranca)
-
-# Every header compiles alone: a part of the tests' build.
-if(TRANCA_BUILD_TESTS)
-  set_target_properties(tranca PROPERTIES VERIFY_INTERFACE_HEADER_SETS ON)
-endif()

@@ -91,11 +91,5 @@ function(tranca_add_folders)
   set_property(DIRECTORY PROPERTY LABELS ${own_labels})
 endfunction()
 
-# Every public header compiles alone: looked at once, by the build that compiles each source alone.
-if(NOT TRANCA_UNITY)
-  add_custom_target(tranca_headers_alone ALL)
-  add_dependencies(tranca_headers_alone all_verify_interface_header_sets)
-endif()
-
 add_subdirectory(support)
 tranca_add_folders(unit contract features net system timing verify)

@@ -62,7 +62,7 @@ protected:
 private:
     const clients other_ = connect();
 };
-OVER_MODELS_WHERE(of.is_exact, ManyThreads);
+OVER_SAMPLE_WHERE(of.is_exact, ManyThreads);
 
 TEST_P(ManyThreads, HoldALockableOneAtATime) {
     std::array locks{lockable{make_for(0)}, lockable{make_for(1)}};

@@ -166,10 +166,14 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     flush_scripts(node(2));
     node(2).must({"SCRIPT", "LOAD", std::string{scripts::release_mutex().text}});
     // The first attempt is plain, and is refused. The later ones use the script.
-    occupy(0, 500ms);
-    occupy(1, 500ms);
+    occupy(0);
+    occupy(1);
     link.hold_reply(calling(scripts::acquire_mutex()));
-    EXPECT_EQ(lock.acquire().release(), release_result::released);
+    auto released = std::async(std::launch::async, [&] { return lock.acquire().release(); });
+    EXPECT_TRUE(link.wait_until_held(patience));
+    node(0).must({"DEL", lock_key});
+    node(1).must({"DEL", lock_key});
+    EXPECT_EQ(released.get(), release_result::released);
     link.let_go();
     own[2].state()->drain();
     EXPECT_TRUE(throughout(200ms, [&] { return !exists(2); }));
