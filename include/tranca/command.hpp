@@ -19,6 +19,7 @@ namespace tranca {
 namespace detail {
 class script;
 class token;
+class joined_text;
 }  // namespace detail
 
 /// The name of something in Redis: any bytes, used as they are. It does not convert to or from a string, so that it
@@ -48,9 +49,10 @@ private:
 
 /// The types of a command's arguments: text, whole numbers, keys and milliseconds.
 template <class T>
-concept request_argument = (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
-                           (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> ||
-                           std::same_as<T, detail::token> || std::derived_from<T, std::chrono::milliseconds>;
+concept request_argument =
+    (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
+    (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> || std::same_as<T, detail::token> ||
+    std::same_as<T, detail::joined_text> || std::derived_from<T, std::chrono::milliseconds>;
 
 /// One command for Redis or a pipeline of several. Arguments may hold any bytes. Not thread-safe; no I/O.
 ///
@@ -86,7 +88,7 @@ public:
     [[nodiscard]] std::size_t size() const noexcept { return size_; }
 
     /// What goes over the wire.
-    [[nodiscard]] std::string_view bytes() const noexcept { return bytes_; }
+    [[nodiscard]] std::string_view bytes() const noexcept { return std::string_view{buffer_}.substr(0, length_); }
 
     /// For people: a command's name and its key, as in `SET "lock:a"`; never another argument, since those may be
     /// tokens or passwords. For MULTI it is the command that follows.
@@ -95,8 +97,16 @@ public:
 private:
     friend class detail::script;
 
+    // Returns where the used part of the buffer ends.
+    [[nodiscard]] char* make_room(std::size_t more_bytes) {
+        if (buffer_.size() < length_ + more_bytes) grow(more_bytes);
+        return buffer_.data() + length_;
+    }
+    void grow(std::size_t more_bytes);
     void begin_command(std::size_t arguments);
     void append(std::string_view text);
+    void append_joined(std::span<const std::string_view> parts);
+    void append(const std::same_as<detail::joined_text> auto& text) { append_joined(text.parts()); }
     void append(const key& name) { append(name.bytes()); }
     void append(const std::same_as<detail::token> auto& owner) { append(owner.text()); }
     void append(std::chrono::milliseconds duration) { append(duration.count()); }
@@ -105,7 +115,8 @@ private:
         append({digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr});
     }
 
-    std::string bytes_;
+    std::string buffer_;
+    std::size_t length_ = 0;  // of the used part of the buffer
     std::size_t size_ = 0;
     const detail::script* script_ = nullptr;  // set if script::call() made the first command
 };

@@ -58,4 +58,5 @@
 #include <tranca/detail/runtime/lock.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
 #include <tranca/detail/runtime/server_check.ipp>
+#include <tranca/detail/runtime/thread_cache.ipp>
 #include <tranca/detail/runtime/thread_leases.ipp>

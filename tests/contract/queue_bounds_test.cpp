@@ -8,13 +8,13 @@ class QueueBounds : public queue_fixture {
 protected:
     static constexpr int dead_count = 1'000;
 
-    /// Tickets that have expired, with the scores from `first_score` up.
-    void add_dead_tickets(int first_score) {
+    /// With the scores from `first_score` up. By default they have expired.
+    void add_dead_tickets(int first_score, const std::string& text = "1 1 0 ") {
         command_text queue{"ZADD", primitive.queue_key()}, tickets{"HSET", primitive.tickets_key()};
         for (int i = 0; i < dead_count; ++i) {
             const auto owner = std::string{token::generate().text()} + "|1|dead";
             queue.insert(queue.end(), {std::to_string(first_score + i), owner});
-            tickets.insert(tickets.end(), {owner, "1 1 0 "});
+            tickets.insert(tickets.end(), {owner, text});
         }
         raw.must(queue);
         raw.must(tickets);
@@ -57,6 +57,15 @@ TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
     EXPECT_TRUE(eventually(patience, [&] { return raw.must({"ZCARD", primitive.queue_key()}) == 1; }));
     EXPECT_EQ(tickets_on(raw).size(), 1U);
     EXPECT_LT(longest_script(monitor.take()), dead_count / 2);
+}
+
+TEST_P(QueueBounds, WaiterRemovesTheTicketsOfAKilledClientBeforeTheyExpire) {
+    const auto held = hold();
+    const waiting_client next{server.url(), primitive, brief_ttl};
+    ASSERT_TRUE(asleep(1));
+    const auto expiry = std::chrono::system_clock::now() + 5s;
+    add_dead_tickets(1'000, std::to_string(expiry.time_since_epoch() / 1ms) + " 1 0 tranca:nobody");
+    EXPECT_TRUE(eventually(4'900ms, [&] { return raw.must({"ZCARD", primitive.queue_key()}).integer < dead_count; }));
 }
 
 // The releaser is gone after its first script.

@@ -42,5 +42,33 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
         EXPECT_TRUE(each);
 }
 
+using WaitsAtRest = redis_fixture;
+
+// With a second thread or a coroutine, the I/O thread polls for them.
+TEST_F(WaitsAtRest, UseNoProcessor) {
+    const client redis{server.url()};
+    const auto blocker = semaphore{redis, "thing", 1}.acquire();
+    const auto wait = [&](const std::stop_token& stop) {
+        EXPECT_TRUE(semaphore(redis, "thing", 1).try_acquire_for(60s, stop).busy());
+    };
+    const auto expect_rest = [] {
+        const auto before = std::clock();
+        std::this_thread::sleep_for(500ms);  // what is measured
+        EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 20);
+    };
+    const auto has_waiters = [&](std::int64_t count) {
+        return eventually(patience, [&] {
+            return raw.must({"ZCARD", helper_key("semaphore:thing", "permit-queue")}).integer == count;
+        });
+    };
+    const std::jthread first{wait}, second{wait};
+    ASSERT_TRUE(has_waiters(2));
+    expect_rest();
+    async::event_queue events;
+    async::acquire(semaphore{redis, "thing", 1}, 60s, events.executor(), [](auto, auto) {});
+    ASSERT_TRUE(has_waiters(3));
+    expect_rest();
+}
+
 }  // namespace
 }  // namespace tranca::testing

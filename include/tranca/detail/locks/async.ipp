@@ -24,6 +24,22 @@ struct operation final : detail::callback, std::enable_shared_from_this<operatio
     std::function<void()> report{};  // for `where`; it owns this
 };
 
+// Reports the result of a release.
+struct release_report final : detail::callback {
+    release_report(executor event_loop, std::function<void(release_result)> on_end)
+        : where(std::move(event_loop)), done(std::move(on_end)) {}
+
+    void run() noexcept override try {
+        where(std::bind_front(std::move(done), result));
+    } catch (const std::exception&) {
+        // The event loop is gone.
+    }
+
+    executor where;
+    std::function<void(release_result)> done;
+    release_result result = release_result::expired;
+};
+
 // The executor is the user's code, which must not run on the I/O thread.
 void complete(operation& ended) noexcept {
     ended.primitive->context().client().io().callbacks().post(ended.shared_from_this());
@@ -67,18 +83,14 @@ void guard::release() noexcept {
 }
 
 void guard::release(executor where, std::function<void(release_result)> done) {
-    const auto report = [where = std::move(where), done = std::move(done)](release_result result) noexcept {
-        try {
-            where([done, result] { done(result); });
-        } catch (const std::exception&) {
-            // The event loop is gone.
-        }
-    };
-    if (busy()) return report(release_result::expired);
+    const auto report = std::make_shared<release_report>(std::move(where), std::move(done));
+    if (busy()) return report->run();
     auto& io = lease()->context().client().io();
+    io.callbacks().start();
     lease()->release_in_background([&io, report](release_result result) {
-        if (io.is_this_thread()) io.callbacks().post(std::bind_front(report, result));
-        else report(result);
+        report->result = result;
+        if (io.is_this_thread()) io.callbacks().post(report);
+        else report->run();
     });
 }
 

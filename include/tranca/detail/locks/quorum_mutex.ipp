@@ -120,7 +120,12 @@ class quorum_acquisition {
 public:
     quorum_acquisition(caller& requester, const lock_context& lock, const quorum_settings& settings,
                        clock::time_point deadline)
-        : requester_(requester), lock_(lock), settings_(settings), deadline_(deadline), masters_(lock.key_count()) {}
+        : requester_(requester), lock_(lock), settings_(settings), deadline_(deadline) {
+        const auto owner = token::generate();
+        masters_.reserve(lock.key_count());
+        while (masters_.size() < lock.key_count())
+            masters_.push_back({owner});
+    }
     quorum_acquisition(const quorum_acquisition&) = delete;
     ~quorum_acquisition() {
         for (std::size_t index = 0; index < masters_.size(); ++index)
@@ -164,7 +169,7 @@ public:
 
 private:
     struct master {
-        token owner = token::generate();
+        token owner;
         std::shared_ptr<call> attempt{};                // of the last try_all()
         std::unique_ptr<notices::listener> listener{};  // for the ticket of an attempt
         std::string channel{};                          // of that ticket
@@ -175,7 +180,9 @@ private:
     [[nodiscard]] const protocol& commands() const noexcept {
         return static_cast<const protocol&>(lock_.commands_of());
     }
-    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(lock_.name().bytes(), role); }
+    [[nodiscard]] joined_text key_for(std::string_view role) const {
+        return joined_helper_key(lock_.name().bytes(), role);
+    }
 
     // 1: granted, 0: refused. Empty: the master has failed, or not replied yet.
     [[nodiscard]] std::optional<std::int64_t> vote_of(const master& node) const noexcept try {

@@ -2,17 +2,17 @@
 
 // One request on its way to a server, and its result.
 //
-//     auto ping = std::make_shared<call>(request{"PING"}, call_options{});
-//     ping->add_waker(waker);  transport.send(ping);
+//     auto ping = std::make_shared<call>(request{"PING"}, call_options{}, waker);
+//     transport.send(ping);
 //     if (ping->is_done()) use(ping->replies());
 //
 // The sender and the transport share it. The sender may stop waiting at any time.
 
-#include <list>
 #include <mutex>
 #include <vector>
 
 #include <tranca/detail/net/process.hpp>
+#include <tranca/detail/net/shared_list.hpp>
 #include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/failure.hpp>
 
@@ -44,11 +44,15 @@ struct call_options {
 
 class call {
 public:
-    call(request commands, call_options options) : commands_(std::move(commands)), options_(std::move(options)) {}
+    /// `sender` is woken when the call is done.
+    call(request commands, call_options options, std::weak_ptr<waker> sender = {})
+        : commands_(std::move(commands)), options_(std::move(options)), sender_(std::move(sender)) {}
+
+    std::shared_ptr<call> next_in_list{};  ///< For the transport.
 
     // For the sender. Thread-safe.
 
-    /// Wakes it when the call is done.
+    /// Wakes it, too, when the call is done.
     void add_waker(std::weak_ptr<waker> to_wake);
     [[nodiscard]] bool is_done() const noexcept { return is_done_; }
 
@@ -93,6 +97,7 @@ private:
     // Only the thread that polls the transport uses these, until the call is done.
     request commands_;
     const call_options options_;
+    const std::weak_ptr<waker> sender_;
     std::vector<reply> replies_;
     endpoint::address server_;
     std::optional<redirect> redirect_;  // where the next attempt goes
@@ -114,10 +119,6 @@ private:
     std::atomic<bool> is_done_ = false;
 };
 
-/// A list, since moving a call from one to another must not allocate memory.
-using call_list = std::list<std::shared_ptr<call>>;
-
-/// Moves the first call of `from` to the end of `to`.
-inline void move_first(call_list& from, call_list& to) noexcept { to.splice(to.end(), from, from.begin()); }
+using call_list = shared_list<call>;
 
 }  // namespace tranca::detail

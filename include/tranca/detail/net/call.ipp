@@ -89,6 +89,7 @@ void call::finish() noexcept {
     is_done_ = true;
     const auto wakers = std::move(wakers_);
     lock.unlock();
+    if (const auto sender = sender_.lock()) sender->wake();
     for (const auto& weak : wakers)
         if (const auto to_wake = weak.lock()) to_wake->wake();
 }

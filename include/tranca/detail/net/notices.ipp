@@ -75,7 +75,7 @@ void notices::on_lock_refused(const endpoint::address& server, std::string_view 
     const bool is_missing = !state.redis && !state.connecting;
     const bool is_lost_silently = !is_seen && state.works && channel == state.channel;
     if (state.is_wanted || !(is_missing || is_lost_silently) || clock::now() < state.next_attempt_at) return;
-    state.is_wanted = true;
+    was_wanted_ = state.is_wanted = true;
     wake_poller_->raise();
 }
 
@@ -88,8 +88,9 @@ void notices::on_notice_missed(const endpoint::address& server) {
 }
 
 clock::time_point notices::prepare(clock::time_point now, std::vector<pollfd>& entries, call_list& to_send) {
-    const std::lock_guard lock{mutex_};
     auto next = clock::time_point::max();
+    if (!was_wanted_) return next;
+    const std::lock_guard lock{mutex_};
     for (auto& [server, state] : subscriptions_) {
         if (state.is_wanted) subscribe(server, state, now);
         if (state.connecting && state.connecting->is_done()) take_connection(state, now);
@@ -125,7 +126,7 @@ void notices::take_connection(subscription& state, clock::time_point now) try {
 void notices::start_test(const endpoint::address& server, subscription& state, clock::time_point now,
                          call_list& to_send) {
     request publish{"EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", 0, state.channel, test_notice};
-    to_send.push_back(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
+    to_send.push(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
     state.needs_test = false;
     state.test_ends_at = deadline_after(connector_->where().command_timeout, now);
 }
@@ -146,6 +147,7 @@ void notices::replace_if_due(const endpoint::address& server, subscription& stat
 }
 
 std::ptrdiff_t notices::receive(std::span<const pollfd> entries) noexcept {
+    if (!was_wanted_) return 0;
     const std::lock_guard lock{mutex_};
     auto entry = entries.begin();
     for (auto& [server, state] : subscriptions_) {

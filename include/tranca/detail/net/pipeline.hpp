@@ -43,14 +43,14 @@ public:
     [[nodiscard]] call_list& answered() noexcept { return answered_; }
 
     /// Keeps the first answered call, which must be sent again, and stops writing.
-    void hold_for_resend() noexcept { move_first(answered_, to_resend_); }
+    void hold_for_resend() noexcept { to_resend_.push(answered_.pop()); }
     [[nodiscard]] bool has_resends() const noexcept { return !to_resend_.empty(); }
 
     /// Stops writing, and closes the connection once all replies have arrived.
     void retire() noexcept { is_retired_ = true; }
 
-    /// If writing was stopped and all replies have arrived: returns the calls that are left, in their order.
-    [[nodiscard]] call_list take_if_drained() noexcept;
+    /// If writing was stopped and all replies have arrived: appends the calls that are left, in their order.
+    void return_if_drained(call_list& to) noexcept;
 
     /// Closes the connection if it has had no call since this time.
     void close_if_idle_since(clock::time_point time) noexcept;

@@ -15,9 +15,10 @@ constexpr std::size_t max_in_flight = 2'048;
 constexpr std::size_t bytes_per_write = 64 * 1'024;
 
 void pipeline::add(call_list& from) noexcept {
-    const auto& added = *from.front();
+    const auto& added = from.front();
     has_first_attempt_ = has_first_attempt_ || (!added.options_.is_retry && added.failures_ == 0);
-    queued_.splice(added.options_.is_urgent ? queued_.begin() : queued_.end(), from, from.begin());
+    if (added.options_.is_urgent) queued_.push_front(from.pop());
+    else queued_.push(from.pop());
 }
 
 void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
@@ -88,12 +89,12 @@ bool pipeline::can_write() const noexcept {
 
 void pipeline::write_queued(clock::time_point now) {
     for (std::size_t size = 0; size < bytes_per_write && can_write();) {
-        auto& next = *queued_.front();
+        auto& next = queued_.front();
         if (!next.begin_write(now)) {
-            queued_.pop_front();
+            queued_.pop();
             continue;
         }
-        move_first(queued_, in_flight_);
+        in_flight_.push(queued_.pop());
         const bool is_asking = next.redirect_ && next.redirect_->kind == redirect::kinds::ask;
         if (is_asking) connection_->queue(with_asking(next.commands_));
         else connection_->queue(next.commands_);
@@ -114,7 +115,7 @@ void pipeline::read(clock::time_point now) {
         has_replied_ = true;
         take_reply(std::move(*received));
     }
-    const bool allows_long_reply = !in_flight_.empty() && in_flight_.front()->options_.allows_long_replies;
+    const bool allows_long_reply = !in_flight_.empty() && in_flight_.front().options_.allows_long_replies;
     connection_->require_reply_below(allows_long_reply ? longest_reply : longest_lock_reply);
 }
 
@@ -123,7 +124,7 @@ void pipeline::take_reply(reply received) {
     if (received.is_error() && (received.text().starts_with("DENIED") || reason_in(received) == errc::max_clients))
         throw error(reason_in(received), printable(received.text(), 500));
     if (in_flight_.empty()) throw error(errc::protocol, "a reply that nobody asked for");
-    auto& first = *in_flight_.front();
+    auto& first = in_flight_.front();
     first.replies_.reserve(first.commands_.size());
     first.replies_.push_back(std::move(received));
     const bool is_asking = first.redirect_ && first.redirect_->kind == redirect::kinds::ask;
@@ -132,11 +133,11 @@ void pipeline::take_reply(reply received) {
     for (std::size_t i = 0; i < askings; ++i)  // each reply to ASKING stands before that of its command
         first.replies_.erase(first.replies_.begin() + static_cast<std::ptrdiff_t>(i));
     first.redirect_.reset();
-    move_first(in_flight_, answered_);
+    answered_.push(in_flight_.pop());
 }
 
 milliseconds pipeline::time_limit() const noexcept {
-    return in_flight_.front()->options_.time_limit.value_or(server_.command_timeout);
+    return in_flight_.front().options_.time_limit.value_or(server_.command_timeout);
 }
 
 void pipeline::require_progress(clock::time_point now) {
@@ -162,18 +163,18 @@ clock::time_point pipeline::next_time() const noexcept {
 
 call_list pipeline::fail_all(const error& failure) noexcept {
     for (const auto* const calls : {&to_resend_, &in_flight_, &queued_})
-        for (const auto& failed : *calls) {
-            failed->replies_.clear();
-            failed->redirect_.reset();
-            failed->set_failure(failure_of(*failed, failure, calls == &in_flight_));
+        for (auto& failed : *calls) {
+            failed.replies_.clear();
+            failed.redirect_.reset();
+            failed.set_failure(failure_of(failed, failure, calls == &in_flight_));
         }
     connection_.reset();
     pending_time_limit_.reset();
     short_limit_ends_at_ = clock::time_point::max();
     is_retired_ = has_first_attempt_ = false;
     call_list result = std::move(to_resend_);
-    result.splice(result.end(), in_flight_);
-    result.splice(result.end(), queued_);
+    result.append(in_flight_);
+    result.append(queued_);
     return result;
 }
 
@@ -188,16 +189,15 @@ error pipeline::failure_of(const call& failed, const error& failure, bool was_wr
     return no_memory();
 }
 
-call_list pipeline::take_if_drained() noexcept {
-    if (!in_flight_.empty() || (!has_resends() && !is_retired_)) return {};
+void pipeline::return_if_drained(call_list& to) noexcept {
+    if (!in_flight_.empty() || (!has_resends() && !is_retired_)) return;
     if (std::exchange(is_retired_, false)) connection_.reset();
-    call_list result = std::move(to_resend_);
-    result.splice(result.end(), queued_);
-    return result;
+    to.append(to_resend_);
+    to.append(queued_);
 }
 
 bool pipeline::has_release_for(unsigned slot) const noexcept {
-    const auto matches = [slot](const auto& sent) { return sent->options_.is_release && sent->options_.slot == slot; };
+    const auto matches = [slot](const call& sent) { return sent.options_.is_release && sent.options_.slot == slot; };
     return connection_ && (std::ranges::any_of(in_flight_, matches) || std::ranges::any_of(to_resend_, matches) ||
                            std::ranges::any_of(queued_, matches));
 }

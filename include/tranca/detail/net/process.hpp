@@ -48,7 +48,7 @@ public:
     /// The first call in a process constructs it from `arguments`. Thread-safe.
     T& get(const auto&... arguments) const {
         auto* const known = slot_.load();
-        return is_current(known) ? known->value : replace(known, std::unique_ptr<slot>{new slot{T{arguments...}}});
+        return is_current(known) ? known->value : replace(known, arguments...);
     }
 
 private:
@@ -58,7 +58,8 @@ private:
     };
 
     static bool is_current(const slot* known) noexcept { return known != nullptr && !known->made_in.is_inherited(); }
-    T& replace(slot* old, std::unique_ptr<slot> fresh) const {
+    T& replace(slot* old, const auto&... arguments) const {
+        std::unique_ptr<slot> fresh{new slot{T{arguments...}}};
         return slot_.compare_exchange_strong(old, fresh.get()) ? fresh.release()->value : old->value;
     }
 

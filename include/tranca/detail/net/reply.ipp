@@ -12,6 +12,33 @@ namespace tranca {
 
 namespace {
 
+// Most replies are one of these three, so they are shared instead of allocated.
+// A plug-in's copy of the library may free them, so they are not known by their address: they count a missing element.
+struct common_replies {
+    common_replies() noexcept {
+        zero.type = one.type = REDIS_REPLY_INTEGER;
+        one.integer = 1;
+        ok.type = REDIS_REPLY_STATUS;
+        ok.str = text.data();
+        ok.len = 2;
+        zero.elements = one.elements = ok.elements = 1;
+    }
+
+    std::array<char, 3> text{"OK"};
+    redisReply zero{}, one{}, ok{};
+};
+
+common_replies& common() noexcept {
+    static common_replies replies;
+    return replies;
+}
+
+void free_reply(void* raw) noexcept {
+    const auto* const received = static_cast<const redisReply*>(raw);
+    const bool is_common = received->elements == 1 && received->element == nullptr;
+    if (!is_common) ::freeReplyObject(raw);
+}
+
 [[noreturn]] void refuse_kind(const char* wanted) {
     throw error(errc::protocol, std::string{"a reply is not what was asked for: expected "} + wanted);
 }
@@ -61,7 +88,7 @@ reply_view reply_view::operator[](std::size_t index) const {
     return reply_view{raw_->element[index]};
 }
 
-void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
+void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { free_reply(raw); }
 
 reply reply::parse(std::string_view bytes) {
     detail::reply_parser parser;
@@ -81,8 +108,19 @@ namespace {
 constexpr std::size_t max_elements = std::size_t{1} << 24U;
 constexpr int deepest_array = 32;
 
-// The array constructor of hiredis.
-decltype(redisReplyObjectFunctions::createArray) make_array = nullptr;
+// The constructors of hiredis.
+redisReplyObjectFunctions of_hiredis{};
+
+// Only a whole reply is shared, since hiredis frees the elements of an array.
+void* make_integer(const redisReadTask* task, long long number) {
+    if (task->parent != nullptr || (number != 0 && number != 1)) return of_hiredis.createInteger(task, number);
+    return number == 0 ? &common().zero : &common().one;
+}
+
+void* make_string(const redisReadTask* task, char* text, std::size_t size) {
+    const bool is_ok = task->type == REDIS_REPLY_STATUS && std::string_view{text, size} == "OK";
+    return is_ok && task->parent == nullptr ? &common().ok : of_hiredis.createString(task, text, size);
+}
 
 // hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these
 // limits a faulty server could exhaust the memory or the stack. The type of the count depends on the version of
@@ -96,19 +134,22 @@ void* make_bounded_array(const redisReadTask* task, Count elements) {
     // none arrived.
     const auto most = depth < 2 ? max_elements : max_elements / 16;
     const bool within = depth < deepest_array && static_cast<std::size_t>(elements) <= most;
-    return within ? make_array(task, elements) : nullptr;
+    return within ? of_hiredis.createArray(task, elements) : nullptr;
 }
 
 }  // namespace
 
 reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree) {
     if (!reader_) throw std::bad_alloc{};
-    static auto bounded = [usual = *reader_->fn]() mutable {
-        make_array = usual.createArray;
-        usual.createArray = &make_bounded_array;
-        return usual;
+    static auto own = [functions = *reader_->fn]() mutable {
+        of_hiredis = functions;
+        functions.createArray = &make_bounded_array;
+        functions.createInteger = &make_integer;
+        functions.createString = &make_string;
+        functions.freeObject = &free_reply;
+        return functions;
     }();
-    reader_->fn = &bounded;
+    reader_->fn = &own;
 }
 
 void reply_parser::feed(std::string_view bytes) {

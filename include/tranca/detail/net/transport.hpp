@@ -12,6 +12,7 @@
 //
 // It has no thread of its own; see poller_role.hpp. If work is left without a poller, it asks for the I/O thread.
 
+#include <list>
 #include <variant>
 
 #include <tranca/client.hpp>

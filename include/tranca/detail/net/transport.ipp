@@ -36,9 +36,8 @@ transport::transport(endpoint where, const client_options& options, const std::a
 }
 
 void transport::send(std::shared_ptr<call> outgoing) {
-    call_list entry{std::move(outgoing)};
     std::unique_lock lock{mutex_};
-    move_first(entry, inbox_);
+    inbox_.push(std::move(outgoing));
     const bool must_wake_poller = role_.has_working_poller();
     lock.unlock();
     if (must_wake_poller) interrupt_->raise();
@@ -129,7 +128,7 @@ clock::time_point transport::needed_at() const noexcept {
 
 void transport::take_inbox() noexcept {
     has_calls_ = has_calls_ || !inbox_.empty();
-    unrouted_.splice(unrouted_.end(), inbox_);
+    unrouted_.append(inbox_);
     this_poll_applies_close_ = is_close_pending_;
 }
 
@@ -141,7 +140,7 @@ void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) no
 
 // Wakes the senders last. Each may then become the poller for its next call.
 void transport::end_polling() noexcept {
-    const call_list finished = std::move(finished_);
+    call_list finished = std::move(finished_);
     const bool has_closed = std::exchange(this_poll_applies_close_, false);
     const bool awaits_replies = !unrouted_.empty() || !std::ranges::all_of(pipelines_, &pipeline::is_idle);
     const bool has_calls = awaits_replies || !returned_.empty() || !delayed_.empty();
@@ -152,8 +151,8 @@ void transport::end_polling() noexcept {
     due_at_ = due_at;
     if (has_closed) is_close_pending_ = false;
     unlock_and_request_poller(lock);
-    for (const auto& done : finished)
-        done->finish();
+    while (!finished.empty())
+        finished.pop()->finish();
 }
 
 // When there is work even if nothing arrives.
@@ -192,10 +191,10 @@ void transport::take_due_repeats(clock::time_point now) noexcept {
     if (now < next_repeat_ && !this_poll_applies_close_) return;
     next_repeat_ = clock::time_point::max();
     for (call_list all = std::move(delayed_); !all.empty();) {
-        const auto when = all.front()->repeat_at_;
+        const auto when = all.front().repeat_at_;
         const bool is_due =
             this_poll_applies_close_ || when <= now + 5ms;  // a little early, so that the list is seldom searched
-        move_first(all, is_due ? returned_ : delayed_);
+        (is_due ? returned_ : delayed_).push(all.pop());
         if (!is_due) next_repeat_ = std::min(next_repeat_, when);
     }
 }
@@ -222,14 +221,15 @@ void transport::update_search(clock::time_point now) {
 }
 
 void transport::route_all(clock::time_point now) {
-    unrouted_.splice(unrouted_.begin(), returned_);
+    returned_.append(unrouted_);  // so that the returned calls come first
+    unrouted_.append(returned_);
     if (where_.servers != endpoint::deployment::single) update_search(now);
     for (call_list all = std::move(unrouted_); !all.empty();) {
-        auto& outgoing = *all.front();
+        auto& outgoing = all.front();
         try {
-            if (outgoing.is_cancelled()) all.pop_front();
+            if (outgoing.is_cancelled()) all.pop();
             else if (auto* const target = pipeline_for(outgoing, now)) add_first(all, *target);
-            else move_first(all, unrouted_);
+            else unrouted_.push(all.pop());
             continue;
         } catch (const error& failure) {
             outgoing.set_failure(failure);
@@ -246,7 +246,7 @@ void transport::route_all(clock::time_point now) {
 void transport::add_first(call_list& from, pipeline& target) noexcept {
     // While the server is down, thousands of calls may be delayed, and none can overtake them.
     // A call that follows a redirect comes here again, and is then still ahead of those that it has overtaken.
-    if (target.is_connected() && hasten_delayed_calls(*from.front())) from.front()->has_overtaken_ = true;
+    if (target.is_connected() && hasten_delayed_calls(from.front())) from.front().has_overtaken_ = true;
     target.add(from);
 }
 
@@ -344,19 +344,19 @@ void transport::run_and_collect(pipeline& target, clock::time_point now, const a
     while (!target.answered().empty())
         handle_first_answered(target, now);
     if (failure) on_pipeline_failure(target, *failure, now);
-    returned_.splice(returned_.end(), target.take_if_drained());
+    target.return_if_drained(returned_);
 }
 
 void transport::handle_first_answered(pipeline& target, clock::time_point now) noexcept {
-    auto& answered = *target.answered().front();
+    auto& answered = target.answered().front();
     replied_at_.store(now, std::memory_order_relaxed);
     answered.has_overtaken_ = answered.has_overtaken_ || target.has_resends() || hasten_delayed_calls(answered);
     try {
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
         if (!failure && answered.options_.is_release && is_unfinished(answered.replies_.front()))
-            returned_.push_back(std::make_shared<call>(answered.commands_, answered.options_));
-        if (!failure) return move_first(target.answered(), finished_);
+            returned_.push(std::make_shared<call>(answered.commands_, answered.options_));
+        if (!failure) return finished_.push(target.answered().pop());
         lacks_evalsha_ = lacks_evalsha_ || answered.lacks_evalsha();
         if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) {
             answered.set_failure(std::nullopt);  // a sender that gives up must not take NOSCRIPT for the result
@@ -376,9 +376,9 @@ bool transport::hasten_delayed_calls(const call& later) noexcept {
     if (delayed_.empty() || later.options_.is_idempotent) return false;
     const auto key_hash = hash_of_key(later.commands_);
     bool overtakes = false;
-    for (const auto& earlier : delayed_) {
-        if (earlier->key_hash_ != key_hash || earlier->is_cancelled()) continue;
-        earlier->repeat_at_ = next_repeat_ = clock::time_point::min();
+    for (auto& earlier : delayed_) {
+        if (earlier.key_hash_ != key_hash || earlier.is_cancelled()) continue;
+        earlier.repeat_at_ = next_repeat_ = clock::time_point::min();
         overtakes = true;
     }
     return overtakes;
@@ -418,7 +418,7 @@ void transport::on_pipeline_failure(pipeline& target, const error& failure, cloc
     const bool may_be_replaced = has_failed_to_connect && where_.servers != endpoint::deployment::single &&
                                  may_differ_elsewhere(failure.reason());
     while (!failed.empty()) {
-        if (may_be_replaced && !std::exchange(failed.front()->awaits_search_, true)) move_first(failed, returned_);
+        if (may_be_replaced && !std::exchange(failed.front().awaits_search_, true)) returned_.push(failed.pop());
         else repeat_or_finish_first(failed, now);
     }
 }
@@ -431,14 +431,14 @@ void transport::suspect(const endpoint::address& server, clock::time_point now) 
 }
 
 void transport::repeat_or_finish_first(call_list& failed, clock::time_point now) noexcept {
-    auto& first = *failed.front();
+    auto& first = failed.front();
     const auto reason = first.failure()->reason();
     const auto when = first.next_attempt(reason, now);
-    if (when == now) return move_first(failed, returned_);
-    if (!when || delayed_.size() >= max_delayed_calls) return move_first(failed, finished_);
+    if (when == now) return returned_.push(failed.pop());
+    if (!when || delayed_.size() >= max_delayed_calls) return finished_.push(failed.pop());
     first.key_hash_ = hash_of_key(first.commands_);
     next_repeat_ = std::min(next_repeat_, *when);
-    move_first(failed, delayed_);
+    delayed_.push(failed.pop());
 }
 
 }  // namespace tranca::detail

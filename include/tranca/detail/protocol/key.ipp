@@ -52,10 +52,10 @@ key main_key_for(std::string_view prefix, std::string_view name) {
 }
 
 std::string helper_key(std::string_view main_key, std::string_view role) {
-    const auto tag = hash_tag(main_key);
+    const auto joined = joined_helper_key(main_key, role);
     std::string result;
-    result.reserve(main_key.size() + tag.size() + role.size() + 4);
-    result.append(main_key).append(":{").append(tag).append("}:").append(role);
+    for (const auto part : joined.parts())
+        result += part;
     return result;
 }
 
@@ -85,14 +85,19 @@ std::string printable(std::string_view bytes, std::size_t limit) {
 
 token token::generate() {
     const auto seconds = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
-    std::array<std::uint32_t, 4> words{static_cast<std::uint32_t>(seconds)};
+    std::array<unsigned char, size / 2> bytes{};
+    for (std::size_t i = 0; i < 4; ++i)
+        bytes[i] = static_cast<unsigned char>(seconds >> (24 - 8 * i));
     // Up to 256 bytes are returned whole. A signal can interrupt the call only during boot.
-    while (::getrandom(&words[1], 3 * sizeof words[1], 0) < 0)
+    while (::getrandom(&bytes[4], bytes.size() - 4, 0) < 0)
         if (errno != EINTR)
             throw error(errc::no_resources, std::string{"getrandom for a token: "} + std::strerror(errno));
+    constexpr std::string_view hexadecimal = "0123456789abcdef";
     token fresh;
-    for (std::size_t i = 0; i < size; ++i)
-        fresh.digits_[i] = "0123456789abcdef"[words[i / 8] >> (28 - 4 * (i % 8)) & 15];
+    for (std::size_t i = 0; i < bytes.size(); ++i) {
+        fresh.digits_[2 * i] = hexadecimal[bytes[i] / 16];
+        fresh.digits_[2 * i + 1] = hexadecimal[bytes[i] % 16];
+    }
     return fresh;
 }
 

@@ -26,11 +26,11 @@ local function hand_over(caller)
     return 'reserved'
   end
   if not ticket then return end
+  remove_ticket(ticket)  -- a server without memory accepts SET only after another write
   redis.call('SET', KEYS[1], ticket.owner, 'PXAT', ticket.expiry)
   local has_fence, fence = false, nil
   if ticket.channel ~= '' and ticket.fence_life ~= '0' then has_fence, fence = pcall(next_fence, ticket.fence_life) end
   notify(ticket, ticket.stamp, has_fence and fence or '')  -- if the fence failed, the waiter asks and gets the error
-  remove_ticket(ticket)
   return ticket.owner
 end
 )lua";
@@ -68,7 +68,6 @@ end
 )lua";
 
 constexpr std::string_view mutex_release_to_waiter = R"lua(
-redis.call('PEXPIRE', lock, '10')  -- a server without memory accepts SET only after another write
 if not hand_over() then redis.call('DEL', lock) end
 return is_unfinished and {result, 'unfinished'} or result
 )lua";
@@ -78,7 +77,8 @@ return is_unfinished and {result, 'unfinished'} or result
 // Never destroyed: static guards release after main() has returned.
 
 const script& scripts::acquire_mutex() {
-    static const auto* const instance = new composed_script{queue_functions, mutex_functions, mutex_acquire};
+    static const auto* const instance =
+        new composed_script{queue_functions, refusal_functions, mutex_functions, mutex_acquire};
     return instance->get();
 }
 
@@ -88,12 +88,8 @@ const script& scripts::release_mutex() {
     return instance->get();
 }
 
-std::string mutex_protocol::value_for(const token& owner) const {
-    const auto& label = label_or_default(label_);
-    std::string value;
-    value.reserve(token::size + 1 + label.size());
-    value.append(owner.text()).append("-").append(label);
-    return value;
+joined_text mutex_protocol::value_for(const token& owner) const {
+    return {owner.text(), "-", label_or_default(label_)};
 }
 
 request mutex_protocol::call_script(const script& which, const auto&... arguments) const {

@@ -251,14 +251,14 @@ lease_commands::kind kind_of(const permit_rules& rules) {
 // Never destroyed: static guards release after main() has returned.
 
 const script& scripts::semaphore() {
-    static const auto* const instance =
-        new composed_script{permits_release, queue_functions, holder_functions, semaphore_operations};
+    static const auto* const instance = new composed_script{permits_release, queue_functions, refusal_functions,
+                                                            holder_functions, semaphore_operations};
     return instance->get();
 }
 
 const script& scripts::shared_mutex() {
-    static const auto* const instance =
-        new composed_script{permits_release, queue_functions, holder_functions, shared_mutex_operations};
+    static const auto* const instance = new composed_script{permits_release, queue_functions, refusal_functions,
+                                                            holder_functions, shared_mutex_operations};
     return instance->get();
 }
 

@@ -107,7 +107,7 @@ public:
 
 protected:
     [[nodiscard]] std::string_view main_key() const noexcept { return name_.bytes(); }
-    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(main_key(), role); }
+    [[nodiscard]] joined_text key_for(std::string_view role) const { return joined_helper_key(main_key(), role); }
 
 private:
     kind type_;

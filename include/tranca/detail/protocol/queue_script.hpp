@@ -73,11 +73,16 @@ local function notify(ticket, stamp, fence)
   if ticket.channel == '' then return end
   redis.pcall('PUBLISH', ticket.channel, string.sub(ticket.owner, 1, 32) .. ' ' .. stamp .. ' ' .. fence)
 end
+)lua";
 
--- A waiter that may only be late keeps its place for 9 s more, unless it reaches the front.
+// For the scripts that acquire. They need the functions above.
+inline constexpr std::string_view refusal_functions = R"lua(
+-- Until it reaches the front, a late waiter keeps its place for 9 s after its ticket has expired. One without a
+-- subscription may be reconnecting, and keeps it until 5 s before.
 local function is_abandoned(text)
   local expiry, channel = string.match(text, '(%d+) %d+ %d+ (.*)')
-  return is_expired(expiry) and (math.abs(now - expiry) > 9000 or not may_be_listening(channel))
+  if is_expired(expiry) and math.abs(now - expiry) > 9000 then return true end
+  return expiry - now < 5000 and not may_be_listening(channel)
 end
 
 -- Finds dead tickets behind live ones, by small samples. True: there may be more.

@@ -10,11 +10,20 @@ namespace tranca {
 
 namespace {
 
-void append_header(std::string& bytes, char kind, std::size_t count) {
-    std::array<char, 24> header{kind};
-    auto* const end = std::to_chars(&header[1], &header[22], count).ptr;
-    bytes.append(header.data(), static_cast<std::size_t>(std::copy_n("\r\n", 2, end) - header.data()));
+// A header, and the end of a line.
+constexpr std::size_t longest_framing = 1 + 20 + 2 + 2;
+
+char* write_line_end(char* out) noexcept { return std::copy_n("\r\n", 2, out); }
+
+char* write_header(char* out, char kind, std::size_t count) noexcept {
+    *out++ = kind;
+    if (count >= 100) return write_line_end(std::to_chars(out, out + 20, count).ptr);
+    if (count >= 10) *out++ = static_cast<char>('0' + count / 10);
+    *out++ = static_cast<char>('0' + count % 10);
+    return write_line_end(out);
 }
+
+char* write_text(char* out, std::string_view text) noexcept { return out + text.copy(out, text.size()); }
 
 std::size_t take_number(std::string_view& bytes) {
     std::size_t number = 0;
@@ -63,14 +72,32 @@ bool changes_state(const std::vector<std::string_view>& arguments) {
 
 }  // namespace
 
+void request::grow(std::size_t more_bytes) {
+    constexpr std::size_t usual_size = 400;  // enough for the usual requests of all locks
+    buffer_.resize(std::max({usual_size, length_ + more_bytes, 2 * length_}));
+}
+
 void request::begin_command(std::size_t arguments) {
-    if (size_++ == 0) bytes_.reserve(400);  // enough for the usual requests of all locks
-    append_header(bytes_, '*', arguments);
+    auto* const start = make_room(longest_framing);
+    length_ += static_cast<std::size_t>(write_header(start, '*', arguments) - start);
+    ++size_;
 }
 
 void request::append(std::string_view text) {
-    append_header(bytes_, '$', text.size());
-    bytes_.append(text).append("\r\n", 2);
+    auto* const start = make_room(text.size() + longest_framing);
+    auto* const end = write_line_end(write_text(write_header(start, '$', text.size()), text));
+    length_ += static_cast<std::size_t>(end - start);
+}
+
+void request::append_joined(std::span<const std::string_view> parts) {
+    std::size_t size = 0;
+    for (const auto part : parts)
+        size += part.size();
+    auto* const start = make_room(size + longest_framing);
+    auto* end = write_header(start, '$', size);
+    for (const auto part : parts)
+        end = write_text(end, part);
+    length_ += static_cast<std::size_t>(write_line_end(end) - start);
 }
 
 request& request::add_all(std::span<const std::string_view> arguments) {
@@ -82,13 +109,15 @@ request& request::add_all(std::span<const std::string_view> arguments) {
 }
 
 request& request::add_request(const request& other) {
-    bytes_ += other.bytes_;
+    auto* const end = make_room(other.length_);
+    write_text(end, other.bytes());
+    length_ += other.length_;
     size_ += other.size_;
     return *this;
 }
 
 std::string request::describe(std::size_t index) const {
-    std::string_view rest = bytes_;
+    auto rest = bytes();
     if (index >= size_) return "nothing";
     auto arguments = take_command(rest);
     for (; index > 0; --index)

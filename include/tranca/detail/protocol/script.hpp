@@ -7,7 +7,7 @@
 #include <array>
 #include <bit>
 
-#include <tranca/command.hpp>
+#include <tranca/detail/protocol/text.hpp>
 
 namespace tranca::detail {
 
@@ -52,7 +52,7 @@ public:
 
     /// Builds an EVALSHA. An argument may be a container of texts. Empty keys, and empty texts in a container, are left
     /// out.
-    template <class Keys = std::initializer_list<std::string_view>>
+    template <class Keys = std::initializer_list<joined_text>>
     [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
         request command;
         command.script_ = this;
@@ -73,12 +73,12 @@ public:
 private:
     static std::size_t count(const request_argument auto&) { return 1; }
     static std::size_t count(const auto& texts) {
-        return texts.size() - static_cast<std::size_t>(std::count(texts.begin(), texts.end(), std::string_view{}));
+        return static_cast<std::size_t>(std::ranges::count_if(texts, [](const auto& text) { return !text.empty(); }));
     }
     static void append(request& to, const request_argument auto& argument) { to.append(argument); }
     static void append(request& to, const auto& texts) {
-        for (const std::string_view each : texts)
-            if (!each.empty()) to.append(each);
+        for (const auto& text : texts)
+            if (!text.empty()) to.append(text);
     }
 
     std::array<char, 40> digits_;

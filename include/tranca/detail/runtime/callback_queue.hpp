@@ -12,7 +12,7 @@
 #include <list>
 
 #include <tranca/detail/net/process.hpp>
-#include <tranca/detail/runtime/shared_list.hpp>
+#include <tranca/detail/net/shared_list.hpp>
 
 namespace tranca::detail {
 

@@ -71,26 +71,32 @@ public:
     /// For the I/O thread, which is the poller: writes, polls and reads once, and then ends the polling.
     void poll_once(transport& polled, clock::time_point when);
 
-    /// The same for a waiter, which may lose the role while it sleeps.
-    void poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept;
+    /// For a waiter: polls the transports that let it, and follows the others.
+    void wait_until(clock::time_point when, client_list clients);
+
+    /// Then its mutex may be locked for ever.
+    [[nodiscard]] bool is_inherited() const noexcept { return made_in_.is_inherited(); }
 
 private:
+    void poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept;
     void poll(interrupt& on_wake, clock::time_point when);
-    void set_interrupt(interrupt* of_poll) noexcept;
 
     wake_flag flag_;
+    std::vector<transport*> transports_;
     std::vector<pollfd> entries_;
-    std::mutex mutex_;
-    interrupt* interrupt_ = nullptr;  // while it is in poll(); guarded by mutex_
+    const process_mark made_in_;
+    std::atomic<interrupt*> interrupt_ = nullptr;  // while it is in poll()
+    std::mutex mutex_;                             // keeps it there while wake() uses the interrupt
 };
 
 /// A caller that blocks its thread while it waits.
 class thread_caller final : public caller {
 public:
     using caller::caller;
+    ~thread_caller() override;
 
     bool is_thread() const noexcept override { return true; }
-    std::shared_ptr<waker> get_waker() override { return sleeper_ ? sleeper_ : sleeper_ = std::make_shared<sleeper>(); }
+    std::shared_ptr<waker> get_waker() override { return sleeper_ ? sleeper_ : sleeper_ = borrow_sleeper(); }
 
 private:
     struct wake_function {
@@ -100,7 +106,7 @@ private:
 
     void begin_wait(clock::time_point when, client_list clients) override;
 
-    std::shared_ptr<sleeper> sleeper_;  // made when it is first needed
+    std::shared_ptr<sleeper> sleeper_;  // borrowed when it is first needed
     std::optional<stop_listener<wake_function>> listener_;
 };
 

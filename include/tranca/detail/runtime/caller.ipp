@@ -6,29 +6,29 @@ namespace tranca::detail {
 
 void sleeper::wake() noexcept {
     flag_.set();
+    if (interrupt_ == nullptr) return;
     const std::lock_guard lock{mutex_};
-    if (interrupt_ != nullptr) interrupt_->raise();
-}
-
-void sleeper::set_interrupt(interrupt* of_poll) noexcept {
-    const std::lock_guard lock{mutex_};
-    interrupt_ = of_poll;
+    if (auto* const of_poll = interrupt_.load()) of_poll->raise();
 }
 
 void sleeper::poll(interrupt& on_wake, clock::time_point when) {
-    set_interrupt(&on_wake);
+    interrupt_ = &on_wake;
     static_cast<void>(wait_for_any(entries_, flag_.take() ? clock::time_point::min() : when));
-    set_interrupt(nullptr);
+    const std::lock_guard lock{mutex_};
+    interrupt_ = nullptr;
 }
 
 void sleeper::poll_once(transport& polled, clock::time_point when) {
-    const scope_exit end_polling{[&] { polled.end_polling(); }};
+    const scope_exit end_polling{[&] {
+        polled.end_polling();
+        flag_.take();  // the thread now looks at all that it waits for
+    }};
     entries_.clear();
     poll(polled.poll_interrupt(), std::min(when, polled.prepare(entries_)));
     polled.receive(entries_);
-    flag_.take();  // the thread now looks at all that it waits for
 }
 
+// It may lose the role of the poller while it sleeps.
 void sleeper::poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept {
     auto& on_wake = transports.front()->waiter_interrupt();
     try {
@@ -52,22 +52,30 @@ void sleeper::poll_once_as_waiter(std::span<transport* const> transports, clock:
     flag_.take();
 }
 
+void sleeper::wait_until(clock::time_point when, client_list clients) {
+    transports_.clear();
+    for (const auto& client : clients)
+        transports_.push_back(&client->transport());
+    const auto followed = std::partition(transports_.begin(), transports_.end(), std::mem_fn(&transport::begin_wait));
+    if (followed == transports_.begin()) sleep_until(when);
+    else poll_once_as_waiter({transports_.begin(), followed}, when);
+    std::for_each(followed, transports_.end(), std::mem_fn(&transport::end_wait));
+}
+
 task<void> sleep_until(caller& requester, clock::time_point when) {
     while (!requester.is_stopped() && clock::now() < when)
         co_await requester.wait_until(when);
 }
 
-// Polls the transports that let it, and follows the others.
+thread_caller::~thread_caller() {
+    listener_.reset();
+    if (sleeper_) return_sleeper(std::move(sleeper_));
+}
+
 void thread_caller::begin_wait(clock::time_point when, client_list clients) {
-    if (!listener_) listener_.emplace(stop_, closing_, wake_function{get_waker().get()});
-    std::vector<transport*> transports;
-    transports.reserve(clients.size());
-    for (const auto& client : clients)
-        transports.push_back(&client->transport());
-    const auto followed = std::partition(transports.begin(), transports.end(), std::mem_fn(&transport::begin_wait));
-    if (followed == transports.begin()) sleeper_->sleep_until(when);
-    else sleeper_->poll_once_as_waiter({transports.begin(), followed}, when);
-    std::for_each(followed, transports.end(), std::mem_fn(&transport::end_wait));
+    if (!sleeper_) sleeper_ = borrow_sleeper();
+    if (!listener_) listener_.emplace(stop_, closing_, wake_function{sleeper_.get()});
+    sleeper_->wait_until(when, clients);
 }
 
 }  // namespace tranca::detail

@@ -22,7 +22,6 @@ void io_caller::start(detached coroutine) noexcept {
     const auto self = shared_from_this();  // owns the loop, which is used after the unlock
     std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
-    is_started_ = true;
     loop_->woken_.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
@@ -31,7 +30,6 @@ void io_caller::start_when_uncongested(detached coroutine) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
-    is_started_ = true;
     const bool is_first = loop_->not_started_.empty();
     loop_->not_started_.push(self);
     if (is_first) loop_->unlock_and_wake(lock, clock::time_point::min());
@@ -44,7 +42,7 @@ void io_caller::stop_function::operator()() const noexcept { target->wake_in(tar
 void io_caller::wake_in(shared_list<io_caller>& list) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
-    if (!is_started_ || loop_->woken_.contains(*this) || loop_->stopped_.contains(*this)) return;
+    if (!std::exchange(may_be_listed_, false)) return;
     list.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
@@ -107,7 +105,7 @@ void io_loop::watch(const std::shared_ptr<lease>& held) {
     notifiers_->start();
     std::unique_lock lock{mutex_};
     const auto when = held->next_event();
-    watched_.erase({held->next_check_, held.get()});
+    if (held->is_watched_.exchange(true)) watched_.erase({held->next_check_, held.get()});
     watched_.emplace(when, held.get());
     held->next_check_ = when;
     unlock_and_wake(lock, wake_time_for(when));
@@ -124,12 +122,14 @@ void io_loop::reschedule(lease& held) noexcept {
 
 // Keeps the planned wake-up, so that the next lease need not wake the thread.
 void io_loop::forget(lease& ended) noexcept {
+    if (!ended.is_watched_) return;
     const std::lock_guard lock{mutex_};
     watched_.erase({ended.next_check_, &ended});
+    ended.is_watched_ = false;
 }
 
 void io_loop::wake_at(time_point when) noexcept {
-    if (when == time_point::max()) return;
+    if (when == time_point::max() || is_this_thread()) return;  // it asks the transport itself before it sleeps
     std::unique_lock lock{mutex_};
     unlock_and_wake(lock, when);
 }
@@ -175,10 +175,14 @@ void io_loop::resume_callers(time_point now) {
 
 std::shared_ptr<io_caller> io_loop::next_to_resume(time_point now) {
     const std::lock_guard lock{mutex_};
-    if (!woken_.empty()) return woken_.pop();
+    const auto take_first = [](shared_list<io_caller>& list) {
+        list.front().may_be_listed_ = true;
+        return list.pop();
+    };
+    if (!woken_.empty()) return take_first(woken_);
     if (!suspended_.empty() && suspended_.begin()->first <= now) return suspended_.begin()->second->shared_from_this();
-    if (!is_uncongested_) return nullptr;
-    return stopped_.empty() ? not_started_.pop() : stopped_.pop();
+    if (!is_uncongested_ || !has_deferred_callers()) return nullptr;
+    return take_first(stopped_.empty() ? not_started_ : stopped_);
 }
 
 void io_loop::wake_all() noexcept {

@@ -131,11 +131,11 @@ private:
     [[nodiscard]] std::string announce_loss() noexcept;
 
     release_result release_within(milliseconds time) noexcept;
-    [[nodiscard]] bool begin_release() noexcept;
-    [[nodiscard]] bool pass_on() noexcept;
-    [[nodiscard]] broadcast send_release(caller& requester);
+    [[nodiscard]] std::optional<lease_state> begin_release() noexcept;
+    [[nodiscard]] bool pass_on(const lease_state& ended) noexcept;
+    [[nodiscard]] broadcast send_release(caller& requester, clock::time_point expired_by);
     [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
-                                         broadcast calls, std::function<void(release_result)> done);
+                                         broadcast calls, wait_limit limit, std::function<void(release_result)> done);
     release_result end_release(const lock_result& outcome) noexcept;
     void leave_local_queue() noexcept;
     void report(event::kind what, std::string_view detail = {}) const noexcept;
@@ -160,8 +160,9 @@ private:
     std::unique_ptr<error> last_failure_;  // of a renewal
     lease_time helper_keys_renewed_at_ = acquired_.lease_start;
 
-    std::atomic<lease_time> held_until_;  // a copy from state_, so that held() needs no mutex
-    lease_time next_check_{};             // its key in io_loop::watched_; guarded by io_loop::mutex_
+    std::atomic<lease_time> held_until_;    // a copy from state_, so that held() needs no mutex
+    lease_time next_check_{};               // its key in io_loop::watched_; guarded by io_loop::mutex_
+    std::atomic<bool> is_watched_ = false;  // between io_loop::watch() and forget()
 };
 
 }  // namespace tranca::detail

@@ -58,8 +58,7 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
 lease::~lease() {
     if (made_in_.is_inherited()) return;
     io_.forget(*this);
-    static_cast<void>(state_.end(lease_now()));
-    publish_state();
+    if (is_counted_ && state_.end(lease_now())) publish_state();
 }
 
 // In a child after fork() the mutex may be locked for ever, and no thread changes the state.
@@ -251,12 +250,13 @@ std::string lease::announce_loss() noexcept try {
 // Release.
 
 release_result lease::release_within(milliseconds time) noexcept {
-    if (!begin_release()) return release_result::expired;
+    const auto ended = begin_release();
+    if (!ended) return release_result::expired;
     const auto self = shared_from_this();
-    if (pass_on()) return end_release({.value = 1});
+    if (pass_on(*ended)) return end_release({.value = 1});
     return end_release(result_or_failure([&] {
         thread_caller this_thread;
-        const auto calls = send_release(this_thread);
+        const auto calls = send_release(this_thread, steady_time_of(ended->expired_by()));
         return backend().await(this_thread, *context_, calls, wait_limit{time}).get();
     }));
 }
@@ -277,23 +277,25 @@ release_result lease::release_if_held() noexcept {
 // Queues the release before it returns, so that a later request of this client goes behind it.
 void lease::release_in_background(std::function<void(release_result)> done) noexcept {
     if (!done) done = [](release_result) {};
-    if (is_released() || !begin_release()) return done(release_result::expired);
+    const auto ended = is_released() ? std::nullopt : begin_release();
+    if (!ended) return done(release_result::expired);
     const auto self = shared_from_this();
-    const bool needs_no_request = pass_on() || lease_now() >= state().expired_by();
+    const bool needs_no_request = pass_on(*ended) || lease_now() >= ended->expired_by();
     if (needs_no_request) return done(end_release({.value = 1}));
     const auto start = result_or_failure([&] {
         const auto requester = std::make_shared<io_caller>(context_->client());
-        requester->start(await_release(self, requester, send_release(*requester), done));
+        const auto expired_by = steady_time_of(ended->expired_by());
+        const wait_limit limit{context_->command_timeout(), expired_by};
+        requester->start(await_release(self, requester, send_release(*requester, expired_by), limit, done));
         return lock_result{};
     });
     if (start.failure) done(end_release(start));
 }
 
 detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
-                              broadcast calls, std::function<void(release_result)> done) {
+                              broadcast calls, wait_limit limit, std::function<void(release_result)> done) {
     lock_result outcome;
     try {
-        const wait_limit limit{context_->command_timeout(), steady_time_of(state().expired_by())};
         outcome = co_await backend().await(*requester, *context_, calls, limit);
     } catch (const std::exception&) {
         outcome.failure = no_memory();
@@ -301,24 +303,24 @@ detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std:
     done(end_release(outcome));
 }
 
-// Ends the lease locally. False: there is nothing to release.
-bool lease::begin_release() noexcept {
-    if (made_in_.is_inherited()) return false;
-    const bool has_begun = change_state([&](lease_time now) { return state_.begin_release(now); });
-    if (has_begun) io_.forget(*this);
-    return has_begun;
+// Ends the lease locally. Empty: there is nothing to release.
+std::optional<lease_state> lease::begin_release() noexcept {
+    if (made_in_.is_inherited()) return std::nullopt;
+    const auto ended =
+        change_state([&](lease_time now) { return state_.begin_release(now) ? std::optional{state_} : std::nullopt; });
+    if (ended) io_.forget(*this);
+    return ended;
 }
 
 // True: a thread of this client has the lock now, so nothing is sent.
-bool lease::pass_on() noexcept {
-    return context_->queues && state().has_ended_in_time() && context_->queue().pass_on(*this);
+bool lease::pass_on(const lease_state& ended) noexcept {
+    return context_->queues && ended.has_ended_in_time() && context_->queue().pass_on(*this);
 }
 
 // The transport repeats it until it is answered, or the lease has expired.
-broadcast lease::send_release(caller& requester) {
+broadcast lease::send_release(caller& requester, clock::time_point expired_by) {
     std::ranges::for_each(acquired_.pending_acquires, &call::cancel);
-    const call_options options{
-        .is_idempotent = true, .repeat_until = steady_time_of(state().expired_by()), .is_release = true};
+    const call_options options{.is_idempotent = true, .repeat_until = expired_by, .is_release = true};
     auto calls = backend().send(requester, *context_, options, [this](std::size_t index) {
         return context_->commands_of(index).release(owner(index));
     });

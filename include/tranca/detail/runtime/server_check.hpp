@@ -20,7 +20,7 @@ namespace tranca::detail {
 class server_checks {
 public:
     [[nodiscard]] bool has_passed(const lock_context& lock, std::size_t index);
-    [[nodiscard]] bool allows_plain_fences();
+    [[nodiscard]] bool allows_plain_fences() const noexcept { return allows_plain_fences_; }
 
     /// Sends the check, unless it is under way. Returns its last call, which all callers share and must wait for next.
     [[nodiscard]] std::shared_ptr<call> start(const lock_context& lock, std::size_t index);
@@ -37,6 +37,10 @@ private:
     std::mutex mutex_;
     std::map<std::pair<lease_commands::kind, endpoint::address>, probe> rights_;
     probe plain_fences_;
+
+    // Results that can be read without the mutex.
+    std::atomic<bool> allows_plain_fences_ = false;
+    std::atomic<unsigned> passed_checks_ = 0;  // of a client with one server; see bit_of()
 };
 
 /// Has the server of this key passed its check? No I/O.

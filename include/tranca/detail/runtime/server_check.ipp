@@ -47,6 +47,12 @@ bool needs_fence_test(const lock_context& lock, std::size_t index) {
     return lock.has_plain_fences && may_be_a_proxy(lock.client(index));
 }
 
+// One bit for each kind of lock, with and without the test of fences. 0: its server may be replaced.
+unsigned bit_of(const lock_context& lock, std::size_t index) {
+    if (lock.client(index).where().servers != endpoint::deployment::single) return 0;
+    return (lock.has_plain_fences ? 2U : 1U) << 2 * static_cast<unsigned>(lock.commands_of(index).type());
+}
+
 // An extension and a release for a token that holds nothing. The release is sent as text, which needs the right to
 // EVAL. Afterwards the server knows the scripts by their hashes.
 request rights_test(const lease_commands& commands) {
@@ -76,18 +82,18 @@ server_checks::probe& server_checks::rights_for(const lock_context& lock, std::s
 server_checks::probe& server_checks::plain_fences() {
     auto& [running, result] = plain_fences_;
     if (running && running->is_done()) result = result_of_fence_test(*std::exchange(running, nullptr));
+    allows_plain_fences_ = result == true;
     return plain_fences_;
 }
 
 bool server_checks::has_passed(const lock_context& lock, std::size_t index) {
+    const auto bit = bit_of(lock, index);
+    if ((passed_checks_ & bit) != 0) return true;
     const std::lock_guard guard{mutex_};
-    return rights_for(lock, index).result == true &&
-           (!needs_fence_test(lock, index) || plain_fences().result.has_value());
-}
-
-bool server_checks::allows_plain_fences() {
-    const std::lock_guard guard{mutex_};
-    return plain_fences().result == true;
+    if (rights_for(lock, index).result != true) return false;
+    if (needs_fence_test(lock, index) && !plain_fences().result.has_value()) return false;
+    passed_checks_ |= bit;
+    return true;
 }
 
 std::shared_ptr<call> server_checks::start(const lock_context& lock, std::size_t index) {

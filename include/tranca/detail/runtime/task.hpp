@@ -8,6 +8,8 @@
 #include <optional>
 #include <utility>
 
+#include <tranca/detail/runtime/thread_cache.hpp>
+
 namespace tranca::detail {
 
 /// Where a coroutine stores what it returns.
@@ -55,6 +57,9 @@ public:
     struct promise_type : task_result<T> {
         std::coroutine_handle<> caller{};  // suspended until this one ends
         std::exception_ptr failure{};
+
+        [[nodiscard]] static void* operator new(std::size_t size) { return allocate_frame(size); }
+        static void operator delete(void* memory, std::size_t size) noexcept { free_frame(memory, size); }
 
         struct end : std::suspend_always {
             void await_suspend(frame ended) const noexcept {

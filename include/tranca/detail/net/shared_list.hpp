@@ -1,0 +1,74 @@
+#pragma once
+
+#include <memory>
+#include <utility>
+
+namespace tranca::detail {
+
+/// A queue of shared objects, linked through their member `next_in_list`, so that adding one cannot fail. Each can be
+/// in one list.
+template <class T>
+class shared_list {
+public:
+    struct iterator {
+        using value_type = T;
+        using difference_type = std::ptrdiff_t;
+
+        T* item = nullptr;
+
+        T& operator*() const noexcept { return *item; }
+        iterator& operator++() noexcept { return *this = {item->next_in_list.get()}; }
+        iterator operator++(int) noexcept { return {std::exchange(item, item->next_in_list.get())}; }
+        bool operator==(const iterator&) const = default;
+    };
+
+    shared_list() = default;
+    shared_list(shared_list&& other) noexcept { append(other); }
+
+    /// One by one, since a long chain would overflow the stack.
+    ~shared_list() {
+        while (!empty())
+            pop();
+    }
+
+    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    [[nodiscard]] T& front() const noexcept { return *first_; }
+    [[nodiscard]] iterator begin() const noexcept { return {first_.get()}; }
+    [[nodiscard]] iterator end() const noexcept { return {}; }
+
+    void push(std::shared_ptr<T> item) noexcept {
+        auto* const end = &item->next_in_list;
+        *std::exchange(last_, end) = std::move(item);
+        ++size_;
+    }
+
+    void push_front(std::shared_ptr<T> item) noexcept {
+        if (size_++ == 0) last_ = &item->next_in_list;
+        item->next_in_list = std::move(first_);
+        first_ = std::move(item);
+    }
+
+    /// The list must not be empty.
+    std::shared_ptr<T> pop() noexcept {
+        auto item = std::move(first_);
+        item->next_in_list.swap(first_);
+        if (--size_ == 0) last_ = &first_;
+        return item;
+    }
+
+    /// Takes all items of `other`.
+    void append(shared_list& other) noexcept {
+        if (other.empty()) return;
+        last_->swap(other.first_);
+        last_ = std::exchange(other.last_, &other.first_);
+        size_ += std::exchange(other.size_, 0);
+    }
+
+private:
+    std::shared_ptr<T> first_;
+    std::shared_ptr<T>* last_ = &first_;
+    std::size_t size_ = 0;
+};
+
+}  // namespace tranca::detail
