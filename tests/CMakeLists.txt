@@ -91,5 +91,10 @@ function(tranca_add_folders)
   set_property(DIRECTORY PROPERTY LABELS ${own_labels})
 endfunction()
 
+# Optimising its option parser would take a tenth of the build.
+if(TARGET tranca_tool AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+  target_compile_options(tranca_tool PRIVATE -O0)
+endif()
+
 add_subdirectory(support)
 tranca_add_folders(unit contract features net system timing verify)

@@ -54,6 +54,7 @@ public:
     void release() noexcept;
 
     /// Releases it in the background; then `where` runs done(result).
+    /// Throws errc::no_resources, and keeps the lock, if no thread is left to call `where`.
     void release(executor where, std::function<void(release_result)> done);
 
     /// Converts it to a tranca::guard, whose destructor may block. No I/O.

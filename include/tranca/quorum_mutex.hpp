@@ -28,7 +28,7 @@ concept owns_clients =
 /// - All masters are asked at once, and the first majority decides. A dead or slow master does not delay that majority.
 /// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last
 ///   one. They do for 15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
-/// - A renewal puts the lock back on a master that has lost its data. A waiter that gets there first gives the
+/// - A renewal puts the lock back on a master that has lost its data. Each waiter that gets there first gives the
 ///   master back within a tenth of the ttl.
 /// - try_acquire() and extend() wait for replies for `time_limit`. A client's first acquire must also connect, and gets
 ///   twice that limit for its check. A wait doubles the limit after each time-out, up to a quarter of the ttl.

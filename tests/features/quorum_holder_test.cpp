@@ -175,7 +175,9 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     node(1).must({"DEL", lock_key});
     EXPECT_EQ(released.get(), release_result::released);
     link.let_go();
+    const stopwatch since_the_reply;
     own[2].state()->drain();
+    EXPECT_LT(since_the_reply.elapsed(), 30s) << "it has waited for the cancelled acquire";
     EXPECT_TRUE(throughout(200ms, [&] { return !exists(2); }));
 }
 

@@ -201,6 +201,23 @@ TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
     EXPECT_LE(overtakings, 3);
 }
 
+// The holder lacks the first master, so that passes through all waiters, and each is next. Then they need both masters
+// that are left, on which they stand in different orders.
+TEST_F(QuorumWait, SeveralWaitersThatAreNextAreServedWithADeadMaster) {
+    const auto options = quorum_lasting(3s, 200ms);
+    auto held = held_on_all(mine.lock(quorum_lasting(60s)), 3);
+    std::vector<std::jthread> waiters;
+    for (int i = 0; i < 5; ++i)
+        waiters.emplace_back([&] { EXPECT_TRUE(voters{urls(3)}.lock(options).try_acquire_for(30s)); });
+    const auto first = master_with_sleepers(5);
+    client of_first{node(first).url()};
+    run_idempotent(of_first.state(), held.lease()->context().commands_of().release(held.lease()->owner(first)));
+    const auto queue = helper_key(lock_key, "queue");
+    EXPECT_TRUE(eventually(patience, [&] { return node((first + 1) % 3).must({"ZCARD", queue}).integer >= 3; }));
+    node((first + 2) % 3).kill_hard();
+    held.release();
+}
+
 // Only the first wait after a hand-over begins in the queue of the first master, which may have restarted.
 TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
     const voters others{urls(3)};

@@ -7,8 +7,9 @@
 // A waiter that was handed that master is next. From then on its attempts leave a ticket on each master that refuses.
 // So if a quicker caller has taken the other masters, that caller's release hands them all to this waiter.
 //
-// A release reaches the masters one after another. So a waiter that was just handed a master keeps it for a moment.
-// It keeps nothing longer: the holder may need a master that has restarted.
+// A release reaches the masters one after another. So a waiter that was just handed a master keeps it briefly.
+// It keeps nothing longer: the holder may need a master that has restarted. If several waiters are next and each has a
+// minority, all but the owner of the first master give theirs back much sooner. So those masters soon reach that owner.
 
 #include <tranca/quorum_mutex.hpp>
 
@@ -302,6 +303,7 @@ private:
             if (!node.attempt->is_done()) result.pending_acquires.push_back(node.attempt);
             result.acquire_may_arrive_late = result.acquire_may_arrive_late || node.acquire_may_arrive_late;
         }
+        if (is_next_ && clock::now() - handed_over_at_ > 2 * widened_limit_) test_subscriptions();  // it got no notice
         masters_.clear();  // the lease releases them
         lock_.queue().set_contended(is_next_);
         co_return result;
@@ -327,7 +329,7 @@ private:
     [[nodiscard]] std::optional<ticket> ticket_for(std::size_t index) {
         if (!is_next_) return std::nullopt;
         auto& node = masters_[index];
-        auto& subscriptions = lock_.client(index).transport().subscriptions();
+        auto& subscriptions = subscriptions_of(index);
         if (!node.listener)
             node.listener = std::make_unique<notices::listener>(subscriptions, node.owner, *requester_.get_waker());
         node.listener->take();
@@ -376,9 +378,9 @@ private:
         }
     }
 
-    // Returns the masters that answer, in an order on which all clients agree, however they spell the addresses:
+    // Finds the masters that answer, in an order on which all clients agree, however they spell the addresses:
     // by a random rank that the first waiter has stored on each.
-    task<std::vector<std::size_t>> rank_masters() {
+    task<void> rank_masters() {
         const auto rank = key_for("rank");
         const auto calls = start_broadcast(requester_, lock_, {}, [&](std::size_t) {
             return read_rank.call({lock_.name().bytes(), rank}, token::generate(), rank_life);
@@ -388,20 +390,19 @@ private:
         for (std::size_t index = 0; index < calls.size(); ++index)
             if (calls[index]->is_done() && !calls[index]->failure())
                 by_rank.emplace(calls[index]->replies().front().text(), index);
-        std::vector<std::size_t> order;
+        order_.clear();
         for (const auto& [value, index] : by_rank)
-            order.push_back(index);
-        co_return order;
+            order_.push_back(index);
     }
 
     // Waits in the queue of the first master that has refused, and gives the others back. Returns when it has that
     // master, or when it is time to try all again.
     task<void> wait_at_first_refusal() {
         is_first_request_ = false;
-        const auto order = co_await rank_masters();
+        co_await rank_masters();
         const auto queue_at = std::ranges::find_if(
-            order, [&](std::size_t index) { return !masters_[index].attempt || vote_of(masters_[index]) == 0; });
-        const bool has_queue = queue_at != order.end();
+            order_, [&](std::size_t index) { return !masters_[index].attempt || vote_of(masters_[index]) == 0; });
+        const bool has_queue = queue_at != order_.end();
         for (std::size_t index = 0; index < masters_.size(); ++index)
             if (!has_queue || index != *queue_at) release_and_replace_token(index);
         if (has_queue) {
@@ -429,7 +430,7 @@ private:
         try {
             const bool is_granted = co_await one_master.run();
             is_next_ = is_granted && one_master.was_refused();
-            if (is_next_) keep_masters_for_a_moment();
+            handed_over_at_ = clock::now();
             co_return true;
         } catch (const error& failure) {
             node.acquire_may_arrive_late = node.acquire_may_arrive_late || failure.in_doubt();
@@ -437,8 +438,12 @@ private:
         }
     }
 
-    void keep_masters_for_a_moment() {
-        keeps_masters_until_ = deadline_after(std::min(2 * widened_limit_, lock_.times.ttl() / 10));
+    [[nodiscard]] clock::time_point keeps_masters_until() const {
+        const auto first =
+            std::ranges::find_if(order_, [&](std::size_t index) { return vote_of(masters_[index]).has_value(); });
+        const bool has_first = first != order_.end() && vote_of(masters_[*first]) == 1;
+        const clock::duration longest = std::min(2 * widened_limit_, lock_.times.ttl() / 10);
+        return handed_over_at_ + (has_first ? longest : longest / 8);
     }
 
     // For the waiter that is next. Returns when a master has sent a notice, or when it is time to try all again.
@@ -447,26 +452,39 @@ private:
         broadcast attempts;
         std::ranges::transform(masters_, std::back_inserter(attempts), &master::attempt);
         co_await await_each(attempts);
+        const auto keeps_until = keeps_masters_until();
         auto until = std::min(deadline_, next_try());
         for (std::size_t index = 0; index < masters_.size(); ++index) {
-            if (vote_of(masters_[index]) == 0) until = std::min(until, on_ticket_written(index));
-            else if (clock::now() < keeps_masters_until_) until = std::min(until, keeps_masters_until_);
-            else release_and_replace_token(index);
+            if (vote_of(masters_[index]) == 0) {
+                const auto& node = masters_[index];
+                const auto reason = read_refusal(node.attempt->replies().front());
+                subscriptions_of(index).on_lock_refused(node.attempt->server(), node.channel,
+                                                        reason.is_subscription_seen);
+                const auto now = clock::now();
+                until = std::min(until, now + time_until_next_ask(reason, lock_.times.ttl(), now - begun_));
+            } else if (clock::now() < keeps_until) {
+                until = std::min(until, keeps_until);
+            } else {
+                release_and_replace_token(index);
+            }
         }
+        co_await await_notice(until);
+    }
+
+    task<void> await_notice(clock::time_point until) {
         const auto has_notice = [](const master& node) { return node.listener && node.listener->has_notice(); };
         while (std::ranges::none_of(masters_, has_notice) && clock::now() < until && !requester_.is_stopped())
             co_await requester_.wait_until(until, lock_.clients);
-        if (std::ranges::any_of(masters_, has_notice)) keep_masters_for_a_moment();
+        if (std::ranges::any_of(masters_, has_notice)) handed_over_at_ = clock::now();
     }
 
-    // Subscribes on a master that has refused, if necessary. Returns when to ask it again.
-    clock::time_point on_ticket_written(std::size_t index) {
-        const auto& node = masters_[index];
-        const auto reason = read_refusal(node.attempt->replies().front());
-        lock_.client(index).transport().subscriptions().on_lock_refused(node.attempt->server(), node.channel,
-                                                                        reason.is_subscription_seen);
-        const auto now = clock::now();
-        return now + time_until_next_ask(reason, lock_.times.ttl(), now - begun_);
+    void test_subscriptions() {
+        for (std::size_t index = 0; index < masters_.size(); ++index)
+            subscriptions_of(index).on_notice_missed(address_of(lock_.client(index).where()));
+    }
+
+    [[nodiscard]] notices& subscriptions_of(std::size_t index) const {
+        return lock_.client(index).transport().subscriptions();
     }
 
     caller& requester_;
@@ -477,7 +495,8 @@ private:
     std::vector<master> masters_;
     broadcast releases_of_grants_;
     milliseconds widened_limit_ = *lock_.time_limit;
-    clock::time_point keeps_masters_until_ = clock::time_point::min();
+    std::vector<std::size_t> order_;      // see rank_masters()
+    clock::time_point handed_over_at_{};  // when it last got a master, or a notice
     unsigned overtakings_ = 0;
     bool is_first_request_ = true;
     bool is_next_ = false;  // it was handed the master on which it waited

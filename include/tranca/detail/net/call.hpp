@@ -52,7 +52,7 @@ public:
 
     // For the sender. Thread-safe.
 
-    /// Wakes it, too, when the call is done.
+    /// Also wakes `to_wake` when the call is done.
     void add_waker(std::weak_ptr<waker> to_wake);
     [[nodiscard]] bool is_done() const noexcept { return is_done_; }
 

@@ -111,7 +111,7 @@ private:
     std::map<endpoint::address, subscription> subscriptions_;
     std::unordered_map<std::string_view, listener*> listeners_;  // by the text of their tokens
     std::atomic<std::size_t> listener_count_ = 0;
-    std::atomic<bool> was_wanted_ = false;  // until then the poller has nothing to do here
+    std::atomic<bool> has_been_used_ = false;  // a waiter has asked for a subscription
 };
 
 }  // namespace tranca::detail

@@ -75,7 +75,7 @@ void notices::on_lock_refused(const endpoint::address& server, std::string_view 
     const bool is_missing = !state.redis && !state.connecting;
     const bool is_lost_silently = !is_seen && state.works && channel == state.channel;
     if (state.is_wanted || !(is_missing || is_lost_silently) || clock::now() < state.next_attempt_at) return;
-    was_wanted_ = state.is_wanted = true;
+    has_been_used_ = state.is_wanted = true;
     wake_poller_->raise();
 }
 
@@ -89,7 +89,7 @@ void notices::on_notice_missed(const endpoint::address& server) {
 
 clock::time_point notices::prepare(clock::time_point now, std::vector<pollfd>& entries, call_list& to_send) {
     auto next = clock::time_point::max();
-    if (!was_wanted_) return next;
+    if (!has_been_used_) return next;
     const std::lock_guard lock{mutex_};
     for (auto& [server, state] : subscriptions_) {
         if (state.is_wanted) subscribe(server, state, now);
@@ -147,7 +147,7 @@ void notices::replace_if_due(const endpoint::address& server, subscription& stat
 }
 
 std::ptrdiff_t notices::receive(std::span<const pollfd> entries) noexcept {
-    if (!was_wanted_) return 0;
+    if (!has_been_used_) return 0;
     const std::lock_guard lock{mutex_};
     auto entry = entries.begin();
     for (auto& [server, state] : subscriptions_) {

@@ -13,7 +13,8 @@ namespace tranca {
 namespace {
 
 // Most replies are one of these three, so they are shared instead of allocated.
-// A plug-in's copy of the library may free them, so they are not known by their address: they count a missing element.
+// Another copy of the library may free them, so addresses cannot identify them. Their mark is a count of one element
+// without an array of elements.
 struct common_replies {
     common_replies() noexcept {
         zero.type = one.type = REDIS_REPLY_INTEGER;
@@ -109,17 +110,17 @@ constexpr std::size_t max_elements = std::size_t{1} << 24U;
 constexpr int deepest_array = 32;
 
 // The constructors of hiredis.
-redisReplyObjectFunctions of_hiredis{};
+redisReplyObjectFunctions hiredis_functions{};
 
 // Only a whole reply is shared, since hiredis frees the elements of an array.
 void* make_integer(const redisReadTask* task, long long number) {
-    if (task->parent != nullptr || (number != 0 && number != 1)) return of_hiredis.createInteger(task, number);
+    if (task->parent != nullptr || (number != 0 && number != 1)) return hiredis_functions.createInteger(task, number);
     return number == 0 ? &common().zero : &common().one;
 }
 
 void* make_string(const redisReadTask* task, char* text, std::size_t size) {
     const bool is_ok = task->type == REDIS_REPLY_STATUS && std::string_view{text, size} == "OK";
-    return is_ok && task->parent == nullptr ? &common().ok : of_hiredis.createString(task, text, size);
+    return is_ok && task->parent == nullptr ? &common().ok : hiredis_functions.createString(task, text, size);
 }
 
 // hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these
@@ -134,22 +135,22 @@ void* make_bounded_array(const redisReadTask* task, Count elements) {
     // none arrived.
     const auto most = depth < 2 ? max_elements : max_elements / 16;
     const bool within = depth < deepest_array && static_cast<std::size_t>(elements) <= most;
-    return within ? of_hiredis.createArray(task, elements) : nullptr;
+    return within ? hiredis_functions.createArray(task, elements) : nullptr;
 }
 
 }  // namespace
 
 reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree) {
     if (!reader_) throw std::bad_alloc{};
-    static auto own = [functions = *reader_->fn]() mutable {
-        of_hiredis = functions;
+    static auto reader_functions = [functions = *reader_->fn]() mutable {
+        hiredis_functions = functions;
         functions.createArray = &make_bounded_array;
         functions.createInteger = &make_integer;
         functions.createString = &make_string;
         functions.freeObject = &free_reply;
         return functions;
     }();
-    reader_->fn = &own;
+    reader_->fn = &reader_functions;
 }
 
 void reply_parser::feed(std::string_view bytes) {

@@ -57,12 +57,18 @@ public:
         return item;
     }
 
-    /// Takes all items of `other`.
+    // These two take all items of `other`.
     void append(shared_list& other) noexcept {
         if (other.empty()) return;
         last_->swap(other.first_);
         last_ = std::exchange(other.last_, &other.first_);
         size_ += std::exchange(other.size_, 0);
+    }
+
+    void prepend(shared_list& other) noexcept {
+        if (other.empty()) return;
+        other.append(*this);
+        append(other);
     }
 
 private:

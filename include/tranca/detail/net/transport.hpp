@@ -105,6 +105,8 @@ private:
     void unlock_and_request_poller(std::unique_lock<std::mutex>& lock) noexcept;
     [[nodiscard]] clock::time_point needed_at() const noexcept;
     [[nodiscard]] clock::time_point next_time() const noexcept;
+    [[nodiscard]] bool awaits_replies() const noexcept;
+    [[nodiscard]] bool has_unfinished_calls() const noexcept;
 
     void take_due_repeats(clock::time_point now) noexcept;
     void update_search(clock::time_point now);
@@ -112,7 +114,6 @@ private:
     void add_first(call_list& from, pipeline& target) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);
     [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, bool is_dedicated);
-    [[nodiscard]] bool keeps_order(const call_options& options, const pipeline& target);
     void close_idle_pipelines(clock::time_point now) noexcept;
     void plan_idle_check(clock::time_point now) noexcept;
 

@@ -142,9 +142,9 @@ void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) no
 void transport::end_polling() noexcept {
     call_list finished = std::move(finished_);
     const bool has_closed = std::exchange(this_poll_applies_close_, false);
-    const bool awaits_replies = !unrouted_.empty() || !std::ranges::all_of(pipelines_, &pipeline::is_idle);
-    const bool has_calls = awaits_replies || !returned_.empty() || !delayed_.empty();
-    const auto due_at = awaits_replies ? std::min(next_time(), clock::now() + unattended_time) : next_time();
+    const bool has_calls = has_unfinished_calls();
+    const auto due_at =
+        has_calls && awaits_replies() ? std::min(next_time(), clock::now() + unattended_time) : next_time();
     std::unique_lock lock{mutex_};
     role_.leave();
     has_calls_ = has_calls;
@@ -153,6 +153,14 @@ void transport::end_polling() noexcept {
     unlock_and_request_poller(lock);
     while (!finished.empty())
         finished.pop()->finish();
+}
+
+bool transport::awaits_replies() const noexcept {
+    return !unrouted_.empty() || !std::ranges::all_of(pipelines_, &pipeline::is_idle);
+}
+
+bool transport::has_unfinished_calls() const noexcept {
+    return !returned_.empty() || !delayed_.empty() || awaits_replies();
 }
 
 // When there is work even if nothing arrives.
@@ -169,6 +177,7 @@ clock::time_point transport::next_time() const noexcept {
 
 clock::time_point transport::prepare(std::vector<pollfd>& entries) {
     const auto now = clock::now();
+    const bool had_calls = has_unfinished_calls();
     first_entry_ = entries.size();
     entries.push_back({interrupt_->descriptor(), POLLIN, 0});
     const auto next_for_notices = notices_.prepare(now, entries, unrouted_);
@@ -184,6 +193,8 @@ clock::time_point transport::prepare(std::vector<pollfd>& entries) {
     plan_idle_check(now);
     is_connecting_ = is_connecting;
     has_backlog_ = std::ranges::any_of(pipelines_, &pipeline::has_backlog);
+    // The last calls were cancelled. Only end_polling() tells a thread that waits for their delivery.
+    if (had_calls && !has_unfinished_calls()) return clock::time_point::min();
     return std::min(next_for_notices, next_time());
 }
 
@@ -221,8 +232,7 @@ void transport::update_search(clock::time_point now) {
 }
 
 void transport::route_all(clock::time_point now) {
-    returned_.append(unrouted_);  // so that the returned calls come first
-    unrouted_.append(returned_);
+    unrouted_.prepend(returned_);
     if (where_.servers != endpoint::deployment::single) update_search(now);
     for (call_list all = std::move(unrouted_); !all.empty();) {
         auto& outgoing = all.front();
@@ -267,19 +277,14 @@ pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
             throw error(errc::moved, "its server has been replaced");
     }
     auto* const target = pipeline_to(outgoing.server_, options.needs_own_connection);
-    return target != nullptr && keeps_order(options, *target) ? target : nullptr;
-}
-
-// False: the hash slot has moved, and the call would overtake a release that its old node has not answered yet.
-// Only an acquire must stay behind that.
-bool transport::keeps_order(const call_options& options, const pipeline& target) {
-    if (where_.servers != endpoint::deployment::cluster || options.node || target.is_dedicated()) return true;
+    const bool is_routed_by_slot = where_.servers == endpoint::deployment::cluster && !options.node;
+    if (target == nullptr || target->is_dedicated() || !is_routed_by_slot) return target;
+    // After its hash slot has moved, an acquire must not overtake a release that the old node has not answered yet.
     last_route_.resize(cluster_slots);
     auto& last = last_route_[options.slot];
-    if (last != nullptr && last != &target && last->has_release_for(options.slot))
-        return options.is_idempotent || options.is_urgent;
-    last = &target;
-    return true;
+    const bool overtakes_release = last != nullptr && last != target && last->has_release_for(options.slot);
+    if (!overtakes_release) last = target;
+    return overtakes_release && !options.is_idempotent && !options.is_urgent ? nullptr : target;
 }
 
 pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedicated) {

@@ -77,8 +77,8 @@ end
 
 // For the scripts that acquire. They need the functions above.
 inline constexpr std::string_view refusal_functions = R"lua(
--- Until it reaches the front, a late waiter keeps its place for 9 s after its ticket has expired. One without a
--- subscription may be reconnecting, and keeps it until 5 s before.
+-- A waiter may only be late, or reconnecting. So its ticket is abandoned 9 s after its expiry, or if it has no
+-- subscriber and less than 5 s left.
 local function is_abandoned(text)
   local expiry, channel = string.match(text, '(%d+) %d+ %d+ (.*)')
   if is_expired(expiry) and math.abs(now - expiry) > 9000 then return true end

@@ -10,7 +10,7 @@ namespace tranca {
 
 namespace {
 
-// A header, and the end of a line.
+// The type, 20 digits, and two line ends.
 constexpr std::size_t longest_framing = 1 + 20 + 2 + 2;
 
 char* write_line_end(char* out) noexcept { return std::copy_n("\r\n", 2, out); }

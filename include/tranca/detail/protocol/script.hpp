@@ -73,12 +73,12 @@ public:
 private:
     static std::size_t count(const request_argument auto&) { return 1; }
     static std::size_t count(const auto& texts) {
-        return static_cast<std::size_t>(std::ranges::count_if(texts, [](const auto& text) { return !text.empty(); }));
+        return static_cast<std::size_t>(std::ranges::count_if(texts, [](const auto& item) { return !item.empty(); }));
     }
     static void append(request& to, const request_argument auto& argument) { to.append(argument); }
     static void append(request& to, const auto& texts) {
-        for (const auto& text : texts)
-            if (!text.empty()) to.append(text);
+        for (const auto& item : texts)
+            if (!item.empty()) to.append(item);
     }
 
     std::array<char, 40> digits_;

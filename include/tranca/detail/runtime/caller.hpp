@@ -74,7 +74,7 @@ public:
     /// For a waiter: polls the transports that let it, and follows the others.
     void wait_until(clock::time_point when, client_list clients);
 
-    /// Then its mutex may be locked for ever.
+    /// True in a child after fork(), where its mutex may be locked for ever.
     [[nodiscard]] bool is_inherited() const noexcept { return made_in_.is_inherited(); }
 
 private:
@@ -86,7 +86,7 @@ private:
     std::vector<pollfd> entries_;
     const process_mark made_in_;
     std::atomic<interrupt*> interrupt_ = nullptr;  // while it is in poll()
-    std::mutex mutex_;                             // keeps it there while wake() uses the interrupt
+    std::mutex mutex_;                             // poll() does not return while wake() uses the interrupt
 };
 
 /// A caller that blocks its thread while it waits.

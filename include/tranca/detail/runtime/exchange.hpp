@@ -109,7 +109,7 @@ struct tally {
     std::size_t failed_permanently = 0;  ///< How many of `failed` a retry cannot fix.
     /// A temporary failure if there was one, unless the permanent ones alone rule out a success.
     std::optional<error> failure{};
-    clock::time_point first_sent = clock::time_point::max();  ///< Of the calls that have succeeded.
+    std::optional<clock::time_point> first_sent{};  ///< Of the calls that have succeeded.
 
     void add(std::int64_t result) noexcept;
     void add(const error& reason) noexcept;

@@ -224,7 +224,7 @@ tally count_results(const lock_context& lock, const broadcast& calls, call_reade
             }
             const auto result = read(lock, *sent);
             votes.add(result);
-            if (result == 1) votes.first_sent = std::min(votes.first_sent, sent->sent_at());
+            if (result == 1) votes.first_sent = std::min(votes.first_sent.value_or(sent->sent_at()), sent->sent_at());
         } catch (const error& failure) {
             votes.add(failure);
         }
@@ -236,8 +236,8 @@ bool is_decided(const lock_context& lock, const tally& votes) {
     return votes.is_complete() || (lock.is_quorum() && (votes.result() || votes.is_hopeless()));
 }
 
-lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes) {
-    lock_result result{.value = votes.result().value_or(0), .sent = votes.first_sent};
+lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes, clock::time_point begun) {
+    lock_result result{.value = votes.result().value_or(0), .sent = votes.first_sent.value_or(begun)};
     result.was_in_doubt = std::ranges::any_of(
         calls, [&](const auto& sent) { return sent && (sent->is_done() || !votes.result()) && sent->is_in_doubt(); });
     if (votes.result()) return result;
@@ -273,7 +273,7 @@ task<lock_result> await_broadcast(caller& requester, const lock_context& lock, c
             if (calls[index] && !calls[index]->is_done())
                 votes.add(no_reply(lock.client(index), *calls[index], silent_since));
     if (!votes.result() && !votes.failure) votes = count_results(lock, calls, read);  // the last reply has just come
-    co_return result_from(lock, calls, votes);
+    co_return result_from(lock, calls, votes, begun);
 }
 
 }  // namespace tranca::detail

@@ -60,7 +60,7 @@ private:
     std::shared_ptr<io_loop> loop_;
     std::unique_ptr<stop_listener<stop_function>> listener_;  // of the user's token; for the client's see wake_all()
     std::coroutine_handle<> waiting_{};                       // null: it runs, or has not begun
-    bool may_be_listed_ = false;  // it has started, and is in no list; guarded by the mutex of the loop
+    bool is_wakeable_ = false;  // it has started, and is in no list; guarded by the mutex of the loop
     clock::time_point until_{};
     client_list followed_{};   // while it is suspended
     timers::node_type timer_;  // allocated in advance, since suspending must not fail

@@ -42,7 +42,7 @@ void io_caller::stop_function::operator()() const noexcept { target->wake_in(tar
 void io_caller::wake_in(shared_list<io_caller>& list) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
-    if (!std::exchange(may_be_listed_, false)) return;
+    if (!std::exchange(is_wakeable_, false)) return;
     list.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
@@ -129,7 +129,7 @@ void io_loop::forget(lease& ended) noexcept {
 }
 
 void io_loop::wake_at(time_point when) noexcept {
-    if (when == time_point::max() || is_this_thread()) return;  // it asks the transport itself before it sleeps
+    if (when == time_point::max() || is_this_thread()) return;  // the I/O thread checks the transport before it sleeps
     std::unique_lock lock{mutex_};
     unlock_and_wake(lock, when);
 }
@@ -176,7 +176,7 @@ void io_loop::resume_callers(time_point now) {
 std::shared_ptr<io_caller> io_loop::next_to_resume(time_point now) {
     const std::lock_guard lock{mutex_};
     const auto take_first = [](shared_list<io_caller>& list) {
-        list.front().may_be_listed_ = true;
+        list.front().is_wakeable_ = true;
         return list.pop();
     };
     if (!woken_.empty()) return take_first(woken_);

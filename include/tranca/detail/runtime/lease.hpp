@@ -108,7 +108,7 @@ public:
     void on_renewal(std::int64_t result, lease_time sent) noexcept;
     void on_renewal_failed(const error& failure) noexcept;
 
-    /// A master of a quorum does not have the lock. Sets it there if it is free, and renews again soon.
+    /// A master of a quorum does not have the lock. Asks for it there, and renews again soon.
     void restore_key(std::size_t index);
 
 private:

@@ -153,9 +153,10 @@ void lease::renew_helper_keys(lease_time now) noexcept {
 void lease::restore_key(std::size_t index) {
     if (!held()) return;
     const auto& commands = static_cast<const protocol&>(context_->commands_of(index));
-    // The script also removes the holder's old ticket. As text, since a resend after NOSCRIPT could follow the release.
+    // With a ticket, since waiters may pass that master on among themselves.
+    // By EVAL, since a resend after NOSCRIPT could follow the release.
     context_->client(index).transport().send_in_background(
-        std::make_shared<call>(script::with_text(commands.acquire(owner(index), std::nullopt)), call_options{}));
+        std::make_shared<call>(script::with_text(commands.acquire(owner(index), ticket{})), call_options{}));
     if (!held()) detail::release_in_background(*context_, index, owner(index));  // its release may have gone first
     change_state([&](lease_time now) { state_.renew_soon(now); });
     io_.reschedule(*this);

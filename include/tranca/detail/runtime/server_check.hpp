@@ -40,7 +40,7 @@ private:
 
     // Results that can be read without the mutex.
     std::atomic<bool> allows_plain_fences_ = false;
-    std::atomic<unsigned> passed_checks_ = 0;  // of a client with one server; see bit_of()
+    std::atomic<unsigned> passed_checks_ = 0;  // of a client with one server; see check_bit()
 };
 
 /// Has the server of this key passed its check? No I/O.

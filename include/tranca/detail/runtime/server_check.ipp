@@ -48,9 +48,9 @@ bool needs_fence_test(const lock_context& lock, std::size_t index) {
 }
 
 // One bit for each kind of lock, with and without the test of fences. 0: its server may be replaced.
-unsigned bit_of(const lock_context& lock, std::size_t index) {
+unsigned check_bit(const lock_context& lock, std::size_t index) {
     if (lock.client(index).where().servers != endpoint::deployment::single) return 0;
-    return (lock.has_plain_fences ? 2U : 1U) << 2 * static_cast<unsigned>(lock.commands_of(index).type());
+    return (lock.has_plain_fences ? 2U : 1U) << (2 * static_cast<unsigned>(lock.commands_of(index).type()));
 }
 
 // An extension and a release for a token that holds nothing. The release is sent as text, which needs the right to
@@ -87,7 +87,7 @@ server_checks::probe& server_checks::plain_fences() {
 }
 
 bool server_checks::has_passed(const lock_context& lock, std::size_t index) {
-    const auto bit = bit_of(lock, index);
+    const auto bit = check_bit(lock, index);
     if ((passed_checks_ & bit) != 0) return true;
     const std::lock_guard guard{mutex_};
     if (rights_for(lock, index).result != true) return false;
