@@ -15,6 +15,7 @@ add_library(
   support/market.cpp
   support/meter.cpp
   support/peer.cpp
+  support/relay.cpp
   support/servers.cpp
   support/suite.cpp
   support/workload.cpp)

@@ -96,10 +96,12 @@ trial parse_request(const std::string& line, const endpoint& server) {
 
 int main() {
     using namespace tranca::bench;
-    const auto server = read_server();
+    auto server = read_server();
     read_line();  // the prefix for a warm-up
     std::cout << "ready" << std::endl;
-    for (std::string request; std::getline(std::cin, request);) {
+    while (std::getline(std::cin, server.host)) {
+        server.port = static_cast<std::uint16_t>(std::stoi(read_line()));
+        const auto request = read_line();
         remote_stopwatch timer;
         const outcome result = run_workload(parse_request(request, server), {"", make_client}, timer);
         std::cout << result.overlaps << ' ' << result.lost << ' ' << result.most << ' ' << result.least;

@@ -1,4 +1,7 @@
 // many_names on a Redis Cluster of three masters. `busiest_us` shows what the Cluster adds: its busiest node limits it.
+//
+// And one contended name, on three and on six masters. A Cluster sends each notice to every node. `idlest_us` shows what
+// that costs a node that has no part in the lock. The twin polls, so it sends no notices.
 
 #include "support/suite.hpp"
 
@@ -9,14 +12,15 @@ namespace {
 class cluster_twin final : public lock {
 public:
     cluster_twin(connection& first_node, const std::string& name, const client_settings& settings)
-        : owner_(settings.servers[node_of(first_node, "lock:" + name)]), lock_(owner_, name, settings) {}
+        : owner_(settings.servers[cluster_node_of(slot_of(first_node, "lock:" + name), settings.servers.size())]),
+          lock_(owner_, name, settings) {}
 
     void acquire() override { lock_.acquire(); }
     bool release() override { return lock_.release(); }
 
 private:
-    static std::size_t node_of(connection& any_node, const std::string& key) {
-        return cluster_node_of(static_cast<std::size_t>(any_node.call({"CLUSTER", "KEYSLOT", key}).integer()));
+    static std::size_t slot_of(connection& any_node, const std::string& key) {
+        return static_cast<std::size_t>(any_node.call({"CLUSTER", "KEYSLOT", key}).integer());
     }
 
     connection owner_;
@@ -31,6 +35,14 @@ library shared_cluster_twin() {
 const bool three_nodes =
     add("cluster", {.threads = 512, .names = 512, .servers = deployment::cluster, .operations = 25'600},
         {shared_cluster_twin(), tranca_mutex()});
+
+bool add_broadcast(const std::string& name, deployment servers) {
+    return add(name, {.threads = 4, .clients = 4, .servers = servers, .operations = 1'000},
+               {shared_cluster_twin(), tranca_mutex()});
+}
+
+const bool broadcast =
+    add_broadcast("broadcast_3", deployment::cluster) && add_broadcast("broadcast_6", deployment::large_cluster);
 
 }  // namespace
 }  // namespace tranca::bench

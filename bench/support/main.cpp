@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "support/relay.hpp"
 #include "support/servers.hpp"
 #include "support/suite.hpp"
 
@@ -82,6 +83,7 @@ int run_benchmarks() try {
 
 int main(int argc, char** argv) try {
     using namespace tranca::bench;
+    if (argc == 2 && argv[1] == relay_option) run_relay();
     benchmark::Initialize(&argc, argv);
     if (benchmark::ReportUnrecognizedArguments(argc, argv)) return 2;
 

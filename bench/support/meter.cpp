@@ -24,16 +24,21 @@ void meter::stop() {
 void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
     const auto count = static_cast<double>(operations);
     auto& counters = state_.counters;
+    std::vector<double> server_times_us;
     for (std::size_t i = 0; i < servers_.size(); ++i) {
         const auto& before = started_.servers[i];
         const auto& after = stopped_.servers[i];
         const double server_us = (after.seconds - before.seconds) * 1e6 / count;
         counters["server_us"] += server_us;
-        if (servers_.size() > 1) counters["busiest_us"] = std::max(counters["busiest_us"].value, server_us);
+        server_times_us.push_back(server_us);
         // One INFO of the meter lies between the two snapshots.
         counters["requests"] += (after.reads - before.reads - 1) / count;
         counters["commands"] += (after.commands - before.commands - 1) / count;
         counters["connections"] += after.connections - created_.servers[i].connections;
+    }
+    if (servers_.size() > 1) {
+        counters["busiest_us"] = std::ranges::max(server_times_us);
+        counters["idlest_us"] = std::ranges::min(server_times_us);
     }
     counters["client_us"] = (stopped_.client_seconds - started_.client_seconds) * 1e6 / count;
 

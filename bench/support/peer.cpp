@@ -41,6 +41,8 @@ child_process& peer::process() {
 
 outcome peer::run_workload(const trial& run, stopwatch& timer) {
     const auto& work = run.work;
+    process().write_line(run.servers.front().host);
+    process().write_line(std::to_string(run.servers.front().port));
     process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(work.kind), work.threads, work.clients,
                                      work.names, work.section.count(), work.lease.count(), work.operations,
                                      run.name_prefix));

@@ -13,13 +13,13 @@
 
 #include "support/child_process.hpp"
 #include "support/connection.hpp"
+#include "support/relay.hpp"
 
 namespace tranca::bench {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t cluster_nodes = 3;
 constexpr std::size_t hash_slots = 16'384;
 
 // A busy machine must not make a request fail.
@@ -97,11 +97,11 @@ void await_cluster(connection& node) {
     }
 }
 
-std::vector<endpoint> start_cluster() {
-    const auto servers = start_servers(cluster_nodes, true);
+std::vector<endpoint> start_cluster(std::size_t size) {
+    const auto servers = start_servers(size, true);
     std::vector<connection> nodes(servers.begin(), servers.end());
     for (std::size_t slot = 0; slot < hash_slots; ++slot)
-        nodes[cluster_node_of(slot)].send({"CLUSTER", "ADDSLOTS", std::to_string(slot)});
+        nodes[cluster_node_of(slot, size)].send({"CLUSTER", "ADDSLOTS", std::to_string(slot)});
     for (auto& node : nodes)
         for (const auto& server : servers)
             node.call({"CLUSTER", "MEET", server.host, std::to_string(server.port)});
@@ -118,14 +118,21 @@ const std::vector<endpoint>& servers_of(deployment kind) {
         return masters;
     }
     if (kind == deployment::cluster) {
-        static const auto cluster = start_cluster();
+        static const auto cluster = start_cluster(3);
+        return cluster;
+    }
+    if (kind == deployment::large_cluster) {
+        static const auto cluster = start_cluster(6);
         return cluster;
     }
     static const auto single = single_server();
-    return single;
+    if (kind == deployment::single) return single;
+    static const relay link{single.front()};
+    static const std::vector distant{link.where()};
+    return distant;
 }
 
-std::size_t cluster_node_of(std::size_t slot) { return slot * cluster_nodes / hash_slots; }
+std::size_t cluster_node_of(std::size_t slot, std::size_t nodes) { return slot * nodes / hash_slots; }
 
 const std::string& key_prefix() {
     static const auto prefix = fmt::format("bench-{:08x}:", std::random_device{}());

@@ -15,16 +15,18 @@
 namespace tranca::bench {
 
 enum class deployment {
-    single,   ///< One server.
-    masters,  ///< Five independent servers, for a quorum.
-    cluster,  ///< A Redis Cluster of three masters.
+    single,         ///< One server.
+    distant,        ///< The same server, with a round trip that is a millisecond longer.
+    masters,        ///< Five independent servers, for a quorum.
+    cluster,        ///< A Redis Cluster of three masters.
+    large_cluster,  ///< One of six.
 };
 
 /// Throws std::runtime_error if a server does not start, or if the suite cannot use REDIS_URL.
 [[nodiscard]] const std::vector<endpoint>& servers_of(deployment kind);
 
-/// The index of the server in servers_of(deployment::cluster) that owns a hash slot.
-[[nodiscard]] std::size_t cluster_node_of(std::size_t slot);
+/// The index of the server that owns a hash slot, in a Cluster of so many nodes.
+[[nodiscard]] std::size_t cluster_node_of(std::size_t slot, std::size_t nodes);
 
 /// Part of every key. Each start of the program has its own.
 [[nodiscard]] const std::string& key_prefix();

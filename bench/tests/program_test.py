@@ -67,9 +67,13 @@ class WholeSuite(unittest.TestCase):
         self.assertEqual(self.results["many_names"][TWIN]["connections"], 512)
         self.assertEqual(self.results["many_waits"][TWIN]["connections"], 1001)
 
+    def test_distant_server_adds_a_millisecond_to_each_round_trip(self):
+        for library in TWIN, "tranca":
+            self.assertGreater(self.results["distant_mutex"][library]["p50_us"], 2000)
+
     def test_summary_fits_one_screen(self):
         lines = subprocess.check_output([REPORT / "summary", self.path], text=True).splitlines()
-        self.assertIn(len(lines), range(25, 36))
+        self.assertIn(len(lines), range(25, 41))
         self.assertLessEqual(max(map(len, lines)), 100)
 
     def test_private_servers_leave_no_files(self):

@@ -197,18 +197,25 @@ public class Peer {
         input.nextLine();
     }
 
+    static void readAddress() {
+        address = "redis://" + input.nextLine() + ":" + input.nextLine();
+    }
+
     public static void main(String[] arguments) throws InterruptedException {
         Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> {
             failure.printStackTrace();
             Runtime.getRuntime().halt(1);
         });
-        address = "redis://" + input.nextLine() + ":" + input.nextLine();
+        readAddress();
         database = Integer.parseInt(input.nextLine());
         user = input.nextLine();
         password = input.nextLine();
         warmUp(input.nextLine());
         System.out.println("ready");
-        while (input.hasNextLine()) System.out.println(new Peer(input.nextLine(), Peer::notifySuite).run());
+        while (input.hasNextLine()) {
+            readAddress();
+            System.out.println(new Peer(input.nextLine(), Peer::notifySuite).run());
+        }
         System.exit(0);
     }
 }

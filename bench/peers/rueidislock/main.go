@@ -192,13 +192,15 @@ func (t *trial) printResults() {
 func main() {
 	server := rueidis.ClientOption{ForceSingleClient: true, ConnWriteTimeout: time.Minute}
 	server.Dialer.Timeout = time.Minute
-	server.InitAddress = []string{net.JoinHostPort(readLine(), readLine())}
+	readLine() // the host and the port for a warm-up
+	readLine()
 	server.SelectDB, _ = strconv.Atoi(readLine())
 	server.Username, server.Password = readLine(), readLine()
 	readLine() // the prefix for a warm-up
 	fmt.Println("ready")
 
 	for {
+		server.InitAddress = []string{net.JoinHostPort(readLine(), readLine())}
 		t := &trial{server: server}
 		var pattern string
 		fmt.Sscan(readLine(), &pattern, &t.threads, &t.clients, &t.names, &t.section, &t.lease, &t.operations, &t.prefix)

@@ -1,0 +1,142 @@
+#include "support/relay.hpp"
+
+#include <hiredis/hiredis.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <iostream>
+#include <stdexcept>
+#include <system_error>
+#include <vector>
+
+namespace tranca::bench {
+namespace {
+
+constexpr std::chrono::milliseconds round_trip{1};
+
+// Prints its port.
+int listen_on_loopback() {
+    const int listener = socket(AF_INET, SOCK_STREAM, 0);
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    auto* const generic = reinterpret_cast<sockaddr*>(&address);
+    const int on = 1;  // accepted sockets inherit the option
+    if (setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 || bind(listener, generic, size) != 0 ||
+        listen(listener, SOMAXCONN) != 0 || getsockname(listener, generic, &size) != 0)
+        throw std::system_error(errno, std::generic_category(), "the relay cannot listen");
+    std::cout << ntohs(address.sin_port) << std::endl;
+    return listener;
+}
+
+// Blocks. If the socket has failed, its next read says so.
+void send_all(int socket, std::string_view bytes) {
+    for (ssize_t sent = 0; !bytes.empty() && (sent = send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL)) > 0;)
+        bytes.remove_prefix(static_cast<std::size_t>(sent));
+}
+
+class relay_loop {
+public:
+    // Port 0: `host` is the path of a Unix socket.
+    relay_loop(std::string host, int port) : host_(std::move(host)), port_(port) {}
+
+    void run_once() {
+        wait();
+        while (!replies_.empty() && replies_.front().due <= clock::now()) {
+            send_all(replies_.front().client, replies_.front().bytes);
+            replies_.pop_front();
+        }
+        for (std::size_t i = 1; i < sockets_.size();) {
+            if (forward(sockets_[i], sockets_[i + 1])) i += 2;
+            else close_pair(i);
+        }
+        if (sockets_.front().revents != 0) accept_client();
+    }
+
+private:
+    struct delayed_reply {
+        clock::time_point due;
+        int client;
+        std::string bytes;
+    };
+
+    void wait() {
+        const auto left = replies_.empty() ? clock::duration{} : replies_.front().due - clock::now();
+        const timespec limit{.tv_sec = 0, .tv_nsec = std::max(left, clock::duration{}).count()};
+        ppoll(sockets_.data(), sockets_.size(), replies_.empty() ? nullptr : &limit, nullptr);
+    }
+
+    // False: either side has closed.
+    bool forward(const pollfd& client, const pollfd& server) {
+        if (client.revents != 0) {
+            const auto request = receive(client.fd);
+            if (request.empty()) return false;
+            send_all(server.fd, request);
+        }
+        if (server.revents == 0) return true;
+        const auto reply = receive(server.fd);
+        replies_.push_back({clock::now() + round_trip, client.fd, std::string{reply}});
+        return !reply.empty();
+    }
+
+    std::string_view receive(int socket) {
+        const auto size = std::max<ssize_t>(recv(socket, buffer_.data(), buffer_.size(), 0), 0);
+        return {buffer_.data(), static_cast<std::size_t>(size)};
+    }
+
+    void close_pair(std::size_t index) {
+        const auto client = sockets_.begin() + static_cast<std::ptrdiff_t>(index);
+        std::erase_if(replies_, [&](const delayed_reply& reply) { return reply.client == client->fd; });
+        close(client[0].fd);
+        close(client[1].fd);
+        sockets_.erase(client, client + 2);
+    }
+
+    void accept_client() {
+        const int client = accept(sockets_.front().fd, nullptr, nullptr);
+        if (client < 0) return;
+        auto* const server = port_ == 0 ? redisConnectUnix(host_.c_str()) : redisConnect(host_.c_str(), port_);
+        if (server == nullptr || server->err != 0) throw std::runtime_error("the relay cannot reach the server");
+        sockets_.push_back({client, POLLIN, 0});
+        sockets_.push_back({redisFreeKeepFd(server), POLLIN, 0});
+    }
+
+    const std::string host_;
+    const int port_;
+    std::vector<pollfd> sockets_{{listen_on_loopback(), POLLIN, 0}};  // then a client and its server, for each
+    std::deque<delayed_reply> replies_;
+    std::array<char, 65'536> buffer_{};
+};
+
+}  // namespace
+
+relay::relay(const endpoint& server) : where_(server) {
+    const bool is_unix = server.kind == endpoint::transport::unix_socket;
+    process_.write_line(is_unix ? server.path : server.host);
+    process_.write_line(std::to_string(is_unix ? 0 : server.port));
+    const auto port = process_.read_line();
+    if (!port) throw std::runtime_error("the relay does not start");
+    where_.kind = endpoint::transport::tcp;
+    where_.path.clear();
+    where_.host = "127.0.0.1";
+    where_.port = static_cast<std::uint16_t>(std::stoi(*port));
+}
+
+void run_relay() {
+    prctl(PR_SET_TIMERSLACK, 1);  // by default a timer may be 50 us late
+    std::string host;
+    int port = 0;
+    std::getline(std::cin, host) >> port;
+    for (relay_loop loop{host, port};;)
+        loop.run_once();
+}
+
+}  // namespace tranca::bench
