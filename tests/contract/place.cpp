@@ -36,11 +36,14 @@ errc place::reported(errc direct) const {
 }
 
 // Tries both orders of the shards, until `key` goes to the first server.
+// Twice, since a server that reserves no port, as those of the benchmarks, may have taken that of the proxy.
 void place::start_twemproxy(redis_server& second, const std::string& key) {
     auto& server = *servers_.front();
     servers_.push_back(&second);
-    server.must({"SET", key, ""});
-    for (const auto& shards : {std::vector{second.tcp(), server.tcp()}, std::vector{server.tcp(), second.tcp()}}) {
+    std::vector shards{server.tcp(), second.tcp()};
+    for (int attempt = 0; attempt < 4; ++attempt) {
+        std::ranges::reverse(shards);
+        server.must({"SET", key, ""});
         proxy_.reset(new real_proxy{real_proxy::twemproxy(shards)});
         if (proxy_->raw().del(key) == 0) continue;
         server.must({"CONFIG", "RESETSTAT"});
