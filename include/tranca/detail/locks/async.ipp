@@ -63,7 +63,7 @@ struct release_report final : detail::callback, detail::release_listener, std::e
 };
 
 // A lock that was granted together with a stop request is released before the completion runs.
-void finish(detail::io_caller& requester, std::shared_ptr<operation> ended, tranca::guard held) noexcept {
+void finish(detail::io_caller& requester, std::shared_ptr<operation>&& ended, tranca::guard&& held) noexcept {
     requester.ignore_stop();
     if (!held.empty() && requester.is_cancelled()) return detail::lease_of(held)->release_in_background(ended);
     ended->held = guard{std::move(held)};
@@ -71,15 +71,19 @@ void finish(detail::io_caller& requester, std::shared_ptr<operation> ended, tran
     callbacks.post(std::move(ended));
 }
 
+void fail(detail::io_caller& requester, std::shared_ptr<operation>&& ended, std::exception_ptr&& failure) noexcept {
+    ended->failure = std::move(failure);
+    finish(requester, std::move(ended), {});
+}
+
+// Its frame exists for as long as a wait lasts, so it has no variables.
 detail::detached acquire_and_report(std::shared_ptr<detail::io_caller> requester, std::shared_ptr<operation> running,
                                     clock::time_point deadline) {
-    tranca::guard held;
     try {
-        held = co_await detail::acquire(*requester, *running->primitive, deadline);
+        finish(*requester, std::move(running), co_await detail::acquire(*requester, *running->primitive, deadline));
     } catch (const std::exception&) {
-        running->failure = std::current_exception();
+        fail(*requester, std::move(running), std::current_exception());
     }
-    finish(*requester, std::move(running), std::move(held));
 }
 
 }  // namespace

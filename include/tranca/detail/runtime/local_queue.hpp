@@ -17,6 +17,7 @@
 namespace tranca::inline v1::detail {
 
 class lease;
+class lease_commands;
 
 /// See the top of this file. Thread-safe.
 class local_queue {
@@ -88,16 +89,21 @@ private:
 class queue_registry {
 public:
     /// Threads share a queue if their locks have the same name and the same hash of their options.
-    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const key& name, std::size_t options);
+    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const std::shared_ptr<const lease_commands>& commands,
+                                                                 std::size_t options);
 
     /// The leases that threads of this process have on a name.
     [[nodiscard]] std::vector<std::shared_ptr<lease>> holders(std::string_view name);
 
 private:
+    struct entry {
+        std::shared_ptr<const lease_commands> commands;  // owns the name in the key of this entry
+        std::weak_ptr<per_process<local_queue>> queue{};
+    };
+
     std::mutex mutex_;
-    // By name and by a hash of the options, which saves memory.
-    std::map<std::pair<std::string, std::size_t>, std::weak_ptr<per_process<local_queue>>> queues_;
-    std::size_t created_since_cleanup_ = 0;  // since unused queues were last erased
+    std::map<std::pair<std::string_view, std::size_t>, entry> queues_;  // by name and hash of the options
+    std::size_t created_since_cleanup_ = 0;                             // since unused queues were last erased
 };
 
 }  // namespace tranca::inline v1::detail

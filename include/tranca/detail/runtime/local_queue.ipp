@@ -4,14 +4,15 @@
 
 namespace tranca::inline v1::detail {
 
-std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, std::size_t options) {
+std::shared_ptr<per_process<local_queue>> queue_registry::find(const std::shared_ptr<const lease_commands>& commands,
+                                                               std::size_t options) {
     const std::lock_guard lock{mutex_};
-    auto& known = queues_[{std::string{name.bytes()}, options}];
+    auto& known = queues_.try_emplace({commands->name().bytes(), options}, entry{commands}).first->second.queue;
     if (auto queue = known.lock()) return queue;
     auto queue = std::make_shared<per_process<local_queue>>();
     known = queue;
     if (++created_since_cleanup_ > 64 && 2 * created_since_cleanup_ > queues_.size()) {
-        std::erase_if(queues_, [](const auto& entry) { return entry.second.expired(); });
+        std::erase_if(queues_, [](const auto& item) { return item.second.queue.expired(); });
         created_since_cleanup_ = 0;
     }
     return queue;
@@ -20,10 +21,8 @@ std::shared_ptr<per_process<local_queue>> queue_registry::find(const key& name, 
 std::vector<std::shared_ptr<lease>> queue_registry::holders(std::string_view name) {
     std::vector<std::shared_ptr<lease>> leases;
     const std::lock_guard lock{mutex_};
-    for (auto entry = queues_.lower_bound({std::string{name}, 0}); entry != queues_.end(); ++entry) {
-        if (entry->first.first != name) break;
-        if (const auto queue = entry->second.lock()) leases.push_back(queue->get().holder());
-    }
+    for (auto item = queues_.lower_bound({name, 0}); item != queues_.end() && item->first.first == name; ++item)
+        if (const auto queue = item->second.queue.lock()) leases.push_back(queue->get().holder());
     std::erase(leases, nullptr);
     return leases;
 }

@@ -60,7 +60,7 @@ lock::lock(lock_context context) : context_(std::make_shared<const lock_context>
 void add_local_queue(lock_context& context, std::string_view label, std::size_t options) {
     const auto all_options = hash_of(std::hash<std::string_view>{}(label), options, context.times.hash(),
                                      context.replicas.count, context.replicas.on_disk);
-    context.queues = context.client().queues().find(context.name(), all_options);
+    context.queues = context.client().queues().find(context.commands.front(), all_options);
 }
 
 void require_open(const lock_context& lock) {
@@ -84,6 +84,10 @@ public:
 
     local_queue::entry entry = local_queue::entry::ask_directly;
     std::shared_ptr<lease> held{};
+
+    [[nodiscard]] task<local_queue::entry> enter_queue(caller& requester, clock::time_point deadline) {
+        return lock_.queue().enter(requester, deadline, lock_.times.ttl(), held);
+    }
 
     [[nodiscard]] guard finish(const caller& requester) {
         end_turn();
@@ -135,9 +139,7 @@ task<guard> acquire(caller& requester, const lock& primitive, clock::time_point 
         if (requester.is_stopped()) scope.entry = entry::busy;
         else if (!primitive.context().queues) scope.entry = entry::ask_directly;
         else if (primitive.context().queue().try_take_turn()) scope.entry = entry::turn;
-        else
-            scope.entry = co_await primitive.context().queue().enter(requester, deadline,
-                                                                     primitive.context().times.ttl(), scope.held);
+        else scope.entry = co_await scope.enter_queue(requester, deadline);
         if (scope.entry == entry::turn || scope.entry == entry::ask_directly)
             scope.held = co_await primitive.acquire(requester, deadline);
         co_return scope.finish(requester);
