@@ -21,7 +21,8 @@ namespace scripts {
 [[nodiscard]] const script& transfer_mutex();
 
 // Renews many locks at once, since a script costs as much as ten plain commands.
-// KEYS locks   ARGV ttl, the expected values as lines   Reply for each: 1 done, 0 there is no lock, -1 another owner's
+// KEYS locks   ARGV ttl, the expected values as lines
+// Reply: 1 if all are renewed. Otherwise for each: 1 done, 0 there is no lock, -1 it is another owner's
 inline constexpr script extend_mutex{R"lua(
 local call, keys, ttl = redis.call, KEYS, ARGV[1]
 local results = call('MGET', unpack(keys))
@@ -36,7 +37,7 @@ for i = 1, #keys do
     results[i] = call('PEXPIRE', keys[i], time_left > tonumber(ttl) and time_left or ttl)
   end
 end
-return results
+return are_all_expected and 1 or results
 )lua"};
 
 }  // namespace scripts
