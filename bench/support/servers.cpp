@@ -53,6 +53,7 @@ public:
     }
 
     [[nodiscard]] const endpoint& where() const { return where_; }
+    [[nodiscard]] pid_t pid() const { return process_->pid(); }
 
 private:
     // False: the server has ended, probably because its port is taken.
@@ -74,11 +75,15 @@ private:
     std::string last_log_line_ = "is it installed?";
 };
 
-std::vector<endpoint> start_servers(std::size_t count, bool in_cluster) {
+std::list<private_server>& private_servers() {
     static std::list<private_server> running;
+    return running;
+}
+
+std::vector<endpoint> start_servers(std::size_t count, bool in_cluster) {
     std::vector<endpoint> servers;
     while (servers.size() < count)
-        servers.push_back(running.emplace_back(in_cluster).where());
+        servers.push_back(private_servers().emplace_back(in_cluster).where());
     return servers;
 }
 
@@ -140,6 +145,12 @@ const std::vector<endpoint>& servers_of(deployment kind) {
     static const relay link{single.front()};
     static const std::vector distant{link.where()};
     return distant;
+}
+
+std::optional<pid_t> process_of(const endpoint& server) {
+    for (const auto& running : private_servers())
+        if (running.where().host == server.host && running.where().port == server.port) return running.pid();
+    return std::nullopt;
 }
 
 std::size_t cluster_node_of(std::size_t slot, std::size_t nodes) { return slot * nodes / hash_slots; }

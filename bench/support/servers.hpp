@@ -5,7 +5,10 @@
 // Private servers listen on loopback TCP and store nothing on disk. REDIS_URL replaces the single server. That server
 // may hold other data: the suite never flushes or configures it, and the names of its locks contain key_prefix().
 
+#include <sys/types.h>
+
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -27,6 +30,9 @@ enum class deployment {
 
 /// Throws std::runtime_error if a server does not start, or if the suite cannot use REDIS_URL.
 [[nodiscard]] const std::vector<endpoint>& servers_of(deployment kind);
+
+/// Empty: it is no private server.
+[[nodiscard]] std::optional<pid_t> process_of(const endpoint& server);
 
 /// The index of the server that owns a hash slot, in a Cluster of so many nodes.
 [[nodiscard]] std::size_t cluster_node_of(std::size_t slot, std::size_t nodes);

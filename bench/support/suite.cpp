@@ -6,12 +6,14 @@
 #include <atomic>
 #include <csignal>
 #include <numeric>
+#include <optional>
 #include <stdexcept>
 
 #include <fmt/format.h>
 
 #include "support/meter.hpp"
 #include "support/peer.hpp"
+#include "support/system.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -40,8 +42,17 @@ void show_progress(const std::string& name) {
 
 using runner = std::function<outcome(const trial&, stopwatch&)>;
 
+// Left alone, the system puts one thread and its server on one core in some runs, which makes those twice as fast.
+std::optional<processor_split> separate_if_one_thread(const trial& run, pid_t client) {
+    const auto server = process_of(run.servers.front());
+    if (run.work.kind != pattern::cycles || run.work.threads > 1 || run.servers.size() > 1 || !server)
+        return std::nullopt;
+    return std::make_optional<processor_split>(*server, client);
+}
+
 void measure(benchmark::State& state, trial run, pid_t client, const runner& run_trial) {
     run.work.operations = state.max_iterations;
+    const auto separation = separate_if_one_thread(run, client);
     meter timer{state, run.servers, client};
     const auto start = clock::now();
     const outcome result = run_trial(run, timer);
