@@ -76,6 +76,21 @@ TYPED_TEST(Permit, IsNotShortenedByALateExtension) {
     EXPECT_TRUE(this->of(1).try_acquire().empty());
 }
 
+// Others expire a permit by the time that its holder has read, however late that reaches the server.
+TYPED_TEST(Permit, CountsItsLeaseFromBeforeTheClockWasRead) {
+    clock::time_point read_at;
+    const auto read_and_pause = [&] {
+        read_at = clock::now();
+        std::this_thread::sleep_for(50ms);
+        return this->wall;
+    };
+    const TypeParam permits{this->redis, "thing", 1, {.ttl = permit_ttl, .margin = 0ms, .now = read_and_pause}};
+    auto held = permits.acquire();
+    EXPECT_LT(held.safe_until(), read_at + permit_ttl) << "acquire";
+    ASSERT_TRUE(held.extend());
+    EXPECT_LT(held.safe_until(), read_at + permit_ttl) << "extend";
+}
+
 // A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the
 // ttls.
 TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {

@@ -98,13 +98,19 @@ public:
             has_written_ = had_written || may_have_run(*sent);
             throw *failure;
         }
-        if (!had_written) lease_start_ = offset_.lease_time_of(sent->sent_at());
+        lease_start_ = std::min(lease_start_, offset_.lease_time_of(sent->sent_at()));
         has_overtaken_ = has_overtaken_ || sent->has_overtaken();
         co_return std::move(sent->replies().back());
     }
 
     // The same between MULTI and EXEC. Returns the replies as an array.
     task<reply> transaction(const request& commands) { return command(as_transaction(commands)); }
+
+    // A permit expires by the time that its holder has read, so its lease starts no later.
+    [[nodiscard]] std::chrono::system_clock::time_point read_clock(const rung& rules) {
+        lease_start_ = std::min(lease_start_, lease_now());
+        return rules.now();
+    }
 
     [[nodiscard]] bool has_written() const noexcept { return has_written_; }
     [[nodiscard]] bool has_overtaken() const noexcept { return has_overtaken_; }
@@ -115,7 +121,7 @@ private:
     const lock_context& lock_;
     wait_limit& limit_;
     const lease_clock_offset offset_;
-    lease_time lease_start_{};
+    lease_time lease_start_ = lease_time::max();
     bool has_written_ = false;  // the server may have executed a command
     bool has_overtaken_ = false;
 };
@@ -158,7 +164,7 @@ task<bool> enter_px(session& server, const key& name, const token& owner, const 
 
 // Fourth rung.
 task<bool> enter_clock(session& server, const key& name, const token& owner, const rung& rules) {
-    const auto time = rules.now();
+    const auto time = server.read_clock(rules);
     request enter{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(time - rules.times.ttl())};
     enter.add("ZADD", name, book_seconds(time), owner).add("ZRANK", name, owner);
     const auto ranked = co_await server.transaction(enter);

@@ -193,13 +193,15 @@ lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::r
 // `times` are the lock's own, or those of a longer ttl.
 bool lease::extend(const lease_times& times) {
     const bool is_longer = times.ttl() > context_->times.ttl();
-    if (is_longer && context_->commands_of().type() == lease_commands::kind::ladder_semaphore)
+    const bool is_ladder_permit = context_->commands_of().type() == lease_commands::kind::ladder_semaphore;
+    if (is_longer && is_ladder_permit)
         refuse_argument("all holders of \"{}\" must have the same ttl", context_->name().printable());
     if (made_in_.is_inherited()) return false;
     const auto self = shared_from_this();
     bool is_lost = lose_if_over();
     if (held()) {
         const lease_clock_offset offset;
+        const auto begun = lease_now();
         const auto note_expiry = [&](lease_time now) { state_.may_last_until(times.expired_by(now)); };
         change_state(note_expiry);
         const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
@@ -207,7 +209,8 @@ bool lease::extend(const lease_times& times) {
         });
         change_state(note_expiry);  // again, since the server may have executed it only now
         if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
-        const auto sent = offset.lease_time_of(outcome.sent);
+        // A permit of the ladder expires by the time in its request, which was read before the request was sent.
+        const auto sent = is_ladder_permit ? begun : offset.lease_time_of(outcome.sent);
         is_lost = apply_extension(outcome.value, sent);
         if (is_longer && outcome.value == 1) prolong(times, sent);
     }
