@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <csignal>
+#include <cstdlib>
 #include <numeric>
 #include <optional>
 #include <stdexcept>
@@ -43,7 +44,9 @@ void show_progress(const std::string& name) {
 using runner = std::function<outcome(const trial&, stopwatch&)>;
 
 // Left alone, the system puts one thread and its server on one core in some runs, which makes those twice as fast.
+// Only for `bench/run --steady`: on a busy machine a process must be able to leave its core.
 std::optional<processor_split> separate_if_one_thread(const trial& run, pid_t client) {
+    if (std::getenv("TRANCA_BENCH_STEADY") == nullptr) return std::nullopt;
     const auto server = process_of(run.servers.front());
     if (run.work.kind != pattern::cycles || run.work.threads > 1 || run.servers.size() > 1 || !server)
         return std::nullopt;
