@@ -25,8 +25,8 @@ TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
         int count = 0;
         for (const auto& command : monitor.take()) {
             if (command.name() != "PEXPIRE" || command.arguments.at(1) != lock_key) continue;
-            // The first may come a sixteenth earlier, together with those of other leases.
-            EXPECT_GE(command.time - start, ++count * period - period / 16 - 1ms) << "before its time";
+            // The first may come a quarter earlier, together with those of other leases.
+            EXPECT_GE(command.time - start, ++count * period - period / 4 - 1ms) << "before its time";
         }
         EXPECT_GE(count, 4);
         EXPECT_TRUE(held);
@@ -119,6 +119,17 @@ TEST_F(Renewal, OfABatchRenewsTheHealthyLocksAndShortensNone) {
     EXPECT_LE(raw.pttl("taken"), 5'000);
     EXPECT_GT(raw.pttl("longer"), 60'000);
     EXPECT_GT(raw.pttl("endless"), 0);
+}
+
+TEST_F(Renewal, OfAHealthyBatchIsNotRepeatedSingly) {
+    std::vector<guard> held;
+    for (int i = 0; i < 20; ++i)
+        held.push_back(mutex{through, std::to_string(i), lasting(3s)}.acquire());
+    const auto has_been_renewed = [end = held.back().safe_until() + 500ms](const guard& lock) {
+        return lock.safe_until() > end;
+    };
+    ASSERT_TRUE(eventually(patience, [&] { return std::ranges::all_of(held, has_been_renewed); }));
+    EXPECT_LT(proxy.commands(extension()), held.size());
 }
 
 // A sharding proxy sends a script to the server of its first key, which does not have the other locks.

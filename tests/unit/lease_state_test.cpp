@@ -29,6 +29,23 @@ TEST_F(LeaseState, CountsFromWhenTheRenewalWasSent) {
     EXPECT_EQ(state.next_event(), start + 32s);
 }
 
+TEST_F(LeaseState, FallsDueWithOthersAndOnlyALittleEarly) {
+    for (const milliseconds ttl : {30ms, 1'500ms, 2'997ms, 10'000ms, 120'000ms}) {
+        const lease_times rules{{.ttl = ttl}};
+        const clock::duration interval = rules.renew_every();
+        std::set<lease_time> due;
+        for (auto sent = start; sent < start + interval; sent += interval / 1'000) {
+            state = {rules, sent, sent};
+            state.start_renewals();
+            const auto early_by = sent + interval - state.next_event();
+            ASSERT_GE(early_by, 0ms) << ttl.count();
+            ASSERT_LT(early_by, std::min<clock::duration>(interval / 4, 250ms)) << ttl.count();
+            due.insert(state.next_event());
+        }
+        EXPECT_LE(std::ssize(due), std::max<std::int64_t>(interval / 200ms, 4) + 1) << ttl.count();
+    }
+}
+
 TEST_F(LeaseState, IsRenewedAgainIfNoReplyComesAndThenLostOnce) {
     int renewals = 0;
     while (state.on_timer(state.next_event()) == work::renew)

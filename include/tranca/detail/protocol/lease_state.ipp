@@ -4,6 +4,12 @@
 
 namespace tranca::inline v1::detail {
 
+// Renewal times are rounded down to multiples of this step, so that many leases fall due together and one command
+// renews them. A longer step would save the server more time, but other requests would wait behind larger bursts.
+static clock::duration renewal_step(clock::duration interval) noexcept {
+    return interval / std::max<clock::rep>(interval / milliseconds{200}, 4);
+}
+
 lease_state::lease_state(const lease_times& times, lease_time start, lease_time now) noexcept
     : times_(&times), begun_(now) {
     restart(start, now);
@@ -23,9 +29,8 @@ void lease_state::restart(lease_time sent, lease_time now) noexcept {
     may_last_until(times_->expired_by(now));
     const clock::duration interval = times_->renew_every();
     if (interval == clock::duration::zero()) return;
-    // Round the time down, so that many leases fall due together and one command renews them.
     const auto next = sent + interval;
-    renew_at_ = next - next.time_since_epoch() % (interval / 16);
+    renew_at_ = next - next.time_since_epoch() % renewal_step(interval);
 }
 
 lease_time lease_state::next_event() const noexcept {
