@@ -16,8 +16,17 @@ def trimmed_mean(values):
     return statistics.fmean(sorted(values)[dropped : len(values) - dropped])
 
 
+def undisturbed(runs):
+    """The repetitions in which the host of a virtual machine took at most a twentieth of a core.
+
+    If they are too few: the third of all in which it took the least, and at least three."""
+    stolen = sorted(run.get("stolen", 0) for run in runs)
+    limit = max(0.05, *stolen[: max(len(runs) // 3, 3)])
+    return [run for run in runs if run.get("stolen", 0) <= limit]
+
+
 class Figures(dict):
-    """The trimmed mean of each figure of one benchmark. `runs` has its repetitions."""
+    """The trimmed mean of each figure of one benchmark. `runs` has the repetitions that count."""
 
     def __init__(self, runs):
         names = [name for name, value in runs[0].items() if isinstance(value, float)]
@@ -36,7 +45,7 @@ def load(path):
     results = {}
     for name, runs in repetitions.items():
         work, library = name.split("/")[:2]
-        results.setdefault(work, {})[library] = Figures(runs)
+        results.setdefault(work, {})[library] = Figures(undisturbed(runs))
     return document["context"], results
 
 

@@ -49,6 +49,7 @@ void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
         counters["idlest_us"] = std::ranges::min(server_times_us);
     }
     counters["client_us"] = (stopped_.client_seconds - started_.client_seconds) * 1e6 / count;
+    counters["stolen"] = (stopped_.stolen - started_.stolen) / (stopped_.time - started_.time);
 
     if (latencies_us.empty()) return;
     std::sort(latencies_us.begin(), latencies_us.end());
@@ -74,6 +75,8 @@ meter::snapshot meter::take_snapshot() {
     timespec time{};
     clock_gettime(client_clock_, &time);
     result.client_seconds = static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
+    result.stolen = stolen_time();
+    result.time = clock::now();
     return result;
 }
 

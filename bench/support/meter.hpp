@@ -41,6 +41,8 @@ private:
     struct snapshot {
         std::vector<server_usage> servers;
         double client_seconds = 0;
+        std::chrono::duration<double> stolen{};
+        clock::time_point time;
     };
 
     [[nodiscard]] snapshot take_snapshot();

@@ -9,6 +9,7 @@
 #include <numeric>
 #include <optional>
 #include <stdexcept>
+#include <thread>
 
 #include <fmt/format.h>
 
@@ -41,12 +42,23 @@ void show_progress(const std::string& name) {
     }
 }
 
+bool is_steady_run() { return std::getenv("TRANCA_BENCH_STEADY") != nullptr; }
+
+// The host of a virtual machine is busy for seconds at a time. Waits for the end of that, for five seconds at most.
+void wait_for_quiet_host() {
+    for (int attempt = 0; attempt < 50; ++attempt) {
+        const auto before = stolen_time();
+        std::this_thread::sleep_for(100ms);
+        if (stolen_time() == before) return;
+    }
+}
+
 using runner = std::function<outcome(const trial&, stopwatch&)>;
 
 // Left alone, the system puts one thread and its server on one core in some runs, which makes those twice as fast.
 // Only for `bench/run --steady`: on a busy machine a process must be able to leave its core.
 std::optional<processor_split> separate_if_one_thread(const trial& run, pid_t client) {
-    if (std::getenv("TRANCA_BENCH_STEADY") == nullptr) return std::nullopt;
+    if (!is_steady_run()) return std::nullopt;
     const auto server = process_of(run.servers.front());
     if (run.work.kind != pattern::cycles || run.work.threads > 1 || run.servers.size() > 1 || !server)
         return std::nullopt;
@@ -118,6 +130,7 @@ benchmark::internal::Benchmark* add_function(const std::string& name,
         static int runs = 0;
         if (interrupted()) throw std::runtime_error("interrupted");
         show_progress(name);
+        if (is_steady_run()) wait_for_quiet_host();
         try {
             run(state, fmt::format("{}{}:", key_prefix(), ++runs));
         } catch (const std::exception& failure) {

@@ -8,6 +8,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <stdexcept>
 #include <string>
 
@@ -35,6 +36,15 @@ static void allow_processors(pid_t process, std::span<const std::size_t> process
         sched_setaffinity(std::stoi(thread->path().filename()), sizeof allowed, &allowed);
 }
 
+std::chrono::duration<double> stolen_time() {
+    std::ifstream statistics{"/proc/stat"};
+    statistics.ignore(3);  // "cpu", then: user, nice, system, idle, iowait, irq, softirq, steal
+    double ticks = 0;
+    for (int field = 0; field < 8; ++field)
+        statistics >> ticks;
+    return std::chrono::duration<double>{statistics ? ticks / static_cast<double>(sysconf(_SC_CLK_TCK)) : 0};
+}
+
 void end_with_parent() { prctl(PR_SET_PDEATHSIG, SIGKILL); }
 void use_precise_timers() { prctl(PR_SET_TIMERSLACK, 1); }
 
@@ -48,6 +58,7 @@ void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds>
 static std::vector<std::size_t> allowed_processors() { return {}; }
 static void allow_processors(pid_t, std::span<const std::size_t>) {}
 
+std::chrono::duration<double> stolen_time() { return {}; }
 void end_with_parent() {}
 void use_precise_timers() {}
 

@@ -14,7 +14,7 @@ PROGRAM = sys.argv.pop(1)
 REPORT = Path(__file__).resolve().parent.parent / "report"
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(REPORT))
-from results import TWIN, load
+from results import TWIN, load, undisturbed
 
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
@@ -158,6 +158,19 @@ class Peer(unittest.TestCase):
         status, _, errors = self.run_peer("1 0 0 0 30")
         self.assertEqual(status, 1)
         self.assertIn("hand_over/fake: broken invariant", errors)
+
+
+class BusyHost(unittest.TestCase):
+    @staticmethod
+    def kept(*stolen):
+        return [run["stolen"] for run in undisturbed([{"stolen": cores} for cores in stolen])]
+
+    def test_disturbed_repetitions_are_left_out(self):
+        self.assertEqual(self.kept(0, 0.5, 0.04, 0, 0.06, 0), [0, 0.04, 0, 0])
+
+    def test_least_disturbed_repetitions_remain(self):
+        self.assertEqual(self.kept(0.5, 0.4, 0.3, 0.2, 0.1), [0.3, 0.2, 0.1])
+        self.assertEqual(self.kept(0.5), [0.5])
 
 
 unittest.main()
