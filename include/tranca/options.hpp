@@ -90,7 +90,7 @@ struct lease_options {
 
     /// From one renewal to the next; 0: it is never renewed. Less than ttl - margin.
     /// nullopt: ttl / 3, or (ttl - margin) / 2 if that would be too late.
-    /// A renewal may come early, by less than a quarter of this and less than 250 ms, to share a request with others.
+    /// To share a request, a renewal may come early: by less than a quarter of the interval, and less than 250 ms.
     std::optional<timespan> renew_every{};
 
     /// The lease counts as lost this long before Redis may expire the key. nullopt: ttl / 10.

@@ -76,7 +76,7 @@ TYPED_TEST(Permit, IsNotShortenedByALateExtension) {
     EXPECT_TRUE(this->of(1).try_acquire().empty());
 }
 
-// Others expire a permit by the time that its holder has read, however late that reaches the server.
+// Other clients expire a permit one ttl after its score, however late that reached the server.
 TYPED_TEST(Permit, CountsItsLeaseFromBeforeTheClockWasRead) {
     clock::time_point read_at;
     const auto read_and_pause = [&] {

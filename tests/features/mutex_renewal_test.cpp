@@ -124,7 +124,7 @@ TEST_F(Renewal, OfABatchRenewsTheHealthyLocksAndShortensNone) {
 TEST_F(Renewal, OfAHealthyBatchIsNotRepeatedSingly) {
     std::vector<guard> held;
     for (int i = 0; i < 20; ++i)
-        held.push_back(mutex{through, std::to_string(i), lasting(3s)}.acquire());
+        held.push_back(mutex{through, std::to_string(i), lasting(60s, 1s)}.acquire());
     const auto has_been_renewed = [end = held.back().safe_until() + 500ms](const guard& lock) {
         return lock.safe_until() > end;
     };

@@ -16,7 +16,7 @@ protected:
     }
 
     const lease_time start{1'000h};
-    const lease_times times{{.ttl = 48s, .max_hold = 40s}};  // renewed every 16 s, at whole seconds
+    const lease_times times{{.ttl = 48s, .max_hold = 40s}};  // renewed every 16 s, in steps of 200 ms
     lease_state state{times, start, start};
     const lock_result no_reply{.failure = error{errc::timeout, "", effect::in_doubt}};
 };

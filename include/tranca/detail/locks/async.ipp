@@ -71,19 +71,16 @@ void finish(detail::io_caller& requester, std::shared_ptr<operation>&& ended, tr
     callbacks.post(std::move(ended));
 }
 
-void fail(detail::io_caller& requester, std::shared_ptr<operation>&& ended, std::exception_ptr&& failure) noexcept {
-    ended->failure = std::move(failure);
-    finish(requester, std::move(ended), {});
-}
-
-// Its frame exists for as long as a wait lasts, so it has no variables.
+// The frame lives for the whole wait. Local variables would make it larger.
 detail::detached acquire_and_report(std::shared_ptr<detail::io_caller> requester, std::shared_ptr<operation> running,
                                     clock::time_point deadline) {
     try {
         finish(*requester, std::move(running), co_await detail::acquire(*requester, *running->primitive, deadline));
+        co_return;
     } catch (const std::exception&) {
-        fail(*requester, std::move(running), std::current_exception());
+        running->failure = std::current_exception();
     }
+    finish(*requester, std::move(running), {});
 }
 
 }  // namespace

@@ -106,7 +106,7 @@ public:
     // The same between MULTI and EXEC. Returns the replies as an array.
     task<reply> transaction(const request& commands) { return command(as_transaction(commands)); }
 
-    // A permit expires by the time that its holder has read, so its lease starts no later.
+    // Other clients expire a permit one ttl after its score. So the lease starts before the score is read.
     [[nodiscard]] std::chrono::system_clock::time_point read_clock(const rung& rules) {
         lease_start_ = std::min(lease_start_, lease_now());
         return rules.now();
@@ -179,7 +179,7 @@ task<bool> enter_fair(session& server, const key& name, const token& owner, cons
     const auto& order = rules.order;
     const auto counter = std::string{name.bytes()} + ":counter";
     // Expires holders by this client's clock, carries that over to the order, and takes the next number.
-    request count{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(rules.now() - rules.times.ttl())};
+    request count{"ZREMRANGEBYSCORE", name, "-inf", book_seconds(server.read_clock(rules) - rules.times.ttl())};
     count.add("ZINTERSTORE", order, 2, order, name, "WEIGHTS", 1, 0).add("INCR", counter);
     const auto counted = co_await server.transaction(count);
     const auto number = counted[2].integer();
@@ -188,7 +188,7 @@ task<bool> enter_fair(session& server, const key& name, const token& owner, cons
         throw error(errc::server,
                     "the counter \"" + printable(counter) + "\" has reached 2^53: ranks are no longer exact");
     // Between the two transactions is the flaw.
-    request enter{"ZADD", name, book_seconds(rules.now()), owner};
+    request enter{"ZADD", name, book_seconds(server.read_clock(rules)), owner};
     enter.add("ZADD", order, number, owner).add("ZRANK", order, owner);
     const auto ranked = co_await server.transaction(enter);
     if (ranked[2].integer() < rules.limit) co_return true;

@@ -5,7 +5,8 @@
 namespace tranca::inline v1::detail {
 
 // Renewal times are rounded down to multiples of this step, so that many leases fall due together and one command
-// renews them. A longer step would save the server more time, but other requests would wait behind larger bursts.
+// renews them. It is about 200 ms and at most a quarter of the interval, since other requests wait behind such a burst.
+// It divides the interval, so a lease is not renewed more often for it.
 static clock::duration renewal_step(clock::duration interval) noexcept {
     return interval / std::max<clock::rep>(interval / milliseconds{200}, 4);
 }

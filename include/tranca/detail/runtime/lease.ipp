@@ -201,7 +201,7 @@ bool lease::extend(const lease_times& times) {
     bool is_lost = lose_if_over();
     if (held()) {
         const lease_clock_offset offset;
-        const auto begun = lease_now();
+        const auto before_request = lease_now();
         const auto note_expiry = [&](lease_time now) { state_.may_last_until(times.expired_by(now)); };
         change_state(note_expiry);
         const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
@@ -209,10 +209,10 @@ bool lease::extend(const lease_times& times) {
         });
         change_state(note_expiry);  // again, since the server may have executed it only now
         if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
-        // A permit of the ladder expires by the time in its request, which was read before the request was sent.
-        const auto sent = is_ladder_permit ? begun : offset.lease_time_of(outcome.sent);
-        is_lost = apply_extension(outcome.value, sent);
-        if (is_longer && outcome.value == 1) prolong(times, sent);
+        // A permit of the ladder lasts for one ttl after its score, which was read when the request was built.
+        const auto lease_start = is_ladder_permit ? before_request : offset.lease_time_of(outcome.sent);
+        is_lost = apply_extension(outcome.value, lease_start);
+        if (is_longer && outcome.value == 1) prolong(times, lease_start);
     }
     if (is_lost) report_loss();
     return held();

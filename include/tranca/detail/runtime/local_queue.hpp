@@ -96,14 +96,14 @@ public:
     [[nodiscard]] std::vector<std::shared_ptr<lease>> holders(std::string_view name);
 
 private:
-    struct entry {
-        std::shared_ptr<const lease_commands> commands;  // owns the name in the key of this entry
+    struct registration {
+        std::shared_ptr<const lease_commands> commands;  // the map's string_view points into it
         std::weak_ptr<per_process<local_queue>> queue{};
     };
 
     std::mutex mutex_;
-    std::map<std::pair<std::string_view, std::size_t>, entry> queues_;  // by name and hash of the options
-    std::size_t created_since_cleanup_ = 0;                             // since unused queues were last erased
+    std::map<std::pair<std::string_view, std::size_t>, registration> queues_;  // by name and hash of the options
+    std::size_t created_since_cleanup_ = 0;                                    // since unused queues were last erased
 };
 
 }  // namespace tranca::inline v1::detail

@@ -7,7 +7,7 @@ namespace tranca::inline v1::detail {
 std::shared_ptr<per_process<local_queue>> queue_registry::find(const std::shared_ptr<const lease_commands>& commands,
                                                                std::size_t options) {
     const std::lock_guard lock{mutex_};
-    auto& known = queues_.try_emplace({commands->name().bytes(), options}, entry{commands}).first->second.queue;
+    auto& known = queues_.try_emplace({commands->name().bytes(), options}, registration{commands}).first->second.queue;
     if (auto queue = known.lock()) return queue;
     auto queue = std::make_shared<per_process<local_queue>>();
     known = queue;

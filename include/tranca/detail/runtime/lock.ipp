@@ -85,6 +85,7 @@ public:
     local_queue::entry entry = local_queue::entry::ask_directly;
     std::shared_ptr<lease> held{};
 
+    // Keeps these arguments out of the frame of acquire().
     [[nodiscard]] task<local_queue::entry> enter_queue(caller& requester, clock::time_point deadline) {
         return lock_.queue().enter(requester, deadline, lock_.times.ttl(), held);
     }

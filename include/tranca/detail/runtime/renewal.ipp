@@ -105,8 +105,8 @@ void apply_batch_results(const batch& keys, call& answered) {
     const bool concerns_all_keys = failure && !is_final(failure->reason()) && failure->reason() != errc::unavailable;
     const auto has_succeeded = [&](std::size_t i) {
         const auto& results = answered.replies().front();
-        const bool has_one_for_each = results.type() == reply_view::kind::array && results.size() == keys.size();
-        const auto result = has_one_for_each ? results[i] : reply_view{results};
+        const bool is_per_key = results.type() == reply_view::kind::array && results.size() == keys.size();
+        const auto result = is_per_key ? results[i] : reply_view{results};  // a single 1: all were renewed
         return result.type() == reply_view::kind::integer && result.integer() == 1;
     };
     for (std::size_t i = 0; i < keys.size(); ++i) {
