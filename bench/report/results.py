@@ -16,22 +16,27 @@ def trimmed_mean(values):
     return statistics.fmean(sorted(values)[dropped : len(values) - dropped])
 
 
-def undisturbed(runs):
-    """The repetitions in which the host of a virtual machine took at most a twentieth of a core.
+def is_disturbed(run):
+    """Has the host of a virtual machine taken more than a twentieth of a core during this repetition?"""
+    return run.get("stolen", 0) > 0.05
 
-    If they are too few: the third of all in which it took the least, and at least three."""
-    stolen = sorted(run.get("stolen", 0) for run in runs)
-    limit = max(0.05, *stolen[: max(len(runs) // 3, 3)])
-    return [run for run in runs if run.get("stolen", 0) <= limit]
+
+def undisturbed(runs):
+    """The repetitions that count. If too few are undisturbed: the least disturbed third, and at least three."""
+    least_disturbed = sorted(runs, key=lambda run: run.get("stolen", 0))[: max(len(runs) // 3, 3)]
+    return [run for run in runs if not is_disturbed(run) or run in least_disturbed]
 
 
 class Figures(dict):
     """The trimmed mean of each figure of one benchmark. `runs` has the repetitions that count."""
 
-    def __init__(self, runs):
-        names = [name for name, value in runs[0].items() if isinstance(value, float)]
-        super().__init__({name: trimmed_mean([run[name] for run in runs]) for name in names})
-        self.runs = runs
+    def __init__(self, all_runs):
+        self.runs = undisturbed(all_runs)
+        names = [name for name, value in self.runs[0].items() if isinstance(value, float)]
+        super().__init__({name: trimmed_mean([run[name] for run in self.runs]) for name in names})
+        self.is_disturbed = any(map(is_disturbed, self.runs))
+        if "lost" in self:
+            self["lost"] = trimmed_mean([run["lost"] for run in all_runs])
 
 
 def load(path):
@@ -45,7 +50,7 @@ def load(path):
     results = {}
     for name, runs in repetitions.items():
         work, library = name.split("/")[:2]
-        results.setdefault(work, {})[library] = Figures(undisturbed(runs))
+        results.setdefault(work, {})[library] = Figures(runs)
     return document["context"], results
 
 

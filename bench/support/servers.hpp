@@ -31,7 +31,7 @@ enum class deployment {
 /// Throws std::runtime_error if a server does not start, or if the suite cannot use REDIS_URL.
 [[nodiscard]] const std::vector<endpoint>& servers_of(deployment kind);
 
-/// Empty: it is no private server.
+/// The process id of a private server. Empty for any other server.
 [[nodiscard]] std::optional<pid_t> process_of(const endpoint& server);
 
 /// The index of the server that owns a hash slot, in a Cluster of so many nodes.

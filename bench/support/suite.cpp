@@ -55,7 +55,7 @@ void wait_for_quiet_host() {
 
 using runner = std::function<outcome(const trial&, stopwatch&)>;
 
-// Left alone, the system puts one thread and its server on one core in some runs, which makes those twice as fast.
+// Left alone, the system puts one thread and its server on one core in some runs, which makes those much faster.
 // Only for `bench/run --steady`: on a busy machine a process must be able to leave its core.
 std::optional<processor_split> separate_if_one_thread(const trial& run, pid_t client) {
     if (!is_steady_run()) return std::nullopt;

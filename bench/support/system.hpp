@@ -35,8 +35,8 @@ private:
     std::vector<std::size_t> processors_;  // on which this process could run before
 };
 
-/// For how long the host of this virtual machine has run others on its processors, summed over all of them. It grows
-/// in steps of 10 ms. Zero on other systems than Linux.
+/// The steal time of this virtual machine, summed over all processors. It grows in steps of 10 ms. Zero on other
+/// systems than Linux.
 [[nodiscard]] std::chrono::duration<double> stolen_time();
 
 /// Throws on macOS for any process but this one.
