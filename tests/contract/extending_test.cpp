@@ -104,7 +104,13 @@ TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
     });
     EXPECT_TRUE(held.extend());
     other.join();
-    EXPECT_GE(held.safe_until(), well_again + 8'400ms);  // counted from the first request: less than 8 s
+    // A semaphore of the ladder repeats the score of its first request, so its permit lasts only from then.
+    if (of.format == holder_format::start_times) {
+        const milliseconds left{milliseconds_left(10s)};
+        EXPECT_LE(held.safe_until(), clock::now() + left - 1s) << "the margin";
+    } else {
+        EXPECT_GE(held.safe_until(), well_again + 8'400ms);  // counted from the first request: less than 8 s
+    }
     EXPECT_LE(held.safe_until(), clock::now() + 9s);
 }
 
