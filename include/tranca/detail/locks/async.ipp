@@ -71,7 +71,11 @@ void finish(detail::io_caller& requester, std::shared_ptr<operation>&& ended, tr
     callbacks.post(std::move(ended));
 }
 
-// The frame lives for the whole wait. Local variables would make it larger.
+void finish_without_guard(detail::io_caller& requester, std::shared_ptr<operation>&& ended) noexcept {
+    finish(requester, std::move(ended), {});
+}
+
+// The frame lives for the whole wait. Local variables and temporaries would make it larger.
 detail::detached acquire_and_report(std::shared_ptr<detail::io_caller> requester, std::shared_ptr<operation> running,
                                     clock::time_point deadline) {
     try {
@@ -80,7 +84,7 @@ detail::detached acquire_and_report(std::shared_ptr<detail::io_caller> requester
     } catch (const std::exception&) {
         running->failure = std::current_exception();
     }
-    finish(*requester, std::move(running), {});
+    finish_without_guard(*requester, std::move(running));
 }
 
 }  // namespace
