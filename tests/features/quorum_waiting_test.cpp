@@ -218,6 +218,24 @@ TEST_F(QuorumWait, SeveralWaitersThatAreNextAreServedWithADeadMaster) {
     held.release();
 }
 
+// A waiter that is next has a ticket on every master, and wins with two of them.
+TEST_F(QuorumWait, ReleaseAfterWithdrawsTheTicketOnTheThirdMaster) {
+    const voters others{urls(3)};
+    std::vector<guard> rivals;
+    for (std::size_t i = 0; i < 3; ++i)
+        rivals.push_back(mutex{others[i], "thing"}.acquire());
+    auto waiter = std::async(std::launch::async, [&] { return mine.lock({}).try_acquire_for(patience); });
+    const auto first = master_with_sleepers(1), second = (first + 1) % 3, third = (first + 2) % 3;
+    const auto has_ticket = [&] { return node(third).must({"EXISTS", helper_key(lock_key, "tickets")}).integer == 1; };
+    rivals[first].release();
+    EXPECT_TRUE(eventually(patience, has_ticket));
+    rivals[second].release();
+    EXPECT_EQ(waiter.get().release_after(1h), release_result::released);
+    EXPECT_TRUE(eventually(longest_ticket / 2, std::not_fn(has_ticket)));
+    rivals[third].release();
+    EXPECT_FALSE(exists(third));
+}
+
 // Only the first wait after a hand-over begins in the queue of the first master, which may have restarted.
 TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
     const voters others{urls(3)};

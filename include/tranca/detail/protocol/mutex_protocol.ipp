@@ -86,9 +86,14 @@ if not holder then redis.call('DEL', KEYS[1]) end
 return is_unfinished and {result, 'unfinished'} or result
 )lua";
 
-// KEYS lock, and for an adoption fences   ARGV the old token, the new value, ttl, and for an adoption the fence's life
+// KEYS lock; for an adoption also fences; for a quorum also queue, tickets
+// ARGV the old token, the new value, ttl, and for an adoption the fence's life
 // Reply: 1 done, 0 there is no lock, -1 it is another owner's. An adoption that succeeds replies as an acquire does.
 constexpr std::string_view mutex_transfer = R"lua(
+if KEYS[3] then
+  local old_value = ARGV[1] .. string.sub(ARGV[2], 33)  -- both values have the same label
+  if redis.call('HDEL', KEYS[3], old_value) == 1 then redis.call('ZREM', KEYS[2], old_value) end
+end
 local holder = redis.call('GET', KEYS[1])
 if not holder then return 0 end
 if string.sub(holder, 1, 32) == ARGV[1] then
@@ -176,8 +181,11 @@ request mutex_protocol::transfer(transfer_kind purpose, const token& owner, cons
     const auto& which = scripts::transfer_mutex();
     auto value = value_for(successor);
     if (purpose == transfer_kind::hand_off) value.back() = awaits_adoption;
-    if (purpose != transfer_kind::adoption) return which.call({main_key()}, owner, value, ttl);
-    return which.call_with("2", main_key(), key_for("fences"), owner, value, ttl, fence_life_);
+    if (purpose == transfer_kind::adoption)
+        return which.call_with("2", main_key(), key_for("fences"), owner, value, ttl, fence_life_);
+    if (purpose == transfer_kind::quorum_retirement)
+        return which.call_with("3", main_key(), key_for("queue"), key_for("tickets"), owner, value, ttl);
+    return which.call({main_key()}, owner, value, ttl);  // with one key it works while a hash slot moves
 }
 
 // Uses a key that is never held. Otherwise the script could return before DEL, and not check that right.

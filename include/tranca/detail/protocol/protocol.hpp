@@ -60,9 +60,10 @@ using acquire_result = std::variant<grant, refusal, missing_fence>;
 [[nodiscard]] bool is_unfinished(const reply_view& received);
 
 enum class transfer_kind {
-    retirement,  ///< For release_after(): nobody holds the new token.
-    hand_off,    ///< The new token has the label awaits_adoption.
-    adoption,    ///< The old token has that label.
+    retirement,         ///< For release_after(): nobody holds the new token.
+    quorum_retirement,  ///< Also withdraws the ticket that a holder may have on a master that it has not won.
+    hand_off,           ///< The new token has the label awaits_adoption.
+    adoption,           ///< The old token has that label.
 };
 
 inline constexpr std::string_view awaits_adoption = "awaits adoption";

@@ -445,7 +445,8 @@ release_result lease::release_after(milliseconds time) {
     const auto ended = begin_release();
     if (!ended) return release_result::not_held;
     const auto self = shared_from_this();
-    return end_release(transfer(transfer_kind::retirement, successor, left, *ended));
+    const auto purpose = context_->is_quorum() ? transfer_kind::quorum_retirement : transfer_kind::retirement;
+    return end_release(transfer(purpose, successor, left, *ended));
 }
 
 std::string lease::hand_off(milliseconds wait) {
