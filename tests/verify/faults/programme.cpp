@@ -46,6 +46,7 @@ struct result {
     std::string failure{};         // a server that died, a client that hung: then there is no history
     std::int64_t detected_ms{-1};  // from the start of the clients to the first violation
     bool is_as_expected{false};
+    bool is_tried_again{false};
 };
 
 history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, instant& begun) {
@@ -107,10 +108,11 @@ std::string text_of(const result& outcome, const cell& spec) {
     std::string found;
     for (const auto& [checker, count] : outcome.by_checker)
         found += fmt::format("{}{} x{}", found.empty() ? "" : ", ", checker, count);
-    auto text = fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  {}: {}",
-                            outcome.is_as_expected ? "ok" : "FAILED", spec.name, outcome.sum.faults, outcome.sum.grants,
-                            static_cast<double>(outcome.sum.idle_us) / 1'000, expectation_of(spec),
-                            found.empty() ? "nothing found" : found);
+    const auto* const verdict = outcome.is_as_expected ? "ok" : outcome.is_tried_again ? "again" : "FAILED";
+    auto text =
+        fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  {}: {}", verdict, spec.name,
+                    outcome.sum.faults, outcome.sum.grants, static_cast<double>(outcome.sum.idle_us) / 1'000,
+                    expectation_of(spec), found.empty() ? "nothing found" : found);
     if (outcome.detected_ms >= 0) text += fmt::format(" after {} ms", outcome.detected_ms);
     return outcome.failure.empty() ? text : text + "\n       " + outcome.failure;
 }
@@ -146,21 +148,21 @@ public:
 private:
     void run_cell(const cell& spec, int round) {
         const auto time = spec.time * (1 << std::min(round, 3));
-        bool is_as_expected = false;
-        for (int attempt = 0; attempt < 6; ++attempt) {
+        result outcome{.is_tried_again = true};
+        for (int attempt = 0; outcome.is_tried_again; ++attempt) {
             const auto text = fmt::format("{} {} {} {}", chosen_.seed, spec.name, round, attempt);
-            const auto outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
+            outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
+            outcome.is_tried_again =
+                attempt < 5 && !spec.breaks.empty() && outcome.found.empty() && outcome.failure.empty();
             report(outcome, spec);
-            is_as_expected = outcome.is_as_expected;
-            if (is_as_expected || spec.breaks.empty() || !outcome.found.empty() || !outcome.failure.empty()) break;
         }
-        ++(is_as_expected ? passed_ : failed_);
+        ++(outcome.is_as_expected ? passed_ : failed_);
     }
 
     void report(const result& outcome, const cell& spec) {
         const std::lock_guard lock{reporting_};
         std::cout << text_of(outcome, spec) << std::endl;
-        if (!outcome.is_as_expected) {
+        if (!outcome.is_as_expected && !outcome.is_tried_again) {
             std::map<std::string, int> printed;
             for (const auto& finding : outcome.found)
                 if (++printed[finding.checker] <= 3) std::cout << "       " << finding << '\n';
