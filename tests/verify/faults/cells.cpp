@@ -165,7 +165,7 @@ std::vector<cell> make_sick_cells() {
 }
 
 std::vector<cell> make_cells() {
-    auto table = make_sick_cells();  // the longest first, so that all jobs end together
+    auto table = make_sick_cells();
     const auto add = [&](cell result) -> cell& { return table.emplace_back(std::move(result)); };
     const names kinds{"mutex", "fair", "semaphore", "numbered", "shared", "multi"};
 

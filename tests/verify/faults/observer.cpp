@@ -32,30 +32,40 @@ std::vector<std::string> main_keys(testing::raw_client& connection) {
 }
 
 observer::observer(testing::redis_server& server, const std::filesystem::path& file)
-    : server_{server}, log_{file}, thread_{[this](const std::stop_token& stop) { observe(stop); }} {}
+    : server_{server},
+      log_{file},
+      lock_thread_{start(&observer::observe_locks)},
+      stall_thread_{start(&observer::record_stalls)} {}
 
-void observer::observe(const std::stop_token& stop) {
-    while (!stop.stop_requested()) {
-        try {
-            auto connection = server_.raw();
-            testing::monitor_reader monitor{server_};
-            for (; !stop.stop_requested(); std::this_thread::sleep_for(100ms)) {
-                record_stall(connection);
-                record_owners(connection);
-                record_longest_script(monitor);
+std::jthread observer::start(activity run) const {
+    return std::jthread{[this, run](const std::stop_token& stop) {
+        while (!stop.stop_requested()) {
+            try {
+                (this->*run)(stop);
+            } catch (const testing::raw_error&) {  // the server restarts
+                std::this_thread::sleep_for(20ms);
             }
-        } catch (const testing::raw_error&) {  // the server restarts
-            std::this_thread::sleep_for(20ms);
         }
+    }};
+}
+
+void observer::observe_locks(const std::stop_token& stop) const {
+    auto connection = server_.raw();
+    testing::monitor_reader monitor{server_};
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(100ms)) {
+        record_owners(connection);
+        record_longest_script(monitor);
     }
 }
 
 // A server that gets no processor is not healthy. If a script holds it up, P5 reports that.
-void observer::record_stall(testing::raw_client& connection) const {
-    const auto sent = now();
-    connection.command({"PING"});
-    if (const auto time = now() - sent; time > 50 * per_ms)
-        log_.write({.time = sent, .attempt = "stall", .value = time});
+void observer::record_stalls(const std::stop_token& stop) const {
+    for (auto connection = server_.raw(); !stop.stop_requested(); std::this_thread::sleep_for(20ms)) {
+        const auto sent = now();
+        connection.command({"PING"});
+        if (const auto time = now() - sent; time > 50 * per_ms)
+            log_.write({.time = sent, .attempt = "stall", .value = time});
+    }
 }
 
 // An owner is a token and the default label, "host:process id". Further permits of one grant have no label.

@@ -1,6 +1,7 @@
 // Writes the servers' own view to the history, ten times a second: who owns each lock, and the longest script.
 //
 // It measures a script by the commands that MONITOR shows, since a busy machine inflates the times in the slow log.
+// A second thread records when the server is slow. The first cannot: on a slow server one of its rounds takes seconds.
 #pragma once
 
 #include <filesystem>
@@ -26,14 +27,18 @@ public:
     observer(testing::redis_server& server, const std::filesystem::path& file);
 
 private:
-    void observe(const std::stop_token& stop);
-    void record_stall(testing::raw_client& connection) const;
+    using activity = void (observer::*)(const std::stop_token&) const;
+
+    [[nodiscard]] std::jthread start(activity run) const;
+    void observe_locks(const std::stop_token& stop) const;
+    void record_stalls(const std::stop_token& stop) const;
     void record_owners(testing::raw_client& connection) const;
     void record_longest_script(testing::monitor_reader& monitor) const;
 
     testing::redis_server& server_;
     history_writer log_;
-    std::jthread thread_;
+    std::jthread lock_thread_;
+    std::jthread stall_thread_;
 };
 
 }  // namespace tranca::faults_test

@@ -1,6 +1,6 @@
 // The fault programme: real processes, faults, and checkers that read what came of it.
 //
-//     tranca_faults                          each cell once: a minute and a half
+//     tranca_faults                          each cell once: about two minutes
 //     tranca_faults --only 'mutex_.*'        some of them
 //     tranca_faults --minutes 60             all of them again and again, longer each time, with other seeds
 //     tranca_faults --seed 12345             the same faults and choices again; the operating system makes its own
@@ -29,6 +29,9 @@ namespace tranca::faults_test {
 namespace {
 
 using namespace std::chrono_literals;
+
+// Such a cell uses about one processor. If several overload the machine, none of their participants is healthy.
+constexpr int jobs_for_a_sick_cell = 4;
 
 struct options {
     std::string only{".*"};
@@ -123,7 +126,7 @@ public:
         for (const auto& candidate : cells()) {
             if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
             if (candidate.arena.kind != deployment::sharded || testing::is_installed("nutcracker"))
-                cells_.push_back(candidate);
+                (candidate.arena.has_sick_client ? sick_cells_ : other_cells_).push_back(candidate);
             else std::cout << "skipped: " << candidate.name << " needs nutcracker\n";
         }
     }
@@ -133,19 +136,24 @@ public:
         const std::chrono::duration<double, std::ratio<60>> length{chosen_.minutes};
         const testing::deadline end{std::chrono::duration_cast<milliseconds>(length)};
         for (int round = 0; round == 0 || !end.expired(); ++round) {  // the first round is completed in any case
-            std::atomic<std::size_t> next{0};
-            std::vector<std::jthread> jobs;
-            for (int job = 0; job < chosen_.jobs; ++job)
-                jobs.emplace_back([&, round] {
-                    for (auto i = next++; i < cells_.size() && (round == 0 || !end.expired()); i = next++)
-                        run_cell(cells_[i], round);
-                });
+            run_cells(sick_cells_, std::max(chosen_.jobs / jobs_for_a_sick_cell, 1), round, end);
+            run_cells(other_cells_, chosen_.jobs, round, end);
         }
         std::cout << passed_ << " passed, " << failed_ << " failed" << std::endl;
         return failed_ == 0 && passed_ > 0 ? 0 : 1;
     }
 
 private:
+    void run_cells(const std::vector<cell>& specs, int at_a_time, int round, const testing::deadline& end) {
+        std::atomic<std::size_t> next{0};
+        std::vector<std::jthread> jobs;
+        for (int job = 0; job < at_a_time; ++job)
+            jobs.emplace_back([&] {
+                for (auto i = next++; i < specs.size() && (round == 0 || !end.expired()); i = next++)
+                    run_cell(specs[i], round);
+            });
+    }
+
     void run_cell(const cell& spec, int round) {
         const auto time = spec.time * (1 << std::min(round, 3));
         result outcome{.is_tried_again = true};
@@ -172,7 +180,8 @@ private:
     }
 
     options chosen_;
-    std::vector<cell> cells_;
+    std::vector<cell> sick_cells_;
+    std::vector<cell> other_cells_;
     std::mutex reporting_;
     std::atomic<int> passed_{0};
     std::atomic<int> failed_{0};
@@ -188,7 +197,7 @@ int main(int argc, char** argv) {
     app.add_option("--only", chosen.only, "A regular expression for the names of the cells");
     app.add_option("--seed", chosen.seed, "Repeats a run, as far as the operating system does");
     app.add_option("--minutes", chosen.minutes, "Goes on for so long; 0: each cell once");
-    app.add_option("--jobs", chosen.jobs, "Cells at a time: they wait more than they work")->check(CLI::PositiveNumber);
+    app.add_option("--jobs", chosen.jobs, "Cells at a time; a sick_* cell counts as four")->check(CLI::PositiveNumber);
     app.add_option("--keep", chosen.keep, "Folder for the histories of runs that came out wrong");
     app.add_flag("--list", chosen.list, "Prints the names of the cells");
     CLI11_PARSE(app, argc, argv);
