@@ -218,22 +218,27 @@ TEST_F(QuorumWait, SeveralWaitersThatAreNextAreServedWithADeadMaster) {
     held.release();
 }
 
-// A waiter that is next has a ticket on every master, and wins with two of them.
+// The waiter wins two masters while it waits on the third. It uses the default options, since a wait widens its limit.
 TEST_F(QuorumWait, ReleaseAfterWithdrawsTheTicketOnTheThirdMaster) {
     const voters others{urls(3)};
     std::vector<guard> rivals;
-    for (std::size_t i = 0; i < 3; ++i)
+    for (std::size_t i = 0; i < 3; ++i) {
+        node(i).must({"SET", helper_key(lock_key, "rank"), std::to_string(i)});
         rivals.push_back(mutex{others[i], "thing"}.acquire());
-    auto waiter = std::async(std::launch::async, [&] { return mine.lock({}).try_acquire_for(patience); });
-    const auto first = master_with_sleepers(1), second = (first + 1) % 3, third = (first + 2) % 3;
-    const auto has_ticket = [&] { return node(third).must({"EXISTS", helper_key(lock_key, "tickets")}).integer == 1; };
-    rivals[first].release();
-    EXPECT_TRUE(eventually(patience, has_ticket));
-    rivals[second].release();
+    }
+    const auto has_waiter = [](std::size_t number) {
+        return node(number).must({"EXISTS", helper_key(lock_key, "queue"), helper_key(lock_key, "tickets")}).integer >
+               0;
+    };
+    auto waiter = std::async(std::launch::async, [&] { return mine.lock({}).try_acquire_for(3 * patience); });
+    EXPECT_TRUE(eventually(patience, [&] { return has_waiter(0); }));
+    rivals[0].release();
+    EXPECT_TRUE(eventually(patience, [&] { return has_waiter(1); }));
+    rivals[2].release();
     EXPECT_EQ(waiter.get().release_after(1h), release_result::released);
-    EXPECT_TRUE(eventually(longest_ticket / 2, std::not_fn(has_ticket)));
-    rivals[third].release();
-    EXPECT_FALSE(exists(third));
+    EXPECT_TRUE(eventually(longest_ticket / 2, [&] { return !has_waiter(1); }));
+    rivals[1].release();
+    EXPECT_FALSE(exists(1));
 }
 
 // Only the first wait after a hand-over begins in the queue of the first master, which may have restarted.

@@ -90,17 +90,17 @@ return is_unfinished and {result, 'unfinished'} or result
 // ARGV the old token, the new value, ttl, and for an adoption the fence's life
 // Reply: 1 done, 0 there is no lock, -1 it is another owner's. An adoption that succeeds replies as an acquire does.
 constexpr std::string_view mutex_transfer = R"lua(
-if KEYS[3] then
-  local old_value = ARGV[1] .. string.sub(ARGV[2], 33)  -- both values have the same label
-  if redis.call('HDEL', KEYS[3], old_value) == 1 then redis.call('ZREM', KEYS[2], old_value) end
-end
 local holder = redis.call('GET', KEYS[1])
-if not holder then return 0 end
-if string.sub(holder, 1, 32) == ARGV[1] then
+if holder and string.sub(holder, 1, 32) == ARGV[1] then
   redis.call('PEXPIRE', KEYS[1], ARGV[3])  -- a server without memory accepts SET only after another write
   redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
 elseif holder ~= ARGV[2] then
-  return -1
+  local is_quorum = #KEYS == 3
+  if is_quorum then  -- the holder has won other masters, and may still wait on this one
+    local waiter = ARGV[1] .. string.sub(ARGV[2], 33)  -- the old token with the label
+    if redis.call('HDEL', KEYS[3], waiter) == 1 then redis.call('ZREM', KEYS[2], waiter) end
+  end
+  return holder and -1 or 0
 end
 if not ARGV[4] then return 1 end
 return ARGV[4] == '0' and redis.status_reply('OK') or next_fence(KEYS[2], ARGV[4])
@@ -185,7 +185,7 @@ request mutex_protocol::transfer(transfer_kind purpose, const token& owner, cons
         return which.call_with("2", main_key(), key_for("fences"), owner, value, ttl, fence_life_);
     if (purpose == transfer_kind::quorum_retirement)
         return which.call_with("3", main_key(), key_for("queue"), key_for("tickets"), owner, value, ttl);
-    return which.call({main_key()}, owner, value, ttl);  // with one key it works while a hash slot moves
+    return which.call({main_key()}, owner, value, ttl);
 }
 
 // Uses a key that is never held. Otherwise the script could return before DEL, and not check that right.

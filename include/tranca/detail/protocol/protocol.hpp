@@ -61,7 +61,7 @@ using acquire_result = std::variant<grant, refusal, missing_fence>;
 
 enum class transfer_kind {
     retirement,         ///< For release_after(): nobody holds the new token.
-    quorum_retirement,  ///< Also withdraws the ticket that a holder may have on a master that it has not won.
+    quorum_retirement,  ///< A retirement that also withdraws a ticket. Its further keys would fail on a moving slot.
     hand_off,           ///< The new token has the label awaits_adoption.
     adoption,           ///< The old token has that label.
 };
