@@ -163,7 +163,9 @@ totals totals_of(const history& all, const rules& by) {
     const std::set<std::string> no_faults{"continue", "stall", "sick", "cured", "outage", "restored", "restart"};
     for (const auto& line : all)
         if (line.operation == op::nemesis && !no_faults.contains(line.attempt)) ++sum.faults;
-    for (const auto& [lock, own] : evidence{all, by}.locks) {
+    const evidence of{all, by};
+    sum.stalled_ms = of.stalled(0, never) / per_ms;
+    for (const auto& [lock, own] : of.locks) {
         sum.grants += static_cast<std::size_t>(std::ranges::count_if(own, &attempt::granted));
         for (const auto& span : idle_spans(own, by.limit))
             sum.idle_us = std::max(sum.idle_us, span.length / 1'000);

@@ -78,7 +78,8 @@ using violations = std::vector<violation>;
 struct totals {
     std::size_t grants{0};
     std::size_t faults{0};
-    std::int64_t idle_us{0};  // the longest time that something was free while somebody waited for it
+    std::int64_t idle_us{0};     // the longest time that something was free while somebody waited for it
+    std::int64_t stalled_ms{0};  // the time in which the machine or a server stood still
 };
 
 [[nodiscard]] totals totals_of(const history& all, const rules& by);

@@ -34,14 +34,14 @@ std::vector<std::string> main_keys(testing::raw_client& connection) {
 observer::observer(testing::redis_server& server, const std::filesystem::path& file)
     : server_{server},
       log_{file},
-      lock_thread_{start(&observer::observe_locks)},
-      stall_thread_{start(&observer::record_stalls)} {}
+      observing_locks_{start_thread(&observer::observe_locks)},
+      recording_stalls_{start_thread(&observer::record_stalls)} {}
 
-std::jthread observer::start(activity run) const {
-    return std::jthread{[this, run](const std::stop_token& stop) {
+std::jthread observer::start_thread(observation observe) const {
+    return std::jthread{[this, observe](const std::stop_token& stop) {
         while (!stop.stop_requested()) {
             try {
-                (this->*run)(stop);
+                (this->*observe)(stop);
             } catch (const testing::raw_error&) {  // the server restarts
                 std::this_thread::sleep_for(20ms);
             }

@@ -1,7 +1,7 @@
 // Writes the servers' own view to the history, ten times a second: who owns each lock, and the longest script.
 //
 // It measures a script by the commands that MONITOR shows, since a busy machine inflates the times in the slow log.
-// A second thread records when the server is slow. The first cannot: on a slow server one of its rounds takes seconds.
+// It also records when the server is slow. That needs a thread of its own: reading a slow server's locks takes seconds.
 #pragma once
 
 #include <filesystem>
@@ -27,9 +27,10 @@ public:
     observer(testing::redis_server& server, const std::filesystem::path& file);
 
 private:
-    using activity = void (observer::*)(const std::stop_token&) const;
+    using observation = void (observer::*)(const std::stop_token&) const;
 
-    [[nodiscard]] std::jthread start(activity run) const;
+    /// Runs `observe` on a thread, and starts it again whenever its connection fails.
+    [[nodiscard]] std::jthread start_thread(observation observe) const;
     void observe_locks(const std::stop_token& stop) const;
     void record_stalls(const std::stop_token& stop) const;
     void record_owners(testing::raw_client& connection) const;
@@ -37,8 +38,8 @@ private:
 
     testing::redis_server& server_;
     history_writer log_;
-    std::jthread lock_thread_;
-    std::jthread stall_thread_;
+    std::jthread observing_locks_;
+    std::jthread recording_stalls_;
 };
 
 }  // namespace tranca::faults_test

@@ -5,8 +5,8 @@
 //     tranca_faults --minutes 60             all of them again and again, longer each time, with other seeds
 //     tranca_faults --seed 12345             the same faults and choices again; the operating system makes its own
 //
-// A cell that must break and did not is tried up to five times more: a fault may hit a moment at which nobody holds the
-// lock. The last line is "N passed, N failed".
+// A cell that must break and did not prints "again", and is repeated: a fault may hit a moment at which nobody holds the
+// lock. "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed".
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -30,8 +30,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Such a cell uses about one processor. If several overload the machine, none of their participants is healthy.
+// A sick_* cell needs a whole processor, as much as several other cells. On an overloaded machine nobody is healthy.
 constexpr int jobs_for_a_sick_cell = 4;
+
+// Some cells break in only half of their runs.
+constexpr int max_attempts = 20;
 
 struct options {
     std::string only{".*"};
@@ -49,7 +52,7 @@ struct result {
     std::string failure{};         // a server that died, a client that hung: then there is no history
     std::int64_t detected_ms{-1};  // from the start of the clients to the first violation
     bool is_as_expected{false};
-    bool is_tried_again{false};
+    bool needs_retry{false};
 };
 
 history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, instant& begun) {
@@ -107,15 +110,20 @@ std::string expectation_of(const cell& spec) {
     return spec.may_break.empty() ? must : fmt::format("{} but for {}", must, fmt::join(spec.may_break, " or "));
 }
 
+const char* status_of(const result& outcome) {
+    if (outcome.is_as_expected) return "ok";
+    return outcome.needs_retry ? "again" : "FAILED";
+}
+
 std::string text_of(const result& outcome, const cell& spec) {
     std::string found;
     for (const auto& [checker, count] : outcome.by_checker)
         found += fmt::format("{}{} x{}", found.empty() ? "" : ", ", checker, count);
-    const auto* const verdict = outcome.is_as_expected ? "ok" : outcome.is_tried_again ? "again" : "FAILED";
     auto text =
-        fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  {}: {}", verdict, spec.name,
-                    outcome.sum.faults, outcome.sum.grants, static_cast<double>(outcome.sum.idle_us) / 1'000,
-                    expectation_of(spec), found.empty() ? "nothing found" : found);
+        fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  stalled {:>4} ms  {}: {}",
+                    status_of(outcome), spec.name, outcome.sum.faults, outcome.sum.grants,
+                    static_cast<double>(outcome.sum.idle_us) / 1'000, outcome.sum.stalled_ms, expectation_of(spec),
+                    found.empty() ? "nothing found" : found);
     if (outcome.detected_ms >= 0) text += fmt::format(" after {} ms", outcome.detected_ms);
     return outcome.failure.empty() ? text : text + "\n       " + outcome.failure;
 }
@@ -156,21 +164,22 @@ private:
 
     void run_cell(const cell& spec, int round) {
         const auto time = spec.time * (1 << std::min(round, 3));
-        result outcome{.is_tried_again = true};
-        for (int attempt = 0; outcome.is_tried_again; ++attempt) {
+        for (int attempt = 1;; ++attempt) {
             const auto text = fmt::format("{} {} {} {}", chosen_.seed, spec.name, round, attempt);
-            outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
-            outcome.is_tried_again =
-                attempt < 5 && !spec.breaks.empty() && outcome.found.empty() && outcome.failure.empty();
+            auto outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
+            const bool has_missed = !spec.breaks.empty() && outcome.found.empty() && outcome.failure.empty();
+            outcome.needs_retry = has_missed && attempt < max_attempts;
             report(outcome, spec);
+            if (outcome.needs_retry) continue;
+            ++(outcome.is_as_expected ? passed_ : failed_);
+            return;
         }
-        ++(outcome.is_as_expected ? passed_ : failed_);
     }
 
     void report(const result& outcome, const cell& spec) {
         const std::lock_guard lock{reporting_};
         std::cout << text_of(outcome, spec) << std::endl;
-        if (!outcome.is_as_expected && !outcome.is_tried_again) {
+        if (!outcome.is_as_expected && !outcome.needs_retry) {
             std::map<std::string, int> printed;
             for (const auto& finding : outcome.found)
                 if (++printed[finding.checker] <= 3) std::cout << "       " << finding << '\n';
@@ -197,7 +206,8 @@ int main(int argc, char** argv) {
     app.add_option("--only", chosen.only, "A regular expression for the names of the cells");
     app.add_option("--seed", chosen.seed, "Repeats a run, as far as the operating system does");
     app.add_option("--minutes", chosen.minutes, "Goes on for so long; 0: each cell once");
-    app.add_option("--jobs", chosen.jobs, "Cells at a time; a sick_* cell counts as four")->check(CLI::PositiveNumber);
+    app.add_option("--jobs", chosen.jobs, "Cells at a time; a sick_* cell counts as several")
+        ->check(CLI::PositiveNumber);
     app.add_option("--keep", chosen.keep, "Folder for the histories of runs that came out wrong");
     app.add_flag("--list", chosen.list, "Prints the names of the cells");
     CLI11_PARSE(app, argc, argv);
