@@ -76,6 +76,17 @@ class WholeSuite(unittest.TestCase):
         self.assertIn(len(lines), range(25, 41))
         self.assertLessEqual(max(map(len, lines)), 100)
 
+    def test_summary_marks_disturbed_lines_and_keeps_its_width(self):
+        document = json.loads(self.path.read_text())
+        for run in document["benchmarks"]:
+            run["stolen"] = 0.5
+        path = temporary_folder(self.addCleanup) / "disturbed.json"
+        path.write_text(json.dumps(document))
+        summary = subprocess.check_output([REPORT / "summary", path], text=True)
+        self.assertIn("1/1 watch *", summary)
+        self.assertIn("one thread, mutex *", summary)
+        self.assertLessEqual(max(map(len, summary.splitlines())), 100)
+
     def test_private_servers_leave_no_files(self):
         self.assertEqual(list(self.folder.iterdir()), [self.path])
 
