@@ -5,9 +5,9 @@
 int main(int argc, char** argv) try {
     tranca::client redis{argc > 1 ? argv[1] : "redis://localhost"};
     const tranca::mutex invoices{redis, "invoices"};
-    const tranca::guard held = invoices.acquire();  // waits while another process or machine has it
+    const tranca::guard held = invoices.acquire();  // waits for its turn; releases at the end of the block
     std::cout << "nobody else writes invoices now\n";
-} catch (const tranca::error& failure) {  // the lock was released at the end of the block
+} catch (const tranca::error& failure) {  // such as when Redis cannot be reached
     std::cerr << failure.what() << '\n';
     return 1;
 }
