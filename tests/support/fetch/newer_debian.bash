@@ -9,12 +9,12 @@
 #   newer_debian_open FOLDER SUITE           makes an apt configuration in FOLDER, for that suite; the others use it
 #   newer_debian_update                      fetches the suite's lists
 #   newer_debian_depends PACKAGE...          prints what they depend on, one name a line
-#   newer_debian_libraries PACKAGE...        prints the libraries they need, directly or not
 #   newer_debian_unpack ROOT PACKAGE...      downloads just these packages; replaces ROOT by what they hold
 #
 # The packages come from the machine's own package sources with another suite name. Only newer_debian_open gives up; the
 # others return non-zero, and what they and apt say on the way is for a log.
 
+# shellcheck source=/dev/null
 newer_debian_suite() { (. /etc/os-release && echo "${VERSION_CODENAME-}"); }
 
 newer_debian_open() {
@@ -100,21 +100,6 @@ CONF
 # Names in angle brackets are no packages of this suite.
 newer_debian_depends() {
     newer_debian_apt cache depends "$@" | sed -nE 's/^[ |]*(Pre)?Depends: ([^<: ]+).*$/\2/p' | sort -u
-}
-
-newer_debian_libraries() {
-    local known=' ' next=("$@") found package
-    while ((${#next[@]} > 0)); do
-        found=$(newer_debian_depends "${next[@]}") || return
-        next=()
-        for package in $found; do
-            if [[ $package =~ ^z?lib && $known != *" $package "* ]]; then
-                known+="$package "
-                next+=("$package")
-                echo "$package"
-            fi
-        done
-    done
 }
 
 newer_debian_unpack() {
