@@ -1,4 +1,4 @@
-# On Linux runs .ci/run, which installs its own tools and describes its stages. Builds on macOS and Windows.
+# Runs the merge gate (.ci/run) on Linux, and builds on macOS and Windows. nightly.yml runs the extended suite.
 name: CI
 
 on:
@@ -16,7 +16,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
     container:
       # Debian 12 has g++ 12 and clang 14, the oldest compilers that tranca supports.
       image: debian:12
@@ -47,7 +47,7 @@ jobs:
       - name: Build the examples and the benchmarks
         run: cmake/build release
 
-  # The runner has no Redis. The stage `windows` of .ci/run runs the same program under Wine.
+  # The runner has no Redis. The `windows` stage of tests/run-extended runs the same program under Wine.
   windows:
     runs-on: windows-2022
     timeout-minutes: 60
@@ -57,7 +57,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: vcpkg install hiredis fmt openssl --triplet x64-windows
-      - name: Build the library, the examples and the scenarios by MSVC
+      - name: Build the library, the examples and the scenarios with MSVC
         run: |
           cmake -B build -D "CMAKE_TOOLCHAIN_FILE=$VCPKG_INSTALLATION_ROOT/scripts/buildsystems/vcpkg.cmake"
           cmake --build build --config Release

@@ -1,0 +1,38 @@
+# Runs the extended test suite every night. tests/run-extended describes its stages.
+name: Nightly
+
+on:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  extended:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      # ci.yml explains the image and the options.
+      image: debian:12
+      options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined
+    steps:
+      - name: Install git for the checkout
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+      - name: Install micromamba, which fetches the other servers and Conan
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: tests/run-extended
+      - name: Keep the logs and the inputs that reproduce a failure
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: |
+            build/extended/*.log
+            build/conda/*.log
+            build/asan/found
+            build/*/fault-histories
