@@ -229,11 +229,12 @@ steady::time_point tcp_proxy::prepare(std::vector<pollfd>& watched) {
     if (listener_) watch(watched, listener_, true, false);
     auto wake = never;
     for (auto& connection : connections_) {
+        // This comes first, so that a throttle whose pause ends right now is either waited for or watched.
+        for (const auto flow : both_directions)
+            wake = std::min(wake, due(connection, flow));
         const auto& [in, out] = std::tie(connection.to_server, connection.to_client);
         watch(watched, connection.client, may_read(in, direction::to_server), out.full);
         watch(watched, connection.server, may_read(out, direction::to_client), in.full);
-        for (const auto flow : both_directions)
-            wake = std::min(wake, due(connection, flow));
     }
     return wake;
 }
@@ -246,7 +247,7 @@ bool tcp_proxy::may_read(const stream& lane, direction flow) const {
 steady::time_point tcp_proxy::due(link& connection, direction flow) const {
     const stream& lane = connection.lane(flow);
     auto wake = never;
-    if (flow == direction::to_server && faults_.throttle && !lane.ended) wake = std::min(wake, lane.next_read);
+    if (!lane.ended && !may_read(lane, flow)) wake = lane.next_read;
     if (is_black_holed(connection, flow) || lane.full) return wake;
     if (!lane.outgoing.empty()) wake = std::min(wake, lane.next_send);
     if (!lane.waiting.empty() && lane.waiting.front().held == every_hold)
