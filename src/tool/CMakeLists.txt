@@ -1,8 +1,5 @@
 # The command `tranca`: the same locks from a shell. Options by CLI11, JSON by nlohmann-json.
 
-find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
-
 add_executable(
   tranca_tool
   audit.cpp
