@@ -1,6 +1,10 @@
 # tranca_bench: the program that bench/run starts. A new benchmark is a new file in suite/; nothing changes here.
 
-find_package(benchmark REQUIRED)
+find_package(benchmark QUIET)
+if(NOT benchmark_FOUND)
+  message(WARNING "The benchmarks are not built, because Google Benchmark is missing.")
+  return()
+endif()
 
 # Only the release build measures; the others check that it compiles and works.
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" AND PROJECT_IS_TOP_LEVEL)
@@ -39,6 +43,6 @@ if(REDIS_PLUS_PLUS_INCLUDE_DIR AND REDIS_PLUS_PLUS_LIBRARY)
   tranca_warnings(tranca_bench_redis_plus_plus)
 endif()
 
-if(COMMAND tranca_add_tests)
+if(COMMAND tranca_add_tests AND TRANCA_EXTENDED_TESTS)
   add_subdirectory(tests)
 endif()

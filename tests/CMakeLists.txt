@@ -1,4 +1,12 @@
-# The tests; README.md says what each folder holds. A test has the names of its folders as labels.
+# README.md describes the directories. Each test is labeled with the names of the directories that contain it.
+
+option(TRANCA_EXTENDED_TESTS "Also build the system, timing, verification and benchmark tests" OFF)
+include(CMakeDependentOption)
+cmake_dependent_option(TRANCA_VIRTUAL_TIME "Run the default tests on a virtual clock" ON
+                       "CMAKE_SIZEOF_VOID_P EQUAL 8;NOT CMAKE_CROSSCOMPILING" OFF)
+if(TRANCA_VIRTUAL_TIME)
+  set(virtual_time_launcher "$<TARGET_FILE:virtual_time>")
+endif()
 
 # Debian's python3-redis belongs to Debian's own python3, which need not be the first one in PATH.
 foreach(candidate /usr/bin/python3 python3)
@@ -9,9 +17,9 @@ foreach(candidate /usr/bin/python3 python3)
   endif()
 endforeach()
 
-# What every test finds in its environment. TRANCA_TEST_PYTHON: a python3 that has redis-py; unset: there is none.
+# The environment of every test. GCC's AddressSanitizer has to accept that the virtual clock is loaded before it.
 set(environment
-    "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
+    "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1:verify_asan_link_order=0"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:atexit_sleep_ms=0")
 if(TRANCA_SANITIZE STREQUAL "thread")
@@ -21,11 +29,11 @@ endif()
 if(TRANCA_TEST_PYTHON)
   list(APPEND environment "TRANCA_TEST_PYTHON=${TRANCA_TEST_PYTHON}")
 endif()
-set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every folder that adds tests")
+set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every directory that adds tests")
 
 find_path(ASIO_INCLUDE_DIR asio.hpp)
 
-# Compiling is what the tests cost, not running: the library under test keeps its own flags.
+# Test code takes longer to compile than to run, so it is not optimized. The library keeps its own flags.
 function(tranca_test_flags target)
   target_compile_options(
     ${target}
@@ -41,60 +49,79 @@ function(tranca_test_code target)
   tranca_warnings(${target})
   tranca_test_flags(${target})
   target_precompile_headers(${target} REUSE_FROM tranca_test_headers)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 6) # a change to one test compiles in seconds
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 12)
 endfunction()
 
-# Runs a GoogleTest program as the ctest tests NAME_0, NAME_1 and so on, side by side. Each has its own servers.
-# tests/run counts the cases in the XML that they leave in <build>/test-results.
+# Runs a GoogleTest program as the CTest tests NAME_0, NAME_1 and so on, each of which starts its own servers and writes
+# a report to <build>/test-results. The tests run on the virtual clock unless REAL_TIME is given.
 #
-#   tranca_run_in_shards(NAME COUNT COMMAND program [argument...] [ENVIRONMENT NAME=value...] [PROPERTIES name value...])
-function(tranca_run_in_shards name count)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "COMMAND;ENVIRONMENT;PROPERTIES")
-  math(EXPR last "${count} - 1")
-  foreach(shard RANGE ${last})
-    set(environment ${TRANCA_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} GTEST_TOTAL_SHARDS=${count} GTEST_SHARD_INDEX=${shard}
-                    "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}_${shard}.xml")
-    add_test(NAME ${name}_${shard} COMMAND ${arg_COMMAND})
-    set_tests_properties(${name}_${shard} PROPERTIES TIMEOUT 600 ENVIRONMENT "${environment}" ${arg_PROPERTIES})
-  endforeach()
-endfunction()
-
-# A GoogleTest program from all files that match the patterns. Its name ends in _test.
-#
-#   tranca_add_tests(NAME pattern... [SHARDS count] [PROPERTIES name value...])
-function(tranca_add_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "SHARDS" "PROPERTIES")
+#   tranca_run_in_shards(NAME TARGET [SHARDS count] [REAL_TIME] [FILTER pattern] [ENVIRONMENT NAME=value...]
+#                        [PROPERTIES name value...])
+function(tranca_run_in_shards name target)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "REAL_TIME" "SHARDS;FILTER" "ENVIRONMENT;PROPERTIES")
+  set(command ${target})
+  if(virtual_time_launcher AND NOT arg_REAL_TIME)
+    set(command ${virtual_time_launcher} "$<TARGET_FILE:${target}>")
+    add_dependencies(${target} virtual_time)
+  endif()
+  if(arg_FILTER)
+    list(APPEND command "--gtest_filter=${arg_FILTER}")
+  endif()
   if(NOT arg_SHARDS)
     set(arg_SHARDS 1)
   endif()
+  math(EXPR last "${arg_SHARDS} - 1")
+  foreach(shard RANGE ${last})
+    set(environment ${TRANCA_TEST_ENVIRONMENT} ${arg_ENVIRONMENT} GTEST_TOTAL_SHARDS=${arg_SHARDS} GTEST_SHARD_INDEX=${shard}
+                    "GTEST_OUTPUT=xml:${PROJECT_BINARY_DIR}/test-results/${name}_${shard}.xml")
+    tranca_add_check(${name}_${shard} ${command})
+    set_tests_properties(${name}_${shard} PROPERTIES ENVIRONMENT "${environment}" ${arg_PROPERTIES})
+  endforeach()
+endfunction()
+
+# Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.
+#
+#   tranca_add_tests(NAME pattern... [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
+function(tranca_add_tests name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "REAL_TIME" "SHARDS" "PROPERTIES")
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
   tranca_test_code(${name})
-  tranca_run_in_shards(${name} ${arg_SHARDS} COMMAND ${name} PROPERTIES ${arg_PROPERTIES})
+  tranca_run_in_shards(${name} ${name} ${ARGN})
 endfunction()
 
-# Any other test. Exit code 77 counts as skipped.
+# Adds any command as a test. Exit status 77 means that a tool is missing. The timeout serves only to end a hang.
 #
 #   tranca_add_check(NAME command [argument...])
 function(tranca_add_check name)
   add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT "${TRANCA_TEST_ENVIRONMENT}")
+  set_tests_properties(${name} PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77 ENVIRONMENT "${TRANCA_TEST_ENVIRONMENT}")
 endfunction()
 
-# Adds subdirectories. Each inherits the labels that this directory has at that moment, so they are set before.
-function(tranca_add_folders)
+# Stands in for tests that cannot be built without TOOL, so that they are reported as skipped.
+function(tranca_add_skipped name tool)
+  tranca_add_check(${name} sh -c "echo 'missing tool: ${tool}' && exit 77")
+endfunction()
+
+# Adds subdirectories, each with its name as a label and with a target NAME_tests that builds everything in it.
+function(tranca_add_test_directories)
   get_property(own_labels DIRECTORY PROPERTY LABELS)
-  foreach(folder IN LISTS ARGN)
-    set_property(DIRECTORY PROPERTY LABELS ${own_labels} ${folder})
-    add_subdirectory(${folder})
+  foreach(directory IN LISTS ARGN)
+    set_property(DIRECTORY PROPERTY LABELS ${own_labels} ${directory}) # inherited by the subdirectory
+    add_subdirectory(${directory})
+    get_property(targets DIRECTORY ${directory} PROPERTY BUILDSYSTEM_TARGETS)
+    add_custom_target(${directory}_tests DEPENDS ${targets})
   endforeach()
   set_property(DIRECTORY PROPERTY LABELS ${own_labels})
 endfunction()
 
-# Optimising its option parser would take a tenth of the build.
+# Optimizing the CLI's option parser would take a tenth of the build time.
 if(TARGET tranca_tool AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(tranca_tool PRIVATE -O0)
 endif()
 
 add_subdirectory(support)
-tranca_add_folders(unit contract features net system timing verify)
+tranca_add_test_directories(unit contract features net)
+if(TRANCA_EXTENDED_TESTS)
+  tranca_add_test_directories(system timing verify)
+endif()

@@ -22,7 +22,7 @@ jobs:
       image: debian:12
       # --init: the tests wait for orphaned processes to disappear, so process 1 must reap them.
       # SYS_PTRACE: LeakSanitizer stops threads with ptrace.
-      # seccomp: tests/support/steady_addresses needs a personality() call that Docker's default profile forbids.
+      # seccomp: tests/support/without_aslr needs a personality() call that Docker's default profile forbids.
       options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined
     steps:
       - name: Install git for the checkout

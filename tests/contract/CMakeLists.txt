@@ -2,7 +2,7 @@
 add_library(contract_models STATIC contract.cpp models.cpp place.cpp)
 tranca_test_code(contract_models)
 
-tranca_add_tests(contract_test *_test.cpp SHARDS 29)
+tranca_add_tests(contract_test *_test.cpp SHARDS 11)
 target_link_libraries(contract_test PRIVATE contract_models)
 
 # Run by exit_test.cpp: a process that ends while it holds a lock.

@@ -8,7 +8,7 @@ class ServerState : public contract {
 protected:
     /// The state ends after a while, on a thread of its own.
     [[nodiscard]] static std::jthread ends_soon(fault& state) {
-        return call_after(100ms, [&state] { state.end(); });
+        return call_after(30ms, [&state] { state.end(); });
     }
 
     /// A wait outlives the state. A short attempt fails with `reason`, and leaves nothing.

@@ -1,12 +1,12 @@
 # What only one primitive, option or front has.
-tranca_add_tests(features_test *_test.cpp SHARDS 13)
+tranca_add_tests(features_test *_test.cpp SHARDS 5)
 
 if(ASIO_INCLUDE_DIR)
   tranca_asio_sources(asio_test.cpp)
   set_source_files_properties(asio_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # it is slow to compile
 else()
   set_source_files_properties(asio_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
-  tranca_add_check(asio sh -c "exit 77")
+  tranca_add_skipped(asio Asio)
 endif()
 
 # One test each of the command, the examples and the packages. ../system has the rest.
@@ -16,10 +16,14 @@ if(TRANCA_BUILD_TOOL)
 else()
   set_source_files_properties(tool_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
 endif()
+if(tranca_tool_lacks)
+  tranca_add_skipped(cli "${tranca_tool_lacks}")
+endif()
 
 if(TRANCA_BUILD_EXAMPLES)
   add_dependencies(features_test tranca_example_first_lock)
-  tranca_add_check(example_first_lock "${PROJECT_SOURCE_DIR}/tests/system/examples/run" "$<TARGET_FILE:tranca_example_first_lock>")
+  tranca_add_check(example_first_lock ${virtual_time_launcher} "${PROJECT_SOURCE_DIR}/tests/system/examples/run"
+                   "$<TARGET_FILE:tranca_example_first_lock>")
 endif()
 
 if(TRANCA_INSTALL AND NOT TRANCA_SANITIZE)

@@ -41,8 +41,7 @@ lock.release()
 class RedisPy : public ladder_fixture {
 protected:
     void SetUp() override {
-        if (std::getenv("TRANCA_TEST_PYTHON") == nullptr)
-            GTEST_SKIP() << "no python3 with redis-py: python3-redis is missing";
+        if (std::getenv("TRANCA_TEST_PYTHON") == nullptr) GTEST_SKIP() << "missing tool: python3-redis";
     }
 
     [[nodiscard]] process python(const std::string& what) {

@@ -149,7 +149,7 @@ TEST_F(QuorumHolder, ReleaseSucceedsThoughOneMasterFailsFirst) {
     const voters own{{node(0).url(), slow.url(), node(2).url()}};
     async::guard held{held_on_all(own.lock(), 3)};
     const auto busy = busy_script(node(0));
-    slow.delay_replies(200ms);
+    slow.delay_replies(50ms);
     std::promise<release_result> result;
     held.release([](const std::function<void()>& report) { report(); },
                  [&](release_result found) { result.set_value(found); });

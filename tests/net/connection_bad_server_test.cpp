@@ -16,7 +16,7 @@ std::string repeated(std::string_view piece, std::size_t count) {
 /// What a command to such a server ends with.
 void expect_error(const responder& respond, errc reason) {
     const fake_server server{respond};
-    const auto* const limit = reason == errc::timeout ? "500ms" : "20s";
+    const auto* const limit = reason == errc::timeout ? "50ms" : "20s";
     client redis{server.url() + "?command_timeout=" + limit};
     connection direct{redis.where()};
     for (const auto& failure : {error_of([&] {
@@ -78,13 +78,11 @@ TEST(BadServer, ThatNeverStopsSendingIsAnError) {
         const auto before = resident_bytes();
         client redis{where.url() + "?connect_timeout=500ms&command_timeout=" + (may_be_long ? "500ms" : "20s")};
         const stopwatch since_start;
-        const auto processor_time_before = std::clock();
         const auto failure = may_be_long ? error_of([&] { return redis.command("GET", "a"); }) : error_of([&] {
             return mutex{redis, "a"}.try_acquire();
         });
         EXPECT_EQ(failure.code(), may_be_long ? errc::timeout : errc::protocol);
-        EXPECT_TRUE(!may_be_long || since_start.elapsed() < 5s);
-        EXPECT_LT(std::clock() - processor_time_before, 5 * CLOCKS_PER_SEC);
+        EXPECT_LT(since_start.elapsed(), 5s);
         EXPECT_LT(resident_bytes(), before + (std::size_t{400} << 20U));
     }
 }

@@ -32,3 +32,7 @@ target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca
 tranca_warnings(tranca_test_headers)
 tranca_test_flags(tranca_test_headers)
 target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/tranca.hpp> <support/internals.hpp>)
+
+if(TRANCA_VIRTUAL_TIME)
+  add_subdirectory(virtual_time)
+endif()

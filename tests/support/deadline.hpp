@@ -43,8 +43,8 @@ private:
     steady::time_point end_;
 };
 
-// Calls `predicate` until it is true or `limit` is over, and returns its last result: every millisecond, and less often
-// after a while, since a request to a server takes processor time from the tests beside this one.
+// Polls `predicate` until it is true or `limit` has passed, and returns its last result. The interval grows with the
+// time waited, which keeps long waits cheap.
 template <typename Predicate>
 [[nodiscard]] bool eventually(steady::duration limit, Predicate&& predicate) {
     const deadline end{limit};
@@ -53,7 +53,7 @@ template <typename Predicate>
         const bool last_try = end.expired();
         if (predicate()) return true;
         if (last_try) return false;
-        std::this_thread::sleep_for(milliseconds{since_start.elapsed() < milliseconds{20} ? 1 : 5});
+        std::this_thread::sleep_for(std::clamp(since_start.elapsed_ms() / 8, milliseconds{1}, milliseconds{20}));
     }
 }
 

@@ -227,10 +227,12 @@ bool process::running() {
 }
 
 void process::freeze() {
-    if (frozen_ || !running()) return;
-    signal(SIGSTOP);
-    while (!frozen_ && alive())
-        look(WUNTRACED);
+    // The signal is repeated, because whatever pauses and resumes the whole test run may cancel a pending one.
+    while (!frozen_ && alive()) {
+        signal(SIGSTOP);
+        std::this_thread::sleep_for(std::chrono::microseconds{100});
+        look(WUNTRACED | WNOHANG);
+    }
 }
 
 void process::resume() {

@@ -77,8 +77,8 @@ public:
 
 struct raw_options {
     std::string password{};
-    std::chrono::milliseconds timeout{10'000};
-    std::string name{"tranca-test"};  // empty: sends no CLIENT SETNAME
+    std::chrono::milliseconds timeout{60'000};  // A socket timeout, which always runs in real time.
+    std::string name{"tranca-test"};            // empty: sends no CLIENT SETNAME
 };
 
 class raw_client {

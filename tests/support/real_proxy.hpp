@@ -1,6 +1,6 @@
 // real_proxy: a private twemproxy or HAProxy in front of the test's servers, on a loopback port.
 //
-//     if (!is_installed("nutcracker")) GTEST_SKIP() << "needs nutcracker";
+//     if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
 //     const auto proxy = real_proxy::twemproxy({first.tcp(), second.tcp()});
 //     tranca::client redis{proxy.url()};
 //

@@ -215,7 +215,7 @@ redis_server& fresh(std::size_t index) {
     return server;
 }
 
-bool wants_every_model() { return std::getenv("TRANCA_TEST_EVERY_MODEL") != nullptr; }
+bool wants_every_model() { return std::getenv("TRANCA_TEST_ALL_PRIMITIVES") != nullptr; }
 
 std::string chosen_place() {
     const char* const chosen = std::getenv("TRANCA_TEST_PLACE");

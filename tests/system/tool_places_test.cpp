@@ -98,7 +98,7 @@ TEST_F(ToolInPlaces, AuditNamesTheRightsThatAnAccountLacks) {
 }
 
 TEST_F(ToolInPlaces, WorksBehindTwemproxy) {
-    if (!is_installed("nutcracker")) GTEST_SKIP() << "needs nutcracker";
+    if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
     redis_server second;
     const auto proxy = real_proxy::twemproxy({server.tcp(), second.tcp()});
     const auto setup = "export TRANCA_URL=" + proxy.url() + "; ";

@@ -7,7 +7,7 @@ namespace {
 class Twemproxy : public redis_fixture {
 protected:
     void SetUp() override {
-        if (!is_installed("nutcracker")) GTEST_SKIP() << "needs nutcracker";
+        if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
         proxy.reset(new real_proxy{real_proxy::twemproxy({server.tcp(), second.tcp()}, hash_tags::ignored)});
         observer.emplace(proxy->tcp());
     }

@@ -6,7 +6,7 @@ list(REMOVE_ITEM examples first_lock) # ../../features runs it
 add_custom_target(tested_examples ALL)
 foreach(example IN LISTS examples)
   if(example MATCHES "^asio_" AND NOT ASIO_INCLUDE_DIR)
-    tranca_add_check(example_${example} sh -c "exit 77")
+    tranca_add_skipped(example_${example} Asio)
     continue()
   endif()
   add_dependencies(tested_examples tranca_example_${example})

@@ -23,4 +23,6 @@ tranca_add_check(package_mistakes "${CMAKE_CURRENT_SOURCE_DIR}/check_mistakes" "
 
 if(TARGET docs)
   tranca_add_check(docs "${CMAKE_COMMAND}" --build "${PROJECT_BINARY_DIR}" --target docs)
+else()
+  tranca_add_skipped(docs Doxygen)
 endif()

@@ -15,10 +15,10 @@ function(run_contract_in place)
   list(APPEND arg_WITHOUT "LongNames.*" "*.GuardsMayBeDestroyedWhileTheirLeasesEnd/*")
   list(JOIN arg_WITHOUT ":" left_out)
   tranca_run_in_shards(
-    contract_in_${place} 11
-    COMMAND contract_test "--gtest_filter=${chosen}-${left_out}"
-    ENVIRONMENT TRANCA_TEST_PLACE=${place} TRANCA_TEST_EVERY_MODEL=1
-    PROPERTIES SKIP_RETURN_CODE 77)
+    contract_in_${place} contract_test
+    SHARDS 5
+    FILTER "${chosen}-${left_out}"
+    ENVIRONMENT TRANCA_TEST_PLACE=${place} TRANCA_TEST_ALL_PRIMITIVES=1)
 endfunction()
 
 # The ladder always polls, so channels mean nothing to it.
