@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::string_view quorum = "2";
+constexpr milliseconds no_failure_detection = 1h;
 
 std::string on_loopback(std::uint16_t port) { return " 127.0.0.1 " + std::to_string(port); }
 
@@ -64,8 +65,8 @@ std::string sentinel_set::settings_of(std::size_t index) const {
     std::ostringstream text;
     text << "port " << sentinels_[index].port << "\nbind 127.0.0.1\ndir " << home_.path().native() << "\nsentinel myid "
          << sentinels_[index].id << "\nsentinel monitor " << of << on_loopback(port(0)) << ' ' << quorum
-         << "\nsentinel down-after-milliseconds " << of << " 300\nsentinel failover-timeout " << of
-         << " 2000\nsentinel parallel-syncs " << of << " 2\n";
+         << "\nsentinel down-after-milliseconds " << of << ' ' << no_failure_detection.count()
+         << "\nsentinel failover-timeout " << of << " 2000\nsentinel parallel-syncs " << of << " 2\n";
     if (!settings_.server_password.empty())
         text << "sentinel auth-pass " << of << ' ' << settings_.server_password << '\n';
     if (!settings_.sentinel_password.empty())
@@ -98,8 +99,11 @@ void sentinel_set::start_sentinel(std::size_t index) {
         process::start({chosen_server(), file.native(), "--sentinel"},
                        {.output = home_ / ("sentinel-" + std::to_string(index) + ".log"), .directory = home_.path()});
     wait_or_throw(10s, "a sentinel did not start", [&] { return named_by(index) != 0; });
-    // Faster at what it does once in some seconds; where it is not known, it only takes longer.
-    ask(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "200"});
+    // Shorter periods speed up a failover. Four publish periods must still exceed failover-timeout, because after that
+    // time the other sentinels undo a promotion that has not been announced. TILT mode is disabled because it suspends
+    // a sentinel for 30 s after every pause of 2 s. Redis 6.2 rejects this command and keeps its defaults.
+    ask(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "1000",
+                "TILT-TRIGGER", "3600000"});
 }
 
 std::string sentinel_set::url(std::string_view account) const {
@@ -124,7 +128,7 @@ std::string sentinel_set::tls_url() const {
 
 redis_value sentinel_set::ask(std::size_t index, const command_text& words) {
     raw_client raw{address::tcp(sentinels_.at(index).port),
-                   {.password = settings_.sentinel_password, .timeout = 1s, .name = {}}};
+                   {.password = settings_.sentinel_password, .timeout = 30s, .name = {}}};
     return raw.command(words);
 }
 
@@ -157,6 +161,7 @@ std::string sentinel_set::role_of(std::uint16_t port) {
 }
 
 redis_server& sentinel_set::wait_for_another_master(std::uint16_t old) {
+    if (replacing_ != old) enable_failure_detection();
     std::uint16_t next = 0;
     const bool found = eventually(40s, [&] {
         // One that was asked for and came to nothing (a busy machine) is not begun again by itself; while it goes on,
@@ -166,8 +171,28 @@ redis_server& sentinel_set::wait_for_another_master(std::uint16_t old) {
         return next != 0 && next != old && role_of(next) == "master";
     });
     replacing_ = 0;
+    // If the new master stalled after the old one returned, the sentinels would fail back. Setting replica-priority to
+    // 0 does not prevent that, because a server reports its priority only while it is a replica.
+    call_dead_after(no_failure_detection);
     if (!found) throw std::runtime_error{"the sentinels agree on no other master"};
-    return server_at(next);
+    wait_or_throw(60s, "the sentinels did not finish the failover", [&] { return is_settled(); });
+    return master();
+}
+
+// Returns true if all sentinels name the same master, and none considers it down or is still running a failover.
+bool sentinel_set::is_settled() {
+    try {
+        const auto port = master_port();
+        for (std::size_t i = 0; i < size; ++i) {
+            if (named_by(i) != port) return false;
+            const auto fields = ask(i, {"SENTINEL", "MASTER", std::string{name}}).items;
+            for (std::size_t field = 0; field + 1 < fields.size(); field += 2)
+                if (fields[field].text == "flags" && fields[field + 1].text != "master") return false;
+        }
+        return true;
+    } catch (const raw_error&) {
+        return false;
+    }
 }
 
 bool sentinel_set::sees_replicas(std::size_t index) {
@@ -220,6 +245,8 @@ void sentinel_set::call_dead_after(milliseconds silence) {
     for (std::size_t i = 0; i < size; ++i)
         ask(i, {"SENTINEL", "SET", std::string{name}, "down-after-milliseconds", std::to_string(silence.count())});
 }
+
+void sentinel_set::enable_failure_detection() { call_dead_after(300ms); }
 
 void sentinel_set::fail_over() {
     const auto old = master_port();

@@ -5,8 +5,9 @@
 //     set.master().kill_hard();
 //     set.wait_for_another_master(old_port);             // until the sentinels name another one, and it says it is
 //
-// The sentinels know one another from the start and take a server for dead after 300 ms without a reply. With
-// `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's
+// The sentinels detect failures only while a test expects a failover, so that a slow machine cannot cause one.
+//
+// With `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's
 // port. Servers and sentinels then come from an address of their own, so that a proxy can distinguish them from the
 // clients:
 //
@@ -62,7 +63,10 @@ public:
     // "master", "slave"; empty when it does not say, or closes the connection meanwhile.
     [[nodiscard]] std::string role_of(std::uint16_t port);
 
-    // Returns when a majority of the live sentinels names another server than `old`, and that one says it is a master.
+    // Makes the sentinels consider a server down after 300 ms without a reply.
+    void enable_failure_detection();
+    // Returns once all sentinels have finished replacing `old`. Failure detection is enabled meanwhile, unless
+    // fail_over() was called, and is disabled afterwards.
     redis_server& wait_for_another_master(std::uint16_t old);
     // Returns when both replicas follow the master and the sentinels see them.
     void wait_until_whole();
@@ -95,6 +99,7 @@ private:
     void start_sentinel(std::size_t index);
     [[nodiscard]] std::string settings_of(std::size_t index) const;
     [[nodiscard]] bool is_whole();
+    [[nodiscard]] bool is_settled();
     [[nodiscard]] bool sees_replicas(std::size_t index);
     [[nodiscard]] std::uint16_t named_by(std::size_t index);  // 0: it does not reply
 

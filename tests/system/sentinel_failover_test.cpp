@@ -9,6 +9,7 @@ namespace {
 struct loss {
     const char* name;
     void (*begin)(sentinel_set&, redis_server& master);
+    bool manual = false;  ///< An operator requests the failover, so the sentinels need not detect anything.
 };
 
 class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInterface<loss> {
@@ -20,6 +21,7 @@ protected:
         const auto successor = set.port(set.port(0) == old ? 1 : 0);
         for (std::size_t i = 0; i < sentinel_set::size; ++i)
             if (set.port(i) != successor) set.server(i).must({"CONFIG", "SET", "replica-priority", "0"});
+        if (!GetParam().manual) set.enable_failure_detection();
         GetParam().begin(set, set.server_at(old));
     }
     /// Returns once the next master is there, and alone.
@@ -34,8 +36,7 @@ protected:
 };
 
 TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
-    // A lease outlasts a failover that takes its time: sentinels of a machine that stood still for two seconds wait for
-    // half a minute.
+    // The TTL outlasts a slow failover, including 30 s of TILT mode on Redis 6.2.
     const lease_options lasting{.ttl = 90s, .renew_every = 1s};
     client redis{url};
     const client other{url};
@@ -73,18 +74,13 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     waiter.join();
     EXPECT_FALSE(failure) << failure->what();
     EXPECT_EQ(next.release(), release_result::released);
-    // On a busy machine the sentinels may replace the master once more, and a client learns that only from its next
-    // command.
-    EXPECT_TRUE(eventually(30s, [&] {
-        static_cast<void>(thrown_by([&] { redis.command("PING"); }));
-        return redis.server().port == set.master_port();
-    }));
+    EXPECT_EQ(redis.server().port, set.master_port());
 }
 
 INSTANTIATE_TEST_SUITE_P(OfAMaster, SentinelFailover,
                          ::testing::Values(loss{"Killed", [](auto&, auto& master) { master.kill_hard(); }},
                                            loss{"Frozen", [](auto&, auto& master) { master.freeze(); }},
-                                           loss{"Replaced", [](auto& set, auto&) { set.fail_over(); }}),
+                                           loss{"Replaced", [](auto& set, auto&) { set.fail_over(); }, true}),
                          [](const auto& shown) { return shown.param.name; });
 
 }  // namespace

@@ -208,14 +208,7 @@ TEST_F(SentinelSearch, WorksForAnAccountThatMayNotAskForTheRole) {
 }
 
 // A master that is not well, and not dead to the sentinels: what passes is waited out where it is.
-class SentinelStates : public sentinel_fixture {
-protected:
-    void SetUp() override {
-        sentinel_fixture::SetUp();
-        set.call_dead_after(std::chrono::minutes{1});
-    }
-    void TearDown() override { set.call_dead_after(300ms); }
-};
+using SentinelStates = sentinel_fixture;
 
 TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
     client redis{url + "&client_name=to-be-killed"};

@@ -20,6 +20,7 @@ TEST_F(SentinelTls, WorksBeforeAndAfterAFailover) {
     const auto old = set.master_port();
     EXPECT_EQ(redis.server().port, old);
     set.wait_in_sync();
+    set.enable_failure_detection();
     set.server_at(old).kill_hard();
     const auto first = held.safe_until();
     EXPECT_TRUE(eventually(20s, [&] { return held.safe_until() > first; }));
