@@ -19,6 +19,14 @@ constexpr milliseconds no_failure_detection = 1h;
 
 std::string on_loopback(std::uint16_t port) { return " 127.0.0.1 " + std::to_string(port); }
 
+// Returns the directive that makes outgoing connections come from own_address. Redis 6.2 has no bind-source-addr and
+// uses its first bind address instead.
+std::vector<std::string> source_address_directive() {
+    static const bool is_supported = !redis_server{}.must({"CONFIG", "GET", "bind-source-addr"}).items.empty();
+    if (is_supported) return {"bind-source-addr", sentinel_set::own_address};
+    return {"bind", sentinel_set::own_address, "127.0.0.1"};
+}
+
 }  // namespace
 
 sentinel_set::sentinel_set(options settings) : settings_{std::move(settings)} {
@@ -36,7 +44,11 @@ sentinel_set::sentinel_set(options settings) : settings_{std::move(settings)} {
 void sentinel_set::start_servers() {
     auto words = fast_replication();
     words.insert(words.end(), {"--masterauth", settings_.server_password});
-    if (settings_.through_proxies) words.insert(words.end(), {"--bind-source-addr", own_address});
+    if (settings_.through_proxies) {
+        auto directive = source_address_directive();
+        directive.front().insert(0, "--");
+        words.insert(words.end(), directive.begin(), directive.end());
+    }
     if (settings_.tls != nullptr) words.insert(words.end(), {"--tls-replication", "yes"});
     const redis_server_options each_of_them{
         .arguments = words, .password = settings_.server_password, .tls = settings_.tls};
@@ -72,7 +84,11 @@ std::string sentinel_set::settings_of(std::size_t index) const {
     if (!settings_.sentinel_password.empty())
         text << "requirepass " << settings_.sentinel_password << "\nsentinel sentinel-pass "
              << settings_.sentinel_password << '\n';
-    if (settings_.through_proxies) text << "bind-source-addr " << own_address << "\nsentinel announce-ip 127.0.0.1\n";
+    if (settings_.through_proxies) {
+        for (const auto& word : source_address_directive())
+            text << word << ' ';
+        text << "\nsentinel announce-ip 127.0.0.1\n";
+    }
     if (settings_.tls != nullptr) text << tls_settings(index);
     for (std::size_t i = 1; i < size; ++i)
         text << "sentinel known-replica " << of << on_loopback(port(i)) << '\n';
