@@ -10,13 +10,16 @@ target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_
 tranca_add_tests(faults_checker_test checker_test.cpp)
 target_link_libraries(faults_checker_test PRIVATE tranca_faults_checker)
 
-# One client process, and the programme that starts servers and clients, and injects the faults.
-add_executable(tranca_faults_worker sickness.cpp worker.cpp workload.cpp)
-add_executable(tranca_faults arena.cpp cells.cpp nemesis.cpp programme.cpp)
+add_library(tranca_faults_client STATIC sickness.cpp worker.cpp workload.cpp)
+target_link_libraries(tranca_faults_client PUBLIC tranca::tranca tranca_faults_checker)
+
+# The client process, and the runner that starts servers and clients and injects the faults.
+add_executable(tranca_faults_worker worker_main.cpp)
+add_executable(tranca_faults arena.cpp cells.cpp controls.cpp nemesis.cpp programme.cpp)
 target_link_libraries(tranca_faults PRIVATE CLI11::CLI11 fmt::fmt)
 add_dependencies(tranca_faults tranca_faults_worker)
 
-foreach(target tranca_faults_checker tranca_faults_worker tranca_faults)
+foreach(target tranca_faults_checker tranca_faults_client tranca_faults_worker tranca_faults)
   tranca_warnings(${target})
   tranca_test_flags(${target})
   tranca_sanitize(${target})
@@ -24,7 +27,7 @@ endforeach()
 # Without optimisation, writing and reading the histories takes a third of the processor time of a run.
 target_compile_options(tranca_faults_checker PRIVATE -O1)
 foreach(target tranca_faults_worker tranca_faults)
-  target_link_libraries(${target} PRIVATE tranca::tranca tranca_faults_checker)
+  target_link_libraries(${target} PRIVATE tranca_faults_client)
 endforeach()
 
 # Each cell once. tests/run --faults MINUTES goes on for longer. Never beside another test, since it measures time.

@@ -28,6 +28,7 @@ arena::arena(const arena_settings& settings, std::uint64_t seed)
     clients_.resize(settings.clients);
     for (std::size_t number = 0; number < settings.clients; ++number)
         start_client(number);
+    if (clients_.empty()) return;  // in a control, a stall must not excuse the deliberate violation
     watcher_ = std::jthread{[this](const std::stop_token& stop) { record_stalls(stop); }};
 }
 
@@ -122,13 +123,18 @@ std::vector<std::string> arena::urls_of(std::size_t client) const {
     return urls;
 }
 
-void arena::start_client(std::size_t number) {
+workload_settings arena::next_client_settings(std::size_t number) {
     auto load = settings_.load;
     load.urls = urls_of(number);
     if (number == sick_client) load.order_file = home_ / "order";
     load.file = home_ / ("client-" + std::to_string(started_++) + ".jsonl");
     load.seed = random_();
     load.client = static_cast<std::int64_t>(number);
+    return load;
+}
+
+void arena::start_client(std::size_t number) {
+    const auto load = next_client_settings(number);
     const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tranca_faults_worker";
     clients_[number] =
         testing::process::start({program, nlohmann::json(load).dump()}, {.output = home_ / "clients.log"});

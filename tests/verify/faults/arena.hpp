@@ -66,6 +66,9 @@ public:
     [[nodiscard]] instant begun() const { return begun_; }
     [[nodiscard]] milliseconds between(milliseconds least, milliseconds most);
 
+    /// Returns the settings for a new client, with its own seed and history file.
+    [[nodiscard]] workload_settings next_client_settings(std::size_t number);
+
     // For the nemesis.
     [[nodiscard]] std::size_t below(std::size_t bound) { return random_() % bound; }
     [[nodiscard]] const workload_settings& load() const { return settings_.load; }

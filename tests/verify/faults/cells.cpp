@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "verify/faults/controls.hpp"
+
 namespace tranca::faults_test {
 
 namespace {
@@ -74,9 +76,9 @@ cell make_brief(const std::string& kind, const std::string& title, names faults,
 }
 
 // The fault takes the lock from its holder, who works for long enough to meet the next one.
-cell make_taken(const std::string& kind, const std::string& title, const std::string& fault, names breaks) {
-    auto result = make(kind, title, {fault}, for_servers);
-    result.breaks = std::move(breaks);
+cell make_taken(const std::string& kind, const std::string& title, const std::string& fault, names may_break) {
+    auto result = make(kind, title + "_random", {fault}, for_servers);
+    result.may_break = std::move(may_break);
     result.by.exclusion_may_break = true;
     result.arena.load.hold = 250ms;
     result.arena.load.wait = 20ms;  // a waiter would notice the fault only when it asks again
@@ -84,12 +86,62 @@ cell make_taken(const std::string& kind, const std::string& title, const std::st
     return result;
 }
 
-cell make_mistaken(mistake which, const std::string& title, names breaks, names faults = {}) {
-    auto result = make("mutex", title, std::move(faults), for_clients);
-    result.breaks = std::move(breaks);
-    result.arena.load.mistake = which;
-    result.arena.load.ttl = 150ms;
+// The TTL and the timeouts are so long that the speed of the machine cannot affect the result.
+cell make_control(const std::string& kind, const std::string& title, std::function<void(arena&)> script, names breaks) {
+    cell result{.name = kind + "_" + title,
+                .by = {.lateness = 10min, .idle = 10min},
+                .breaks = std::move(breaks),
+                .script = std::move(script)};
+    result.arena.clients = 0;
+    result.arena.load = {.kind = kind, .ttl = 10min, .wait = 30s, .command_timeout = 30s};
     return result;
+}
+
+void add_controls(std::vector<cell>& table) {
+    const auto add_loss = [&](const std::string& kind, const std::string& title, const std::string& fault) -> cell& {
+        const auto script = [fault](arena& in) { controls::lose_held_lock(in, fault); };
+        auto& added = table.emplace_back(make_control(kind, title, script, {kind == "numbered" ? "C2" : "C1", "C7"}));
+        added.by.exclusion_may_break = true;
+        return added;
+    };
+    for (const std::string kind : {"mutex", "shared", "multi", "numbered"})
+        add_loss(kind, "flush", "flush_all");
+    add_loss("mutex", "evict", "evict_all");
+    add_loss("mutex", "delete", "delete_locks");
+    add_loss("mutex", "restart_empty", "restart_server");
+    add_loss("mutex", "power_cut", "cut_power_before_sync").arena.on_disk = true;
+    auto& failover = add_loss("mutex", "fail_over", "promote_replica");
+    failover.arena.kind = deployment::replica_pair;
+    failover.script = [lose_lock = failover.script](arena& in) {
+        in.pair().stop_replication();
+        lose_lock(in);
+    };
+
+    // A register loses updates unless it checks the fencing token on both reads and writes.
+    const auto add_lost_update = [&](const std::string& title, fencing_checks checks) {
+        auto& added = add_loss("mutex", title, "flush_all");
+        added.arena.checks = checks;
+        added.may_break = {"C5"};
+    };
+    add_lost_update("flush_writes_fenced", fencing_checks::writes);
+    add_lost_update("flush_unfenced", fencing_checks::off);
+
+    // Known failure modes of the ladder.
+    table.push_back(make_control("naive", "abandoned", controls::abandon_lock, {"C8"}));
+    table.push_back(make_control("clock_semaphore", "skew", controls::acquire_with_slow_clock, {"C2"}));
+
+    const auto add_mistake = [&](mistake which, const std::string& title, void (*script)(arena&),
+                                 names breaks) -> cell& {
+        auto& added = table.emplace_back(make_control("mutex", title, script, std::move(breaks)));
+        added.arena.load.mistake = which;
+        return added;
+    };
+    add_mistake(mistake::ignores_the_end, "ignores_the_end", controls::outlive_lease, {"C1"});
+    add_mistake(mistake::deletes_the_key, "deletes_the_key", controls::outlive_lease, {"C1", "C7"});
+    add_mistake(mistake::hides_the_loss, "hides_the_loss", controls::outlive_lease, {"C7"});
+    add_mistake(mistake::exchanges_fences, "exchanges_fences", controls::acquire_twice, {"C3"});
+    add_mistake(mistake::returns_late, "returns_late", controls::acquire_twice, {"C6"}).by.lateness = 1s;
+    add_mistake(mistake::removes_the_ttl, "removes_the_ttl", controls::abandon_lock, {"C8"});
 }
 
 // Every primitive at once, with random options. The first client meets one sickness, which lasts for `sick_time`.
@@ -233,27 +285,9 @@ std::vector<cell> make_cells() {
     add_outage("fail_over", "fail_over").kind = deployment::replica_pair;
     add_outage("power_cut", "cut_power").on_disk = true;
     // One of three votes may be given twice.
-    add(make_taken("quorum", "restart_empty", "restart_server", {})).may_break = exclusion;
-    // A register that does not check all accesses loses updates.
-    add(make_taken("mutex", "flush_writes_fenced", "flush_all", {"C1", "C5", "C7"})).arena.checks =
-        fencing_checks::writes;
-    add(make_taken("mutex", "flush_unfenced", "flush_all", {"C1", "C5", "C7"})).arena.checks = fencing_checks::off;
+    add(make_taken("quorum", "restart_empty", "restart_server", exclusion));
 
-    // The flaws of the ladder, and clients that make mistakes.
-    add(make("naive", "clients", {"kill_client"}, {})).breaks = {"C6", "C8"};
-    auto& skewed = add(make("clock_semaphore", "skew", {}, {}));
-    skewed.breaks = {"C2", "C5", "C8"};
-    skewed.arena.checks = fencing_checks::off;
-    add(make_mistaken(mistake::ignores_the_end, "ignores_the_end", {"C1", "C5", "C7"}));
-    add(make_mistaken(mistake::deletes_the_key, "deletes_the_key", {"C1", "C5", "C7"}));
-    add(make_mistaken(mistake::exchanges_fences, "exchanges_fences", {"C3", "C5", "C7"}));
-    add(make_mistaken(mistake::returns_late, "returns_late", {"C1", "C5", "C6", "C7"}));
-    add(make_mistaken(mistake::removes_the_ttl, "removes_the_ttl", {"C6", "C8"}));
-    auto& silent = add(make_mistaken(mistake::hides_the_loss, "hides_the_loss", {"C7"}, {"stop_client"}));
-    silent.arena.load.hold = 60ms;
-    silent.arena.clients = 3;
-    silent.pause = 20ms;
-    silent.time = 2'500ms;
+    add_controls(table);
     return table;
 }
 

@@ -5,6 +5,7 @@
 // fences must hold.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -17,13 +18,13 @@ struct cell {
     std::string name;
     std::vector<std::string> faults{};
     rules by{};
-    std::vector<std::string>
-        breaks{};  // one of these checkers must find something, and no other may; empty: it is safe
+    std::vector<std::string> breaks{};     // each of these checkers must report a violation
     std::vector<std::string> may_break{};  // these may find something, too
     milliseconds warm_up{0};               // before the faults
     milliseconds time{1'500};              // for which faults are injected
     milliseconds pause{60};                // between two of them, at most
     milliseconds calm{0};                  // after the last one: a dead client may have held the lock for its ttl
+    std::function<void(faults_test::arena&)> script{};  // a control runs this instead of random clients and faults
     arena_settings arena{};
 };
 

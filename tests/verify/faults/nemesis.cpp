@@ -43,7 +43,7 @@ std::size_t start_of_command(const std::string& commands, std::size_t offset) {
 
 // The last commands that it wrote to its disk are lost. The cut is never inside a command: there Redis 7.0 keeps half of a
 // script in its file, and runs that half at the second restart. It left keys without a ttl (Valkey's pull request 4342).
-void cut_power(arena& in) {
+void cut_power(arena& in, std::size_t percent_kept) {
     auto& victim = in.server();
     victim.kill_hard();
     std::filesystem::path last;
@@ -51,7 +51,7 @@ void cut_power(arena& in) {
         if (entry.path().string().ends_with(".incr.aof")) last = std::max(last, entry.path());
     std::ifstream file{last, std::ios::binary};
     const std::string commands{std::istreambuf_iterator<char>{file}, {}};
-    const auto kept = commands.size() * in.below(25) / 100;  // the tickets of waiters are most of it
+    const auto kept = commands.size() * percent_kept / 100;
     std::filesystem::resize_file(last, start_of_command(commands, kept));
     victim.start_again();
 }
@@ -250,7 +250,9 @@ const std::map<std::string, std::function<void(arena&)>> faults{
          in.server().must({"DEL", "lock:thing"});
      }},
     {"evict_all", [](arena& in) { testing::evict_keys_with_ttl(in.server()); }},
-    {"cut_power", cut_power},
+    {"cut_power", [](arena& in) { cut_power(in, in.below(25)); }},  // most of the file is waiters' tickets
+    {"cut_power_before_sync", [](arena& in) { cut_power(in, 0); }},
+    {"promote_replica", [](arena& in) { in.pair().fail_over(); }},
     {"fail_over", fail_over},
     // Notices.
     {"lose_notices", lose_notices},

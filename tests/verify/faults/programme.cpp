@@ -5,8 +5,7 @@
 //     tranca_faults --minutes 60             all of them again and again, longer each time, with other seeds
 //     tranca_faults --seed 12345             the same faults and choices again; the operating system makes its own
 //
-// A cell that must break and did not prints "again", and is repeated: a fault may hit a moment at which nobody holds the
-// lock. "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed".
+// "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed".
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -16,6 +15,7 @@
 #include <mutex>
 #include <random>
 #include <regex>
+#include <sstream>
 #include <thread>
 #include <vector>
 
@@ -33,9 +33,6 @@ using namespace std::chrono_literals;
 // A sick_* cell needs a whole processor, as much as several other cells. On an overloaded machine nobody is healthy.
 constexpr int jobs_for_a_sick_cell = 4;
 
-// Some cells break in only half of their runs.
-constexpr int max_attempts = 20;
-
 struct options {
     std::string only{".*"};
     std::uint64_t seed{std::random_device{}()};
@@ -49,15 +46,18 @@ struct result {
     violations found{};
     std::map<std::string, std::size_t> by_checker{};
     totals sum{};
-    std::string failure{};         // a server that died, a client that hung: then there is no history
-    std::int64_t detected_ms{-1};  // from the start of the clients to the first violation
-    bool is_as_expected{false};
-    bool needs_retry{false};
+    std::int64_t detected_ms{-1};         // from the start of the clients to the first violation
+    std::vector<std::string> problems{};  // why the scenario failed; empty if it passed
+    std::filesystem::path history_file{};
 };
 
 history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, instant& begun) {
     arena running{spec.arena, seed};
     begun = running.begun();
+    if (spec.script) {
+        spec.script(running);
+        return running.end();
+    }
     std::this_thread::sleep_for(spec.warm_up);
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
@@ -70,11 +70,25 @@ history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, ins
     return running.end();
 }
 
-void keep_history(const history& records, const std::filesystem::path& folder, const std::string& name) {
-    std::filesystem::create_directories(folder);
-    std::ofstream out{folder / (name + ".history.jsonl")};
+void keep_history(const history& records, const std::filesystem::path& file) {
+    std::filesystem::create_directories(file.parent_path());
+    std::ofstream out{file};
     for (const auto& line : records)
         out << to_line(line);
+}
+
+std::vector<std::string> problems_of(const cell& spec, const result& outcome) {
+    std::vector<std::string> problems;
+    for (const auto& checker : spec.breaks)
+        if (!outcome.by_checker.contains(checker)) problems.push_back("expected a violation of " + checker);
+    std::map<std::string, int> listed;
+    for (const auto& finding : outcome.found) {
+        const bool is_allowed = std::ranges::count(spec.breaks, finding.checker) > 0 ||
+                                std::ranges::count(spec.may_break, finding.checker) > 0;
+        if (!is_allowed && ++listed[finding.checker] <= 3) problems.push_back((std::ostringstream{} << finding).str());
+    }
+    if (outcome.sum.grants == 0) problems.emplace_back("no client acquired a lock");
+    return problems;
 }
 
 result run(const cell& spec, std::uint64_t seed, milliseconds time, const std::filesystem::path& keep) {
@@ -84,35 +98,26 @@ result run(const cell& spec, std::uint64_t seed, milliseconds time, const std::f
     try {
         records = run_clients(spec, seed, time, begun);
     } catch (const std::exception& failure) {
-        outcome.failure = failure.what();
+        outcome.problems = {failure.what()};
         return outcome;
     }
     outcome.found = check(records, spec.by);
     outcome.sum = totals_of(records, spec.by);
-    const auto is_one_of = [](const std::vector<std::string>& some, const violation& finding) {
-        return std::ranges::find(some, finding.checker) != some.end();
-    };
-    bool is_broken = spec.breaks.empty(), is_worse = false;
-    for (const auto& finding : outcome.found) {
+    for (const auto& finding : outcome.found)
         ++outcome.by_checker[finding.checker];
-        is_broken = is_broken || is_one_of(spec.breaks, finding);
-        is_worse = is_worse || !(is_one_of(spec.breaks, finding) || is_one_of(spec.may_break, finding));
-    }
     if (!outcome.found.empty())
         outcome.detected_ms = (std::ranges::min_element(outcome.found, {}, &violation::time)->time - begun) / per_ms;
-    outcome.is_as_expected = outcome.sum.grants > 0 && is_broken && !is_worse;
-    if (!outcome.is_as_expected) keep_history(records, keep, spec.name);
+    outcome.problems = problems_of(spec, outcome);
+    if (!outcome.problems.empty()) {
+        outcome.history_file = keep / fmt::format("{}-{}.history.jsonl", spec.name, seed);
+        keep_history(records, outcome.history_file);
+    }
     return outcome;
 }
 
 std::string expectation_of(const cell& spec) {
-    const auto must = spec.breaks.empty() ? "safe" : fmt::format("breaks {}", fmt::join(spec.breaks, " or "));
+    const auto must = spec.breaks.empty() ? "safe" : fmt::format("breaks {}", fmt::join(spec.breaks, " and "));
     return spec.may_break.empty() ? must : fmt::format("{} but for {}", must, fmt::join(spec.may_break, " or "));
-}
-
-const char* status_of(const result& outcome) {
-    if (outcome.is_as_expected) return "ok";
-    return outcome.needs_retry ? "again" : "FAILED";
 }
 
 std::string text_of(const result& outcome, const cell& spec) {
@@ -121,11 +126,11 @@ std::string text_of(const result& outcome, const cell& spec) {
         found += fmt::format("{}{} x{}", found.empty() ? "" : ", ", checker, count);
     auto text =
         fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  stalled {:>4} ms  {}: {}",
-                    status_of(outcome), spec.name, outcome.sum.faults, outcome.sum.grants,
+                    outcome.problems.empty() ? "ok" : "FAILED", spec.name, outcome.sum.faults, outcome.sum.grants,
                     static_cast<double>(outcome.sum.idle_us) / 1'000, outcome.sum.stalled_ms, expectation_of(spec),
                     found.empty() ? "nothing found" : found);
     if (outcome.detected_ms >= 0) text += fmt::format(" after {} ms", outcome.detected_ms);
-    return outcome.failure.empty() ? text : text + "\n       " + outcome.failure;
+    return text;
 }
 
 class programme {
@@ -164,28 +169,16 @@ private:
 
     void run_cell(const cell& spec, int round) {
         const auto time = spec.time * (1 << std::min(round, 3));
-        for (int attempt = 1;; ++attempt) {
-            const auto text = fmt::format("{} {} {} {}", chosen_.seed, spec.name, round, attempt);
-            auto outcome = run(spec, std::hash<std::string>{}(text), time, chosen_.keep);
-            const bool has_missed = !spec.breaks.empty() && outcome.found.empty() && outcome.failure.empty();
-            outcome.needs_retry = has_missed && attempt < max_attempts;
-            report(outcome, spec);
-            if (outcome.needs_retry) continue;
-            ++(outcome.is_as_expected ? passed_ : failed_);
-            return;
-        }
-    }
+        const auto seed = std::hash<std::string>{}(fmt::format("{} {} {}", chosen_.seed, spec.name, round));
+        const auto outcome = run(spec, seed, time, chosen_.keep);
+        ++(outcome.problems.empty() ? passed_ : failed_);
 
-    void report(const result& outcome, const cell& spec) {
         const std::lock_guard lock{reporting_};
-        std::cout << text_of(outcome, spec) << std::endl;
-        if (!outcome.is_as_expected && !outcome.needs_retry) {
-            std::map<std::string, int> printed;
-            for (const auto& finding : outcome.found)
-                if (++printed[finding.checker] <= 3) std::cout << "       " << finding << '\n';
-            if (outcome.failure.empty())
-                std::cout << "       history: " << (chosen_.keep / spec.name).string() << ".history.jsonl" << std::endl;
-        }
+        std::cout << text_of(outcome, spec) << '\n';
+        for (const auto& problem : outcome.problems)
+            std::cout << "       " << problem << '\n';
+        if (!outcome.history_file.empty()) std::cout << "       history: " << outcome.history_file.string() << '\n';
+        std::cout << std::flush;
     }
 
     options chosen_;

@@ -89,18 +89,31 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         return {{name},
                 quorum_mutex{
                     std::span<const client>{clients_}, name, {.lease = lease, .time_limit = settings_.time_limit}}};
-    if (kind == "naive") return {{name}, ladder::naive_lock{redis(), name}};
     if (kind == "px") return {{name}, ladder::px_lock{redis(), name, {.ttl = settings_.ttl}}};
     if (kind == "guarded_semaphore")
         return {{name},
                 ladder::guarded_semaphore{redis(), name, settings_.limit, {.ttl = settings_.ttl, .helper_ttl = 300ms}},
                 1};
-    if (kind != "clock_semaphore") throw std::runtime_error{"no kind: " + kind};
-    // Its wall clock is ahead by 300 ms for each client, or behind.
-    const milliseconds skew = (settings_.client % 2 == 0 ? 300ms : -300ms) * settings_.client;
-    const auto wall_clock = [skew] { return std::chrono::system_clock::now() + skew; };
-    return {
-        {name}, ladder::clock_semaphore{redis(), name, settings_.limit, {.ttl = settings_.ttl, .now = wall_clock}}, 1};
+    throw std::runtime_error{"unknown kind of lock: " + kind};
+}
+
+turn workload::exclusive_turn(const lease_options& lease) const {
+    const auto& kind = settings_.kind;
+    const std::string name = "thing";
+    const auto turn_on = [&](acquirable lock, std::int64_t permits = 0) {
+        return turn{.names = {name}, .from = std::move(lock), .permits = permits, .lease = lease};
+    };
+    if (kind == "mutex") return turn_on(mutex{redis(), name, {.lease = lease}});
+    if (kind == "shared") return turn_on(shared_mutex{redis(), name, {.lease = lease}});
+    if (kind == "naive") return turn_on(ladder::naive_lock{redis(), name});
+    if (kind == "numbered") return turn_on(semaphore{redis(), name, 1, {.lease = lease, .numbered = true}}, 1);
+    if (kind == "clock_semaphore") {
+        const auto wall_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
+        return turn_on(ladder::clock_semaphore{redis(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}, 1);
+    }
+    if (kind != "multi") throw std::runtime_error{"unknown kind of lock: " + kind};
+    const std::vector<std::string> names{name + ".a", name + ".b"};
+    return {.names = names, .from = multi_mutex{redis(), std::span{names}, {.lease = lease}}, .lease = lease};
 }
 
 }  // namespace tranca::faults_test

@@ -1,0 +1,96 @@
+#include "verify/faults/controls.hpp"
+
+#include <stdexcept>
+#include <thread>
+
+#include "verify/faults/worker.hpp"
+
+namespace tranca::faults_test::controls {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// A worker with its own connections. Only client 0 makes the scenario's deliberate mistake.
+struct scripted_client {
+    scripted_client(arena& in, std::size_t number) : settings{in.next_client_settings(number)} {
+        if (number != 0) settings.mistake = mistake::none;
+    }
+
+    guard acquire() { return acquire({.ttl = settings.ttl}); }
+    guard acquire(const lease_options& lease) {
+        auto held = steps.acquire(load.exclusive_turn(lease), settings.wait);
+        if (held.empty())
+            throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};
+        return held;
+    }
+
+    void try_acquire_and_release() {
+        if (auto held = steps.acquire(load.exclusive_turn({.ttl = settings.ttl}), 0ms)) steps.release(held);
+    }
+
+    std::int64_t read() { return steps.access(false, 0).value_or(0); }
+    void write(std::int64_t value) { steps.access(true, value); }
+
+    workload_settings settings;
+    workload load{settings};
+    stallable_thread thread;
+    worker steps{settings, load, settings.client, thread, {}};
+};
+
+}  // namespace
+
+void lose_held_lock(arena& in, const std::string& fault) {
+    scripted_client first{in, 0};
+    auto stale = first.acquire();
+    const auto first_value = first.read();
+
+    std::this_thread::sleep_for(
+        2ms);  // after data loss, fencing tokens increase only if the server's clock has advanced
+    in.inject(fault);
+
+    scripted_client second{in, 1};
+    auto held = second.acquire();
+    const auto second_value = second.read();
+    first.steps.check_guard(stale);
+
+    // The writes arrive in token order, so only a register that also fences reads can reject the first one.
+    first.write(first_value + 1);
+    second.write(second_value + 1);
+    first.steps.release(stale);
+    second.steps.release(held);
+}
+
+void outlive_lease(arena& in) {
+    scripted_client first{in, 0}, second{in, 1};
+    auto expired = first.acquire({.ttl = 1s, .renew_every = 0ms});
+    auto held = second.acquire();
+    first.steps.release(expired);
+    first.try_acquire_and_release();  // succeeds only if the late release removed the second client's lock
+    second.steps.release(held);
+}
+
+void acquire_twice(arena& in) {
+    scripted_client only{in, 0};
+    auto held = only.acquire();
+    only.steps.release(held);
+    only.try_acquire_and_release();
+}
+
+void abandon_lock(arena& in) {
+    scripted_client only{in, 0};
+    auto held = only.acquire();
+    only.steps.abandon(held);
+    // Skip to the end of the TTL, if there is one.
+    if (in.server().raw().pttl("lock:thing") >= 0) in.inject("delete_locks");
+}
+
+void acquire_with_slow_clock(arena& in) {
+    scripted_client first{in, 0}, second{in, 1};
+    auto held = first.acquire();
+    auto excess = second.acquire();
+    first.steps.release(held);
+    second.steps.release(excess);
+}
+
+}  // namespace tranca::faults_test::controls

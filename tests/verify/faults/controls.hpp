@@ -1,0 +1,28 @@
+// Scripts for the controls, which are the scenarios that must produce a violation.
+//
+// A script drives its clients from a single thread, so the order of operations and faults does not depend on timing.
+// The clients record their history with the same code as in the randomized scenarios.
+#pragma once
+
+#include <string>
+
+#include "verify/faults/arena.hpp"
+
+namespace tranca::faults_test::controls {
+
+/// Injects a fault that destroys a held lock. The old and the new holder then both increment the register.
+void lose_held_lock(arena& in, const std::string& fault);
+
+/// Lets a lease expire, and releases it only after another client has acquired the lock.
+void outlive_lease(arena& in);
+
+/// Acquires and releases the lock twice, the second time without waiting.
+void acquire_twice(arena& in);
+
+/// Acquires the lock and never releases it.
+void abandon_lock(arena& in);
+
+/// Requests a permit that is already taken, from a client whose clock is behind the holder's.
+void acquire_with_slow_clock(arena& in);
+
+}  // namespace tranca::faults_test::controls

@@ -1,0 +1,76 @@
+// A worker uses locks from one thread and records every operation in the history.
+#pragma once
+
+#include <atomic>
+#include <random>
+#include <stop_token>
+
+#include "verify/faults/fenced_register.hpp"
+#include "verify/faults/history.hpp"
+#include "verify/faults/sickness.hpp"
+#include "verify/faults/workload.hpp"
+
+namespace tranca::faults_test {
+
+/// Set by SIGTERM to make worker::run() return.
+inline constinit std::atomic<bool> is_to_end{false};
+
+class worker {
+public:
+    worker(const workload_settings& settings, const workload& load, std::int64_t thread, stallable_thread& self,
+           std::stop_token stop);
+
+    /// Performs random operations until the process is told to exit.
+    void run();
+
+    // Individual operations, which the controls call in a fixed order. The others refer to the latest acquire().
+    guard acquire(turn next, milliseconds wait);
+    std::optional<std::int64_t> access(bool writes, std::int64_t value);
+    void check_guard(const guard& held);
+    void release(guard& held);
+    void abandon(guard& held);  // leaves the lock on the server, as a crash would
+
+private:
+    [[nodiscard]] bool makes(mistake which) const;
+    [[nodiscard]] bool is_steady() const;
+    [[nodiscard]] bool is_keeper() const;
+    [[nodiscard]] std::int64_t below(std::int64_t bound);
+    void write(const record& entry) const;
+    void write_for(const std::string& name, record entry) const;
+    [[nodiscard]] std::string attempt_on(const std::string& name) const;
+    [[nodiscard]] milliseconds next_wait();
+    guard acquire_blocking(milliseconds wait);
+    guard acquire_async(milliseconds wait);
+    static release_result release_async(guard& held);
+    void write_grant(const guard& held);
+    [[nodiscard]] instant end_of(const guard& held) const;
+    [[nodiscard]] instant promised_end_of(const guard& held) const;
+    [[nodiscard]] std::chrono::microseconds next_hold();
+    [[nodiscard]] std::chrono::microseconds next_check();
+    void work(guard& held);
+    void await_loss_report(const std::stop_token& lost);
+    void extend(guard& held);
+    void change_side(guard& held);
+    void write_next(const record& entry, bool is_shared);
+    void leave(guard& held);
+    void release_later(guard& held);
+    void pause();
+
+    const workload_settings& settings_;
+    const workload& load_;
+    std::int64_t thread_;
+    stallable_thread& self_;
+    std::stop_token stop_;
+    history_writer log_;
+    register_client resource_;
+    std::mt19937_64 random_;
+    std::string prefix_;
+    std::optional<turn> turn_;
+    bool is_async_{false};
+    instant asked_{0};
+    std::uint64_t count_{0};  // of attempts
+    std::uint64_t fence_{0};
+    std::vector<std::int64_t> permits_;
+};
+
+}  // namespace tranca::faults_test

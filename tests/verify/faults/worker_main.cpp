@@ -1,0 +1,75 @@
+// The client process of the fault-injection tests. It runs one worker per thread until it receives SIGTERM.
+#include <csignal>
+#include <unistd.h>
+
+#include <deque>
+#include <iostream>
+#include <thread>
+#include <vector>
+
+#include "support/deadline.hpp"
+#include "support/process_usage.hpp"
+#include "verify/faults/worker.hpp"
+
+namespace tranca::faults_test {
+namespace {
+
+using namespace std::chrono_literals;
+using std::this_thread::sleep_for;
+
+void report_leftover(const workload_settings& settings, const std::string& entry) {
+    history_writer{settings.file}.write({.operation = op::leftover, .why = entry});
+}
+
+// A client needs time to connect, as after an outage. A short wait may fail meanwhile.
+void record_start(const workload_settings& settings) {
+    const history_writer log{settings.file};
+    for (const auto* const change : {"outage", "restored"})
+        log.write({.attempt = change, .target = ::getpid()});
+}
+
+void run(const workload_settings& settings) {
+    const bool is_steady = settings.pace == pace::steady;
+    const workload load{settings, {.on_event = is_steady ? &slow_handler : nullptr}};
+    if (is_steady) record_start(settings);
+    std::stop_source end_of_waits;  // only the waits of pace::steady are long enough to need it
+    const auto stop = is_steady ? end_of_waits.get_token() : std::stop_token{};
+    std::deque<stallable_thread> states;
+    std::vector<std::jthread> threads;
+    for (std::int64_t thread = 0; thread < settings.threads + settings.keepers; ++thread)
+        threads.emplace_back([&, thread, &state = states.emplace_back()] {
+            worker{settings, load, thread, state, stop}.run();
+        });
+    if (is_steady) {
+        for (const patient process{settings, load, states}; !is_to_end; sleep_for(10ms))
+            run_ordered_sickness(process);
+        end_of_waits.request_stop();
+        return;  // a sickness may take much memory
+    }
+    for (const testing::deadline warm_up{1s}; !is_to_end && !warm_up.expired();)
+        sleep_for(1ms);
+    const auto memory = testing::resident_bytes();
+    threads.clear();  // they end on SIGTERM
+    if (testing::resident_bytes() > memory + (4U << 20U)) report_leftover(settings, "memory that grows");
+}
+
+}  // namespace
+}  // namespace tranca::faults_test
+
+int main(int argc, char** argv) {
+    using namespace tranca::faults_test;
+    try {
+        if (argc != 2) throw std::runtime_error{"the settings are missing"};
+        std::signal(SIGTERM, [](int) { is_to_end = true; });
+        const auto settings = nlohmann::json::parse(argv[1]).get<workload_settings>();
+        const auto descriptors = tranca::testing::open_descriptors(), threads = tranca::testing::thread_count();
+        run(settings);
+        const bool is_clean = tranca::testing::eventually(2s, [&] {
+            return tranca::testing::open_descriptors() <= descriptors && tranca::testing::thread_count() <= threads;
+        });
+        if (!is_clean) report_leftover(settings, "descriptors or threads of a client that was destroyed");
+    } catch (const std::exception& failure) {
+        std::cerr << "worker: " << failure.what() << '\n';
+        return 1;
+    }
+}
