@@ -121,7 +121,7 @@ void add_controls(std::vector<cell>& table) {
     const auto add_lost_update = [&](const std::string& title, fencing_checks checks) {
         auto& added = add_loss("mutex", title, "flush_all");
         added.arena.checks = checks;
-        added.may_break = {"C5"};
+        added.breaks.insert(added.breaks.end(), {"C5", "no_lost_updates"});
     };
     add_lost_update("flush_writes_fenced", fencing_checks::writes);
     add_lost_update("flush_unfenced", fencing_checks::off);

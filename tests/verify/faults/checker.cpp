@@ -99,35 +99,43 @@ void check_clock(const evidence& of, const reporter& report) {
                        acquisition->id + ": its fence is " + std::to_string(ahead) + " us ahead");
 }
 
+using register_id = std::pair<std::string, std::int64_t>;  // lock name and permit number
+
+register_id register_of(const record& line) { return {line.lock, line.permits.empty() ? -1 : line.permits.front()}; }
+
 void check_register(const evidence& of, const reporter& report) {
-    struct content {
-        std::uint64_t fence{0};
-        std::int64_t value{0};
-    };
-    std::map<std::pair<std::string, std::int64_t>, content> registers;
+    std::map<register_id, std::uint64_t> largest_fences;
     std::unordered_map<std::string, instant> held_until;
     for (const auto& [lock, all] : of.locks)
         for (const auto& acquisition : all)
             held_until.emplace(acquisition.id, acquisition.held_until);
     for (const auto& line : of.all) {
         if (line.operation != op::access) continue;
-        auto& known = registers[{line.lock, line.permits.empty() ? -1 : line.permits.front()}];
+        auto& largest = largest_fences[register_of(line)];
         const auto complain = [&](const std::string& text) {
             report(line.lock, line.time, line.attempt + (line.writes ? " writes: " : " reads: ") + text);
         };
         if (line.phase != phase::ok) {
-            if (line.fence >= known.fence) complain("refused without a larger fence");
+            if (line.fence >= largest) complain("refused without a larger fence");
             const auto owner = held_until.find(line.attempt);
             if (!of.by.exclusion_may_break && owner != held_until.end() && line.time < owner->second)
                 complain("refused, though it holds the lock");
             continue;
         }
-        if (line.fence < known.fence) complain("accepted after a larger fence");
-        known.fence = std::max(known.fence, line.fence);
-        if (!line.writes) continue;
-        if (line.value != known.value + 1)
-            complain("an update is lost: " + std::to_string(known.value) + " became " + std::to_string(line.value));
-        known.value = line.value;
+        if (line.fence < largest) complain("accepted after a larger fence");
+        largest = std::max(largest, line.fence);
+    }
+}
+
+// Clients only ever increment a register, so any other accepted write has overwritten an update.
+void check_updates(const evidence& of, const reporter& report) {
+    std::map<register_id, std::int64_t> values;
+    for (const auto& line : of.all) {
+        if (line.operation != op::access || line.phase != phase::ok || !line.writes) continue;
+        const auto previous = std::exchange(values[register_of(line)], line.value);
+        if (line.value != previous + 1)
+            report(line.lock, line.time,
+                   line.attempt + " overwrote " + std::to_string(previous) + " with " + std::to_string(line.value));
     }
 }
 
@@ -144,10 +152,11 @@ std::ostream& operator<<(std::ostream& out, const violation& what) {
 
 violations check(const history& all, const rules& by, std::string_view only) {
     static const std::vector<std::pair<std::string, void (*)(const evidence&, const reporter&)>> checkers{
-        {"C1", check_exclusion}, {"C2", check_limit},       {"C3", check_fences},       {"C4", check_clock},
-        {"C5", check_register},  {"C6", check_waits},       {"C7", check_results},      {"C8", check_leftovers},
-        {"C9", search_order},    {"P1", check_kept_leases}, {"P2", check_loss_reports}, {"P3", check_owners},
-        {"P4", check_service},   {"P5", check_scripts}};
+        {"C1", check_exclusion}, {"C2", check_limit},       {"C3", check_fences},
+        {"C4", check_clock},     {"C5", check_register},    {"no_lost_updates", check_updates},
+        {"C6", check_waits},     {"C7", check_results},     {"C8", check_leftovers},
+        {"C9", search_order},    {"P1", check_kept_leases}, {"P2", check_loss_reports},
+        {"P3", check_owners},    {"P4", check_service},     {"P5", check_scripts}};
     const evidence of{all, by};
     violations result;
     for (const auto& [name, run] : checkers)

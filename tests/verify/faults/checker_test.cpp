@@ -201,7 +201,9 @@ const std::vector<example> examples{
             joined(acquire("a", 0, 1, {.fence = 5'000 * 4'096, .wall = 1'325'376'003'900'000})), {.ahead = 1'100ms}),
     // C5
     finds("C5", "LateReadAccepted", joined(access("b", 1, reads, 9, 0), access("a", 2, reads, 8, 0))),
-    finds("C5", "UpdateLost", joined(access("a", 1, writes, 8, 1), access("b", 2, writes, 9, 1))),
+    accepts("no_lost_updates", "LateReadLosesNoUpdate",
+            joined(access("b", 1, writes, 9, 1), access("a", 2, reads, 8, 1))),
+    finds("no_lost_updates", "UpdateLost", joined(access("a", 1, writes, 8, 1), access("b", 2, writes, 9, 1))),
     finds("C5", "RefusedWithoutReason",
           joined(access("a", 1, writes, 8, 1), access("b", 2, writes, 9, 2, phase::failed))),
     finds("C5", "HolderRefused",

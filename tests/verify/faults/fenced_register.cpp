@@ -73,7 +73,7 @@ bool fenced_register::serve_one(const unique_fd& client) {
         checks_ == fencing_checks::reads_and_writes || (checks_ == fencing_checks::writes && asked.writes);
     const bool is_refused = is_checked && asked.fence < known.fence;
     if (!is_refused) {
-        known.fence = std::max(known.fence, asked.fence);
+        if (is_checked) known.fence = std::max(known.fence, asked.fence);
         if (asked.writes) known.value = asked.value;
         asked.value = known.value;
     }
