@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <stdexcept>
 #include <unordered_map>
 #include <utility>
 
@@ -157,6 +158,8 @@ violations check(const history& all, const rules& by, std::string_view only) {
         {"C6", check_waits},     {"C7", check_results},     {"C8", check_leftovers},
         {"C9", search_order},    {"P1", check_kept_leases}, {"P2", check_loss_reports},
         {"P3", check_owners},    {"P4", check_service},     {"P5", check_scripts}};
+    if (!only.empty() && std::ranges::none_of(checkers, [&](const auto& entry) { return entry.first == only; }))
+        throw std::invalid_argument{"unknown checker: " + std::string{only}};
     const evidence of{all, by};
     violations result;
     for (const auto& [name, run] : checkers)
@@ -165,6 +168,18 @@ violations check(const history& all, const rules& by, std::string_view only) {
                 result.push_back({name, lock, when, text});
             });
     return result;
+}
+
+std::vector<std::string> checkers_without_input(const history& all, const rules& by) {
+    std::vector<std::string> names;
+    if (by.search) {
+        const evidence of{all, by};
+        if (std::ranges::none_of(of.locks, [](const auto& lock) { return is_searchable(lock.second); }))
+            names.emplace_back("C9");
+    }
+    if (by.promises && std::ranges::count(all, op::owner, &record::operation) == 0) names.emplace_back("P3");
+    if (by.promises && std::ranges::count(all, op::script, &record::operation) == 0) names.emplace_back("P5");
+    return names;
 }
 
 totals totals_of(const history& all, const rules& by) {

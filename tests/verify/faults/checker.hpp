@@ -74,6 +74,9 @@ using violations = std::vector<violation>;
 /// What all checkers find, or the one that is named.
 [[nodiscard]] violations check(const history& all, const rules& by, std::string_view only = {});
 
+/// Returns the checkers that the rules enable, but that cannot fail because the history has nothing for them to check.
+[[nodiscard]] std::vector<std::string> checkers_without_input(const history& all, const rules& by);
+
 /// How much a history contains.
 struct totals {
     std::size_t grants{0};

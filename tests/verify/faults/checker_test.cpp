@@ -302,6 +302,19 @@ const std::vector<example> examples{
     accepts("P5", "BoundedScript", script(600), promises),
 };
 
+TEST(Checkers, RejectAnUnknownName) {
+    EXPECT_THROW(static_cast<void>(check(clean, {}, "typo")), std::invalid_argument);
+}
+
+TEST(Checkers, ReportThatTheyHadNoInput) {
+    using ::testing::ElementsAre;
+    using ::testing::IsEmpty;
+    EXPECT_THAT(checkers_without_input(holds_in_turn(0, 17, 1), search), ElementsAre("C9"));
+    EXPECT_THAT(checkers_without_input(holds_in_turn(0, 16, 1), search), IsEmpty());
+    EXPECT_THAT(checkers_without_input(clean, promises), ElementsAre("P3", "P5"));
+    EXPECT_THAT(checkers_without_input(joined(owned("t", 0, 0), script(1)), promises), IsEmpty());
+}
+
 INSTANTIATE_TEST_SUITE_P(Histories, Checker, ::testing::ValuesIn(examples),
                          [](const auto& one) { return one.param.name; });
 

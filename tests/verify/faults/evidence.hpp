@@ -109,6 +109,9 @@ struct idle_span {
 };
 [[nodiscard]] std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit);
 
+/// Returns whether the attempts are few enough, and close enough in time, for the linearizability check.
+[[nodiscard]] bool is_searchable(const attempts& of_one_lock);
+
 // The checkers of liveness.cpp, search.cpp and promises.cpp; the others are in checker.cpp.
 using reporter = std::function<void(const std::string& lock, instant when, const std::string& text)>;
 void check_waits(const evidence& of, const reporter& report);

@@ -152,10 +152,13 @@ void pause_beyond_timeout(arena& in) {
 // The subscriptions stay open and carry nothing, for ever. The client misses a notice, finds its grant when it asks
 // again, and tests the subscription. From then on it counts as healthy.
 void deafen_subscriptions(arena& in) {
+    const auto is_subscribe = [](const auto& command) { return command.arguments.front().ends_with("SUBSCRIBE"); };
+    testing::wait_or_throw(testing::patience, "the client never subscribed",
+                           [&] { return std::ranges::any_of(in.proxies().front()->commands(), is_subscribe); });
     in.record_health("sick");
     for (const auto& proxy : in.proxies())
         for (const auto& command : proxy->commands())
-            if (command.arguments.front().ends_with("SUBSCRIBE"))
+            if (is_subscribe(command))
                 for (const auto flow : {direction::to_server, direction::to_client})
                     proxy->black_hole(flow, command.connection);
     sleep_for(in.load().ttl / 3 + in.load().command_timeout);

@@ -61,10 +61,12 @@ history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, ins
     std::this_thread::sleep_for(spec.warm_up);
     const testing::deadline end{time};
     std::this_thread::sleep_for(100ms);  // until the clients have started
-    while (!end.expired()) {
+    // At least one fault is injected, even if the machine stalls until the time is up.
+    for (bool is_first = true; is_first || !end.expired(); is_first = false) {
         const auto pause = running.between(spec.pause / 6, spec.pause);
         std::this_thread::sleep_for(std::min<testing::steady::duration>(pause, end.left()));
-        if (!end.expired() && !spec.faults.empty()) running.inject(spec.faults[running.below(spec.faults.size())]);
+        if ((is_first || !end.expired()) && !spec.faults.empty())
+            running.inject(spec.faults[running.below(spec.faults.size())]);
     }
     std::this_thread::sleep_for(spec.calm);
     return running.end();
@@ -108,6 +110,8 @@ result run(const cell& spec, std::uint64_t seed, milliseconds time, const std::f
     if (!outcome.found.empty())
         outcome.detected_ms = (std::ranges::min_element(outcome.found, {}, &violation::time)->time - begun) / per_ms;
     outcome.problems = problems_of(spec, outcome);
+    for (const auto& checker : checkers_without_input(records, spec.by))
+        outcome.problems.push_back(checker + " had nothing to check");
     if (!outcome.problems.empty()) {
         outcome.history_file = keep / fmt::format("{}-{}.history.jsonl", spec.name, seed);
         keep_history(records, outcome.history_file);

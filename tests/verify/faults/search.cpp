@@ -131,10 +131,14 @@ bool may_have_expired(const attempts& all) {
 
 }  // namespace
 
+bool is_searchable(const attempts& of_one_lock) {
+    return of_one_lock.size() <= longest_searched && !may_have_expired(of_one_lock);
+}
+
 void search_order(const evidence& of, const reporter& report) {
     if (!of.by.search) return;
     for (const auto& [lock, all] : of.locks)
-        if (all.size() <= longest_searched && !may_have_expired(all) && !search{all, of.by}.run())
+        if (is_searchable(all) && !search{all, of.by}.run())
             report(lock, all.front().asked,
                    "no order of its " + std::to_string(all.size()) + " attempts explains the replies");
 }

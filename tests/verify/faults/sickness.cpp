@@ -37,7 +37,8 @@ void stall_threads(const patient& process) {
     const auto record_change = [&](const char* change, std::size_t thread) {
         process.log.write({.attempt = change, .target = ::getpid(), .thread = static_cast<std::int64_t>(thread) + 1});
     };
-    for (const testing::deadline end{process.settings.sick_time}; !end.expired(); sleep_for(2ms))
+    // If no thread can ever be stalled, the nemesis times out and fails the scenario.
+    for (const testing::deadline end{process.settings.sick_time}; stalled.empty() || !end.expired(); sleep_for(2ms))
         for (std::size_t thread = 0; thread < candidates; ++thread)
             if (!stalled.contains(thread) && process.threads[thread].try_stall()) {
                 stalled.insert(thread);
