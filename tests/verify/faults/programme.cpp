@@ -6,9 +6,12 @@
 //     tranca_faults --seed 12345             the same faults and choices again; the operating system makes its own
 //
 // "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed".
+#include <sched.h>
+
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <cstdlib>
 #include <fstream>
 #include <iostream>
 #include <map>
@@ -24,6 +27,7 @@
 
 #include "support/deadline.hpp"
 #include "verify/faults/cells.hpp"
+#include "verify/replay_command.hpp"
 
 namespace tranca::faults_test {
 namespace {
@@ -33,11 +37,26 @@ using namespace std::chrono_literals;
 // A sick_* cell needs a whole processor, as much as several other cells. On an overloaded machine nobody is healthy.
 constexpr int jobs_for_a_sick_cell = 4;
 
+constexpr int exit_code_skipped = 77;
+
+int available_cpus() {
+    if (const char* const value = std::getenv("TRANCA_CPUS"); value != nullptr && std::atoi(value) > 0)
+        return std::atoi(value);
+    cpu_set_t allowed;
+    return ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1;
+}
+
+bool is_skipping_allowed() {
+    const char* const value = std::getenv("TRANCA_ALLOW_SKIP");
+    return value != nullptr && std::string_view{value} == "1";
+}
+
 struct options {
     std::string only{".*"};
     std::uint64_t seed{std::random_device{}()};
     double minutes{0};
-    int jobs{4};
+    int first_round{0};
+    int jobs{2 * available_cpus()};
     std::filesystem::path keep{"fault-histories"};
     bool list{false};
 };
@@ -144,29 +163,39 @@ public:
             if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
             if (candidate.arena.kind != deployment::sharded || testing::is_installed("nutcracker"))
                 (candidate.arena.has_sick_client ? sick_cells_ : other_cells_).push_back(candidate);
-            else std::cout << "skipped: " << candidate.name << " needs nutcracker\n";
+            else report_missing_twemproxy(candidate);
         }
     }
 
     int run_all() {
-        std::cout << "seed " << chosen_.seed << " (--seed repeats it)" << std::endl;
+        std::cout << "seed " << chosen_.seed << ", " << chosen_.jobs << " jobs" << std::endl;
         const std::chrono::duration<double, std::ratio<60>> length{chosen_.minutes};
         const testing::deadline end{std::chrono::duration_cast<milliseconds>(length)};
-        for (int round = 0; round == 0 || !end.expired(); ++round) {  // the first round is completed in any case
+        for (int round = chosen_.first_round; round == chosen_.first_round || !end.expired(); ++round) {
             run_cells(sick_cells_, std::max(chosen_.jobs / jobs_for_a_sick_cell, 1), round, end);
             run_cells(other_cells_, chosen_.jobs, round, end);
         }
-        std::cout << passed_ << " passed, " << failed_ << " failed" << std::endl;
+        std::cout << passed_ << " passed, " << failed_ << " failed";
+        if (skipped_ > 0) std::cout << ", " << skipped_ << " skipped";
+        std::cout << std::endl;
+        if (skipped_ > 0 && passed_ + failed_ == 0) return exit_code_skipped;
         return failed_ == 0 && passed_ > 0 ? 0 : 1;
     }
 
 private:
+    void report_missing_twemproxy(const cell& spec) {
+        const bool skips = is_skipping_allowed();
+        ++(skips ? skipped_ : failed_);
+        std::cout << (skips ? "skipped " : "FAILED ") << spec.name << ": twemproxy (nutcracker) is not installed"
+                  << (skips ? "\n" : "; set TRANCA_ALLOW_SKIP=1 to skip this scenario\n");
+    }
+
     void run_cells(const std::vector<cell>& specs, int at_a_time, int round, const testing::deadline& end) {
         std::atomic<std::size_t> next{0};
         std::vector<std::jthread> jobs;
         for (int job = 0; job < at_a_time; ++job)
             jobs.emplace_back([&] {
-                for (auto i = next++; i < specs.size() && (round == 0 || !end.expired()); i = next++)
+                for (auto i = next++; i < specs.size() && (round == chosen_.first_round || !end.expired()); i = next++)
                     run_cell(specs[i], round);
             });
     }
@@ -182,6 +211,9 @@ private:
         for (const auto& problem : outcome.problems)
             std::cout << "       " << problem << '\n';
         if (!outcome.history_file.empty()) std::cout << "       history: " << outcome.history_file.string() << '\n';
+        if (!outcome.problems.empty())
+            std::cout << fmt::format("       replay: {} --only {} --seed {} --round {}\n",
+                                     testing::this_program_command(), spec.name, chosen_.seed, round);
         std::cout << std::flush;
     }
 
@@ -191,6 +223,7 @@ private:
     std::mutex reporting_;
     std::atomic<int> passed_{0};
     std::atomic<int> failed_{0};
+    std::atomic<int> skipped_{0};
 };
 
 }  // namespace
@@ -202,6 +235,8 @@ int main(int argc, char** argv) {
     CLI::App app{"Locks and semaphores under faults"};
     app.add_option("--only", chosen.only, "A regular expression for the names of the cells");
     app.add_option("--seed", chosen.seed, "Repeats a run, as far as the operating system does");
+    app.add_option("--round", chosen.first_round, "Round to start with, for replaying a failure")
+        ->check(CLI::NonNegativeNumber);
     app.add_option("--minutes", chosen.minutes, "Goes on for so long; 0: each cell once");
     app.add_option("--jobs", chosen.jobs, "Cells at a time; a sick_* cell counts as several")
         ->check(CLI::PositiveNumber);
