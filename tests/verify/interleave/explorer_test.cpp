@@ -51,6 +51,15 @@ TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
     expect_flaw(setup, "is not above 2");
 }
 
+TEST_F(Explorer, RealTimeDoesNotExpireALease) {
+    const auto hold = [](worker& self) {
+        auto held = ladder::px_lock{self.redis(), "thing", {.ttl = 100ms}}.try_acquire();
+        std::this_thread::sleep_for(150ms);
+        self.holds_and_releases(held, {{"it"}});
+    };
+    expect_no_flaw(of_a_lock("a stalled machine", {hold}));
+}
+
 TEST(Holders, DuplicatePermitOrStaleFenceIsAFlaw) {
     holders permits{3, 3};
     permits.enter(0, {{"it"}, mode::counted, {}, {0}});

@@ -51,7 +51,7 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
 
 // The members of a sorted set of holders whose lease has not ended.
 [[nodiscard]] inline std::vector<testing::redis_value> live_holders(testing::raw_client& raw, const std::string& name) {
-    return raw.must({"ZRANGEBYSCORE", name, std::to_string(testing::wall_time()), "+inf"}).items;
+    return raw.must({"ZRANGEBYSCORE", name, std::to_string(server_time_ms), "+inf"}).items;
 }
 
 // For a lock whose only key is "lock:thing".
@@ -95,6 +95,15 @@ inline void stay_on_one_core() {
     ::sched_setaffinity(0, sizeof only, &only);
 }
 
+[[nodiscard]] inline std::unique_ptr<testing::redis_server> start_server_with_frozen_clock() {
+    ::setenv("LD_PRELOAD", TRANCA_FROZEN_CLOCK, 1);
+    auto server = std::make_unique<testing::redis_server>();
+    ::unsetenv("LD_PRELOAD");
+    if (std::stoll(server->must({"TIME"})[0].text) != server_time_ms / 1'000)
+        throw std::runtime_error{"the server's clock is running despite LD_PRELOAD=" TRANCA_FROZEN_CLOCK};
+    return server;
+}
+
 class Interleaved : public ::testing::Test {
 protected:
     // In all orders.
@@ -126,8 +135,8 @@ protected:
     }
 
     static testing::redis_server& server() {
-        static auto& instance = (stay_on_one_core(), testing::fresh());
-        return instance;
+        static const auto instance = (stay_on_one_core(), start_server_with_frozen_clock());
+        return *instance;
     }
 };
 

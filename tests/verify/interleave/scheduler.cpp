@@ -89,6 +89,7 @@ void scheduler::begin(bool draws) {
         client->reset();
     shared_.raw.must({"EVAL", delete_all_keys, "0"});
     if (setup_.prepare) setup_.prepare();
+    restart_token_sequence();
     outcome_ = {};
     may_miss_notice_ = !setup_.has_notices;
     shared_.in_doubt = shared_.has_time_passed = false;
@@ -165,7 +166,7 @@ void scheduler::perform(const choice& next) {
         receiver->read_notices();
 }
 
-// The server's own clock runs, too. So that it decides nothing, time passes in half seconds and a little more.
+// Time advances in half seconds plus a margin, so that timers that are almost simultaneous fire together.
 void scheduler::pass_time(std::optional<clock::duration> time, const std::string& remark) {
     outcome_.is_void = !time;
     if (!time) return;
@@ -191,7 +192,7 @@ std::optional<clock::duration> scheduler::time_until_first_expiry() {
         times_left.insert(shared_.raw.pttl(lock));
     const auto holders = shared_.raw.must({"ZRANGE", setup_.permits, "0", "-1", "WITHSCORES"});
     for (std::size_t index = 1; index < holders.size(); index += 2)
-        times_left.insert(std::stoll(holders[index].text) - testing::wall_time());
+        times_left.insert(std::stoll(holders[index].text) - server_time_ms);
     const auto first = times_left.lower_bound(0);
     return first == times_left.end() ? std::nullopt : std::optional<clock::duration>{milliseconds{*first}};
 }

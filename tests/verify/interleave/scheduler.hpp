@@ -16,6 +16,7 @@
 #pragma once
 
 #include "support/redis_server.hpp"
+#include "verify/interleave/frozen_clock/frozen_clock.hpp"
 #include "verify/interleave/worker.hpp"
 
 namespace tranca::interleave {

@@ -5,12 +5,18 @@
 #include <poll.h>
 #include <sys/syscall.h>
 
+#include "support/seed.hpp"
+
 namespace tranca::interleave {
 
 namespace {
 
 constinit thread_local stepped_thread* current_thread = nullptr;
 constinit std::atomic<std::int64_t> virtual_nanoseconds{std::chrono::nanoseconds{std::chrono::hours{1}}.count()};
+
+// Only one stepped thread runs at a time, so these need no lock.
+constinit std::uint64_t token_count = 0;
+std::mt19937_64 token_jitter;
 
 // The function of the C library. Without the guard of a static variable, which may use syscall().
 template <class Function>
@@ -31,11 +37,25 @@ void advance_virtual_clock(clock::duration time) noexcept {
     virtual_nanoseconds += std::chrono::nanoseconds{time}.count();
 }
 
+void restart_token_sequence() { token_jitter.seed(testing::seed("token jitter")); }
+
 // By their symbols, since the headers of the C library may define these names inline.
 [[gnu::visibility("default")]] long stepped_syscall(long number, long, long, long, long, long, long) __asm__("syscall");
 [[gnu::visibility("default")]] int stepped_clock_gettime(clockid_t which, timespec* result) __asm__("clock_gettime");
 [[gnu::visibility("default")]] int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit,
                                                  const sigset_t* mask) __asm__("ppoll");
+[[gnu::visibility("default")]] ssize_t stepped_getrandom(unsigned char* bytes, std::size_t size,
+                                                         unsigned flags) __asm__("getrandom");
+
+// An owner token affects a schedule in two ways: Redis sorts members with equal scores by it, and the library derives
+// its retry jitter from the last byte. A counter followed by a seeded byte keeps tokens unique and both repeatable.
+ssize_t stepped_getrandom(unsigned char* bytes, std::size_t size, unsigned flags) {
+    if (current_thread == nullptr) return original<decltype(&stepped_getrandom)>("getrandom")(bytes, size, flags);
+    auto value = ++token_count * 256 + token_jitter() % 256;
+    for (auto index = size; index > 0; value /= 256)
+        bytes[--index] = static_cast<unsigned char>(value % 256);
+    return static_cast<ssize_t>(size);
+}
 
 // A futex may return without a reason, so its caller checks what it waits for.
 long stepped_syscall(long number, long first, long operation, long third, long limit, long fifth, long sixth) {

@@ -15,6 +15,9 @@ namespace tranca::interleave {
 [[nodiscard]] clock::time_point virtual_now() noexcept;
 void advance_virtual_clock(clock::duration time) noexcept;
 
+/// Makes the next owner tokens carry the same retry jitter as those of every other schedule.
+void restart_token_sequence();
+
 class stepped_thread {
 public:
     stepped_thread() : thread_([this] { run(); }) {}
