@@ -51,6 +51,16 @@ TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
     expect_flaw(setup, "is not above 2");
 }
 
+TEST_F(Explorer, ReportsAViolationThatDoesNotReproduce) {
+    for (const int failing_run : {0, 1}) {  // the warm-up run, and the first schedule of the search
+        auto setup = of_a_lock("a violation that occurs once", times(2, ask_twice));
+        setup.flaw_at_end = [failing_run, run = 0](testing::raw_client&) mutable {
+            return run++ == failing_run ? "only once" : "";
+        };
+        EXPECT_THAT(explore(server(), setup).flaw.value_or("none"), ::testing::StartsWith("only once"));
+    }
+}
+
 TEST_F(Explorer, RealTimeDoesNotExpireALease) {
     const auto hold = [](worker& self) {
         auto held = ladder::px_lock{self.redis(), "thing", {.ttl = 100ms}}.try_acquire();

@@ -8,6 +8,7 @@
 #include <sched.h>
 
 #include "verify/interleave/search.hpp"
+#include "verify/replay_command.hpp"
 
 namespace tranca::interleave {
 
@@ -104,34 +105,45 @@ inline void stay_on_one_core() {
     return server;
 }
 
+// Returns the shell commands that repeat the current test and, if one is given, a single schedule of it.
+[[nodiscard]] inline std::string how_to_replay(const std::string& schedule = {}) {
+    const auto& test = *::testing::UnitTest::GetInstance()->current_test_info();
+    const auto command = "TRANCA_TEST_SEED=" + std::to_string(testing::seed()) + " " + testing::this_program_command() +
+                         " --gtest_filter=" + test.test_suite_name() + "." + test.name();
+    auto lines = "replay the test: " + command;
+    if (!schedule.empty())
+        lines += "\nreplay the schedule: TRANCA_INTERLEAVE_REPLAY=" + testing::shell_quoted(schedule) + " " + command;
+    return lines;
+}
+
 class Interleaved : public ::testing::Test {
 protected:
     // In all orders.
     void expect_no_flaw(const scenario& setup) {
         const auto result = explore(server(), setup);
-        EXPECT_EQ(result.flaw, std::nullopt) << result.schedule;
-        EXPECT_TRUE(result.exhausted || std::getenv("TRANCA_INTERLEAVE_REPLAY") != nullptr);
+        EXPECT_EQ(result.flaw, std::nullopt) << how_to_replay(result.schedule);
+        EXPECT_TRUE(result.exhausted || std::getenv("TRANCA_INTERLEAVE_REPLAY") != nullptr) << how_to_replay();
     }
 
     // In so many orders, drawn at random, of a scenario that has tens of thousands.
     void expect_no_flaw_in_a_sample(const scenario& setup, std::uint64_t count = 500) {
         const auto result = sample(server(), setup, count);
-        EXPECT_EQ(result.flaw, std::nullopt) << result.schedule;
+        EXPECT_EQ(result.flaw, std::nullopt) << how_to_replay(result.schedule);
     }
 
     // In one of the orders, and again when that one is repeated.
     void expect_flaw(const scenario& setup, const std::string& text) {
         const auto result = explore(server(), setup);
-        EXPECT_THAT(result.flaw.value_or("none"), ::testing::HasSubstr(text));
-        EXPECT_EQ(replay(server(), setup, result.schedule).flaw, result.flaw);
+        EXPECT_THAT(result.flaw.value_or("none"), ::testing::HasSubstr(text)) << how_to_replay();
+        EXPECT_EQ(replay(server(), setup, result.schedule).flaw, result.flaw) << how_to_replay(result.schedule);
     }
 
     // In this schedule the clients hold it in this order: "ACB".
     void expect_holders(const scenario& setup, const std::string& schedule, const std::string& letters) {
         const auto result = replay(server(), setup, schedule);
-        EXPECT_THAT(text(result.schedule), ::testing::StartsWith(schedule));
-        EXPECT_EQ(result.flaw, std::nullopt) << result.picture;
-        EXPECT_EQ(result.holders, letters) << result.picture;
+        EXPECT_THAT(text(result.schedule), ::testing::StartsWith(schedule)) << how_to_replay();
+        EXPECT_EQ(result.flaw, std::nullopt) << result.picture << how_to_replay();
+        EXPECT_EQ(result.holders, letters) << result.picture << how_to_replay();
     }
 
     static testing::redis_server& server() {

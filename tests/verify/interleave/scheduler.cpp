@@ -61,7 +61,7 @@ scheduler::scheduler(testing::redis_server& server, const scenario& setup)
         workers_.push_back(std::make_unique<worker>(shared_, number, server.unix_socket()));
     load_all_scripts(shared_.raw);
     // A client checks its rights once in its life. That is no part of a schedule.
-    static_cast<void>(run([](const choices&) { return std::size_t{0}; }));
+    warm_up_ = run([](const choices&) { return std::size_t{0}; }, true);
 }
 
 outcome scheduler::run(const chooser& choose, bool draws) {

@@ -51,6 +51,9 @@ public:
 
     [[nodiscard]] outcome run(const chooser& choose, bool draws = false);
 
+    /// The outcome of the run that the constructor performs to get the clients past their one-time checks.
+    [[nodiscard]] const outcome& warm_up() const { return warm_up_; }
+
 private:
     void begin(bool draws);
 
@@ -73,6 +76,7 @@ private:
     const scenario& setup_;
     shared_state shared_;
     std::vector<std::unique_ptr<worker>> workers_;
+    outcome warm_up_;
 
     // Of this schedule.
     outcome outcome_;

@@ -36,7 +36,14 @@ public:
     std::size_t choose(const choices& possible) override {
         if (depth_ == path_.size()) path_.push_back({0, possible});
         const auto& here = path_[depth_++];
-        if (here.possible != possible && !differs_at_) differs_at_ = depth_ - 1;
+        if (here.possible != possible && !differs_at_) {
+            differs_at_ = depth_ - 1;
+            choices prefix;
+            for (const auto& earlier : std::span{path_}.first(*differs_at_))
+                prefix.push_back(earlier.possible[earlier.index]);
+            std::cout << "nondeterminism after \"" << text(prefix) << "\": the choices were " << text(here.possible)
+                      << ", and are now " << text(possible) << '\n';
+        }
         return std::min(here.index, possible.size() - 1);
     }
 
@@ -114,14 +121,23 @@ search_result search(testing::redis_server& server, const scenario& setup, std::
         if (!walk.is_void && !paths.is_repeating()) ++result.schedules;
         goes_on = paths.advance();
         if (!walk.flaw || walk.schedule.size() >= shortest) continue;
-        // One that does not come again is none: the machine stood still for seconds, in which something ended.
         const auto again = replayed(runner, text(walk.schedule));
-        if (!again.flaw) continue;
+        if (!again.flaw) {
+            result.flaw = *walk.flaw + " (did not reproduce when the schedule was replayed)";
+            result.schedule = text(walk.schedule);
+            result.picture = again.picture;
+            break;
+        }
         if (!result.flaw) most = std::min(most, 2 * result.schedules);
         result.flaw = again.flaw;
         result.schedule = text(walk.schedule);
         result.picture = again.picture;
         shortest = walk.schedule.size();
+    }
+    if (const auto& warm_up = runner.warm_up(); warm_up.flaw && !result.flaw) {
+        result.flaw = *warm_up.flaw + " (only in the warm-up run)";
+        result.schedule = text(warm_up.schedule);
+        result.picture = warm_up.picture;
     }
     result.exhausted = paths.is_whole();
     return report(setup, std::move(result), since_start);
