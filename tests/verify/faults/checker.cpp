@@ -1,4 +1,4 @@
-// C1 to C5 and C8: who held what at the same time, and in which order of fences.
+// The list of all checkers, and those that check exclusion, fencing tokens and leaks.
 #include "verify/faults/checker.hpp"
 
 #include <algorithm>
@@ -38,7 +38,7 @@ testing::held_lock held_by(const attempt& acquisition) {
     return {{acquisition.lock}, kind, acquisition.weight(), numbers};
 }
 
-// Looks either at the holders of permits, or at all others.
+// Checks either the holders of semaphore permits or all other holders.
 void check_holders(const evidence& of, const reporter& report, bool have_permits) {
     for (const auto& [lock, all] : of.locks) {
         auto holders = granted(all);
@@ -55,22 +55,22 @@ void check_holders(const evidence& of, const reporter& report, bool have_permits
 void check_exclusion(const evidence& of, const reporter& report) { check_holders(of, report, false); }
 void check_limit(const evidence& of, const reporter& report) { check_holders(of, report, true); }
 
-// Unique, but for readers; and larger than all that were known when it was asked for.
+// A fencing token must be unique, except among readers, and larger than every token returned before it was requested.
 void check_fences(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
         auto known = granted(all);
         std::erase_if(known, [](const attempt* acquisition) { return acquisition->fence == 0; });
-        auto in_order_of_asking = known;
-        std::ranges::stable_sort(in_order_of_asking, {}, &attempt::asked);
+        auto in_request_order = known;
+        std::ranges::stable_sort(in_request_order, {}, &attempt::requested);
         std::map<std::uint64_t, const attempt*> owners;
         const attempt* largest = nullptr;
         std::uint64_t largest_of_writers = 0;
         auto next = known.begin();
-        for (const auto* acquisition : in_order_of_asking) {
+        for (const auto* acquisition : in_request_order) {
             const auto [owner, is_new] = owners.try_emplace(acquisition->fence, acquisition);
             if (!is_new && !(acquisition->shared && owner->second->shared))
-                report(lock, acquisition->replied, acquisition->id + " has the fence of " + owner->second->id);
-            for (; next != known.end() && (*next)->replied < acquisition->asked; ++next) {
+                report(lock, acquisition->replied, acquisition->id + " has the fencing token of " + owner->second->id);
+            for (; next != known.end() && (*next)->replied < acquisition->requested; ++next) {
                 if (largest == nullptr || (*next)->fence > largest->fence) largest = *next;
                 if (!(*next)->shared) largest_of_writers = std::max(largest_of_writers, (*next)->fence);
             }
@@ -80,24 +80,24 @@ void check_fences(const evidence& of, const reporter& report) {
                                        : acquisition->fence > largest->fence;
             if (!is_larger)
                 report(lock, acquisition->replied,
-                       acquisition->id + " asked after the grant to " + largest->id + " and has no larger fence");
+                       acquisition->id + " requested after the grant to " + largest->id + " and has no larger token");
         }
     }
 }
 
-// In microseconds since 1970: a fence is (ms since 2012) * 4096 and a number.
+// Returns microseconds since 1970. A fencing token is (milliseconds since 2012) * 4096 plus a sequence number.
 std::int64_t wall_time_of(std::uint64_t fence) {
     return (static_cast<std::int64_t>(fence / 4'096) + 1'325'376'000'000) * 1'000;
 }
 
 void check_clock(const evidence& of, const reporter& report) {
-    const auto most = std::chrono::microseconds{of.by.ahead}.count();
+    const auto max = std::chrono::microseconds{of.by.ahead}.count();
     for (const auto& [lock, all] : of.locks)
         for (const auto* acquisition : granted(all))
             if (const auto ahead = wall_time_of(acquisition->fence) - acquisition->wall;
-                acquisition->fence != 0 && acquisition->wall != 0 && ahead > most)
+                acquisition->fence != 0 && acquisition->wall != 0 && ahead > max)
                 report(lock, acquisition->replied,
-                       acquisition->id + ": its fence is " + std::to_string(ahead) + " us ahead");
+                       acquisition->id + ": its fencing token is " + std::to_string(ahead) + " us ahead");
 }
 
 using register_id = std::pair<std::string, std::int64_t>;  // lock name and permit number
@@ -117,13 +117,13 @@ void check_register(const evidence& of, const reporter& report) {
             report(line.lock, line.time, line.attempt + (line.writes ? " writes: " : " reads: ") + text);
         };
         if (line.phase != phase::ok) {
-            if (line.fence >= largest) complain("refused without a larger fence");
+            if (line.fence >= largest) complain("rejected without a larger token");
             const auto owner = held_until.find(line.attempt);
             if (!of.by.exclusion_may_break && owner != held_until.end() && line.time < owner->second)
-                complain("refused, though it holds the lock");
+                complain("rejected, though it holds the lock");
             continue;
         }
-        if (line.fence < largest) complain("accepted after a larger fence");
+        if (line.fence < largest) complain("accepted after a larger token");
         largest = std::max(largest, line.fence);
     }
 }
@@ -153,11 +153,14 @@ std::ostream& operator<<(std::ostream& out, const violation& what) {
 
 violations check(const history& all, const rules& by, std::string_view only) {
     static const std::vector<std::pair<std::string, void (*)(const evidence&, const reporter&)>> checkers{
-        {"C1", check_exclusion}, {"C2", check_limit},       {"C3", check_fences},
-        {"C4", check_clock},     {"C5", check_register},    {"no_lost_updates", check_updates},
-        {"C6", check_waits},     {"C7", check_results},     {"C8", check_leftovers},
-        {"C9", search_order},    {"P1", check_kept_leases}, {"P2", check_loss_reports},
-        {"P3", check_owners},    {"P4", check_service},     {"P5", check_scripts}};
+        {"mutual_exclusion", check_exclusion}, {"permit_limit", check_limit},
+        {"increasing_tokens", check_fences},   {"tokens_near_clock", check_clock},
+        {"fenced_access", check_register},     {"no_lost_updates", check_updates},
+        {"bounded_waits", check_waits},        {"truthful_results", check_results},
+        {"no_leaks", check_leftovers},         {"linearizability", check_linearizability},
+        {"no_lost_leases", check_kept_leases}, {"timely_loss_reports", check_loss_reports},
+        {"no_orphaned_locks", check_owners},   {"no_starvation", check_service},
+        {"bounded_scripts", check_scripts}};
     if (!only.empty() && std::ranges::none_of(checkers, [&](const auto& entry) { return entry.first == only; }))
         throw std::invalid_argument{"unknown checker: " + std::string{only}};
     const evidence of{all, by};
@@ -175,16 +178,19 @@ std::vector<std::string> checkers_without_input(const history& all, const rules&
     if (by.search) {
         const evidence of{all, by};
         if (std::ranges::none_of(of.locks, [](const auto& lock) { return is_searchable(lock.second); }))
-            names.emplace_back("C9");
+            names.emplace_back("linearizability");
     }
-    if (by.promises && std::ranges::count(all, op::owner, &record::operation) == 0) names.emplace_back("P3");
-    if (by.promises && std::ranges::count(all, op::script, &record::operation) == 0) names.emplace_back("P5");
+    if (by.isolation && std::ranges::count(all, op::owner, &record::operation) == 0)
+        names.emplace_back("no_orphaned_locks");
+    if (by.isolation && std::ranges::count(all, op::script, &record::operation) == 0)
+        names.emplace_back("bounded_scripts");
     return names;
 }
 
 totals totals_of(const history& all, const rules& by) {
     totals sum;
-    const std::set<std::string> no_faults{"continue", "stall", "sick", "cured", "outage", "restored", "restart"};
+    const std::set<std::string> no_faults{"continue", "stall",    "degraded", "recovered",
+                                          "outage",   "restored", "restart"};
     for (const auto& line : all)
         if (line.operation == op::nemesis && !no_faults.contains(line.attempt)) ++sum.faults;
     const evidence of{all, by};

@@ -1,4 +1,4 @@
-// The checkers: each finds a violation that was made up for it, and nothing in the same history without it.
+// Tests the checkers against hand-written histories with and without violations.
 #include "verify/faults/checker.hpp"
 
 namespace tranca::faults_test {
@@ -19,8 +19,8 @@ struct reply_to_acquire {
     std::int64_t wall{0};
 };
 
-history two_records(op what, const std::string& attempt, instant asked, instant replied, phase outcome) {
-    record first{.time = asked * per_ms,
+history two_records(op what, const std::string& attempt, instant requested, instant replied, phase outcome) {
+    record first{.time = requested * per_ms,
                  .process = 1,
                  .operation = what,
                  .phase = phase::invoked,
@@ -32,8 +32,8 @@ history two_records(op what, const std::string& attempt, instant asked, instant 
     return {first, last};
 }
 
-history acquire(const std::string& attempt, instant asked, instant replied, const reply_to_acquire& how = {}) {
-    auto lines = two_records(op::acquire, attempt, asked, replied, how.outcome);
+history acquire(const std::string& attempt, instant requested, instant replied, const reply_to_acquire& how = {}) {
+    auto lines = two_records(op::acquire, attempt, requested, replied, how.outcome);
     for (auto& line : lines) {
         line.process = how.process;
         line.shared = how.shared;
@@ -48,17 +48,17 @@ history acquire(const std::string& attempt, instant asked, instant replied, cons
     last.wall = how.wall;
     return lines;
 }
-history without_reply(const std::string& attempt, instant asked, const reply_to_acquire& how = {}) {
-    return {acquire(attempt, asked, asked, how).front()};
+history without_reply(const std::string& attempt, instant requested, const reply_to_acquire& how = {}) {
+    return {acquire(attempt, requested, requested, how).front()};
 }
-history busy(const std::string& attempt, instant asked, instant replied) {
-    return acquire(attempt, asked, replied, {.wait = 0, .outcome = phase::failed});
+history busy(const std::string& attempt, instant requested, instant replied) {
+    return acquire(attempt, requested, replied, {.wait = 0, .outcome = phase::failed});
 }
-history release(const std::string& attempt, instant asked, instant replied, phase how = phase::ok) {
-    return two_records(op::release, attempt, asked, replied, how);
+history release(const std::string& attempt, instant requested, instant replied, phase how = phase::ok) {
+    return two_records(op::release, attempt, requested, replied, how);
 }
-history extend(const std::string& attempt, instant asked, instant replied, instant until, phase how = phase::ok) {
-    auto lines = two_records(op::extend, attempt, asked, replied, how);
+history extend(const std::string& attempt, instant requested, instant replied, instant until, phase how = phase::ok) {
+    auto lines = two_records(op::extend, attempt, requested, replied, how);
     lines.back().valid_until = until * per_ms;
     return lines;
 }
@@ -114,8 +114,8 @@ TEST_P(Checker, FindsWhatIsWrongAndNothingElse) {
     EXPECT_EQ(!found.empty(), one.is_wrong) << ::testing::PrintToString(found);
 }
 
-// Two take turns, write a register, extend, and ask their guards; one is killed, one is stopped and comes back too
-// late.
+// A correct history in which clients take turns updating a register. One is killed, and another is paused until its
+// lease has expired.
 const auto clean = joined(acquire("a", 0, 1, {.fence = 10, .until = 360}), access("a", 2, reads, 10, 0),
                           extend("a", 10, 11, 370), valid("a", 30), access("a", 31, writes, 10, 1),
                           release("a", 50, 51), acquire("b", 1, 52, {.fence = 20, .until = 410}),
@@ -136,8 +136,8 @@ const auto late = acquire("a", 0, 700, {.wait = 100, .outcome = phase::failed});
 const rules search{.search = true};
 const rules search_resends{.search = true, .resends = true};
 
-// For P1 to P5, with the default limits: a ttl of 900 ms, and 1 s of delay for a waiter.
-const rules promises{.promises = promise_limits{}};
+// Enables the isolation checkers with the default limits: a TTL of 900 ms, and 1 s of delay for a waiter.
+const rules isolation{.isolation = isolation_limits{}};
 
 history of_attempt(op operation, phase outcome, const std::string& attempt, instant at) {
     return {{.time = at * per_ms, .operation = operation, .phase = outcome, .lock = "lock", .attempt = attempt}};
@@ -150,8 +150,8 @@ history promised(history lines, instant until) {
     lines.back().promised_until = until * per_ms;
     return lines;
 }
-history sick(std::int64_t process, instant from, instant to, std::int64_t thread = 0) {
-    auto lines = joined(fault("sick", from, process), fault("cured", to, process));
+history degraded(std::int64_t process, instant from, instant to, std::int64_t thread = 0) {
+    auto lines = joined(fault("degraded", from, process), fault("recovered", to, process));
     lines.front().thread = lines.back().thread = thread;
     return lines;
 }
@@ -169,8 +169,8 @@ history holds_in_turn(instant from, instant to, instant length) {
             joined(lines, acquire(std::to_string(at), at, at), release(std::to_string(at), at + length, at + length));
     return lines;
 }
-history throwing(const std::string& attempt, instant asked, instant replied) {
-    auto lines = acquire(attempt, asked, replied, {.outcome = phase::failed});
+history throwing(const std::string& attempt, instant requested, instant replied) {
+    auto lines = acquire(attempt, requested, replied, {.outcome = phase::failed});
     lines.back().why = "no reply in time";
     return lines;
 }
@@ -179,127 +179,138 @@ history script(std::int64_t commands) { return {{.time = 1, .operation = op::scr
 const auto lost_early = joined(promised(acquire("a", 0, 1), 5'000), loss("a", 2'000));
 const auto reported_late = joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'600));
 const auto long_hold = joined(acquire("a", 0, 1), release("a", 2'500, 2'501));
-const auto slow_rival = joined(acquire("slow", 0, 9'000, {.outcome = phase::failed, .process = 2}), sick(2, 0, 9'000));
+const auto slow_rival =
+    joined(acquire("slow", 0, 9'000, {.outcome = phase::failed, .process = 2}), degraded(2, 0, 9'000));
 
 const std::vector<example> examples{
     accepts("", "EverythingInOrder", clean),
-    // C1 to C3: what they must accept is in the cells of the programme that are safe.
-    finds("C1", "TwoHolders", joined(acquire("a", 0, 1, {.until = 300}), release("a", 101, 102), next)),
-    finds("C1", "Extended", joined(acquire("a", 0, 1, {.until = 60}), extend("a", 30, 31, 130), next)),
-    finds("C1", "RenewedInTheBackground", joined(acquire("a", 0, 1, {.until = 60}), valid("a", 50, 130), next)),
-    finds("C1", "WriterBesideReader", joined(reader, acquire("w", 5, 6))),
-    finds("C2", "OneMoreThanTheLimit",
+    // The randomized scenarios provide the histories that these first three checkers must accept.
+    finds("mutual_exclusion", "TwoHolders", joined(acquire("a", 0, 1, {.until = 300}), release("a", 101, 102), next)),
+    finds("mutual_exclusion", "Extended", joined(acquire("a", 0, 1, {.until = 60}), extend("a", 30, 31, 130), next)),
+    finds("mutual_exclusion", "RenewedInTheBackground",
+          joined(acquire("a", 0, 1, {.until = 60}), valid("a", 50, 130), next)),
+    finds("mutual_exclusion", "WriterBesideReader", joined(reader, acquire("w", 5, 6))),
+    finds("permit_limit", "OneMoreThanTheLimit",
           joined(acquire("a", 0, 1, {.permits = {0, 1}}), acquire("b", 2, 3, {.permits = {2}})), {.limit = 2}),
-    finds("C2", "OneNumberTwice", joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {0}})),
-          {.limit = 5}),
-    finds("C3", "SmallerFenceLater", joined(acquire("a", 0, 1, {.fence = 9}), acquire("b", 2, 3, {.fence = 8}))),
-    finds("C3", "OneFenceTwice", joined(acquire("a", 0, 5, {.fence = 9}), acquire("b", 2, 6, {.fence = 9}))),
-    // C4: 5 s after the beginning of 2012, read 1.1 s earlier
-    finds("C4", "FenceAheadOfTheClock",
+    finds("permit_limit", "OneNumberTwice",
+          joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {0}})), {.limit = 5}),
+    finds("increasing_tokens", "SmallerFenceLater",
+          joined(acquire("a", 0, 1, {.fence = 9}), acquire("b", 2, 3, {.fence = 8}))),
+    finds("increasing_tokens", "OneFenceTwice",
+          joined(acquire("a", 0, 5, {.fence = 9}), acquire("b", 2, 6, {.fence = 9}))),
+    // tokens_near_clock: 5 s after the beginning of 2012, read 1.1 s earlier
+    finds("tokens_near_clock", "FenceAheadOfTheClock",
           joined(acquire("a", 0, 1, {.fence = 5'000 * 4'096, .wall = 1'325'376'003'900'000}))),
-    accepts("C4", "FenceNearTheClock",
+    accepts("tokens_near_clock", "FenceNearTheClock",
             joined(acquire("a", 0, 1, {.fence = 5'000 * 4'096, .wall = 1'325'376'003'900'000})), {.ahead = 1'100ms}),
-    // C5
-    finds("C5", "LateReadAccepted", joined(access("b", 1, reads, 9, 0), access("a", 2, reads, 8, 0))),
+    // fenced_access
+    finds("fenced_access", "LateReadAccepted", joined(access("b", 1, reads, 9, 0), access("a", 2, reads, 8, 0))),
     accepts("no_lost_updates", "LateReadLosesNoUpdate",
             joined(access("b", 1, writes, 9, 1), access("a", 2, reads, 8, 1))),
     finds("no_lost_updates", "UpdateLost", joined(access("a", 1, writes, 8, 1), access("b", 2, writes, 9, 1))),
-    finds("C5", "RefusedWithoutReason",
+    finds("fenced_access", "RejectedWithoutReason",
           joined(access("a", 1, writes, 8, 1), access("b", 2, writes, 9, 2, phase::failed))),
-    finds("C5", "HolderRefused",
+    finds("fenced_access", "HolderRejected",
           joined(acquire("a", 0, 1, {.fence = 8}), access("b", 2, reads, 9, 0),
                  access("a", 3, writes, 8, 1, phase::failed))),
-    // C6
-    finds("C6", "LateReturn", joined(late), {.lateness = 500ms, .idle = 10s}),
-    accepts("C6", "ReturnInTime", joined(late), {.lateness = 700ms, .idle = 10s}),
-    accepts("C6", "LateReturnOfAStoppedProcess", joined(late, fault("stop", 50, 1), fault("continue", 300, 1)),
-            {.lateness = 400ms, .idle = 10s}),
-    finds("C6", "NoReturn", joined(without_reply("a", 0, {.wait = 100}), fault("cut", 2'000))),
-    accepts("C6", "NoReturnOfAKilledProcess",
+    // bounded_waits
+    finds("bounded_waits", "LateReturn", joined(late), {.lateness = 500ms, .idle = 10s}),
+    accepts("bounded_waits", "ReturnInTime", joined(late), {.lateness = 700ms, .idle = 10s}),
+    accepts("bounded_waits", "LateReturnOfAStoppedProcess",
+            joined(late, fault("stop", 50, 1), fault("continue", 300, 1)), {.lateness = 400ms, .idle = 10s}),
+    finds("bounded_waits", "NoReturn", joined(without_reply("a", 0, {.wait = 100}), fault("cut", 2'000))),
+    accepts("bounded_waits", "NoReturnOfAKilledProcess",
             joined(without_reply("a", 0, {.wait = 100}), fault("kill", 50, 1), fault("cut", 2'000))),
-    finds("C6", "FreeWhileOneWaits", joined(idle), {.idle = 500ms}),
-    accepts("C6", "FreeForAMoment", joined(idle), {.idle = 600ms}),
-    accepts("C6", "FreeOnAMachineThatStoodStill", joined(idle, fault("stall", 50, 0, 300)), {.idle = 290ms}),
-    finds("C6", "FreeForLongerThanTheMachineStoodStill", joined(idle, fault("stall", 50, 0, 300)), {.idle = 250ms}),
-    accepts("C6", "PerhapsHeldByAKilledProcess",
+    finds("bounded_waits", "FreeWhileOneWaits", joined(idle), {.idle = 500ms}),
+    accepts("bounded_waits", "FreeForAMoment", joined(idle), {.idle = 600ms}),
+    accepts("bounded_waits", "FreeDuringAStall", joined(idle, fault("stall", 50, 0, 300)), {.idle = 290ms}),
+    finds("bounded_waits", "FreeForLongerThanAStall", joined(idle, fault("stall", 50, 0, 300)), {.idle = 250ms}),
+    accepts("bounded_waits", "PerhapsHeldByAKilledProcess",
             joined(idle, without_reply("x", 2, {.process = 9, .lease = 600}), fault("kill", 12, 9)), {.idle = 300ms}),
-    finds("C6", "OnePermitFreeWhileOneWaits",
+    finds("bounded_waits", "OnePermitFreeWhileOneWaits",
           joined(acquire("a", 0, 1, {.permits = {0}}), acquire("c", 0, 1, {.permits = {1}}), release("a", 10, 11),
                  acquire("b", 5, 700, {.permits = {0}})),
           {.limit = 2}),
-    // C7
-    finds("C7", "ReleaseOfWhatAnotherHolds",
+    // truthful_results
+    finds("truthful_results", "ReleaseOfWhatAnotherHolds",
           joined(acquire("a", 0, 1, {.fence = 1, .until = 20}), acquire("b", 30, 31, {.fence = 2}),
                  release("a", 40, 41))),
-    finds("C7", "GuardOfWhatAnotherHolds",
+    finds("truthful_results", "GuardOfWhatAnotherHolds",
           joined(acquire("a", 0, 1, {.fence = 1, .until = 20}), acquire("b", 30, 31, {.fence = 2}), valid("a", 40))),
-    finds("C7", "ExtensionOfAnExpiredLease", joined(acquire("a", 0, 1, {.until = 20}), extend("a", 30, 31, 90))),
-    // C8
-    finds("C8", "LeftOver", {{.operation = op::leftover, .why = "lock:thing"}}),
-    // C9
-    accepts("C9", "GrantWithoutReply", joined(acquire("lost", 0, 5, {.outcome = phase::unknown}), busy("b", 6, 7)),
-            search),
-    accepts("C9", "NoGrantWithoutReply",
+    finds("truthful_results", "ExtensionOfAnExpiredLease",
+          joined(acquire("a", 0, 1, {.until = 20}), extend("a", 30, 31, 90))),
+    // no_leaks
+    finds("no_leaks", "LeftOver", {{.operation = op::leftover, .why = "lock:thing"}}),
+    // linearizability
+    accepts("linearizability", "GrantWithoutReply",
+            joined(acquire("lost", 0, 5, {.outcome = phase::unknown}), busy("b", 6, 7)), search),
+    accepts("linearizability", "NoGrantWithoutReply",
             joined(acquire("lost", 0, 5, {.outcome = phase::unknown}), acquire("b", 6, 7, {.fence = 2})), search),
-    finds("C9", "BusyWithoutAHolder", joined(busy("b", 6, 7)), search),
-    finds("C9", "TwoGrantsWithoutARelease", joined(acquire("a", 0, 1, {.fence = 1}), acquire("b", 2, 3, {.fence = 2})),
-          search),
-    accepts("C9", "TwoGrantsOfTwoPermits",
+    finds("linearizability", "BusyWithoutAHolder", joined(busy("b", 6, 7)), search),
+    finds("linearizability", "TwoGrantsWithoutARelease",
+          joined(acquire("a", 0, 1, {.fence = 1}), acquire("b", 2, 3, {.fence = 2})), search),
+    accepts("linearizability", "TwoGrantsOfTwoPermits",
             joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {1}})),
             {.limit = 2, .search = true}),
-    finds("C9", "FenceThatShrinks",
+    finds("linearizability", "FenceThatShrinks",
           joined(acquire("a", 0, 1, {.fence = 5}), release("a", 2, 3), acquire("b", 4, 5, {.fence = 4})), search),
-    accepts("C9", "OperationsThatOverlap",
+    accepts("linearizability", "OperationsThatOverlap",
             joined(acquire("a", 0, 5, {.fence = 1}), release("a", 6, 20), busy("b", 7, 8),
                    acquire("c", 9, 10, {.fence = 2})),
             search),
-    finds("C9", "ReleaseThatFoundNothing", joined(acquire("a", 0, 1), release("a", 2, 3, phase::failed)), search),
-    accepts("C9", "ReleaseThatFoundNothingAfterItsLease",
+    finds("linearizability", "ReleaseThatFoundNothing", joined(acquire("a", 0, 1), release("a", 2, 3, phase::failed)),
+          search),
+    accepts("linearizability", "ReleaseThatFoundNothingAfterItsLease",
             joined(acquire("a", 0, 1), release("a", 410, 411, phase::failed)), search),
-    accepts("C9", "ReleaseThatWasSentTwice",
+    accepts("linearizability", "ReleaseThatWasSentTwice",
             joined(acquire("a", 0, 1), release("a", 2, 3, phase::failed), acquire("b", 4, 5)), search_resends),
-    accepts("C9", "GrantTakenBackBeforeBusy",
+    accepts("linearizability", "GrantTakenBackBeforeBusy",
             joined(busy("a", 0, 9), busy("b", 1, 2), acquire("c", 3, 4), release("c", 12, 13)), search_resends),
-    accepts("C9", "GrantTakenBackBeforeAnother",
+    accepts("linearizability", "GrantTakenBackBeforeAnother",
             joined(acquire("a", 0, 9, {.fence = 5}), busy("b", 1, 2), acquire("c", 3, 4, {.fence = 2}),
                    release("c", 5, 6), release("a", 10, 11)),
             search_resends),
-    finds("C9", "TwoGrantsAfterOneTakenBack",
+    finds("linearizability", "TwoGrantsAfterOneTakenBack",
           joined(busy("a", 0, 1), acquire("c", 3, 4, {.fence = 2}), acquire("b", 5, 6, {.fence = 3})), search_resends),
-    finds("P1", "HealthyHolderLosesItsLease", lost_early, promises),
-    finds("P1", "LossBesideASickProcess", joined(lost_early, sick(2, 0, 3'000)), promises),
-    finds("P1", "LossBesideASickThread", joined(lost_early, sick(1, 0, 3'000, 7)), promises),
-    finds("P1", "LossDuringAnOutage", joined(lost_early, outage(500, 3'000)), promises),
-    accepts("P1", "SickHolderLosesItsLease", joined(lost_early, sick(1, 500, 1'900)), promises),
-    finds("P1", "LossByALateRestart", joined(lost_early, fault("restart", 1'800)), promises),
-    accepts("P1", "LossByARestartJustAfterTheGrant",
-            joined(promised(acquire("a", 0, 1), 5'000), fault("restart", 20), loss("a", 400)), promises),
-    accepts("P1", "LossAfterMaxHold", joined(promised(acquire("a", 0, 1), 1'500), loss("a", 2'000)), promises),
-    accepts("P1", "LossOnAStalledMachine", joined(lost_early, fault("stall", 1'700, 0, 250)), promises),
-    finds("P2", "LateLost", reported_late, promises),
-    finds("P2", "LateLostOfASickHolder", joined(reported_late, sick(1, 0, 3'000)), promises),
-    accepts("P2", "PromptLost", joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'050)), promises),
-    accepts("P2", "LateLostOfAStoppedProcess",
-            joined(reported_late, fault("stop", 1'010, 1), fault("continue", 1'590, 1)), promises),
-    finds("P3", "TakenForAWaiter", joined(without_reply("a", 0), owned("t", 0, 2'500)), promises),
-    finds("P3", "TakenAfterItsRelease", joined(long_hold, owned("t", 0, 5'000)), promises),
-    accepts("P3", "TakenByAGuard", joined(long_hold, owned("t", 0, 2'500)), promises),
-    accepts("P3", "TakenByOneTokenAfterAnother", joined(owned("t", 0, 1'500), owned("u", 1'600, 3'000)), promises),
-    accepts("P3", "KeptByReleaseAfter",
+    finds("no_lost_leases", "HealthyHolderLosesItsLease", lost_early, isolation),
+    finds("no_lost_leases", "LossBesideADegradedProcess", joined(lost_early, degraded(2, 0, 3'000)), isolation),
+    finds("no_lost_leases", "LossBesideADegradedThread", joined(lost_early, degraded(1, 0, 3'000, 7)), isolation),
+    finds("no_lost_leases", "LossDuringAnOutage", joined(lost_early, outage(500, 3'000)), isolation),
+    accepts("no_lost_leases", "DegradedHolderLosesItsLease", joined(lost_early, degraded(1, 500, 1'900)), isolation),
+    finds("no_lost_leases", "LossByALateRestart", joined(lost_early, fault("restart", 1'800)), isolation),
+    accepts("no_lost_leases", "LossByARestartJustAfterTheGrant",
+            joined(promised(acquire("a", 0, 1), 5'000), fault("restart", 20), loss("a", 400)), isolation),
+    accepts("no_lost_leases", "LossAfterMaxHold", joined(promised(acquire("a", 0, 1), 1'500), loss("a", 2'000)),
+            isolation),
+    accepts("no_lost_leases", "LossOnAStalledMachine", joined(lost_early, fault("stall", 1'700, 0, 250)), isolation),
+    finds("timely_loss_reports", "LateLost", reported_late, isolation),
+    finds("timely_loss_reports", "LateLostOfADegradedHolder", joined(reported_late, degraded(1, 0, 3'000)), isolation),
+    accepts("timely_loss_reports", "PromptLost", joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'050)),
+            isolation),
+    accepts("timely_loss_reports", "LateLostOfAStoppedProcess",
+            joined(reported_late, fault("stop", 1'010, 1), fault("continue", 1'590, 1)), isolation),
+    finds("no_orphaned_locks", "TakenForAWaiter", joined(without_reply("a", 0), owned("t", 0, 2'500)), isolation),
+    finds("no_orphaned_locks", "TakenAfterItsRelease", joined(long_hold, owned("t", 0, 5'000)), isolation),
+    accepts("no_orphaned_locks", "TakenByAGuard", joined(long_hold, owned("t", 0, 2'500)), isolation),
+    accepts("no_orphaned_locks", "TakenByOneTokenAfterAnother", joined(owned("t", 0, 1'500), owned("u", 1'600, 3'000)),
+            isolation),
+    accepts("no_orphaned_locks", "KeptByReleaseAfter",
             joined(acquire("a", 0, 1), promised(release("a", 5, 6, phase::unknown), 2'500), owned("t", 0, 2'500)),
-            promises),
-    accepts("P3", "TakenDuringAnOutage", joined(owned("t", 0, 2'500), outage(100, 2'000)), promises),
-    finds("P4", "WaitsForNobody", acquire("b", 0, 1'500), promises),
-    finds("P4", "OvertakenAgainAndAgain", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 100)), promises),
-    accepts("P4", "OvertakenOnce", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 2'500)), promises),
-    finds("P4", "WaitsTooLongForASickRival", joined(slow_rival, acquire("b", 5, 3'000)), promises),
-    finds("P4", "ErrorOfAHealthyWaiter", throwing("b", 0, 300), promises),
-    accepts("P4", "WaitsForAnEarlierHolder", joined(long_hold, acquire("b", 5, 2'600)), promises),
-    accepts("P4", "WaitsTwoTtlsForASickRival", joined(slow_rival, acquire("b", 5, 2'000)), promises),
-    accepts("P4", "SickWaiterIsNotServed", slow_rival, promises),
-    accepts("P4", "ErrorDuringAnOutage", joined(throwing("b", 0, 300), outage(100, 200)), promises),
-    finds("P5", "LongScript", script(4'000), promises),
-    accepts("P5", "BoundedScript", script(600), promises),
+            isolation),
+    accepts("no_orphaned_locks", "TakenDuringAnOutage", joined(owned("t", 0, 2'500), outage(100, 2'000)), isolation),
+    finds("no_starvation", "WaitsForNobody", acquire("b", 0, 1'500), isolation),
+    finds("no_starvation", "OvertakenAgainAndAgain", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 100)),
+          isolation),
+    accepts("no_starvation", "OvertakenOnce", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 2'500)),
+            isolation),
+    finds("no_starvation", "WaitsTooLongForADegradedRival", joined(slow_rival, acquire("b", 5, 3'000)), isolation),
+    finds("no_starvation", "ErrorOfAHealthyWaiter", throwing("b", 0, 300), isolation),
+    accepts("no_starvation", "WaitsForAnEarlierHolder", joined(long_hold, acquire("b", 5, 2'600)), isolation),
+    accepts("no_starvation", "WaitsTwoTtlsForADegradedRival", joined(slow_rival, acquire("b", 5, 2'000)), isolation),
+    accepts("no_starvation", "DegradedWaiterIsNotServed", slow_rival, isolation),
+    accepts("no_starvation", "ErrorDuringAnOutage", joined(throwing("b", 0, 300), outage(100, 200)), isolation),
+    finds("bounded_scripts", "LongScript", script(4'000), isolation),
+    accepts("bounded_scripts", "BoundedScript", script(600), isolation),
 };
 
 TEST(Checkers, RejectAnUnknownName) {
@@ -309,10 +320,10 @@ TEST(Checkers, RejectAnUnknownName) {
 TEST(Checkers, ReportThatTheyHadNoInput) {
     using ::testing::ElementsAre;
     using ::testing::IsEmpty;
-    EXPECT_THAT(checkers_without_input(holds_in_turn(0, 17, 1), search), ElementsAre("C9"));
+    EXPECT_THAT(checkers_without_input(holds_in_turn(0, 17, 1), search), ElementsAre("linearizability"));
     EXPECT_THAT(checkers_without_input(holds_in_turn(0, 16, 1), search), IsEmpty());
-    EXPECT_THAT(checkers_without_input(clean, promises), ElementsAre("P3", "P5"));
-    EXPECT_THAT(checkers_without_input(joined(owned("t", 0, 0), script(1)), promises), IsEmpty());
+    EXPECT_THAT(checkers_without_input(clean, isolation), ElementsAre("no_orphaned_locks", "bounded_scripts"));
+    EXPECT_THAT(checkers_without_input(joined(owned("t", 0, 0), script(1)), isolation), IsEmpty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Histories, Checker, ::testing::ValuesIn(examples),

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 // A worker with its own connections. Only client 0 makes the scenario's deliberate mistake.
 struct scripted_client {
-    scripted_client(arena& in, std::size_t number) : settings{in.next_client_settings(number)} {
+    scripted_client(test_environment& env, std::size_t number) : settings{env.next_client_settings(number)} {
         if (number != 0) settings.mistake = mistake::none;
     }
 
@@ -40,29 +40,28 @@ struct scripted_client {
 
 }  // namespace
 
-void lose_held_lock(arena& in, const std::string& fault) {
-    scripted_client first{in, 0};
+void lose_held_lock(test_environment& env, const std::string& fault) {
+    scripted_client first{env, 0};
     auto stale = first.acquire();
     const auto first_value = first.read();
 
-    std::this_thread::sleep_for(
-        2ms);  // after data loss, fencing tokens increase only if the server's clock has advanced
-    in.inject(fault);
+    std::this_thread::sleep_for(2ms);  // after data loss, tokens increase only if the server's clock has advanced
+    env.inject(fault);
 
-    scripted_client second{in, 1};
+    scripted_client second{env, 1};
     auto held = second.acquire();
     const auto second_value = second.read();
     first.steps.check_guard(stale);
 
-    // The writes arrive in token order, so only a register that also fences reads can reject the first one.
+    // The writes arrive in token order, so only a register that also fencing tokens reads can reject the first one.
     first.write(first_value + 1);
     second.write(second_value + 1);
     first.steps.release(stale);
     second.steps.release(held);
 }
 
-void outlive_lease(arena& in) {
-    scripted_client first{in, 0}, second{in, 1};
+void outlive_lease(test_environment& env) {
+    scripted_client first{env, 0}, second{env, 1};
     auto expired = first.acquire({.ttl = 1s, .renew_every = 0ms});
     auto held = second.acquire();
     first.steps.release(expired);
@@ -70,23 +69,23 @@ void outlive_lease(arena& in) {
     second.steps.release(held);
 }
 
-void acquire_twice(arena& in) {
-    scripted_client only{in, 0};
+void acquire_twice(test_environment& env) {
+    scripted_client only{env, 0};
     auto held = only.acquire();
     only.steps.release(held);
     only.try_acquire_and_release();
 }
 
-void abandon_lock(arena& in) {
-    scripted_client only{in, 0};
+void abandon_lock(test_environment& env) {
+    scripted_client only{env, 0};
     auto held = only.acquire();
     only.steps.abandon(held);
     // Skip to the end of the TTL, if there is one.
-    if (in.server().raw().pttl("lock:thing") >= 0) in.inject("delete_locks");
+    if (env.server().raw().pttl("lock:thing") >= 0) env.inject("delete_locks");
 }
 
-void acquire_with_slow_clock(arena& in) {
-    scripted_client first{in, 0}, second{in, 1};
+void acquire_with_slow_clock(test_environment& env) {
+    scripted_client first{env, 0}, second{env, 1};
     auto held = first.acquire();
     auto excess = second.acquire();
     first.steps.release(held);

@@ -6,23 +6,23 @@
 
 #include <string>
 
-#include "verify/faults/arena.hpp"
+#include "verify/faults/environment.hpp"
 
 namespace tranca::faults_test::controls {
 
 /// Injects a fault that destroys a held lock. The old and the new holder then both increment the register.
-void lose_held_lock(arena& in, const std::string& fault);
+void lose_held_lock(test_environment& env, const std::string& fault);
 
 /// Lets a lease expire, and releases it only after another client has acquired the lock.
-void outlive_lease(arena& in);
+void outlive_lease(test_environment& env);
 
 /// Acquires and releases the lock twice, the second time without waiting.
-void acquire_twice(arena& in);
+void acquire_twice(test_environment& env);
 
 /// Acquires the lock and never releases it.
-void abandon_lock(arena& in);
+void abandon_lock(test_environment& env);
 
 /// Requests a permit that is already taken, from a client whose clock is behind the holder's.
-void acquire_with_slow_clock(arena& in);
+void acquire_with_slow_clock(test_environment& env);
 
 }  // namespace tranca::faults_test::controls

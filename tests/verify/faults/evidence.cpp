@@ -10,7 +10,7 @@ namespace {
 void take_acquire(attempt& acquisition, const record& line) {
     acquisition.shared = line.shared;
     if (line.phase == phase::invoked) {
-        acquisition.asked = line.time;
+        acquisition.requested = line.time;
         acquisition.lease = line.lease;
         acquisition.wait = line.wait;
         acquisition.thread = line.thread;
@@ -33,10 +33,10 @@ void take(attempt& acquisition, const record& line) {
     switch (line.operation) {
     case op::acquire: return take_acquire(acquisition, line);
     case op::extend:
-        if (is_invoked) acquisition.extension_asked = line.time;
+        if (is_invoked) acquisition.extension_requested = line.time;
         if (line.phase == phase::failed) acquisition.valid_until = std::min(acquisition.valid_until, line.time);
         if (line.phase != phase::ok) return;
-        if (acquisition.extension_asked > acquisition.valid_until) acquisition.revived = line.time;
+        if (acquisition.extension_requested > acquisition.valid_until) acquisition.revived = line.time;
         acquisition.valid_until = std::max(acquisition.valid_until, line.valid_until);
         return;
     case op::loss: (is_invoked ? acquisition.lost_at : acquisition.unreported_at) = line.time; return;
@@ -47,7 +47,7 @@ void take(attempt& acquisition, const record& line) {
         return;
     case op::release:
         if (is_invoked) {
-            acquisition.release_asked = std::min(acquisition.release_asked, line.time);
+            acquisition.release_requested = std::min(acquisition.release_requested, line.time);
             return;
         }
         acquisition.released = line.time;
@@ -59,13 +59,13 @@ void take(attempt& acquisition, const record& line) {
 }
 
 void conclude(attempt& acquisition) {
-    acquisition.held_until = std::min({acquisition.valid_until, acquisition.release_asked, acquisition.died});
+    acquisition.held_until = std::min({acquisition.valid_until, acquisition.release_requested, acquisition.died});
     const auto lease = (acquisition.lease + 1) * per_ms;
     if (acquisition.outcome == phase::failed) {
         acquisition.free_by = acquisition.replied;
     } else if (acquisition.released != never && acquisition.release_outcome != phase::unknown) {
         acquisition.free_by = acquisition.released;
-    } else {  // it ends with its lease, which began at the latest when its client last gave a sign
+    } else {  // the lease expires at most one TTL after the client's last sign of life
         const auto last_sign =
             acquisition.granted() ? std::max(acquisition.valid_until, acquisition.replied) : acquisition.replied;
         const auto latest = std::min(last_sign, acquisition.died);
@@ -76,7 +76,10 @@ void conclude(attempt& acquisition) {
 }  // namespace
 
 evidence::evidence(const history& records, const rules& judged_by)
-    : all{records}, by{judged_by}, sicknesses_{episodes("sick", "cured")}, outages_{episodes("outage", "restored")} {
+    : all{records},
+      by{judged_by},
+      gray_failures_{episodes("degraded", "recovered")},
+      outages_{episodes("outage", "restored")} {
     attempts acquisitions;
     std::unordered_map<std::string, std::size_t> index_of;
     std::unordered_map<std::int64_t, instant> deaths;
@@ -89,12 +92,12 @@ evidence::evidence(const history& records, const rules& judged_by)
         if (is_new) acquisitions.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});
         take(acquisitions[position->second], line);
     }
-    std::ranges::stable_sort(acquisitions, {}, &attempt::asked);
+    std::ranges::stable_sort(acquisitions, {}, &attempt::requested);
     for (auto& acquisition : acquisitions) {
         if (const auto death = deaths.find(acquisition.process); death != deaths.end())
             acquisition.died = death->second;
         conclude(acquisition);
-        acquisition.is_sick = is_sick(acquisition);
+        acquisition.is_degraded = is_degraded(acquisition);
         locks[acquisition.lock].push_back(std::move(acquisition));
     }
 }
@@ -133,23 +136,23 @@ std::vector<interval> evidence::outages_of(const std::string& lock) const {
 
 std::vector<evidence::episode> evidence::episodes(std::string_view begin, std::string_view end) const {
     std::vector<episode> result;
-    if (!by.promises) return result;
+    if (!by.isolation) return result;
     for (const auto& line : all) {
         if (line.operation != op::nemesis) continue;
         if (line.attempt == begin) result.push_back({&line, {line.time, never}});
         if (line.attempt != end) continue;
         for (auto& [first, time] : result)
             if (time.to == never && first->target == line.target && first->thread == line.thread)
-                time.to = line.time + by.promises->recovery.count() * per_ms;
+                time.to = line.time + by.isolation->recovery.count() * per_ms;
     }
     return result;
 }
 
-bool evidence::is_sick(const attempt& acquisition) const {
-    return std::ranges::any_of(sicknesses_, [&](const episode& sickness) {
-        const auto thread = sickness.begin->thread;
-        return sickness.begin->target == acquisition.process && (thread == 0 || thread == acquisition.thread) &&
-               sickness.time.overlaps(acquisition.lifetime());
+bool evidence::is_degraded(const attempt& acquisition) const {
+    return std::ranges::any_of(gray_failures_, [&](const episode& gray_failure) {
+        const auto thread = gray_failure.begin->thread;
+        return gray_failure.begin->target == acquisition.process && (thread == 0 || thread == acquisition.thread) &&
+               gray_failure.time.overlaps(acquisition.lifetime());
     });
 }
 

@@ -16,7 +16,7 @@ namespace {
 
 using testing::unique_fd;
 
-// Messages arrive whole or not at all, also when their client is killed.
+// With SOCK_SEQPACKET a message arrives whole or not at all, even if its sender is killed.
 unique_fd open_socket(const std::filesystem::path& path, const auto& bind_or_connect) {
     unique_fd made{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
     sockaddr_un name{};
@@ -67,20 +67,20 @@ void fenced_register::serve(const std::stop_token& stop) {
 bool fenced_register::serve_one(const unique_fd& client) {
     const auto text = receive(client);
     if (text.empty()) return false;
-    auto asked = from_line(text);
-    auto& known = registers_[{asked.lock, asked.permits.empty() ? -1 : asked.permits.front()}];
+    auto requested = from_line(text);
+    auto& known = registers_[{requested.lock, requested.permits.empty() ? -1 : requested.permits.front()}];
     const bool is_checked =
-        checks_ == fencing_checks::reads_and_writes || (checks_ == fencing_checks::writes && asked.writes);
-    const bool is_refused = is_checked && asked.fence < known.fence;
-    if (!is_refused) {
-        if (is_checked) known.fence = std::max(known.fence, asked.fence);
-        if (asked.writes) known.value = asked.value;
-        asked.value = known.value;
+        checks_ == fencing_checks::reads_and_writes || (checks_ == fencing_checks::writes && requested.writes);
+    const bool is_rejected = is_checked && requested.fence < known.fence;
+    if (!is_rejected) {
+        if (is_checked) known.fence = std::max(known.fence, requested.fence);
+        if (requested.writes) known.value = requested.value;
+        requested.value = known.value;
     }
-    asked.time = now();
-    asked.phase = is_refused ? phase::failed : phase::ok;
-    log_.write(asked);
-    return send(client, is_refused ? "refused" : std::to_string(known.value));
+    requested.time = now();
+    requested.phase = is_rejected ? phase::failed : phase::ok;
+    log_.write(requested);
+    return send(client, is_rejected ? "rejected" : std::to_string(known.value));
 }
 
 register_client::register_client(const std::filesystem::path& socket) : socket_{open_socket(socket, ::connect)} {}
@@ -89,7 +89,7 @@ std::optional<std::int64_t> register_client::access(const record& what) const {
     if (!send(socket_, to_line(what))) throw std::system_error{errno, std::generic_category(), "register"};
     const auto text = receive(socket_);
     if (text.empty()) throw std::runtime_error{"the register has gone"};
-    return text == "refused" ? std::nullopt : std::optional{std::stoll(text)};
+    return text == "rejected" ? std::nullopt : std::optional{std::stoll(text)};
 }
 
 }  // namespace tranca::faults_test

@@ -1,11 +1,11 @@
-// The resource that the locks protect: a server of its own that has nothing to do with Redis.
+// The resource that the locks protect, implemented as a small server that is independent of Redis.
 //
 //     fenced_register resource{"/tmp/run/register.sock", "/tmp/run/register.jsonl", fencing_checks::reads_and_writes};
 //     register_client mine{"/tmp/run/register.sock"};          // in another process
 //     mine.access({.operation = op::access, .lock = "a", .attempt = "17.1", .fence = 5});
 //
-// It keeps a value and the largest fence for each lock, and for each permit of a semaphore. It refuses smaller fences
-// as far as it is configured to check them, and writes each access and what it decided to a history.
+// The register stores a value and the largest fencing token for each lock and each semaphore permit. It rejects smaller
+// tokens on the accesses that it is configured to check, and records every decision in the history.
 #pragma once
 
 #include <filesystem>
@@ -34,7 +34,7 @@ private:
     };
 
     void serve(const std::stop_token& stop);
-    [[nodiscard]] bool serve_one(const testing::unique_fd& client);  // false: it has gone
+    [[nodiscard]] bool serve_one(const testing::unique_fd& client);  // returns false if the client has disconnected
 
     history_writer log_;
     fencing_checks checks_;
@@ -48,7 +48,7 @@ class register_client {
 public:
     explicit register_client(const std::filesystem::path& socket);
 
-    /// The value after the access. Nothing: refused.
+    /// Returns the value after the access, or nullopt if the access was rejected.
     [[nodiscard]] std::optional<std::int64_t> access(const record& what) const;
 
 private:

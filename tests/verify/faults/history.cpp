@@ -31,7 +31,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-// One list for reading and writing.
+// Lists the fields once for both serialization and parsing.
 void each_field(record& one, const auto& use) {
     use("t", one.time);
     use("proc", one.process);
@@ -76,7 +76,7 @@ record from_line(const std::string& text) {
         });
         return made;
     } catch (const json::exception& failure) {
-        throw std::runtime_error{"no record: " + text + ": " + failure.what()};
+        throw std::runtime_error{"malformed record: " + text + ": " + failure.what()};
     }
 }
 
@@ -93,9 +93,9 @@ void history_writer::write(record what) const {
         throw std::system_error{errno, std::generic_category(), "writing a history"};
 }
 
-history read_histories(const std::filesystem::path& folder) {
+history read_histories(const std::filesystem::path& directory) {
     history all;
-    for (const auto& entry : std::filesystem::directory_iterator{folder}) {
+    for (const auto& entry : std::filesystem::directory_iterator{directory}) {
         if (entry.path().extension() != ".jsonl") continue;
         std::ifstream in{entry.path()};
         for (std::string line; std::getline(in, line);)

@@ -1,4 +1,4 @@
-// C6 and C7: waits end, and the results that a holder gets are true.
+// Checks that waits end in time, and that the results reported to a holder are true.
 #include <algorithm>
 #include <tuple>
 
@@ -19,16 +19,16 @@ bool exclude_each_other(const attempt& acquisition, const attempt& other) {
 
 std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit) {
     std::vector<std::tuple<instant, std::int64_t, std::int64_t>>
-        steps;  // when; by how much more is held, and waited for
+        steps;  // time, change in held permits, change in waiters
     for (const auto& acquisition : of_one_lock) {
-        const auto from = acquisition.granted() ? acquisition.replied : acquisition.asked;
+        const auto from = acquisition.granted() ? acquisition.replied : acquisition.requested;
         if (acquisition.outcome != phase::failed) {
             steps.emplace_back(from, acquisition.weight(), 0);
             if (acquisition.free_by != never)
                 steps.emplace_back(std::max(acquisition.free_by, from), -acquisition.weight(), 0);
         }
         if (acquisition.wait == 0 || acquisition.outcome == phase::unknown) continue;
-        steps.emplace_back(acquisition.asked, 0, 1);
+        steps.emplace_back(acquisition.requested, 0, 1);
         steps.emplace_back(acquisition.replied, 0, -1);
     }
     std::ranges::sort(steps);
@@ -50,13 +50,14 @@ std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limi
 void check_waits(const evidence& of, const reporter& report) {
     for (const auto& [lock, all] : of.locks) {
         for (const auto& acquisition : all) {
-            const auto until = acquisition.asked + (acquisition.wait + of.by.lateness.count()) * per_ms;
-            // One that never returned is late if the history goes on for long enough.
+            const auto until = acquisition.requested + (acquisition.wait + of.by.lateness.count()) * per_ms;
+            // An acquire that never returned is late if the history continues for long enough.
             const auto end = std::min({acquisition.replied, acquisition.died, of.all.back().time});
-            if (end <= until || acquisition.is_sick) continue;
-            const auto late = end - until - of.stopped(acquisition.process, acquisition.asked, end) -
-                              of.stalled(acquisition.asked, end);
-            if (late > 0) report(lock, acquisition.asked, acquisition.id + " returned " + in_ms(late) + " too late");
+            if (end <= until || acquisition.is_degraded) continue;
+            const auto late = end - until - of.stopped(acquisition.process, acquisition.requested, end) -
+                              of.stalled(acquisition.requested, end);
+            if (late > 0)
+                report(lock, acquisition.requested, acquisition.id + " returned " + in_ms(late) + " too late");
         }
         const auto longest = of.by.idle.count() * per_ms;
         for (const auto& span : idle_spans(all, of.by.limit))
@@ -71,7 +72,7 @@ void check_results(const evidence& of, const reporter& report) {
         for (const auto& acquisition : all)
             if (acquisition.granted()) granted.push_back(&acquisition);
         std::ranges::sort(granted, {}, &attempt::replied);
-        // Was it certainly granted to somebody else between this grant and that moment?
+        // Reports a violation if another client certainly got the lock between this grant and `before`.
         const auto report_successor = [&, &lock = lock](const attempt& acquisition, instant before, const char* what) {
             const auto first = std::ranges::upper_bound(granted, acquisition.replied, {}, &attempt::replied);
             const auto successor = std::find_if(first, granted.end(), [&](const attempt* next) {
@@ -83,12 +84,12 @@ void check_results(const evidence& of, const reporter& report) {
         };
         for (const auto* acquisition : granted) {
             if (acquisition->revived != never)
-                report(lock, acquisition->revived, acquisition->id + " was extended after its end");
+                report(lock, acquisition->revived, acquisition->id + " was extended after it expired");
             if (acquisition->fence == 0) continue;
             if (acquisition->release_outcome == phase::ok)
-                report_successor(*acquisition, acquisition->release_asked, " was released");
+                report_successor(*acquisition, acquisition->release_requested, " was released");
             if (acquisition->last_valid > 0)
-                report_successor(*acquisition, acquisition->last_valid, " said that it holds");
+                report_successor(*acquisition, acquisition->last_valid, " still tested true");
         }
     }
 }

@@ -1,4 +1,4 @@
-// The faults of the fault programme.
+// The faults that a scenario can inject. As in Jepsen, the fault injector is called the nemesis.
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
@@ -10,7 +10,7 @@
 
 #include "support/deadline.hpp"
 #include "support/faults.hpp"
-#include "verify/faults/arena.hpp"
+#include "verify/faults/environment.hpp"
 
 namespace tranca::faults_test {
 
@@ -21,15 +21,15 @@ using std::this_thread::sleep_for;
 using testing::direction;
 using testing::named;
 
-// What acquires, extends or releases.
+// The commands that acquire, extend or release a lock.
 constexpr const char* requests = "SET|EVAL|EVALSHA";
 
-// Both the requests and the end of the stream; then it is cut, or delivers them late.
-void lose(arena& in, direction flow) {
-    auto& proxy = in.proxy();
+// Holds back all traffic in one direction, and then either cuts the connections or delivers it late.
+void lose(test_environment& env, direction flow) {
+    auto& proxy = env.proxy();
     proxy.black_hole(flow);
-    sleep_for(in.between(20ms, 150ms));
-    if (in.below(2) == 0) proxy.cut();
+    sleep_for(env.between(20ms, 150ms));
+    if (env.below(2) == 0) proxy.cut();
     proxy.pass();
 }
 
@@ -41,10 +41,10 @@ std::size_t start_of_command(const std::string& commands, std::size_t offset) {
     return start;
 }
 
-// The last commands that it wrote to its disk are lost. The cut is never inside a command: there Redis 7.0 keeps half of a
-// script in its file, and runs that half at the second restart. It left keys without a ttl (Valkey's pull request 4342).
-void cut_power(arena& in, std::size_t percent_kept) {
-    auto& victim = in.server();
+// Kills the server and drops the end of its append-only file. The cut is never inside a command, because Redis 7.0
+// would keep half of a script and run it at the second restart, leaving keys without a TTL (Valkey pull request 4342).
+void cut_power(test_environment& env, std::size_t percent_kept) {
+    auto& victim = env.server();
     victim.kill_hard();
     std::filesystem::path last;
     for (const auto& entry : std::filesystem::recursive_directory_iterator{victim.directory()})
@@ -56,27 +56,28 @@ void cut_power(arena& in, std::size_t percent_kept) {
     victim.start_again();
 }
 
-// The scripts may not publish for a while. The subscriptions stay, so locks are handed over in silence.
-void lose_notices(arena& in) {
-    for (auto* const master : in.masters())
-        master->must({"ACL", "SETUSER", arena::account, "-publish"});
-    sleep_for(in.between(20ms, 150ms));
-    for (auto* const master : in.masters())
-        master->must({"ACL", "SETUSER", arena::account, "+publish"});
+// Denies PUBLISH for a while. The subscriptions stay open, so locks are handed over without a notification.
+void lose_notifications(test_environment& env) {
+    for (auto* const master : env.masters())
+        master->must({"ACL", "SETUSER", test_environment::acl_user, "-publish"});
+    sleep_for(env.between(20ms, 150ms));
+    for (auto* const master : env.masters())
+        master->must({"ACL", "SETUSER", test_environment::acl_user, "+publish"});
 }
 
-// Some arrive after the lease that they announce has ended.
-void delay_notices(arena& in) {
-    auto& proxy = in.proxy();
-    const testing::command_match is_notice{[](const testing::seen_command& cause) { return cause.arguments.empty(); }};
-    proxy.delay_replies({0ms, in.below(2) == 0 ? 30ms : in.load().ttl * 3 / 2}, is_notice);
+// Some notifications are delayed until the lease that they announce has expired.
+void delay_notifications(test_environment& env) {
+    auto& proxy = env.proxy();
+    const testing::command_match is_notification{
+        [](const testing::seen_command& cause) { return cause.arguments.empty(); }};
+    proxy.delay_replies({0ms, env.below(2) == 0 ? 30ms : env.load().ttl * 3 / 2}, is_notification);
     sleep_for(100ms);
     proxy.pass();
 }
 
-// Publishes each notice again at once, and all of them once more later. NUMSUB does not count a pattern's subscriber.
-void repeat_notices(arena& in) {
-    auto& master = in.server();
+// Republishes each notification immediately and once more later. It subscribes by pattern, which NUMSUB does not count.
+void repeat_notifications(test_environment& env) {
+    auto& master = env.server();
     auto subscriber = master.raw();
     subscriber.must({"PSUBSCRIBE", "tranca:*"});
     std::set<testing::command_text> copies;
@@ -86,230 +87,231 @@ void repeat_notices(arena& in) {
             if (is_new) master.must(*copy);
         }
     }
-    sleep_for(in.between(0ms, 100ms));
+    sleep_for(env.between(0ms, 100ms));
     for (const auto& copy : copies)
         master.must(copy);
 }
 
-// With the locks and the queues that are in it.
-void move_slot(arena& in) {
-    auto& owner = in.server();
+// Migrates a hash slot that is in use, together with its locks and queues.
+void move_slot(test_environment& env) {
+    auto& owner = env.server();
     const auto key = owner.must({"RANDOMKEY"});
     if (key.is_nil()) return;
     const auto slot = static_cast<unsigned>(owner.must({"CLUSTER", "KEYSLOT", key.text}).integer);
-    in.cluster().move_slot(slot, in.below(testing::cluster_set::masters));
+    env.cluster().move_slot(slot, env.below(testing::cluster_set::masters));
 }
 
-// To a replica that lags; only the first call does something. It must not know the lock: so those it knows end first.
-void fail_over(arena& in) {
-    if (!in.pair().master().running()) return;
-    in.pair().stop_replication();
-    sleep_for(in.load().ttl + 50ms);
-    in.pair().fail_over();
+// Promotes a lagging replica once the locks that it knows have expired. Only the first call has an effect.
+void fail_over(test_environment& env) {
+    if (!env.pair().master().running()) return;
+    env.pair().stop_replication();
+    sleep_for(env.load().ttl + 50ms);
+    env.pair().fail_over();
 }
 
-// Makes each link of the sick client sick, and later cures them.
-template <auto Sickness>
-void on_sick_links(arena& in) {
-    in.record_health("sick");
-    for (const auto& proxy : in.proxies())
-        Sickness(in, *proxy);
-    sleep_for(in.load().sick_time);
-    for (const auto& proxy : in.proxies())
+// Applies a fault to every link of the degraded client for the duration of the failure.
+template <auto Degrade>
+void on_degraded_links(test_environment& env) {
+    env.record_health("degraded");
+    for (const auto& proxy : env.proxies())
+        Degrade(env, *proxy);
+    sleep_for(env.load().failure_duration);
+    for (const auto& proxy : env.proxies())
         proxy->pass();
-    in.record_health("cured");
+    env.record_health("recovered");
 }
 
 // Requests arrive, but their replies come too late.
-void exceed_command_timeout(arena& in, testing::tcp_proxy& link) {
-    link.delay_replies(in.load().command_timeout + 100ms, named(std::string{requests} + "|XADD"));
+void exceed_command_timeout(test_environment& env, testing::tcp_proxy& link) {
+    link.delay_replies(env.load().command_timeout + 100ms, named(std::string{requests} + "|XADD"));
 }
 
-void exceed_time_limit(arena& in, testing::tcp_proxy& link) {
-    link.delay_replies((in.load().time_limit + in.load().command_timeout) / 2);
+void exceed_time_limit(test_environment& env, testing::tcp_proxy& link) {
+    link.delay_replies((env.load().time_limit + env.load().command_timeout) / 2);
 }
 
 // Each request arrives after its client has given up on the connection, and has gone on with a new one.
-void deliver_requests_late(arena& in) {
-    in.record_health("sick");
-    for (const testing::deadline end{in.load().sick_time}; !end.expired(); sleep_for(100ms)) {
-        for (const auto& proxy : in.proxies())
+void deliver_requests_late(test_environment& env) {
+    env.record_health("degraded");
+    for (const testing::deadline end{env.load().failure_duration}; !end.expired(); sleep_for(100ms)) {
+        for (const auto& proxy : env.proxies())
             proxy->hold(named(requests));
-        sleep_for(in.load().command_timeout + in.between(50ms, in.load().ttl));
-        for (const auto& proxy : in.proxies())
+        sleep_for(env.load().command_timeout + env.between(50ms, env.load().ttl));
+        for (const auto& proxy : env.proxies())
             proxy->let_go();
     }
-    in.record_health("cured");
+    env.record_health("recovered");
 }
 
-void pause_beyond_timeout(arena& in) {
-    in.record_health("sick");
-    for (const testing::deadline end{in.load().sick_time}; !end.expired(); sleep_for(150ms))
-        in.stop_client(arena::sick_client, in.load().command_timeout + in.between(10ms, 100ms));
-    in.record_health("cured");
+void pause_beyond_timeout(test_environment& env) {
+    env.record_health("degraded");
+    for (const testing::deadline end{env.load().failure_duration}; !end.expired(); sleep_for(150ms))
+        env.stop_client(test_environment::degraded_client, env.load().command_timeout + env.between(10ms, 100ms));
+    env.record_health("recovered");
 }
 
-// The subscriptions stay open and carry nothing, for ever. The client misses a notice, finds its grant when it asks
-// again, and tests the subscription. From then on it counts as healthy.
-void deafen_subscriptions(arena& in) {
+// The subscriptions stay open but never carry data again. The client misses a notification, discovers its grant when it
+// polls, and then tests the subscription. From that point it counts as healthy.
+void make_subscriptions_half_open(test_environment& env) {
     const auto is_subscribe = [](const auto& command) { return command.arguments.front().ends_with("SUBSCRIBE"); };
     testing::wait_or_throw(testing::patience, "the client never subscribed",
-                           [&] { return std::ranges::any_of(in.proxies().front()->commands(), is_subscribe); });
-    in.record_health("sick");
-    for (const auto& proxy : in.proxies())
+                           [&] { return std::ranges::any_of(env.proxies().front()->commands(), is_subscribe); });
+    env.record_health("degraded");
+    for (const auto& proxy : env.proxies())
         for (const auto& command : proxy->commands())
             if (is_subscribe(command))
                 for (const auto flow : {direction::to_server, direction::to_client})
                     proxy->black_hole(flow, command.connection);
-    sleep_for(in.load().ttl / 3 + in.load().command_timeout);
-    in.record_health("cured");
-    sleep_for(in.load().sick_time);
+    sleep_for(env.load().ttl / 3 + env.load().command_timeout);
+    env.record_health("recovered");
+    sleep_for(env.load().failure_duration);
 }
 
 // The value takes more than a second on this link. Small replies pass at once, so the client stays healthy.
 // A larger value would stall the server, which quotes it for MONITOR one character at a time.
-void read_large_value(arena& in) {
-    in.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(100'000, 'x')});
-    auto& link = *in.proxies().front();
+void read_large_value(test_environment& env) {
+    env.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(100'000, 'x')});
+    auto& link = *env.proxies().front();
     link.fragment_replies(400, 5ms);
-    in.order_sickness("large_value");
+    env.request_gray_failure("large_value");
     link.pass();
-    in.masters().front()->must({"DEL", large_value_key});
+    env.masters().front()->must({"DEL", large_value_key});
 }
 
-// The lock that the dead client held for its crowd ends with its ttl.
-void kill_crowd(arena& in) {
-    in.order_sickness("crowd_dies");
-    in.record_health("sick");
-    in.kill_client(arena::sick_client);
-    sleep_for(in.load().ttl);
-    in.record_service("restored", in.load().crowded_lock);
+// The outage lasts until the lock that the killed client held has expired.
+void kill_crowd(test_environment& env) {
+    env.request_gray_failure("crowd_dies");
+    env.record_health("degraded");
+    env.kill_client(test_environment::degraded_client);
+    sleep_for(env.load().ttl);
+    env.record_service("restored", env.load().crowded_lock);
 }
 
 // The main keys of one node have moved, and their helper keys have not.
-void pause_migration(arena& in) {
-    auto& cluster = in.cluster();
-    const auto source_index = in.below(testing::cluster_set::masters);
+void pause_migration(test_environment& env) {
+    auto& cluster = env.cluster();
+    const auto source_index = env.below(testing::cluster_set::masters);
     auto& source = cluster.server(source_index);
     auto& target = cluster.server((source_index + 1) % testing::cluster_set::masters);
     auto connection = source.raw();
     std::set<unsigned> slots;
-    in.record_service("outage");
+    env.record_service("outage");
     for (const auto& key : main_keys(connection)) {
         const auto slot = static_cast<unsigned>(source.must({"CLUSTER", "KEYSLOT", key}).integer);
         if (slots.insert(slot).second) cluster.begin_move(slot, source, target);
         source.must({"MIGRATE", "127.0.0.1", std::to_string(target.port()), key, "0", "5000"});
     }
-    sleep_for(in.load().sick_time);
+    sleep_for(env.load().failure_duration);
     for (const auto slot : slots)
         cluster.end_move(slot, source, target);
-    in.record_service("restored");
+    env.record_service("restored");
 }
 
-// A ttl apart, so that each holder has had the time to put its lock back on the master that restarted before.
-void restart_masters_in_turn(arena& in) {
-    for (auto* const master : in.masters()) {
-        in.record_service("outage");
-        in.record_service("restart");
+// The restarts are one TTL apart, so that every holder has time to restore its lock on the previous master.
+void restart_masters_in_turn(test_environment& env) {
+    for (auto* const master : env.masters()) {
+        env.record_service("outage");
+        env.record_service("restart");
         master->restart();
-        in.record_service("restored");
-        sleep_for(in.load().ttl);
+        env.record_service("restored");
+        sleep_for(env.load().ttl);
     }
 }
 
 template <auto Fault>
-void for_100ms(arena& in) {
-    const auto state = Fault(in.server());
+void for_100ms(test_environment& env) {
+    const auto state = Fault(env.server());
     sleep_for(100ms);
 }
 
-const std::map<std::string, std::function<void(arena&)>> faults{
+const std::map<std::string, std::function<void(test_environment&)>> faults{
     // Clients.
-    {"kill_client", [](arena& in) { in.kill_client(in.any_client()); }},
-    {"stop_client", [](arena& in) { in.stop_client(in.any_client(), in.between(10ms, in.load().ttl * 3 / 2)); }},
-    // Servers. One that restarts has what it had on its disk: nothing, or everything.
-    {"restart_server", [](arena& in) { in.server().restart(); }},
+    {"kill_client", [](test_environment& env) { env.kill_client(env.any_client()); }},
+    {"stop_client",
+     [](test_environment& env) { env.stop_client(env.any_client(), env.between(10ms, env.load().ttl * 3 / 2)); }},
+    // Servers. A restart loses all data unless the scenario enables persistence.
+    {"restart_server", [](test_environment& env) { env.server().restart(); }},
     {"freeze_server",
-     [](arena& in) {
-         const auto frozen = testing::frozen(in.server());
-         sleep_for(in.between(10ms, 250ms));
+     [](test_environment& env) {
+         const auto frozen = testing::frozen(env.server());
+         sleep_for(env.between(10ms, 250ms));
      }},
     {"pause_server",
-     [](arena& in) {
-         const auto which = in.below(2) == 0 ? testing::paused_commands::writes : testing::paused_commands::all;
-         const auto paused = testing::paused(in.server(), 150ms, which);
-         sleep_for(in.between(20ms, 120ms));
+     [](test_environment& env) {
+         const auto which = env.below(2) == 0 ? testing::paused_commands::writes : testing::paused_commands::all;
+         const auto paused = testing::paused(env.server(), 150ms, which);
+         sleep_for(env.between(20ms, 120ms));
      }},
     {"busy_server", for_100ms<testing::busy_script>},
     {"fill_memory", for_100ms<testing::out_of_memory>},
     {"demote_server", for_100ms<testing::demoted>},
     {"move_slot", move_slot},
-    {"flush_scripts", [](arena& in) { testing::flush_scripts(in.server()); }},
-    {"close_connections", [](arena& in) { testing::kill_connections(in.server()); }},
-    // What takes the lock from its holder.
-    {"flush_all", [](arena& in) { testing::run_slowly(in.server(), {"FLUSHALL"}); }},
+    {"flush_scripts", [](test_environment& env) { testing::flush_scripts(env.server()); }},
+    {"close_connections", [](test_environment& env) { testing::kill_connections(env.server()); }},
+    // Data loss, which takes the lock from its holder.
+    {"flush_all", [](test_environment& env) { testing::run_slowly(env.server(), {"FLUSHALL"}); }},
     {"delete_locks",
-     [](arena& in) {
-         in.server().must({"DEL", "lock:thing"});
+     [](test_environment& env) {
+         env.server().must({"DEL", "lock:thing"});
      }},
-    {"evict_all", [](arena& in) { testing::evict_keys_with_ttl(in.server()); }},
-    {"cut_power", [](arena& in) { cut_power(in, in.below(25)); }},  // most of the file is waiters' tickets
-    {"cut_power_before_sync", [](arena& in) { cut_power(in, 0); }},
-    {"promote_replica", [](arena& in) { in.pair().fail_over(); }},
+    {"evict_all", [](test_environment& env) { testing::evict_keys_with_ttl(env.server()); }},
+    {"cut_power", [](test_environment& env) { cut_power(env, env.below(25)); }},  // the file is mostly tickets
+    {"cut_power_before_sync", [](test_environment& env) { cut_power(env, 0); }},
+    {"promote_replica", [](test_environment& env) { env.pair().fail_over(); }},
     {"fail_over", fail_over},
-    // Notices.
-    {"lose_notices", lose_notices},
-    {"delay_notices", delay_notices},
-    {"repeat_notices", repeat_notices},
+    // Notifications.
+    {"lose_notifications", lose_notifications},
+    {"delay_notifications", delay_notifications},
+    {"repeat_notifications", repeat_notifications},
     {"end_subscriptions",
-     [](arena& in) {
-         in.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", arena::account});
+     [](test_environment& env) {
+         env.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", test_environment::acl_user});
      }},
-    // Sick participants. The healthy ones must not be harmed.
-    {"slow_link", on_sick_links<exceed_command_timeout>},
-    {"slow_quorum_link", on_sick_links<exceed_time_limit>},
+    // Gray failures, which must not harm the healthy participants.
+    {"slow_link", on_degraded_links<exceed_command_timeout>},
+    {"slow_quorum_link", on_degraded_links<exceed_time_limit>},
     {"late_requests", deliver_requests_late},
     {"paused_process", pause_beyond_timeout},
-    {"deaf_subscription", deafen_subscriptions},
+    {"half_open_subscription", make_subscriptions_half_open},
     {"large_value", read_large_value},
-    {"stalled_threads", [](arena& in) { in.order_sickness("stalled_threads"); }},
-    {"slow_lost_callbacks", [](arena& in) { in.order_sickness("slow_lost_callbacks"); }},
-    {"slow_sink", [](arena& in) { in.order_sickness("slow_sink"); }},
-    {"slow_executor", [](arena& in) { in.order_sickness("slow_executor"); }},
-    {"crowd_stops", [](arena& in) { in.order_sickness("crowd_stops"); }},
+    {"stalled_threads", [](test_environment& env) { env.request_gray_failure("stalled_threads"); }},
+    {"slow_lost_callbacks", [](test_environment& env) { env.request_gray_failure("slow_lost_callbacks"); }},
+    {"slow_sink", [](test_environment& env) { env.request_gray_failure("slow_sink"); }},
+    {"slow_executor", [](test_environment& env) { env.request_gray_failure("slow_executor"); }},
+    {"crowd_stops", [](test_environment& env) { env.request_gray_failure("crowd_stops"); }},
     {"crowd_dies", kill_crowd},
     {"paused_migration", pause_migration},
     {"restarted_masters", restart_masters_in_turn},
     // Connections.
-    {"cut_links", [](arena& in) { in.proxy().cut(); }},
+    {"cut_links", [](test_environment& env) { env.proxy().cut(); }},
     {"delay_links",
-     [](arena& in) {
-         auto& proxy = in.proxy();
+     [](test_environment& env) {
+         auto& proxy = env.proxy();
          proxy.delay_requests({0ms, 20ms});
          proxy.delay_replies({0ms, 20ms});
          sleep_for(200ms);
          proxy.pass();
      }},
-    {"lose_requests", [](arena& in) { lose(in, direction::to_server); }},
-    {"lose_replies", [](arena& in) { lose(in, direction::to_client); }},
-    {"swallow_reply",  // of one command that was executed
-     [](arena& in) {
-         auto& proxy = in.proxy();
+    {"lose_requests", [](test_environment& env) { lose(env, direction::to_server); }},
+    {"lose_replies", [](test_environment& env) { lose(env, direction::to_client); }},
+    {"swallow_reply",  // the command is executed, but its reply is lost
+     [](test_environment& env) {
+         auto& proxy = env.proxy();
          proxy.swallow_reply(named(requests));
          static_cast<void>(proxy.wait_until_swallowed(200ms));
      }},
-    {"hold_request",  // it arrives late, when its client may be gone
-     [](arena& in) {
-         auto& proxy = in.proxy();
+    {"hold_request",  // the request arrives late, possibly after its client has gone
+     [](test_environment& env) {
+         auto& proxy = env.proxy();
          const auto held = proxy.hold(named(requests));
-         sleep_for(in.between(10ms, 500ms));
+         sleep_for(env.between(10ms, 500ms));
          proxy.let_go(held);
      }}};
 
 }  // namespace
 
-void arena::inject(const std::string& fault) {
-    // These two name the process that they hit.
+void test_environment::inject(const std::string& fault) {
+    // These two faults write their own record, which names the affected process.
     if (fault != "kill_client" && fault != "stop_client") log_.write({.attempt = fault});
     faults.at(fault)(*this);
 }

@@ -58,7 +58,7 @@ void observer::observe_locks(const std::stop_token& stop) const {
     }
 }
 
-// A server that gets no processor is not healthy. If a script holds it up, P5 reports that.
+// A server that gets no CPU is not healthy. If a script causes the stall, bounded_scripts reports it.
 void observer::record_stalls(const std::stop_token& stop) const {
     for (auto connection = server_.raw(); !stop.stop_requested(); std::this_thread::sleep_for(20ms)) {
         const auto sent = now();

@@ -1,7 +1,7 @@
-// Writes the servers' own view to the history, ten times a second: who owns each lock, and the longest script.
+// Samples a server ten times per second, and records the owner of each lock and the longest script in the history.
 //
-// It measures a script by the commands that MONITOR shows, since a busy machine inflates the times in the slow log.
-// It also records when the server is slow. That needs a thread of its own: reading a slow server's locks takes seconds.
+// Scripts are measured by the number of commands in MONITOR, because a busy machine inflates the times in the slow log.
+// Server stalls are recorded by a separate thread, because reading the locks of a slow server can take seconds.
 #pragma once
 
 #include <filesystem>
@@ -21,7 +21,7 @@ namespace tranca::faults_test {
 /// The values or members that hold a main key now.
 [[nodiscard]] std::vector<std::string> owners_of(testing::raw_client& connection, const std::string& key);
 
-/// Observes one server. Goes on after the server has restarted.
+/// Observes one server, and reconnects if it restarts.
 class observer {
 public:
     observer(testing::redis_server& server, const std::filesystem::path& file);

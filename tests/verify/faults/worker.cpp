@@ -28,7 +28,7 @@ worker::worker(const workload_settings& settings, const workload& load, std::int
 
 void worker::run() {
     self_.attach();
-    while (!is_to_end) {
+    while (!should_exit) {
         auto next = load_.next(random_, thread_);
         is_async_ = is_steady() && settings_.uses_async && below(3) == 0;
         if (auto held = acquire(std::move(next), next_wait()); !held.empty()) {
@@ -41,12 +41,12 @@ void worker::run() {
 
 bool worker::makes(mistake which) const { return settings_.mistake == which; }
 bool worker::is_steady() const { return settings_.pace == pace::steady; }
-bool worker::is_keeper() const { return thread_ >= settings_.threads; }
+bool worker::is_long_holder() const { return thread_ >= settings_.threads; }
 std::int64_t worker::below(std::int64_t bound) {
     return static_cast<std::int64_t>(random_() % static_cast<std::uint64_t>(std::max<std::int64_t>(bound, 1)));
 }
 
-// For each name; the attempts of a turn have the same number.
+// Records the entry once for each lock name of the current turn.
 void worker::write(const record& entry) const {
     for (const auto& name : turn_->names)
         write_for(name, entry);
@@ -64,7 +64,7 @@ std::string worker::attempt_on(const std::string& name) const { return prefix_ +
 
 milliseconds worker::next_wait() {
     if (settings_.pace == pace::brief) return 0ms;
-    // Some give up about when they might be notified.
+    // Some waits are short, so that their timeout races with a notification.
     return below(4) == 0 ? milliseconds{below(60)} : settings_.wait;
 }
 
@@ -72,7 +72,7 @@ guard worker::acquire(turn next, milliseconds wait) {
     turn_ = std::move(next);
     ++count_;
     write({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()});
-    asked_ = now();
+    requested_ = now();
     try {
         auto held = is_async_ ? acquire_async(wait) : acquire_blocking(wait);
         if (makes(mistake::returns_late)) sleep_for(1'500ms);
@@ -109,7 +109,7 @@ release_result worker::release_async(guard& held) {
 
 void worker::write_grant(const guard& held) {
     fence_ = held.fence(turn_->names.front()).value_or(0);
-    if (makes(mistake::exchanges_fences)) fence_ = 1'000'000'000'000U - count_;
+    if (makes(mistake::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
     permits_.assign(held.permit_numbers().begin(), held.permit_numbers().end());
     if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
@@ -126,25 +126,25 @@ void worker::write_grant(const guard& held) {
 }
 
 instant worker::end_of(const guard& held) const {
-    const auto until = std::min(held.safe_until(), clock::now() + 1h);  // a naive lock has no end
-    return (until + (makes(mistake::ignores_the_end) ? 1h : 0h)).time_since_epoch().count();
+    const auto until = std::min(held.safe_until(), clock::now() + 1h);  // a naive lock never expires
+    return (until + (makes(mistake::ignores_expiry) ? 1h : 0h)).time_since_epoch().count();
 }
 
-// Until when the options keep the lease of a healthy holder.
+// Returns how long the lease options guarantee the lock to a healthy holder.
 instant worker::promised_end_of(const guard& held) const {
     const auto& lease = turn_->lease;
     if (lease.renew_every == 0ms) return end_of(held);
-    if (lease.max_hold > 0ms) return std::max(end_of(held), asked_ + lease.max_hold.count() * per_ms);
+    if (lease.max_hold > 0ms) return std::max(end_of(held), requested_ + lease.max_hold.count() * per_ms);
     return std::numeric_limits<instant>::max();
 }
 
 microseconds worker::next_hold() {
-    if (is_keeper()) return settings_.ttl + milliseconds{below(2 * settings_.ttl.count())};
+    if (is_long_holder()) return settings_.ttl + milliseconds{below(2 * settings_.ttl.count())};
     return microseconds{below(settings_.hold.count() * 1'000)};
 }
 
 microseconds worker::next_check() {
-    if (is_keeper()) return 30ms;
+    if (is_long_holder()) return 30ms;
     return microseconds{(200 + below(800)) * (is_steady() ? 15 : 1)};
 }
 
@@ -194,18 +194,17 @@ void worker::extend(guard& held) {
     }
 }
 
-// A reader becomes the writer or the other way round: recorded as a release, and another attempt that takes its
-// place.
+// Upgrades or downgrades a shared_mutex, which is recorded as a release followed by a new attempt.
 void worker::change_side(guard& held) {
     const auto wait = next_wait();
     write({.operation = op::release, .phase = phase::invoked});
-    // Both at once: one that is killed now may have become the other.
+    // Both invocations are recorded first, because a client that is killed now may hold the lock in either mode.
     write_next({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()}, !turn_->shared);
     auto result = upgrade_result::upgraded;
     try {
         if (turn_->shared) result = turn_->changes_by->try_upgrade_for(held, wait, stop_);
         else if (!turn_->changes_by->downgrade(held)) result = upgrade_result::lost;
-    } catch (const error&) {  // it is one of both, and released soon
+    } catch (const error&) {  // the mode is unknown, and the lock is about to be released
         return write_next({.operation = op::acquire, .phase = phase::unknown}, !turn_->shared);
     }
     const bool is_lost = result == upgrade_result::lost;
@@ -224,15 +223,16 @@ void worker::write_next(const record& entry, bool is_shared) {
     --count_;
 }
 
-// Several names protect one register each; the first is enough.
+// Each name of a multi_mutex protects its own register, but accessing the first is enough.
 std::optional<std::int64_t> worker::access(bool writes, std::int64_t value) {
     const bool is_plain_semaphore = settings_.kind == "semaphore" || settings_.kind == "guarded_semaphore";
-    if (is_plain_semaphore || (is_steady() && fence_ == 0)) return std::nullopt;  // several at a time, without numbers
-    record asked{.process = ::getpid(), .operation = op::access, .fence = fence_, .writes = writes, .value = value};
-    asked.lock = turn_->names.front();
-    asked.attempt = attempt_on(asked.lock);
-    if (!permits_.empty()) asked.permits = {permits_.front()};
-    return resource_.access(asked);
+    if (is_plain_semaphore || (is_steady() && fence_ == 0))
+        return std::nullopt;  // unnumbered permits protect no register
+    record requested{.process = ::getpid(), .operation = op::access, .fence = fence_, .writes = writes, .value = value};
+    requested.lock = turn_->names.front();
+    requested.attempt = attempt_on(requested.lock);
+    if (!permits_.empty()) requested.permits = {permits_.front()};
+    return resource_.access(requested);
 }
 
 void worker::leave(guard& held) {
@@ -277,7 +277,7 @@ void worker::pause() {
     if (settings_.pace == pace::brief) return sleep_for(microseconds{2'000 + below(6'000)});
     constexpr instant round = 250 * per_ms;  // all clients come back at the same time
     const auto next = (now() / round + 1) * round + below(4 * per_ms);
-    while (!is_to_end && now() < next)
+    while (!should_exit && now() < next)
         sleep_for(1ms);
 }
 

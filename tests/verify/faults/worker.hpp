@@ -6,14 +6,14 @@
 #include <stop_token>
 
 #include "verify/faults/fenced_register.hpp"
+#include "verify/faults/gray_failure.hpp"
 #include "verify/faults/history.hpp"
-#include "verify/faults/sickness.hpp"
 #include "verify/faults/workload.hpp"
 
 namespace tranca::faults_test {
 
 /// Set by SIGTERM to make worker::run() return.
-inline constinit std::atomic<bool> is_to_end{false};
+inline constinit std::atomic<bool> should_exit{false};
 
 class worker {
 public:
@@ -33,7 +33,7 @@ public:
 private:
     [[nodiscard]] bool makes(mistake which) const;
     [[nodiscard]] bool is_steady() const;
-    [[nodiscard]] bool is_keeper() const;
+    [[nodiscard]] bool is_long_holder() const;
     [[nodiscard]] std::int64_t below(std::int64_t bound);
     void write(const record& entry) const;
     void write_for(const std::string& name, record entry) const;
@@ -67,8 +67,8 @@ private:
     std::string prefix_;
     std::optional<turn> turn_;
     bool is_async_{false};
-    instant asked_{0};
-    std::uint64_t count_{0};  // of attempts
+    instant requested_{0};
+    std::uint64_t count_{0};  // number of attempts so far
     std::uint64_t fence_{0};
     std::vector<std::int64_t> permits_;
 };

@@ -36,21 +36,22 @@ void run(const workload_settings& settings) {
     const auto stop = is_steady ? end_of_waits.get_token() : std::stop_token{};
     std::deque<stallable_thread> states;
     std::vector<std::jthread> threads;
-    for (std::int64_t thread = 0; thread < settings.threads + settings.keepers; ++thread)
+    for (std::int64_t thread = 0; thread < settings.threads + settings.long_holders; ++thread)
         threads.emplace_back([&, thread, &state = states.emplace_back()] {
             worker{settings, load, thread, state, stop}.run();
         });
     if (is_steady) {
-        for (const patient process{settings, load, states}; !is_to_end; sleep_for(10ms))
-            run_ordered_sickness(process);
+        for (const degraded_process process{settings, load, states}; !should_exit; sleep_for(10ms))
+            run_requested_gray_failure(process);
         end_of_waits.request_stop();
-        return;  // a sickness may take much memory
+        return;  // a gray failure may take much memory
     }
-    for (const testing::deadline warm_up{1s}; !is_to_end && !warm_up.expired();)
+    for (const testing::deadline warm_up{1s}; !should_exit && !warm_up.expired();)
         sleep_for(1ms);
     const auto memory = testing::resident_bytes();
     threads.clear();  // they end on SIGTERM
-    if (testing::resident_bytes() > memory + (4U << 20U)) report_leftover(settings, "memory that grows");
+    if (testing::resident_bytes() > memory + (4U << 20U))
+        report_leftover(settings, "memory usage grew by more than 4 MiB");
 }
 
 }  // namespace
@@ -60,7 +61,7 @@ int main(int argc, char** argv) {
     using namespace tranca::faults_test;
     try {
         if (argc != 2) throw std::runtime_error{"the settings are missing"};
-        std::signal(SIGTERM, [](int) { is_to_end = true; });
+        std::signal(SIGTERM, [](int) { should_exit = true; });
         const auto settings = nlohmann::json::parse(argv[1]).get<workload_settings>();
         const auto descriptors = tranca::testing::open_descriptors(), threads = tranca::testing::thread_count();
         run(settings);

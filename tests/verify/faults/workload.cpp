@@ -17,7 +17,7 @@ workload::workload(workload_settings settings, const client_options& options) : 
     const auto timeout = std::to_string(settings_.command_timeout.count()) + "ms";
     for (const auto& url : settings_.urls)
         clients_.emplace_back(url + "?command_timeout=" + timeout + "&connect_timeout=" + timeout, options);
-    // Every other client is renewed in the background; the others call extend(), or do not.
+    // Only every other client renews its leases in the background.
     lease_ = {.ttl = settings_.ttl};
     if (settings_.client % 2 == 0) lease_.renew_every = 0ms;
     if (settings_.kind == "quorum" && settings_.pace != pace::steady)
@@ -45,7 +45,7 @@ turn workload::next(std::mt19937_64& random, std::int64_t thread) const {
     return result;
 }
 
-// Half of the leases are the same, since only threads with the same options pass a mutex on.
+// Half of the leases have identical options, because a mutex is handed over locally only between such threads.
 lease_options workload::draw_lease(std::mt19937_64& random) const {
     lease_options lease{.ttl = settings_.ttl};
     if (random() % 2 == 0) return lease;
@@ -77,7 +77,7 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         if (random() % 3 == 0) return {{name}, lock, 0, lock};
         return {{name}, lock.shared(), 0, lock, true};
     }
-    if (kind == "multi") {  // one or two of three names in any order; a single one by a mutex
+    if (kind == "multi") {  // one or two of three names, in random order
         std::vector<std::string> names{name + ".a", name + ".b", name + ".c"};
         std::ranges::shuffle(names, random);
         names.resize(1 + random() % 2);

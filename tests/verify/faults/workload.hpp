@@ -1,14 +1,13 @@
-// What one client process of the fault programme does: its settings, and the locks that it acquires.
+// The settings of a client, and the locks that it acquires.
 //
 //     const workload load{{.kind = "numbered", .urls = {url}, .limit = 3}};
 //     tranca::guard held = load.next(random, 0).from.try_acquire_for(20ms);
 //
-// Kinds: mutex, fair (a mutex with fairness), semaphore, numbered (a semaphore with numbers and fences), shared, multi,
-// quorum, mixed (all but the quorum, each with a name of its own); of the ladder px and guarded_semaphore, and naive
-// and clock_semaphore, whose flaws must be found.
+// The kinds of lock are mutex, fair (a FIFO mutex), semaphore, numbered (a semaphore with numbered permits), shared,
+// multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The ladder adds px and
+// guarded_semaphore and, for the controls, naive and clock_semaphore.
 //
-// With pace::steady the options are drawn at random, and each thread keeps to one kind. "mixed" then includes the quorum
-// if there are several servers.
+// With pace::steady the lease options are random, and each thread always uses the same kind.
 #pragma once
 
 #include <cstdint>
@@ -33,67 +32,70 @@ struct nlohmann::adl_serializer<std::chrono::milliseconds> {
 
 namespace tranca::faults_test {
 
-/// dense: somebody always wants the lock. sparse: all clients at once, then nobody for a while, so that a lost notice
-/// is not made up for by the next client. brief: another name every 25 ms and one attempt each, so that C9 has few
-/// attempts to search through. steady: long waits, and holds that leave the processors idle.
+/// How often the clients request a lock.
+///
+///   dense   The lock is always contended.
+///   sparse  Clients arrive in bursts, so that a later client cannot make up for a lost notification.
+///   brief   Clients do not wait and the name changes every 25 ms, which keeps the linearizability check small.
+///   steady  Waits and holds are long, which leaves the CPUs mostly idle.
 enum class pace { dense, sparse, brief, steady };
 
-/// What a client does wrong on purpose, for the checkers to find.
+/// A deliberate client bug that the checkers must detect.
 enum class mistake {
     none,
-    ignores_the_end,   // of its lease
-    deletes_the_key,   // instead of releasing it
-    exchanges_fences,  // has a smaller one each time
+    ignores_expiry,
+    deletes_the_key,  // instead of releasing it
+    decreases_tokens,
     returns_late,
     removes_the_ttl,
-    hides_the_loss,  // when it releases
+    hides_the_loss,  // reports every release as successful
 };
 
 struct workload_settings {
     std::string kind{"mutex"};
     std::vector<std::string> urls{};
-    std::string file{};      // of the history
+    std::string file{};      // the history file
     std::string resource{};  // socket of the fenced register
     std::uint64_t seed{1};
     std::int64_t client{0};
     std::int64_t threads{1};
     milliseconds ttl{400};
     milliseconds wait{100};
-    milliseconds hold{4};  // at most
+    milliseconds hold{4};  // upper bound
     std::int64_t limit{1};
     faults_test::pace pace{faults_test::pace::dense};
     faults_test::mistake mistake{faults_test::mistake::none};
     milliseconds command_timeout{300};
-    milliseconds time_limit{60};  // of a quorum
+    milliseconds time_limit{60};  // quorum_options::time_limit
 
     // For pace::steady.
-    std::int64_t keepers{0};     // further threads; each holds a lock of its own for longer than the ttl
-    bool uses_async{true};       // for some of the turns
-    std::string order_file{};    // of the sick client; see sickness.hpp
-    milliseconds sick_time{0};   // how long a sickness lasts
+    std::int64_t long_holders{0};  // extra threads that each hold an uncontended lock beyond its TTL
+    bool uses_async{true};         // for some of the turns
+    std::string request_file{};    // set for the degraded client; see gray_failure.hpp
+    milliseconds failure_duration{0};
     std::string crowded_lock{};  // "fair", "semaphore" or "shared"
 };
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(workload_settings, kind, urls, file, resource, seed, client, threads, ttl, wait,
-                                   hold, limit, pace, mistake, command_timeout, time_limit, keepers, uses_async,
-                                   order_file, sick_time, crowded_lock)
+                                   hold, limit, pace, mistake, command_timeout, time_limit, long_holders, uses_async,
+                                   request_file, failure_duration, crowded_lock)
 
 inline constexpr const char* large_value_key = "large_value";
 
 /// An executor that runs a completion on the library's thread.
 inline void run_inline(const std::function<void()>& completion) { completion(); }
 
-/// One acquisition to come.
+/// The lock and options for one acquisition.
 struct turn {
     std::vector<std::string> names;
     acquirable from;
     std::int64_t permits{0};                   // of a semaphore
-    std::optional<shared_mutex> changes_by{};  // a reader and a writer may change sides
+    std::optional<shared_mutex> changes_by{};  // set if the holder can upgrade or downgrade
     bool shared{false};
     lease_options lease{};
 };
 
-/// Thread-safe.
+/// Owns the connections of a client and chooses its turns. Thread-safe.
 class workload {
 public:
     explicit workload(workload_settings settings, const client_options& options = {});
@@ -112,7 +114,7 @@ private:
     workload_settings settings_;
     lease_options lease_;
     mutable std::vector<client> clients_;
-    std::optional<quorum_mutex> quorum_;  // one, which remembers its last fence
+    std::optional<quorum_mutex> quorum_;  // reused because it remembers its last fencing token
 };
 
 }  // namespace tranca::faults_test

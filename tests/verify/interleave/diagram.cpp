@@ -36,7 +36,7 @@ const named_script all_scripts[]{NAMED(release_lock),
 
 constexpr std::size_t token_size = 32;
 
-// Also "<token>|<label>".
+// Also matches an owner token that is followed by a label.
 bool begins_with_token(std::string_view word) {
     return word.size() >= token_size && word.find_first_not_of("0123456789abcdef") >= token_size &&
            (word.size() == token_size || word[token_size] == '|' || word[token_size] == '-');

@@ -1,4 +1,4 @@
-// Draws a schedule: one column a client, one line a step.
+// Draws a schedule as text, with one column per client and one line per step.
 //
 //     diagram steps{2};
 //     steps.add_request(0, bytes);                     // "SET lock:thing <A> NX PX 60000", "acquire lock:thing"
@@ -10,10 +10,10 @@
 
 namespace tranca::interleave {
 
-// The owners' tokens in a request.
+// Returns the owner tokens in a request.
 [[nodiscard]] std::vector<std::string> tokens_in(std::string_view bytes);
 
-// A server that knows all scripts never asks for their text.
+// Preloads the library's scripts, so that no request gets a NOSCRIPT reply.
 void load_all_scripts(testing::raw_client& raw);
 
 class diagram {
@@ -35,7 +35,7 @@ private:
 
     std::size_t clients_;
     std::vector<line> lines_;
-    std::map<std::string, char> owners_;  // of tokens: who was the first to send them
+    std::map<std::string, char> owners_;  // maps an owner token to the first client that sent it
 };
 
 }  // namespace tranca::interleave

@@ -1,4 +1,4 @@
-// The explorer itself: it runs every order once, and finds deliberate bugs.
+// Tests the search itself, which must run every order once and find deliberate bugs.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -8,15 +8,15 @@ using Explorer = Interleaved;
 
 ladder::px_lock px_lock_of(worker& self) { return {self.redis(), "thing", {.ttl = long_ttl}}; }
 
-void ask_twice(worker& self) {
+void ping_twice(worker& self) {
     self.redis().command("PING");
     self.redis().command("PING");
 }
 
 TEST_F(Explorer, RunsEveryOrderOnce) {
-    const auto count = [&](std::size_t clients, bool alike, fault_budget faults = {}) {
-        auto setup = of_a_lock("counts", times(clients, ask_twice), faults);
-        setup.alike = alike;
+    const auto count = [&](std::size_t clients, bool symmetric, fault_budget faults = {}) {
+        auto setup = of_a_lock("counts", times(clients, ping_twice), faults);
+        setup.symmetric = symmetric;
         return explore(server(), setup).schedules;
     };
     EXPECT_EQ(count(2, false), 6u);   // 4! / (2! 2!)
@@ -35,7 +35,7 @@ TEST_F(Explorer, FindsAReleaseThatNotifiesNobody) {
         self.redis().command("DEL", "lock:thing");
         held.abandon();
     };
-    expect_flaw(of_a_lock("a release that notifies nobody", times(2, hold)), "sleeps while it is free");
+    expect_violation(of_a_lock("a release that notifies nobody", times(2, hold)), "sleeps while the lock is free");
 }
 
 TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
@@ -46,18 +46,18 @@ TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
         self.holds_until_next_request(held, {{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});
         held.release();
     };
-    auto setup = of_a_lock("a fence taken before the lock", times(2, hold));
+    auto setup = of_a_lock("a fencing token taken before the lock", times(2, hold));
     setup.has_no_ttl = {"number"};
-    expect_flaw(setup, "is not above 2");
+    expect_violation(setup, "is not above 2");
 }
 
 TEST_F(Explorer, ReportsAViolationThatDoesNotReproduce) {
     for (const int failing_run : {0, 1}) {  // the warm-up run, and the first schedule of the search
-        auto setup = of_a_lock("a violation that occurs once", times(2, ask_twice));
-        setup.flaw_at_end = [failing_run, run = 0](testing::raw_client&) mutable {
+        auto setup = of_a_lock("a violation that occurs once", times(2, ping_twice));
+        setup.violation_at_end = [failing_run, run = 0](testing::raw_client&) mutable {
             return run++ == failing_run ? "only once" : "";
         };
-        EXPECT_THAT(explore(server(), setup).flaw.value_or("none"), ::testing::StartsWith("only once"));
+        EXPECT_THAT(explore(server(), setup).violation.value_or("none"), ::testing::StartsWith("only once"));
     }
 }
 
@@ -67,24 +67,24 @@ TEST_F(Explorer, RealTimeDoesNotExpireALease) {
         std::this_thread::sleep_for(150ms);
         self.holds_and_releases(held, {{"it"}});
     };
-    expect_no_flaw(of_a_lock("a stalled machine", {hold}));
+    expect_no_violation(of_a_lock("a stalled machine", {hold}));
 }
 
-TEST(Holders, DuplicatePermitOrStaleFenceIsAFlaw) {
+TEST(Holders, DuplicatePermitOrStaleFenceIsAViolation) {
     holders permits{3, 3};
     permits.enter(0, {{"it"}, mode::counted, {}, {0}});
     permits.enter(1, {{"it"}, mode::counted, {}, {1}});
-    EXPECT_EQ(permits.flaw(), std::nullopt);
+    EXPECT_EQ(permits.violation(), std::nullopt);
     permits.enter(2, {{"it"}, mode::counted, {}, {1}});
-    EXPECT_EQ(permits.flaw(), "two have the same permit of it");
+    EXPECT_EQ(permits.violation(), "two have the same permit of it");
 
     holders readers{2, 1};
     readers.enter(0, {{"it"}, mode::shared, 7});
     readers.begin_acquire(1);
     readers.enter(1, {{"it"}, mode::shared, 7});  // readers may share one
-    EXPECT_EQ(readers.flaw(), std::nullopt);
+    EXPECT_EQ(readers.violation(), std::nullopt);
     readers.enter(1, {{"it"}, mode::shared, 6});
-    EXPECT_EQ(readers.flaw(), "the fence 6 is not above 7");
+    EXPECT_EQ(readers.violation(), "the fencing token 6 is not above 7");
 }
 
 }  // namespace

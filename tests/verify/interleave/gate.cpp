@@ -14,7 +14,7 @@ namespace {
 using testing::frame_length;
 using testing::unique_fd;
 
-// Empty: nothing has arrived. No value: the connection has ended.
+// Returns an empty string if nothing has arrived, or nullopt if the connection is closed.
 std::optional<std::string> receive(const unique_fd& connection, int flags = MSG_DONTWAIT) {
     std::string bytes;
     for (std::array<char, 8'192> buffer;; flags = MSG_DONTWAIT) {
@@ -37,7 +37,7 @@ std::string round_trip(const unique_fd& server, std::string_view commands, std::
     return replies;
 }
 
-// The library writes a command in one piece, and the server a notice.
+// The library writes each command in one piece, and the server does the same for each notification.
 std::string_view take_frame(std::string_view& bytes) {
     const auto frame = bytes.substr(0, frame_length(bytes));
     if (frame.empty()) throw std::runtime_error{"a part of a message: " + std::string{bytes}};
@@ -80,7 +80,7 @@ void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
     }
 }
 
-// The test of a subscription changes nothing on the server, so it is no step of a schedule. It is written first.
+// A subscription health check changes nothing on the server, so it is answered at once instead of becoming a step.
 void gate::answer_test(const unique_fd& connection, const std::string& channel) {
     if (is_subscribed()) testing::send_all(subscriber_, request{"message", channel, "test"}.bytes());
     testing::send_all(connection, ":1\r\n");
@@ -99,7 +99,7 @@ gate::client_request gate::take_request() {
     return next;
 }
 
-// The server may write the reply before a notice, but writes both before it reads again.
+// The server may write the reply before a notification, but writes both before it reads again.
 std::string gate::execute(const client_request& outgoing) {
     auto replies = round_trip(server_, outgoing.bytes, outgoing.commands);
     if (outgoing.bytes.find("\r\nEVAL") != std::string::npos) round_trip(server_, "PING\r\n");
@@ -116,28 +116,28 @@ void gate::close_connection(int connection) {
     std::ranges::find(connections_, connection, &unique_fd::get)->reset();
 }
 
-void gate::read_notices() {
+void gate::read_notifications() {
     if (!is_subscribed()) return;
     const auto received = receive(server_subscription_).value();
     for (std::string_view bytes = received; !bytes.empty();)
-        notices_.emplace_back(take_frame(bytes));
-    std::erase_if(notices_, [&](const std::string& message) {
+        notifications_.emplace_back(take_frame(bytes));
+    std::erase_if(notifications_, [&](const std::string& message) {
         return released_tokens_.contains(testing::command_words(message).back().substr(0, token::size));
     });
 }
 
 void gate::end_subscription() {
     if (!is_subscribed()) return;
-    read_notices();
+    read_notifications();
     round_trip(server_subscription_, "UNSUBSCRIBE\r\n");
     subscriber_.reset();
-    notices_.clear();
+    notifications_.clear();
     allows_subscription_ = false;
 }
 
 void gate::reset(bool allows_subscription) {
-    read_notices();
-    notices_.clear();
+    read_notifications();
+    notifications_.clear();
     released_tokens_.clear();
     allows_subscription_ = allows_subscription;
 }

@@ -1,11 +1,11 @@
-// A proxy for one client, which keeps each request and each notice until the scheduler lets it pass.
+// A proxy for one client that holds each request and notification until the scheduler lets it pass.
 //
 //     client redis{proxy.url()};
 //     proxy.read_from_client();
 //     const auto next = proxy.take_request();
 //     proxy.reply(next, proxy.execute(next));
 //
-// It has no thread. Its sockets are Unix sockets, so the receiver can read at once what the sender has written.
+// The gate needs no thread because it uses Unix sockets, where data can be read as soon as it has been written.
 #pragma once
 
 #include <deque>
@@ -33,25 +33,25 @@ public:
     [[nodiscard]] bool has_request() const { return !requests_.empty(); }
     [[nodiscard]] client_request take_request();
 
-    /// Returns the replies. The server has then written all notices that the request has caused.
+    /// Returns the replies. The server has then written all notifications that the request has caused.
     [[nodiscard]] std::string execute(const client_request& outgoing);
     void reply(const client_request& answered, const std::string& replies);
 
-    /// The later requests on that connection are lost, too.
+    /// Closes a connection and drops its queued requests.
     void close_connection(int connection);
 
-    /// Queues the notices that the server has published. Drops those for released tokens, which no client listens for.
-    void read_notices();
-    [[nodiscard]] bool has_notice() const { return !notices_.empty(); }
-    void deliver_notice() { testing::send_all(subscriber_, notices_.front()); }
-    void drop_notice() { notices_.pop_front(); }
+    /// Queues the published notifications, except those for released owner tokens, which no client listens for.
+    void read_notifications();
+    [[nodiscard]] bool has_notification() const { return !notifications_.empty(); }
+    void deliver_notification() { testing::send_all(subscriber_, notifications_.front()); }
+    void drop_notification() { notifications_.pop_front(); }
 
     [[nodiscard]] bool is_subscribed() const { return static_cast<bool>(subscriber_); }
 
-    /// The client cannot subscribe again until reset().
+    /// Closes the subscription, and prevents a new one until reset().
     void end_subscription();
 
-    /// For the next schedule.
+    /// Prepares the gate for the next schedule.
     void reset(bool allows_subscription);
 
 private:
@@ -63,13 +63,13 @@ private:
     testing::address address_ = testing::address::unix_socket(home_ / "gate.sock");
     testing::unique_fd listener_ = testing::listen_on(address_);
     testing::unique_fd server_;               // for requests
-    testing::unique_fd server_subscription_;  // for notices
+    testing::unique_fd server_subscription_;  // for notifications
     std::vector<testing::unique_fd> connections_;
     testing::unique_fd subscriber_;
     bool allows_subscription_ = false;
 
     std::deque<client_request> requests_;
-    std::deque<std::string> notices_;
+    std::deque<std::string> notifications_;
     std::set<std::string> released_tokens_;
 };
 

@@ -1,11 +1,11 @@
-// Which client holds what, and the first rule that was broken.
+// Tracks which client holds which lock, and remembers the first violation.
 //
 //     holders all{clients, limit};
 //     all.enter(0, {{"thing"}, mode::exclusive, guard.fence()});
-//     if (all.flaw()) ...                              // in words
+//     if (all.violation()) ...
 //
-// Rules: those of support/holders.hpp. And a fence is larger than those of all who held before its own acquire began
-// (readers may share one).
+// In addition to the rules in support/holders.hpp, a fencing token must be larger than those of all clients that held
+// the lock before the acquire began. Readers may share a token.
 #pragma once
 
 namespace tranca::interleave {
@@ -16,7 +16,7 @@ struct hold {
     std::vector<std::string> names;
     mode how = mode::exclusive;
     std::optional<std::uint64_t> fence{};
-    std::vector<std::int64_t> permits{};  // their numbers
+    std::vector<std::int64_t> permits{};  // permit numbers
     std::int64_t weight = 1;
 };
 
@@ -24,7 +24,7 @@ class holders {
 public:
     holders(std::size_t clients, std::int64_t limit) : holding_(limit), fences_before_(clients) {}
 
-    // What this client acquires from now on began after everything that was held so far.
+    // Marks the start of an acquire, whose fencing token must exceed all tokens seen so far.
     void begin_acquire(std::size_t client) { fences_before_[client] = fences_; }
 
     void enter(std::size_t client, const hold& claim) {
@@ -34,7 +34,7 @@ public:
             if (!claim.fence) continue;
             const auto before = fences_before_[client][name];
             if (*claim.fence < before || (*claim.fence == before && claim.how != mode::shared))
-                report("the fence " + std::to_string(*claim.fence) + " is not above " + std::to_string(before));
+                report("the fencing token " + std::to_string(*claim.fence) + " is not above " + std::to_string(before));
             fences_[name] = std::max(fences_[name], *claim.fence);
         }
         letters_ += static_cast<char>('A' + client);
@@ -43,21 +43,21 @@ public:
     void leave(std::size_t client) { holding_.leave(client); }
     [[nodiscard]] bool is_holder(std::size_t client) const { return holding_.contains(client); }
 
-    [[nodiscard]] const std::string& letters() const { return letters_; }  // of all who have entered
+    [[nodiscard]] const std::string& letters() const { return letters_; }  // all holders so far, in order
 
-    void report(const std::string& flaw) {
-        if (!flaw_) flaw_ = flaw;
+    void report(const std::string& violation) {
+        if (!violation_) violation_ = violation;
     }
-    [[nodiscard]] const std::optional<std::string>& flaw() const { return flaw_; }
+    [[nodiscard]] const std::optional<std::string>& violation() const { return violation_; }
 
 private:
-    using fences = std::map<std::string, std::uint64_t>;  // the largest of each name
+    using fences = std::map<std::string, std::uint64_t>;  // the largest fencing token for each name
 
     testing::holder_set holding_;
     std::vector<fences> fences_before_;  // for each client
     fences fences_;
     std::string letters_;
-    std::optional<std::string> flaw_;
+    std::optional<std::string> violation_;
 };
 
 }  // namespace tranca::interleave

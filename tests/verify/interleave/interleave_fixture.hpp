@@ -1,7 +1,7 @@
-// Interleaved: the base of the tests that search all orders, and what the clients of most scenarios do.
+// The fixture of the interleaving tests, and the client code that most scenarios share.
 //
 //     TEST_F(InterleavedMutex, IsHeldByOne) {
-//         expect_no_flaw({.name = "mutex, tried", .clients = times(2, try_mutex), .is_free = no_key("lock:thing")});
+//         expect_no_violation({.name = "mutex", .clients = times(2, try_mutex), .is_free = no_key("lock:thing")});
 //     }
 #pragma once
 
@@ -14,22 +14,22 @@ namespace tranca::interleave {
 
 using namespace std::chrono_literals;
 
-// For the ladder, which renews nothing.
+// The TTL for the ladder's locks, which are never renewed.
 inline constexpr std::chrono::milliseconds long_ttl = 60s;
 
 // Longer than all time that passes in a schedule.
 inline constexpr std::chrono::milliseconds long_wait = 10min;
 
-// One attempt.
+// Makes a single attempt to acquire the lock.
 template <class Primitive>
 void hold_if_free(worker& self, const Primitive& primitive, mode how = mode::exclusive,
                   std::vector<std::string> names = {"it"}) {
     auto held = primitive.try_acquire();
-    if (held.empty()) return self.is_refused();
+    if (held.empty()) return self.finds_it_busy();
     self.holds_and_releases(held, {std::move(names), how});
 }
 
-// Waits for it.
+// Waits until the lock is acquired.
 template <class Primitive>
 void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::exclusive,
                     std::vector<std::string> names = {"it"}) {
@@ -55,7 +55,7 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
     return raw.must({"ZRANGEBYSCORE", name, std::to_string(server_time_ms), "+inf"}).items;
 }
 
-// For a lock whose only key is "lock:thing".
+// Returns a scenario for a lock whose only key is "lock:thing".
 [[nodiscard]] inline scenario of_a_lock(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
     return {.name = name,
             .clients = std::move(clients),
@@ -72,25 +72,25 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
 }
 inline const fault_budget one_fault = any_faults(1), two_faults = any_faults(2), four_faults = any_faults(4);
 
-// Notices that are lost, repeated, or delivered after time has passed.
-inline const fault_budget notice_faults{
-    {action::lost_notice, action::repeated_notice, action::timer, action::pause, action::expiry}, 2};
+// Notifications that are lost, repeated, or delivered after time has passed.
+inline const fault_budget notification_faults{
+    {action::lost_notification, action::repeated_notification, action::timer, action::pause, action::expiry}, 2};
 
-[[nodiscard]] inline scenario without_notices(scenario setup) {
-    setup.name += ", without notices";
-    setup.has_notices = false;
+[[nodiscard]] inline scenario without_notifications(scenario setup) {
+    setup.name += ", without notifications";
+    setup.has_notifications = false;
     return setup;
 }
 
-// Threads that run one after another are faster on one core: none has to be woken. The same for a server that is
-// started after this.
+// Pins this process and any server started later to one core. Only one thread runs at a time, so this avoids the cost
+// of waking another core.
 inline void stay_on_one_core() {
     cpu_set_t allowed, only;
     if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return;
     std::vector<std::size_t> cores;
     for (std::size_t core = 0; core < CPU_SETSIZE; ++core)
         if (CPU_ISSET(core, &allowed)) cores.push_back(core);
-    const char* const shard = std::getenv("GTEST_SHARD_INDEX");  // tests that run side by side take one each
+    const char* const shard = std::getenv("GTEST_SHARD_INDEX");  // spreads the shards over the cores
     CPU_ZERO(&only);
     CPU_SET(cores.at((shard != nullptr ? std::strtoul(shard, nullptr, 10) : 0) % cores.size()), &only);
     ::sched_setaffinity(0, sizeof only, &only);
@@ -118,31 +118,32 @@ inline void stay_on_one_core() {
 
 class Interleaved : public ::testing::Test {
 protected:
-    // In all orders.
-    void expect_no_flaw(const scenario& setup) {
+    // Checks every schedule.
+    void expect_no_violation(const scenario& setup) {
         const auto result = explore(server(), setup);
-        EXPECT_EQ(result.flaw, std::nullopt) << how_to_replay(result.schedule);
+        EXPECT_EQ(result.violation, std::nullopt) << how_to_replay(result.schedule);
         EXPECT_TRUE(result.exhausted || std::getenv("TRANCA_INTERLEAVE_REPLAY") != nullptr) << how_to_replay();
     }
 
-    // In so many orders, drawn at random, of a scenario that has tens of thousands.
-    void expect_no_flaw_in_a_sample(const scenario& setup, std::uint64_t count = 500) {
+    // Checks `count` random schedules of a scenario that is too large to search exhaustively.
+    void expect_no_violation_in_a_sample(const scenario& setup, std::uint64_t count = 500) {
         const auto result = sample(server(), setup, count);
-        EXPECT_EQ(result.flaw, std::nullopt) << how_to_replay(result.schedule);
+        EXPECT_EQ(result.violation, std::nullopt) << how_to_replay(result.schedule);
     }
 
-    // In one of the orders, and again when that one is repeated.
-    void expect_flaw(const scenario& setup, const std::string& text) {
+    // Expects that some schedule has the violation, and that replaying it gives the same result.
+    void expect_violation(const scenario& setup, const std::string& text) {
         const auto result = explore(server(), setup);
-        EXPECT_THAT(result.flaw.value_or("none"), ::testing::HasSubstr(text)) << how_to_replay();
-        EXPECT_EQ(replay(server(), setup, result.schedule).flaw, result.flaw) << how_to_replay(result.schedule);
+        EXPECT_THAT(result.violation.value_or("none"), ::testing::HasSubstr(text)) << how_to_replay();
+        EXPECT_EQ(replay(server(), setup, result.schedule).violation, result.violation)
+            << how_to_replay(result.schedule);
     }
 
-    // In this schedule the clients hold it in this order: "ACB".
+    // Expects that the clients hold the lock in the given order, such as "ACB", in this schedule.
     void expect_holders(const scenario& setup, const std::string& schedule, const std::string& letters) {
         const auto result = replay(server(), setup, schedule);
         EXPECT_THAT(text(result.schedule), ::testing::StartsWith(schedule)) << how_to_replay();
-        EXPECT_EQ(result.flaw, std::nullopt) << result.picture << how_to_replay();
+        EXPECT_EQ(result.violation, std::nullopt) << result.picture << how_to_replay();
         EXPECT_EQ(result.holders, letters) << result.picture << how_to_replay();
     }
 

@@ -1,4 +1,4 @@
-// The ladder: a search finds the flaw that the header of each rung describes, and none in the rung that cures it.
+// The search must find the documented failure mode of each stage of the ladder, and none in the stage that fixes it.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -31,12 +31,12 @@ void try_guarded_semaphore(worker& self) {
 
 scenario of_locks(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
     auto result = of_a_lock(name, std::move(clients), faults);
-    result.alike = true;
-    result.has_notices = false;
+    result.symmetric = true;
+    result.has_notifications = false;
     return result;
 }
 
-// No permit ends in time; the lock at the entrance may.
+// Permits never expire in these scenarios, but the lock that guards the semaphore can.
 scenario of_semaphores(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
     auto result = of_locks(name, std::move(clients), faults);
     result.has_no_ttl = {"thing", "thing:owner", "thing:counter"};
@@ -44,56 +44,57 @@ scenario of_semaphores(const std::string& name, std::vector<body> clients, fault
     return result;
 }
 
-TEST_F(InterleavedLadder, NaiveLockIsHeldForEverAfterACrash) {
-    expect_no_flaw(of_locks("naive_lock", times(3, try_naive_lock)));
-    expect_flaw(of_locks("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}), "lock:thing has no ttl");
+TEST_F(InterleavedLadder, NaiveLockIsHeldForeverAfterACrash) {
+    expect_no_violation(of_locks("naive_lock", times(3, try_naive_lock)));
+    expect_violation(of_locks("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}),
+                     "lock:thing has no TTL");
 }
 
-TEST_F(InterleavedLadder, TimeoutLockIsHeldForEverAfterACrashBeforeItsExpire) {
-    expect_flaw(of_locks("timeout_lock, a crash", {try_lock<ladder::timeout_lock>()}, {{action::crash}}),
-                "lock:thing has no ttl");
+TEST_F(InterleavedLadder, TimeoutLockIsHeldForeverAfterACrashBeforeItsExpire) {
+    expect_violation(of_locks("timeout_lock, a crash", {try_lock<ladder::timeout_lock>()}, {{action::crash}}),
+                     "lock:thing has no TTL");
 }
 
-// A waiter gives a lock whose owner has not yet set its ttl the waiter's own, which is shorter. It ends, and the
-// owner's late EXPIRE meets the lock of the next one, while the owner still counts on its 60 seconds.
+// A waiter sets its own shorter TTL on a lock whose owner has not set one yet. The lock expires and the owner's late
+// EXPIRE hits the next holder's lock, while the owner still relies on its 60 seconds.
 TEST_F(InterleavedLadder, TimeoutLockIsHeldByTwoAfterALateExpire) {
     const auto briefly = try_lock<ladder::timeout_lock>(10s);
     auto setup =
-        of_locks("timeout_lock, two ttls", {try_lock<ladder::timeout_lock>(60s), briefly, briefly}, {{action::expiry}});
-    setup.alike = false;
-    expect_flaw(setup, "two hold it");
+        of_locks("timeout_lock, two TTLs", {try_lock<ladder::timeout_lock>(60s), briefly, briefly}, {{action::expiry}});
+    setup.symmetric = false;
+    expect_violation(setup, "two hold it");
 }
 
-TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderAsksItsGuard) {
+TEST_F(InterleavedLadder, PxLockIsHeldByOneIfItsHolderChecksItsGuard) {
     const auto try_it = try_lock<ladder::px_lock>();
-    expect_no_flaw(of_locks("px_lock", times(3, try_it)));
-    expect_no_flaw(of_locks("px_lock, one fault", times(3, try_it), one_fault));
-    expect_no_flaw_in_a_sample(of_locks("px_lock, two faults", times(2, try_it), two_faults));
+    expect_no_violation(of_locks("px_lock", times(3, try_it)));
+    expect_no_violation(of_locks("px_lock, one fault", times(3, try_it), one_fault));
+    expect_no_violation_in_a_sample(of_locks("px_lock, two faults", times(2, try_it), two_faults));
 }
 
-TEST_F(InterleavedLadder, PxLockIsHeldByTwoIfItsHolderDoesNotAskItsGuard) {
-    auto setup = of_locks("px_lock, a holder that does not ask its guard", times(2, try_lock<ladder::px_lock>()),
+TEST_F(InterleavedLadder, PxLockIsHeldByTwoIfItsHolderDoesNotCheckItsGuard) {
+    auto setup = of_locks("px_lock, a holder that does not check its guard", times(2, try_lock<ladder::px_lock>()),
                           {{action::expiry}});
-    setup.ignores_its_end = true;
-    expect_flaw(setup, "two hold it");
+    setup.ignores_expiry = true;
+    expect_violation(setup, "two hold it");
 }
 
 TEST_F(InterleavedLadder, ClockSemaphoreAdmitsTooManyIfAnEarlierTimeArrivesLater) {
     auto setup = of_semaphores("clock_semaphore", times(2, try_clock_semaphore));
-    setup.alike = false;  // A reads the clock before B does
-    expect_flaw(setup, "2 hold it, and the limit is 1");
+    setup.symmetric = false;  // A reads the clock before B does
+    expect_violation(setup, "2 hold it, and the limit is 1");
 }
 
 TEST_F(InterleavedLadder, FairSemaphoreAdmitsTooManyBetweenNumberAndRank) {
-    expect_flaw(of_semaphores("fair_semaphore", times(2, try_fair_semaphore)), "2 hold it, and the limit is 1");
+    expect_violation(of_semaphores("fair_semaphore", times(2, try_fair_semaphore)), "2 hold it, and the limit is 1");
 }
 
 TEST_F(InterleavedLadder, GuardedSemaphoreKeepsItsLimitUnlessAClientPausesInItsEntrance) {
-    expect_no_flaw(of_semaphores("guarded_semaphore", times(3, try_guarded_semaphore)));
+    expect_no_violation(of_semaphores("guarded_semaphore", times(3, try_guarded_semaphore)));
     const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
-    expect_no_flaw(of_semaphores("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
-    expect_flaw(of_semaphores("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
-                "2 hold it, and the limit is 1");
+    expect_no_violation(of_semaphores("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
+    expect_violation(of_semaphores("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
+                     "2 hold it, and the limit is 1");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// What a holder may rely on when replies about its lease come late or not at all.
+// Tests the guarantees of a lease when replies are delayed or lost.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -13,7 +13,7 @@ void wait_for_it(worker& self) { hold_when_free(self, mutex_of(self)); }
 TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
     const auto extend = [](worker& self) {
         auto held = mutex_of(self).try_acquire();
-        if (held.empty()) return self.is_refused();
+        if (held.empty()) return self.finds_it_busy();
         self.holds_until_next_request(held, {{"it"}});
         if (!held.extend()) return self.note("has lost it");
         self.note("has extended it");
@@ -21,8 +21,8 @@ TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
         held.release();
     };
     auto setup = of_a_lock("lease, extended, one fault", times(2, extend), one_fault);
-    setup.alike = setup.refuses_only_if_held = true;
-    expect_no_flaw(setup);
+    setup.symmetric = setup.busy_only_if_held = true;
+    expect_no_violation(setup);
     // The late extension of A must not shorten the longer lease of B.
     expect_holders(of_a_lock("lease, extended late", {extend, try_once, try_once}, two_faults), "A x B A x C", "ABC");
 }
@@ -30,11 +30,11 @@ TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
 // A client that receives a grant after the lease has ended has nothing, and another may hold the lock.
 TEST_F(InterleavedLease, CountsFromBeforeTheRequest) {
     const fault_budget faults{{action::late_reply, action::expiry}, 2};
-    expect_no_flaw(of_a_lock("lease, tried, a late reply", times(2, try_once), faults));
-    expect_no_flaw(of_a_lock("lease, waited for, a late reply", {wait_for_it, try_once}, faults));
+    expect_no_violation(of_a_lock("lease, tried, a late reply", times(2, try_once), faults));
+    expect_no_violation(of_a_lock("lease, waited for, a late reply", {wait_for_it, try_once}, faults));
 }
 
-// The ticket becomes the lease, so the time between the last request and the notice is gone.
+// The ticket becomes the lease, so the time between the last request and the notification is gone.
 TEST_F(InterleavedLease, CountsFromBeforeTheTicket) {
     const fault_budget faults{{action::pause, action::expiry}, 2};
     expect_holders(of_a_lock("lease, handed over late", {try_once, wait_for_it, try_once}, faults), "A B B p A B+ x C",
@@ -42,11 +42,11 @@ TEST_F(InterleavedLease, CountsFromBeforeTheTicket) {
 }
 
 // The holder's lease ends before the waiter's next regular request.
-TEST_F(InterleavedLease, WaiterAsksWhenTheLeaseEnds) {
+TEST_F(InterleavedLease, WaiterRetriesWhenTheLeaseExpires) {
     const auto try_briefly = [](worker& self) {
         hold_if_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}}});
     };
-    expect_no_flaw(of_a_lock("lease, a short one ends", {try_briefly, wait_for_it}, {{action::expiry}}));
+    expect_no_violation(of_a_lock("lease, a short one ends", {try_briefly, wait_for_it}, {{action::expiry}}));
 }
 
 // The reply to the acquire is lost, and so are the requests that follow. No other client could make it busy.
@@ -60,10 +60,10 @@ TEST_F(InterleavedLease, UnconfirmedGrantIsReportedAsInDoubt) {
         }
     };
     const fault_budget faults{{action::lost_reply, action::lost_request}, 4};
-    expect_no_flaw(of_a_lock("lease, tried, four replies or requests are lost", {try_alone}, faults));
+    expect_no_violation(of_a_lock("lease, tried, four replies or requests are lost", {try_alone}, faults));
 }
 
-// A fenced resource in every order of two holders' steps, one of which has lost the lock without knowing.
+// Two clients update a fenced resource, although one of them may have lost the lock without knowing.
 using InterleavedFence = Interleaved;
 
 int number_in(const std::string& text) { return text.empty() ? 0 : std::stoi(text); }
@@ -72,7 +72,7 @@ TEST_F(InterleavedFence, LosesNoUpdateIfALeaseEnds) {
     const auto updates = std::make_shared<int>(0);
     const auto add_one = [updates](worker& self) {
         auto held = mutex_of(self).try_acquire();
-        if (held.empty()) return self.is_refused();
+        if (held.empty()) return self.finds_it_busy();
         const auto fence = held.fence().value();
         const auto stored = fenced_read(self.redis(), "ledger", fence);
         if (stored.refused) return self.note("may not read");
@@ -81,18 +81,18 @@ TEST_F(InterleavedFence, LosesNoUpdateIfALeaseEnds) {
         self.note("has written " + next);
         ++*updates;
     };
-    expect_no_flaw({.name = "fenced resource, a lease ends",
-                    .clients = times(2, add_one),
-                    .alike = true,
-                    .faults = {{action::expiry}},
-                    .locks = {"lock:thing"},
-                    .has_no_ttl = {"ledger"},
-                    .is_free = no_key("lock:thing"),
-                    .prepare = [updates] { *updates = 0; },
-                    .flaw_at_end = [updates](testing::raw_client& raw) -> std::string {
-                        const auto kept = number_in(raw.must({"HGET", "ledger", "value"}).text);
-                        return kept == *updates ? "" : std::to_string(*updates - kept) + " updates are lost";
-                    }});
+    expect_no_violation({.name = "fenced resource, a lease ends",
+                         .clients = times(2, add_one),
+                         .symmetric = true,
+                         .faults = {{action::expiry}},
+                         .locks = {"lock:thing"},
+                         .has_no_ttl = {"ledger"},
+                         .is_free = no_key("lock:thing"),
+                         .prepare = [updates] { *updates = 0; },
+                         .violation_at_end = [updates](testing::raw_client& raw) -> std::string {
+                             const auto kept = number_in(raw.must({"HGET", "ledger", "value"}).text);
+                             return kept == *updates ? "" : std::to_string(*updates - kept) + " updates are lost";
+                         }});
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Several names at once in every order of two and three clients' steps, with faults.
+// Searches the interleavings of two or three multi_mutex clients, with and without faults.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -7,7 +7,7 @@ namespace {
 using InterleavedMultiMutex = Interleaved;
 using names = std::vector<std::string>;
 
-// Those that want one name use the plain mutex.
+// Clients that need only one name use a plain mutex.
 scenario clients_for(const std::string& name, const std::vector<names>& wanted, bool waits, fault_budget faults = {}) {
     scenario result{
         .name = "multi_mutex, " + name, .clients = {}, .faults = faults, .locks = {"lock:a", "lock:b", "lock:c"}};
@@ -30,22 +30,22 @@ const std::vector<names> pair{{"a", "b"}, {"b", "a"}}, ring{{"a", "b"}, {"b", "c
     beside_one{{"a", "b"}, {"a"}}, beside_two{{"a", "b"}, {"a"}, {"b"}};
 
 TEST_F(InterleavedMultiMutex, TakesAllNamesOrNone) {
-    expect_no_flaw(clients_for("tried", pair, false));
-    expect_no_flaw(clients_for("tried beside a mutex, one fault", beside_one, false, one_fault));
-    expect_no_flaw_in_a_sample(clients_for("a ring, tried, one fault", ring, false, one_fault));
+    expect_no_violation(clients_for("tried", pair, false));
+    expect_no_violation(clients_for("tried beside a mutex, one fault", beside_one, false, one_fault));
+    expect_no_violation_in_a_sample(clients_for("a ring, tried, one fault", ring, false, one_fault));
 }
 
 TEST_F(InterleavedMultiMutex, IsGrantedToEveryWaiter) {
-    expect_no_flaw(clients_for("waited for", pair, true));
-    expect_no_flaw_in_a_sample(clients_for("a ring, waited for", ring, true));
-    expect_no_flaw_in_a_sample(clients_for("beside two mutexes", beside_two, true));
+    expect_no_violation(clients_for("waited for", pair, true));
+    expect_no_violation_in_a_sample(clients_for("a ring, waited for", ring, true));
+    expect_no_violation_in_a_sample(clients_for("beside two mutexes", beside_two, true));
 }
 
 TEST_F(InterleavedMultiMutex, SurvivesFaultsWhileSomebodyWaits) {
-    expect_no_flaw_in_a_sample(clients_for("waited for, two faults", pair, true, two_faults));
-    expect_no_flaw_in_a_sample(clients_for("beside two mutexes, two faults", beside_two, true, two_faults));
-    expect_no_flaw_in_a_sample(clients_for("a ring, four faults", ring, true, four_faults));
-    expect_no_flaw_in_a_sample(without_notices(clients_for("a ring, two faults", ring, true, two_faults)));
+    expect_no_violation_in_a_sample(clients_for("waited for, two faults", pair, true, two_faults));
+    expect_no_violation_in_a_sample(clients_for("beside two mutexes, two faults", beside_two, true, two_faults));
+    expect_no_violation_in_a_sample(clients_for("a ring, four faults", ring, true, four_faults));
+    expect_no_violation_in_a_sample(without_notifications(clients_for("a ring, two faults", ring, true, two_faults)));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The mutex in every order of two and three clients' steps, with faults.
+// Searches the interleavings of two or three mutex clients, with and without faults.
 #include <tranca/detail/runtime/lease.hpp>
 
 #include "verify/interleave/interleave_fixture.hpp"
@@ -22,48 +22,50 @@ void wait_for_fair_mutex(worker& self) {
 
 scenario mutex_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
     auto result = of_a_lock("mutex, " + name, std::move(clients), faults);
-    result.alike = result.refuses_only_if_held = true;
+    result.symmetric = result.busy_only_if_held = true;
     return result;
 }
 
 TEST_F(InterleavedMutex, HasOneHolderAmongSingleAttempts) {
-    expect_no_flaw(mutex_scenario("tried", times(3, try_mutex)));
-    expect_no_flaw(mutex_scenario("tried, one fault", times(3, try_mutex), one_fault));
-    expect_no_flaw_in_a_sample(mutex_scenario("tried, two faults", times(2, try_mutex), two_faults));
+    expect_no_violation(mutex_scenario("tried", times(3, try_mutex)));
+    expect_no_violation(mutex_scenario("tried, one fault", times(3, try_mutex), one_fault));
+    expect_no_violation_in_a_sample(mutex_scenario("tried, two faults", times(2, try_mutex), two_faults));
 }
 
 TEST_F(InterleavedMutex, IsGrantedToEveryWaiter) {
-    expect_no_flaw(mutex_scenario("waited for", times(3, wait_for_mutex)));
-    expect_no_flaw(mutex_scenario("waited for twice", times(2, twice(wait_for_mutex))));
-    expect_no_flaw(without_notices(mutex_scenario("waited for", times(3, wait_for_mutex))));
+    expect_no_violation(mutex_scenario("waited for", times(3, wait_for_mutex)));
+    expect_no_violation(mutex_scenario("waited for twice", times(2, twice(wait_for_mutex))));
+    expect_no_violation(without_notifications(mutex_scenario("waited for", times(3, wait_for_mutex))));
     auto tried = mutex_scenario("waited for, while another tries", {wait_for_mutex, wait_for_mutex, try_mutex});
-    tried.alike = false;
-    expect_no_flaw(tried);
+    tried.symmetric = false;
+    expect_no_violation(tried);
 }
 
 TEST_F(InterleavedMutex, SurvivesFaultsWhileSomebodyWaits) {
-    expect_no_flaw(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault));
-    expect_no_flaw_in_a_sample(mutex_scenario("waited for, two faults", times(2, wait_for_mutex), two_faults));
-    expect_no_flaw(without_notices(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault)));
+    expect_no_violation(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault));
+    expect_no_violation_in_a_sample(mutex_scenario("waited for, two faults", times(2, wait_for_mutex), two_faults));
+    expect_no_violation(
+        without_notifications(mutex_scenario("waited for, one fault", times(2, wait_for_mutex), one_fault)));
     const auto busy = mutex_scenario("waited for twice, four faults", times(3, twice(wait_for_mutex)), four_faults);
-    expect_no_flaw_in_a_sample(busy);
-    expect_no_flaw_in_a_sample(without_notices(busy));
+    expect_no_violation_in_a_sample(busy);
+    expect_no_violation_in_a_sample(without_notifications(busy));
 }
 
-TEST_F(InterleavedMutex, SurvivesLostLateAndRepeatedNotices) {
-    auto setup =
-        mutex_scenario("fair, faults of notices", {twice(wait_for_fair_mutex), wait_for_fair_mutex}, notice_faults);
-    setup.alike = false;
-    expect_no_flaw(setup);
+TEST_F(InterleavedMutex, SurvivesLostLateAndRepeatedNotifications) {
+    auto setup = mutex_scenario("fair, faults of notifications", {twice(wait_for_fair_mutex), wait_for_fair_mutex},
+                                notification_faults);
+    setup.symmetric = false;
+    expect_no_violation(setup);
 }
 
-// What it was granted meanwhile is released.
+// A canceled waiter must release a lock that was granted to it in the meantime.
 TEST_F(InterleavedMutex, IsNotKeptByAWaiterThatIsStopped) {
-    expect_no_flaw(mutex_scenario("fair, a stop", times(3, wait_for_fair_mutex), {{action::stop}}));
+    expect_no_violation(mutex_scenario("fair, a stop", times(3, wait_for_fair_mutex), {{action::stop}}));
 }
 
 TEST_F(InterleavedMutex, SkipsAWaiterThatHasCrashed) {
-    expect_no_flaw(mutex_scenario("fair, a crash", times(3, wait_for_fair_mutex), {{action::crash, action::freeze}}));
+    expect_no_violation(
+        mutex_scenario("fair, a crash", times(3, wait_for_fair_mutex), {{action::crash, action::freeze}}));
 }
 
 TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
@@ -75,16 +77,16 @@ TEST_F(InterleavedMutex, SkipsAnExpiredTicket) {
     expect_holders(setup, "A B C p A C+", "ACB");
 }
 
-// Rule 9. One script does not remove them all.
+// A script removes a bounded number of dead tickets, so later requests have to finish the handover.
 TEST_F(InterleavedMutex, FinishesAHandOverAcrossManyDeadTickets) {
     auto setup = mutex_scenario("dead tickets", {wait_for_mutex, wait_for_fair_mutex, try_mutex});
-    setup.alike = false;
+    setup.symmetric = false;
     setup.prepare = [] {
         constexpr const char* add_tickets =
             "for i = 1, 150 do redis.call('ZADD', KEYS[1], i, i) end redis.call('PEXPIRE', KEYS[1], 10000)";
         server().must({"EVAL", add_tickets, "1", helper_key("lock:thing", "queue")});
     };
-    expect_no_flaw_in_a_sample(setup);
+    expect_no_violation_in_a_sample(setup);
 }
 
 TEST_F(InterleavedMutex, ServesAWaiterThatPollsInItsTurn) {
@@ -93,18 +95,18 @@ TEST_F(InterleavedMutex, ServesAWaiterThatPollsInItsTurn) {
 }
 
 TEST_F(InterleavedMutex, IsGrantedToAWaiterThatLostItsSubscription) {
-    expect_no_flaw(
+    expect_no_violation(
         mutex_scenario("fair, a lost subscription", times(3, wait_for_fair_mutex), {{action::lost_subscription}}));
 }
 
 // Another client loads the script in between, so only the acquire gets NOSCRIPT. It must not follow the release.
 TEST_F(InterleavedMutex, AcquireIsNotResentAfterItsRelease) {
     const fault_budget faults{{action::script_flush, action::stop}, 2};
-    expect_no_flaw(mutex_scenario("a stop and NOSCRIPT", times(2, wait_for_mutex), faults));
+    expect_no_violation(mutex_scenario("a stop and NOSCRIPT", times(2, wait_for_mutex), faults));
 }
 
 TEST_F(InterleavedMutex, IsCorrectWithoutFences) {
-    expect_no_flaw(mutex_scenario("unfenced, one fault", times(2, wait_for_unfenced_mutex), one_fault));
+    expect_no_violation(mutex_scenario("unfenced, one fault", times(2, wait_for_unfenced_mutex), one_fault));
 }
 
 }  // namespace

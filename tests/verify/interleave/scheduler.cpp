@@ -8,12 +8,13 @@ namespace {
 
 constexpr std::string_view symbols = " +@~^<>-=/?!*tpxf";  // in the order of `action`
 
-constexpr std::size_t longest_schedule = 200;  // in steps; more is a client that never ends
+constexpr std::size_t longest_schedule = 200;  // a schedule with more steps counts as a livelock
 
 // Costs half of FLUSHALL, which returns memory to the system.
 constexpr const char* delete_all_keys = "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end";
 
-// ARGV milliseconds, the sorted set of the holders. The last fences stay, since the server's clock does not advance.
+// Simulates ARGV[1] milliseconds passing on the server, where ARGV[2] is the sorted set of holders. The fencing token
+// keys must not expire, because the server's clock does not advance.
 constexpr const char* shorten_expiries = R"lua(
 local time = tonumber(ARGV[1])
 for _, member in ipairs(redis.call('ZRANGE', ARGV[2], 0, -1)) do redis.call('ZINCRBY', ARGV[2], -time, member) end
@@ -60,22 +61,22 @@ scheduler::scheduler(testing::redis_server& server, const scenario& setup)
     for (std::size_t number = 0; number < setup.clients.size(); ++number)
         workers_.push_back(std::make_unique<worker>(shared_, number, server.unix_socket()));
     load_all_scripts(shared_.raw);
-    // A client checks its rights once in its life. That is no part of a schedule.
+    // A client checks its permissions once, which would add steps to the first schedule only.
     warm_up_ = run([](const choices&) { return std::size_t{0}; }, true);
 }
 
 outcome scheduler::run(const chooser& choose, bool draws) {
     begin(draws);
-    const auto goes_on = [&] { return !shared_.holders.flaw() && !outcome_.is_void; };
+    const auto goes_on = [&] { return !shared_.holders.violation() && !outcome_.is_redundant; };
     for (auto possible = steps_and_faults(); goes_on() && !possible.empty(); possible = steps_and_faults()) {
         outcome_.schedule.push_back(possible.at(choose(possible)));
         perform(outcome_.schedule.back());
         check_sleepers();
-        if (outcome_.schedule.size() > longest_schedule) shared_.holders.report("it never ends");
+        if (outcome_.schedule.size() > longest_schedule) shared_.holders.report("the schedule never ends");
     }
     if (goes_on()) let_waiters_finish();
     if (goes_on()) check_what_is_left();
-    outcome_.flaw = shared_.holders.flaw();
+    outcome_.violation = shared_.holders.violation();
     outcome_.holders = shared_.holders.letters();
     if (shared_.picture) outcome_.picture = std::exchange(shared_.picture, std::nullopt)->text();
     for (const auto& client : workers_)
@@ -91,7 +92,7 @@ void scheduler::begin(bool draws) {
     if (setup_.prepare) setup_.prepare();
     restart_token_sequence();
     outcome_ = {};
-    may_miss_notice_ = !setup_.has_notices;
+    may_miss_notification_ = !setup_.has_notifications;
     shared_.in_doubt = shared_.has_time_passed = false;
     shared_.holders = {setup_.clients.size(), setup_.limit};
     if (draws) shared_.picture.emplace(workers_.size());
@@ -101,13 +102,13 @@ bool scheduler::has_occurred(std::initializer_list<action> kinds) const {
     return std::ranges::find_first_of(outcome_.schedule, kinds, {}, &choice::kind) != outcome_.schedule.end();
 }
 
-// First that the same client goes on: the first schedules are the plain ones.
+// The client that ran last comes first, so that the search starts with the simplest schedules.
 choices scheduler::steps() const {
     choices result;
     for (const auto& client : workers_) {
         const auto number = client->number();
-        if (setup_.alike && number > 0 && !client->has_begun() && !workers_[number - 1]->has_begun()) break;
-        for (const auto kind : {action::step, action::notice, action::old_request})
+        if (setup_.symmetric && number > 0 && !client->has_begun() && !workers_[number - 1]->has_begun()) break;
+        for (const auto kind : {action::step, action::notification, action::old_request})
             if (client->can(kind)) result.push_back({kind, number});
     }
     const auto last = outcome_.schedule.empty() ? 0 : outcome_.schedule.back().client;
@@ -144,31 +145,32 @@ void scheduler::perform(const choice& next) {
     switch (next.kind) {
     case action::timer: return pass_time(time_until_first_timer(), "a timer fires");
     case action::pause: return pass_time(1'500ms, "1.5 seconds");
-    case action::expiry: return pass_time(time_until_first_expiry(), "a lease ends");
+    case action::expiry: return pass_time(time_until_first_expiry(), "a lease expires");
     case action::script_flush:
         if (shared_.picture) shared_.picture->add_remark("SCRIPT FLUSH");
         shared_.raw.must({"SCRIPT", "FLUSH"});
         return;
     case action::crash:  // a release skips a dead waiter, so its crash is no excuse
-        may_miss_notice_ |= !client.is_asleep() || shared_.holders.is_holder(next.client) || setup_.locks.size() > 1;
-        // Unless it polls: nothing shows that such a waiter is dead, so its ticket stays until it expires.
-        may_miss_notice_ |= std::ranges::any_of(outcome_.schedule, [&](const choice& earlier) {
+        may_miss_notification_ |=
+            !client.is_asleep() || shared_.holders.is_holder(next.client) || setup_.locks.size() > 1;
+        // A polling waiter is the exception: nothing shows that it is dead, so its ticket stays until it expires.
+        may_miss_notification_ |= std::ranges::any_of(outcome_.schedule, [&](const choice& earlier) {
             return earlier.kind == action::lost_subscription && earlier.client == next.client;
         });
         break;
     case action::late_request: shared_.in_doubt = true; break;
-    case action::lost_notice:
-    case action::freeze: may_miss_notice_ = true; break;
+    case action::lost_notification:
+    case action::freeze: may_miss_notification_ = true; break;
     default: break;
     }
     client.perform(next.kind);
     for (const auto& receiver : workers_)
-        receiver->read_notices();
+        receiver->read_notifications();
 }
 
 // Time advances in half seconds plus a margin, so that timers that are almost simultaneous fire together.
 void scheduler::pass_time(std::optional<clock::duration> time, const std::string& remark) {
-    outcome_.is_void = !time;
+    outcome_.is_redundant = !time;
     if (!time) return;
     if (shared_.picture) shared_.picture->add_remark("TIME PASSES: " + remark);
     const milliseconds rounded = std::max<std::int64_t>((*time + 490ms) / 500ms, 0) * 500ms + 20ms;
@@ -202,8 +204,9 @@ void scheduler::check_sleepers() {
         return chosen.kind == action::lost_reply || chosen.kind == action::lost_request;
     };
     const bool may_pause_before_retry = std::ranges::count_if(outcome_.schedule, is_broken_connection) > 1;
-    const bool has_old_refusal = shared_.has_time_passed && has_occurred({action::late_reply});
-    if (may_miss_notice_ || may_pause_before_retry || has_old_refusal || shared_.in_doubt || !setup_.is_free) return;
+    const bool has_stale_busy_reply = shared_.has_time_passed && has_occurred({action::late_reply});
+    if (may_miss_notification_ || may_pause_before_retry || has_stale_busy_reply || shared_.in_doubt || !setup_.is_free)
+        return;
     std::vector<std::size_t> sleepers;
     for (const auto& client : workers_) {
         const bool polls = client->wakes_at() < virtual_now() + 250ms;
@@ -216,31 +219,32 @@ void scheduler::check_sleepers() {
     };
     // A dead waiter at the front keeps the others back until the next release.
     if (!has_occurred({action::crash}) && std::ranges::all_of(sleepers, could_have_it))
-        shared_.holders.report(workers_[sleepers.front()]->letter() + " sleeps while it is free");
+        shared_.holders.report(workers_[sleepers.front()]->letter() + " sleeps while the lock is free");
     if (steps().empty()) shared_.holders.report("a client sleeps, and none is left to wait for");
 }
 
-// Without further choices.
+// Runs the remaining waiters to completion without branching.
 void scheduler::let_waiters_finish() {
-    for (std::size_t count = 0; count < longest_schedule && !shared_.holders.flaw(); ++count) {
+    for (std::size_t count = 0; count < longest_schedule && !shared_.holders.violation(); ++count) {
         if (const auto possible = steps(); !possible.empty()) perform(possible.front());
         else if (const auto time = time_until_first_timer())
             pass_time(std::max<clock::duration>(*time, 2s), "timers fire");
         else return;
     }
-    shared_.holders.report("a waiter never gets it, whatever time passes");
+    shared_.holders.report("a waiter never acquires the lock");
 }
 
 void scheduler::check_what_is_left() {
-    if (setup_.flaw_at_end)
-        if (const auto flaw = setup_.flaw_at_end(shared_.raw); !flaw.empty()) shared_.holders.report(flaw);
+    if (setup_.violation_at_end)
+        if (const auto violation = setup_.violation_at_end(shared_.raw); !violation.empty())
+            shared_.holders.report(violation);
     if (!has_occurred({action::crash, action::freeze}) && !shared_.in_doubt && setup_.is_free)
         for (const auto& client : workers_)
             if (!setup_.is_free(shared_.raw, client->number(), false))
-                shared_.holders.report("it is held, and all clients have gone");
+                shared_.holders.report("the lock is still held after all clients have finished");
     for (const auto& key : shared_.raw.must({"EVAL", keys_without_ttl, "0"}).items)
         if (std::ranges::count(setup_.has_no_ttl, key.text) == 0)
-            shared_.holders.report(key.text + " has no ttl, and no client is left that could delete it");
+            shared_.holders.report(key.text + " has no TTL, and no client is left that could delete it");
 }
 
 }  // namespace tranca::interleave

@@ -1,18 +1,19 @@
-// Runs the clients of a scenario in one order of their steps, against a real server.
+// Runs one schedule, which is one order of the clients' steps, against a real server.
 //
 //     scheduler runner{server, two};
 //     const auto result = runner.run([](const choices& possible) { return 0; });       // always the first choice
 //
-// The clients are the library's real classes. A step is a request, its reply, and what the client does until it waits
-// again. Redis executes one command at a time, so these orders are all there are.
+// The clients use the library's real classes. A step consists of a request, its reply and whatever the client does
+// until it blocks again. Redis executes one command at a time, so the schedules cover all possible orders.
 //
-// Time stands still, unless a choice lets it pass. Then the clients' clock advances, and all expiries on the server
-// come nearer by the same time.
+// Time passes only when the schedule says so. The clients' virtual clock then advances, and every expiry on the server
+// is brought forward by the same amount.
 //
-// These are flaws, besides those of holders.hpp and worker.hpp:
-// - Only sleepers and holders are left, and each sleeper could have the lock. Or only sleepers are left. Neither counts
-//   if a notice may be missing: then a timer has to help.
-// - What is left at the end has no ttl, or is still held although no client has crashed or is in doubt.
+// In addition to the violations in holders.hpp and worker.hpp, the scheduler detects:
+//
+// - A lost wakeup: all waiters sleep although they could acquire the lock, or although nobody is left to release it.
+//   This is allowed if a notification may have been lost, because a timer then wakes the waiter.
+// - A leak: a key has no TTL at the end, or a lock is still held although no client has crashed or is in doubt.
 #pragma once
 
 #include "support/redis_server.hpp"
@@ -35,16 +36,16 @@ using choices = std::vector<choice>;
 [[nodiscard]] std::string text(const choices& schedule);
 
 struct outcome {
-    std::optional<std::string> flaw;
-    bool is_void = false;  // a choice had no effect: another schedule is the same
+    std::optional<std::string> violation;
+    bool is_redundant = false;  // a choice had no effect, so another schedule is equivalent
     choices schedule;
-    std::string holders;  // their letters, in the order of the grants
-    std::string picture;  // if it was asked for
+    std::string holders;  // client letters in the order of their grants
+    std::string picture;  // empty unless a diagram was requested
 };
 
 class scheduler {
 public:
-    /// The choices that are no faults come first.
+    /// Returns the index of the next event. Faults come last in `possible`.
     using chooser = std::function<std::size_t(const choices& possible)>;
 
     scheduler(testing::redis_server& server, const scenario& setup);
@@ -57,18 +58,18 @@ public:
 private:
     void begin(bool draws);
 
-    // Which choices there are.
+    // Listing the possible choices.
     [[nodiscard]] choices steps() const;
     [[nodiscard]] choices steps_and_faults() const;
     [[nodiscard]] bool has_occurred(std::initializer_list<action> kinds) const;
 
-    // What a choice does.
+    // Performing a choice.
     void perform(const choice& next);
     void pass_time(std::optional<clock::duration> time, const std::string& remark);
     [[nodiscard]] std::optional<clock::duration> time_until_first_timer() const;
     [[nodiscard]] std::optional<clock::duration> time_until_first_expiry();
 
-    // What must hold.
+    // Checking the invariants.
     void check_sleepers();
     void let_waiters_finish();
     void check_what_is_left();
@@ -78,9 +79,9 @@ private:
     std::vector<std::unique_ptr<worker>> workers_;
     outcome warm_up_;
 
-    // Of this schedule.
+    // State of the current schedule.
     outcome outcome_;
-    bool may_miss_notice_ = false;
+    bool may_miss_notification_ = false;
 };
 
 }  // namespace tranca::interleave

@@ -7,20 +7,20 @@ namespace tranca::interleave {
 
 namespace {
 
-// Which schedules a search runs.
+// A strategy for choosing the schedules to run.
 class walks {
 public:
     virtual ~walks() = default;
     [[nodiscard]] virtual std::size_t choose(const choices& possible) = 0;
-    [[nodiscard]] virtual bool advance() { return true; }  // false: there is no other one
+    [[nodiscard]] virtual bool advance() { return true; }  // returns false if no schedule is left
     [[nodiscard]] virtual bool is_repeating() const { return false; }
-    [[nodiscard]] virtual bool is_whole() const { return false; }
+    [[nodiscard]] virtual bool is_exhausted() const { return false; }
 };
 
 class random_walks final : public walks {
 public:
     explicit random_walks(std::uint64_t seed) : random_(seed) {}
-    // A fault in one of eight steps, so that not all of them come at the start.
+    // Faults are eligible in only one of eight steps, because otherwise the budget would be spent at the start.
     std::size_t choose(const choices& possible) override {
         const auto steps = static_cast<std::size_t>(std::ranges::count(possible, false, &choice::is_fault));
         return random_() % (random_() % 8 == 0 ? possible.size() : steps);
@@ -30,7 +30,7 @@ private:
     std::mt19937_64 random_;
 };
 
-// All paths of a tree, of which only the part is known that was walked. Each walk repeats the last one but for its end.
+// A depth-first search of the tree of choices. Each walk repeats a prefix of the previous one and then branches off.
 class all_walks final : public walks {
 public:
     std::size_t choose(const choices& possible) override {
@@ -50,22 +50,22 @@ public:
     bool advance() override {
         depth_ = 0;
         if (const auto where = std::exchange(differs_at_, std::nullopt)) {
-            // The machine stood still, and a timer fired: in this walk or, if it differs again, in the first one that
+            // The machine stalled, and a timer fired: in this walk or, if it differs again, in the first one that
             // came here.
             path_.resize(++repeated_ % 3 == 0 ? *where : planned_);
             planned_ = path_.size();
-            return repeated_ < most_repetitions;
+            return repeated_ < max_repetitions;
         }
         while (!path_.empty() && path_.back().index + 1 == path_.back().possible.size())
             path_.pop_back();
         planned_ = path_.size();
-        is_whole_ = path_.empty();
-        if (!is_whole_) ++path_.back().index;
-        return !is_whole_;
+        is_exhausted_ = path_.empty();
+        if (!is_exhausted_) ++path_.back().index;
+        return !is_exhausted_;
     }
 
     bool is_repeating() const override { return differs_at_.has_value(); }
-    bool is_whole() const override { return is_whole_; }
+    bool is_exhausted() const override { return is_exhausted_; }
 
 private:
     struct fork {
@@ -73,14 +73,14 @@ private:
         choices possible;
     };
 
-    static constexpr int most_repetitions = 300;
+    static constexpr int max_repetitions = 300;
 
     std::vector<fork> path_;
     std::size_t depth_ = 0;
     std::size_t planned_ = 0;  // how much of the path was chosen before it was walked
     std::optional<std::size_t> differs_at_;
     int repeated_ = 0;
-    bool is_whole_ = false;
+    bool is_exhausted_ = false;
 };
 
 outcome replayed(scheduler& runner, const std::string& schedule) {
@@ -98,55 +98,56 @@ outcome replayed(scheduler& runner, const std::string& schedule) {
 search_result report(const scenario& setup, search_result result, const testing::stopwatch& since_start) {
     const auto seconds = std::chrono::duration<double>{since_start.elapsed()}.count();
     std::cout << setup.name << ", " << setup.clients.size() << " clients: " << result.schedules << " schedules, "
-              << (result.exhausted ? "all" : "a sample") << ", flaw: " << result.flaw.value_or("none") << " ("
+              << (result.exhausted ? "all" : "a sample") << ", violation: " << result.violation.value_or("none") << " ("
               << static_cast<long>(static_cast<double>(result.schedules) / seconds) << "/s)\n";
-    if (result.flaw) std::cout << "  " << result.schedule << "\n" << result.picture;
+    if (result.violation) std::cout << "  " << result.schedule << "\n" << result.picture;
     std::cout << std::flush;
     return result;
 }
 
-search_result search(testing::redis_server& server, const scenario& setup, std::uint64_t most, walks&& paths) {
+search_result search(testing::redis_server& server, const scenario& setup, std::uint64_t max_schedules, walks&& paths) {
     const testing::stopwatch since_start;
     scheduler runner{server, setup};
     search_result result;
     if (const char* const schedule = std::getenv("TRANCA_INTERLEAVE_REPLAY")) {
         const auto walk = replayed(runner, schedule);
-        if (!walk.flaw) std::cout << walk.picture;
-        return report(setup, {1, false, walk.flaw, text(walk.schedule), walk.picture}, since_start);
+        if (!walk.violation) std::cout << walk.picture;
+        return report(setup, {1, false, walk.violation, text(walk.schedule), walk.picture}, since_start);
     }
-    if (const char* const factor = std::getenv("TRANCA_INTERLEAVE_FACTOR")) most *= std::strtoull(factor, nullptr, 10);
+    if (const char* const factor = std::getenv("TRANCA_INTERLEAVE_FACTOR"))
+        max_schedules *= std::strtoull(factor, nullptr, 10);
     std::size_t shortest = 1'000;
-    for (bool goes_on = true; goes_on && result.schedules < most;) {
+    for (bool goes_on = true; goes_on && result.schedules < max_schedules;) {
         const auto walk = runner.run([&](const choices& possible) { return paths.choose(possible); });
-        if (!walk.is_void && !paths.is_repeating()) ++result.schedules;
+        if (!walk.is_redundant && !paths.is_repeating()) ++result.schedules;
         goes_on = paths.advance();
-        if (!walk.flaw || walk.schedule.size() >= shortest) continue;
+        if (!walk.violation || walk.schedule.size() >= shortest) continue;
         const auto again = replayed(runner, text(walk.schedule));
-        if (!again.flaw) {
-            result.flaw = *walk.flaw + " (did not reproduce when the schedule was replayed)";
+        if (!again.violation) {
+            result.violation = *walk.violation + " (did not reproduce when the schedule was replayed)";
             result.schedule = text(walk.schedule);
             result.picture = again.picture;
             break;
         }
-        if (!result.flaw) most = std::min(most, 2 * result.schedules);
-        result.flaw = again.flaw;
+        if (!result.violation) max_schedules = std::min(max_schedules, 2 * result.schedules);
+        result.violation = again.violation;
         result.schedule = text(walk.schedule);
         result.picture = again.picture;
         shortest = walk.schedule.size();
     }
-    if (const auto& warm_up = runner.warm_up(); warm_up.flaw && !result.flaw) {
-        result.flaw = *warm_up.flaw + " (only in the warm-up run)";
+    if (const auto& warm_up = runner.warm_up(); warm_up.violation && !result.violation) {
+        result.violation = *warm_up.violation + " (only in the warm-up run)";
         result.schedule = text(warm_up.schedule);
         result.picture = warm_up.picture;
     }
-    result.exhausted = paths.is_whole();
+    result.exhausted = paths.is_exhausted();
     return report(setup, std::move(result), since_start);
 }
 
 }  // namespace
 
-search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most) {
-    return search(server, setup, most, all_walks{});
+search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t max_schedules) {
+    return search(server, setup, max_schedules, all_walks{});
 }
 
 search_result sample(testing::redis_server& server, const scenario& setup, std::uint64_t count) {

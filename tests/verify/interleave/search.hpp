@@ -1,11 +1,10 @@
-// Runs a scenario in all orders of its steps, or in some that are drawn at random.
+// Runs all schedules of a scenario, or a random sample of them.
 //
-//     const auto result = explore(server, two);           // exhausted, schedules, flaw
+//     const auto result = explore(server, two);           // exhausted, schedules, violation
 //     const auto some = sample(server, big, 1'000);    // TRANCA_TEST_SEED draws the same ones again
 //
-// Prints a line about each search, and the shortest schedule that has a flaw.
-// TRANCA_INTERLEAVE_FACTOR=10 searches ten times as far. TRANCA_INTERLEAVE_REPLAY="A B A~" runs that one schedule
-// instead and draws it, together with --gtest_filter.
+// Each search prints a summary and the shortest schedule with a violation. TRANCA_INTERLEAVE_FACTOR=10 allows ten times
+// as many schedules, and TRANCA_INTERLEAVE_REPLAY="A B A~" runs and draws only that schedule.
 #pragma once
 
 #include "verify/interleave/scheduler.hpp"
@@ -15,16 +14,18 @@ namespace tranca::interleave {
 struct search_result {
     std::uint64_t schedules = 0;
     bool exhausted = false;
-    std::optional<std::string> flaw{};
-    std::string schedule{};  // the shortest one with a flaw
+    std::optional<std::string> violation{};
+    std::string schedule{};  // the shortest one with a violation
     std::string picture{};
 };
 
-// At most `most` schedules. After a flaw it searches as far again for a shorter schedule.
-[[nodiscard]] search_result explore(testing::redis_server& server, const scenario& setup, std::uint64_t most = 5'000);
+// After the first violation, a search runs as many schedules again to look for a shorter example. A violation that does
+// not reproduce ends the search and is reported as such.
+[[nodiscard]] search_result explore(testing::redis_server& server, const scenario& setup,
+                                    std::uint64_t max_schedules = 5'000);
 [[nodiscard]] search_result sample(testing::redis_server& server, const scenario& setup, std::uint64_t count);
 
-// One schedule as it was written, as far as its choices are possible; then the first choice until it ends.
+// Runs the given schedule. Where it has ended or names an impossible event, the first possible choice is taken.
 [[nodiscard]] outcome replay(testing::redis_server& server, const scenario& setup, const std::string& schedule);
 
 }  // namespace tranca::interleave

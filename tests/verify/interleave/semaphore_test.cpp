@@ -1,4 +1,4 @@
-// The semaphore in every order of two to four clients' steps, with faults.
+// Searches the interleavings of two to four semaphore clients, with and without faults.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -26,59 +26,60 @@ scenario semaphore_scenario(std::int64_t limit, const std::string& name, std::ve
                             fault_budget faults = {}) {
     return {.name = "semaphore of " + std::to_string(limit) + ", " + name,
             .clients = std::move(clients),
-            .alike = true,
+            .symmetric = true,
             .faults = faults,
             .limit = limit,
             .permits = "semaphore:thing",
             .is_free = [limit](testing::raw_client& raw, std::size_t, bool) { return permits_in_use(raw) < limit; },
-            .refuses_only_if_held = true};
+            .busy_only_if_held = true};
 }
 
 TEST_F(InterleavedSemaphore, KeepsItsLimit) {
-    expect_no_flaw(semaphore_scenario(1, "tried, one fault", times(2, try_permit(1)), one_fault));
-    expect_no_flaw(semaphore_scenario(2, "tried, one fault", times(3, try_permit(2)), one_fault));
+    expect_no_violation(semaphore_scenario(1, "tried, one fault", times(2, try_permit(1)), one_fault));
+    expect_no_violation(semaphore_scenario(2, "tried, one fault", times(3, try_permit(2)), one_fault));
 }
 
 TEST_F(InterleavedSemaphore, GrantsItsPermitsToEveryWaiter) {
-    expect_no_flaw(semaphore_scenario(1, "waited for", times(3, wait_for_permits(1))));
-    expect_no_flaw(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2))));
-    expect_no_flaw(without_notices(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2)))));
+    expect_no_violation(semaphore_scenario(1, "waited for", times(3, wait_for_permits(1))));
+    expect_no_violation(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2))));
+    expect_no_violation(without_notifications(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2)))));
 }
 
 TEST_F(InterleavedSemaphore, SurvivesFaultsWhileSomebodyWaits) {
-    expect_no_flaw(semaphore_scenario(1, "waited for, one fault", times(2, wait_for_permits(1)), one_fault));
-    expect_no_flaw_in_a_sample(
+    expect_no_violation(semaphore_scenario(1, "waited for, one fault", times(2, wait_for_permits(1)), one_fault));
+    expect_no_violation_in_a_sample(
         semaphore_scenario(2, "waited for, one fault", times(3, wait_for_permits(2)), one_fault));
     const auto busy = semaphore_scenario(2, "waited for, four faults", times(4, wait_for_permits(2)), four_faults);
-    expect_no_flaw_in_a_sample(busy);
-    expect_no_flaw_in_a_sample(without_notices(busy));
+    expect_no_violation_in_a_sample(busy);
+    expect_no_violation_in_a_sample(without_notifications(busy));
 }
 
-TEST_F(InterleavedSemaphore, SurvivesLostLateAndRepeatedNotices) {
-    auto setup = semaphore_scenario(1, "faults of notices", {twice(try_permit(1)), wait_for_permits(1)}, notice_faults);
-    setup.alike = false;
-    expect_no_flaw(setup);
+TEST_F(InterleavedSemaphore, SurvivesLostLateAndRepeatedNotifications) {
+    auto setup = semaphore_scenario(1, "faults of notifications", {twice(try_permit(1)), wait_for_permits(1)},
+                                    notification_faults);
+    setup.symmetric = false;
+    expect_no_violation(setup);
 }
 
 TEST_F(InterleavedSemaphore, GrantsEachNumberToOneHolder) {
     const auto wait = [](worker& self) { hold_when_free(self, the_semaphore(self, 2, true), mode::counted); };
-    expect_no_flaw_in_a_sample(semaphore_scenario(2, "numbered, four faults", times(4, wait), four_faults));
+    expect_no_violation_in_a_sample(semaphore_scenario(2, "numbered, four faults", times(4, wait), four_faults));
 }
 
 TEST_F(InterleavedSemaphore, ServesRequestsForOneAndForTwoPermits) {
     const auto light = wait_for_permits(2), heavy = wait_for_permits(2, 2);
     const auto two_at_once = [](const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
         auto result = semaphore_scenario(2, "two at once" + name, std::move(clients), faults);
-        result.alike = false;
+        result.symmetric = false;
         result.is_free = [](testing::raw_client& raw, std::size_t client, bool) {
             return permits_in_use(raw) < (client == 0 ? 1 : 2);  // A wants two
         };
         return result;
     };
-    expect_no_flaw(two_at_once("", {heavy, light, light}));
-    expect_no_flaw(two_at_once(", a stop", {heavy, light, light}, {{action::stop}}));
-    expect_no_flaw(two_at_once(", one fault", {heavy, light}, one_fault));
-    expect_no_flaw_in_a_sample(two_at_once(", four faults", {heavy, light, light}, four_faults));
+    expect_no_violation(two_at_once("", {heavy, light, light}));
+    expect_no_violation(two_at_once(", a stop", {heavy, light, light}, {{action::stop}}));
+    expect_no_violation(two_at_once(", one fault", {heavy, light}, one_fault));
+    expect_no_violation_in_a_sample(two_at_once(", four faults", {heavy, light, light}, four_faults));
 }
 
 }  // namespace

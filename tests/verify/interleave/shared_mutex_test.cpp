@@ -1,4 +1,4 @@
-// The readers/writer lock in every order of two to four clients' steps, with faults.
+// Searches the interleavings of two to four shared_mutex clients, with and without faults.
 #include "verify/interleave/interleave_fixture.hpp"
 
 namespace tranca::interleave {
@@ -32,8 +32,7 @@ void write_then_read(worker& self) {
     self.holds_and_releases(held, {{"it"}, mode::shared});
 }
 
-// One letter a client: R and W try to read or write, r and w wait for it, u reads and then writes, d writes and then
-// reads.
+// Each letter is a client: R and W try once to read or write, r and w wait, u upgrades and d downgrades.
 scenario clients(const std::string& letters, const std::string& faults = {}, fault_budget budget = {}) {
     static const std::map<char, body> bodies{{'R', try_to_read}, {'W', try_to_write},    {'r', read},
                                              {'w', write},       {'u', read_then_write}, {'d', write_then_read}};
@@ -51,41 +50,41 @@ scenario clients(const std::string& letters, const std::string& faults = {}, fau
 }
 
 TEST_F(InterleavedSharedMutex, HasReadersOrOneWriter) {
-    expect_no_flaw(clients("RRW"));
-    expect_no_flaw(clients("RWW"));
-    expect_no_flaw(clients("RW", ", one fault", one_fault));
+    expect_no_violation(clients("RRW"));
+    expect_no_violation(clients("RWW"));
+    expect_no_violation(clients("RW", ", one fault", one_fault));
 }
 
 TEST_F(InterleavedSharedMutex, IsGrantedToEveryWaiter) {
-    expect_no_flaw(clients("rrw"));
-    expect_no_flaw(clients("rww"));
+    expect_no_violation(clients("rrw"));
+    expect_no_violation(clients("rww"));
 }
 
 TEST_F(InterleavedSharedMutex, ChangesItsModeWithNobodyInBetween) {
-    expect_no_flaw(clients("urw"));
-    expect_no_flaw(clients("drw"));
+    expect_no_violation(clients("urw"));
+    expect_no_violation(clients("drw"));
     for (const auto* const two : {"ur", "uu", "dw"})
-        expect_no_flaw(clients(two, ", one fault", one_fault));
+        expect_no_violation(clients(two, ", one fault", one_fault));
 }
 
 // The readers behind a writer that gives up are admitted at once.
 TEST_F(InterleavedSharedMutex, IsNotKeptByAWaiterThatIsStopped) {
-    expect_no_flaw(clients("rwr", ", a stop", {{action::stop}}));
-    expect_no_flaw(clients("urw", ", a stop", {{action::stop}}));
+    expect_no_violation(clients("rwr", ", a stop", {{action::stop}}));
+    expect_no_violation(clients("urw", ", a stop", {{action::stop}}));
 }
 
-// An upgrade has the token of its reader, so it may receive the reader's notice.
-TEST_F(InterleavedSharedMutex, SurvivesLostLateAndRepeatedNotices) {
-    expect_no_flaw(clients("uw", ", faults of notices", notice_faults));
-    expect_no_flaw(clients("urw", ", a repeated notice", {{action::repeated_notice}}));
+// An upgrade has the token of its reader, so it may receive the reader's notification.
+TEST_F(InterleavedSharedMutex, SurvivesLostLateAndRepeatedNotifications) {
+    expect_no_violation(clients("uw", ", faults of notifications", notification_faults));
+    expect_no_violation(clients("urw", ", a repeated notification", {{action::repeated_notification}}));
 }
 
 TEST_F(InterleavedSharedMutex, SurvivesFaultsWhileSomebodyWaits) {
-    expect_no_flaw(clients("rw", ", one fault", one_fault));
-    expect_no_flaw(clients("ww", ", one fault", one_fault));
+    expect_no_violation(clients("rw", ", one fault", one_fault));
+    expect_no_violation(clients("ww", ", one fault", one_fault));
     for (const auto* const letters : {"rwrw", "uudw"}) {
-        expect_no_flaw_in_a_sample(clients(letters, ", four faults", four_faults));
-        expect_no_flaw_in_a_sample(without_notices(clients(letters, ", four faults", four_faults)));
+        expect_no_violation_in_a_sample(clients(letters, ", four faults", four_faults));
+        expect_no_violation_in_a_sample(without_notifications(clients(letters, ", four faults", four_faults)));
     }
 }
 

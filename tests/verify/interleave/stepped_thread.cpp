@@ -18,7 +18,8 @@ constinit std::atomic<std::int64_t> virtual_nanoseconds{std::chrono::nanoseconds
 constinit std::uint64_t token_count = 0;
 std::mt19937_64 token_jitter;
 
-// The function of the C library. Without the guard of a static variable, which may use syscall().
+// Returns the C library's version of a function. It avoids a guarded static variable, because the guard may call
+// syscall().
 template <class Function>
 Function original(const char* name) {
     static constinit std::atomic<void*> address{nullptr};
@@ -39,7 +40,7 @@ void advance_virtual_clock(clock::duration time) noexcept {
 
 void restart_token_sequence() { token_jitter.seed(testing::seed("token jitter")); }
 
-// By their symbols, since the headers of the C library may define these names inline.
+// These are defined by symbol name, because the C library's headers may define the functions inline.
 [[gnu::visibility("default")]] long stepped_syscall(long number, long, long, long, long, long, long) __asm__("syscall");
 [[gnu::visibility("default")]] int stepped_clock_gettime(clockid_t which, timespec* result) __asm__("clock_gettime");
 [[gnu::visibility("default")]] int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit,
@@ -57,7 +58,7 @@ ssize_t stepped_getrandom(unsigned char* bytes, std::size_t size, unsigned flags
     return static_cast<ssize_t>(size);
 }
 
-// A futex may return without a reason, so its caller checks what it waits for.
+// Returning early is safe, because callers of a futex must handle spurious wakeups.
 long stepped_syscall(long number, long first, long operation, long third, long limit, long fifth, long sixth) {
     if (current_thread == nullptr || number != SYS_futex || static_cast<int>(operation) != FUTEX_WAIT_PRIVATE ||
         limit == 0)

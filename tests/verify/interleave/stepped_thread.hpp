@@ -1,17 +1,18 @@
-// A thread that runs one client, and stops wherever the client would block. Its steady clock is virtual.
+// A thread that runs one client on a virtual clock, and pauses wherever the client would block.
 //
 //     thread.start([&] { lock.try_acquire(); });       // returns when the client waits for its reply, or has ended
 //     thread.resume();                                 // the client reads what has arrived, and runs to its next stop
 //
-// The library has no hook for this. The test program replaces three functions of the C library: clock_gettime(), and
-// ppoll() and syscall(), in which a client waits. Other threads get the real ones.
+// The library has no hook for this, so the test program interposes clock_gettime(), getrandom(), ppoll() and syscall().
+// Other threads get the real functions.
 //
-// Either the caller runs or the client, never both. The program aborts if a client runs for a minute.
+// The caller and the client never run at the same time. The program aborts if a client runs for a minute without
+// blocking.
 #pragma once
 
 namespace tranca::interleave {
 
-/// The clock of all stepped threads. It stands still, but for a nanosecond with each reading.
+/// The clock of all stepped threads. On its own, it advances by only one nanosecond per reading.
 [[nodiscard]] clock::time_point virtual_now() noexcept;
 void advance_virtual_clock(clock::duration time) noexcept;
 
@@ -30,10 +31,10 @@ public:
 
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
-    /// When its wait times out.
+    /// Returns the time at which the client's current wait times out.
     [[nodiscard]] clock::time_point wakes_at() const { return wakes_at_; }
 
-    /// On the client's thread. Returns at the next resume().
+    /// Pauses until the next resume(). Must be called on the client's thread.
     void stop(clock::time_point wakes_at);
 
 private:

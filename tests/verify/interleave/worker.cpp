@@ -41,8 +41,8 @@ worker::worker(shared_state& shared, std::size_t number, const testing::address&
 }
 
 void worker::reset() {
-    gate_.reset(shared_.setup.has_notices);
-    if (shared_.setup.has_notices && !gate_.is_subscribed()) subscribe();
+    gate_.reset(shared_.setup.has_notifications);
+    if (shared_.setup.has_notifications && !gate_.is_subscribed()) subscribe();
     stop_ = std::stop_source{};
     tokens_.clear();
     fence_.reset();
@@ -50,7 +50,7 @@ void worker::reset() {
     has_begun_ = leaves_with_next_request_ = has_met_fault_ = false;
 }
 
-// Subscribing takes another thread, whose timing no schedule controls. So it is done beforehand.
+// Clients subscribe before the schedule starts, because that involves a thread that the scheduler does not control.
 void worker::subscribe() {
     thread_.start([this] {
         auto& subscriptions = state_of(redis_)->transport().subscriptions();
@@ -84,7 +84,8 @@ void worker::poll_once(clock::duration limit) {
     static_cast<void>(this_thread.wait_until(clock::now() + limit, {&state, 1}));
 }
 
-// In place of the I/O thread. Every other round does not wait, since it may only drop a cancelled call.
+// Does the work of the I/O thread. Every other iteration does not wait, because it may only have to drop a canceled
+// call.
 void worker::await_background_calls() {
     for (bool waits = false; state_of(redis_)->transport().has_calls_to_deliver(clock::time_point::max());
          waits = !waits)
@@ -95,26 +96,26 @@ void worker::note(const std::string& text) {
     if (shared_.picture) shared_.picture->add(number_, "  " + text);
 }
 
-void worker::is_refused() {
+void worker::finds_it_busy() {
     note("busy");
-    // Without a fault, the server has done nothing since it refused.
+    // Without a fault, the server's state has not changed since it reported the lock as busy.
     const auto& setup = shared_.setup;
-    if (setup.refuses_only_if_held && !has_met_fault_ && setup.is_free(shared_.raw, number_, false))
-        shared_.holders.report(letter() + " is refused while it is free");
+    if (setup.busy_only_if_held && !has_met_fault_ && setup.is_free(shared_.raw, number_, false))
+        shared_.holders.report(letter() + " is told that a free lock is busy");
 }
 
 void worker::gives_up() {
     note("gives up");
-    if (!stop_.stop_requested()) shared_.holders.report(letter() + " never gets it, whatever time passes");
+    if (!stop_.stop_requested()) shared_.holders.report(letter() + " never acquires the lock");
 }
 
 void worker::holds(const guard& held, hold claim) {
-    if (!held) return shared_.holders.report("a guard is returned that holds nothing any more");
-    note("HOLDS IT");
+    if (!held) return shared_.holders.report("an acquire returned an expired guard");
+    note("HOLDS THE LOCK");
     if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
     claim.permits.assign(held.permit_numbers().begin(), held.permit_numbers().end());
     valid_until_ = held.safe_until();
-    // No other client was granted it since this grant.
+    // No other client can have acquired the lock since this grant.
     if (claim.how == mode::exclusive) shared_.holders.begin_acquire(number_);
     shared_.holders.enter(number_, claim);
 }
@@ -132,11 +133,11 @@ void worker::holds_and_releases(guard& held, hold claim) {
     note(std::string{"release: "} + name_of(result));
     shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;
     if (result != release_result::released && !has_met_fault_ && !shared_.has_time_passed)
-        shared_.holders.report(std::string{"a release says "} + name_of(result) + " of a lease that nothing ended");
+        shared_.holders.report(std::string{"release() returned "} + name_of(result) + " for a valid lease");
 }
 
 void worker::on_time_passed() {
-    if (virtual_now() >= valid_until_ && !shared_.setup.ignores_its_end) shared_.holders.leave(number_);
+    if (virtual_now() >= valid_until_ && !shared_.setup.ignores_expiry) shared_.holders.leave(number_);
 }
 
 bool worker::can(action next) const {
@@ -150,9 +151,9 @@ bool worker::can(action next) const {
     case action::lost_request:
     case action::late_reply: return is_sending;
     case action::late_request: return is_sending && !late_request_;
-    case action::notice:
-    case action::lost_notice:
-    case action::repeated_notice: return gate_.has_notice();
+    case action::notification:
+    case action::lost_notification:
+    case action::repeated_notification: return gate_.has_notification();
     case action::lost_subscription: return is_waiter && gate_.is_subscribed();
     case action::stop: return is_waiter && !stop_.stop_requested();
     case action::freeze: return is_asleep();
@@ -166,17 +167,17 @@ void worker::perform(action next) {
         draw(*late_request_, " ~ from the old connection");
         static_cast<void>(gate_.execute(*std::exchange(late_request_, std::nullopt)));
         return;
-    case action::lost_notice: note("(its notice is lost)"); return gate_.drop_notice();
+    case action::lost_notification: note("(its notification is lost)"); return gate_.drop_notification();
     case action::crash: gate_.end_subscription(); [[fallthrough]];
     case action::freeze:
         note(next == action::crash ? "CRASHES" : "FREEZES");
         has_crashed_ = true;
         return shared_.holders.leave(number_);
-    case action::notice:
-    case action::repeated_notice:
-        note("(gets a notice)");
-        gate_.deliver_notice();
-        if (next == action::notice) gate_.drop_notice();
+    case action::notification:
+    case action::repeated_notification:
+        note("(gets a notification)");
+        gate_.deliver_notification();
+        if (next == action::notification) gate_.drop_notification();
         break;
     case action::lost_subscription:
         note("(loses its subscription)");
@@ -192,7 +193,7 @@ void worker::perform(action next) {
             gate_.reply(late->first, late->second);
         } else if (gate_.has_request()) {
             send_request(next);
-        } else {  // it begins or its timer fires, and its request is executed in the same step
+        } else {  // the client starts or its timer fires, and its request is executed in the same step
             if (!std::exchange(has_begun_, true)) thread_.start([this] { run(shared_.setup.clients[number_]); });
             run_until_blocked();
             if (gate_.has_request()) send_request(next);
@@ -231,10 +232,10 @@ void worker::run_to_end() {
     has_begun_ = true;
     has_crashed_ = false;
     stop_.request_stop();
-    for (const testing::deadline limit{60s}; lives(); read_notices()) {
+    for (const testing::deadline limit{60s}; lives(); read_notifications()) {
         if (limit.expired()) GTEST_LOG_(FATAL) << "a client does not end";
-        if (can(action::notice)) {
-            perform(action::notice);
+        if (can(action::notification)) {
+            perform(action::notification);
             continue;
         }
         if (!can(action::step)) run_until_blocked();

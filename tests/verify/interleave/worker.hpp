@@ -1,12 +1,12 @@
-// One client of a schedule: its thread, its gate, and what it holds according to its guard.
+// One client in a schedule, with its thread, its gate and the locks that it believes it holds.
 //
 //     void try_mutex(worker& self) {
 //         auto held = mutex{self.redis(), "thing"}.try_acquire();
-//         if (held.empty()) return self.is_refused();
+//         if (held.empty()) return self.finds_it_busy();
 //         self.holds_and_releases(held, {{"thing"}});
 //     }
 //
-// The client's I/O thread is kept busy. So the stepped thread does all I/O, and no lease is renewed.
+// The client's I/O thread is kept busy, so that the stepped thread does all I/O and no lease is renewed.
 #pragma once
 
 #include "verify/interleave/diagram.hpp"
@@ -17,7 +17,7 @@
 
 namespace tranca::interleave {
 
-// What the clients of a schedule share.
+// State shared by all clients of a schedule.
 struct shared_state {
     const scenario& setup;
     testing::raw_client raw;
@@ -32,34 +32,34 @@ public:
     worker(shared_state& shared, std::size_t number, const testing::address& server);
     ~worker() { frees_io_thread_.set_value(); }
 
-    // For its body.
+    // Called by the client code of a scenario.
     client& redis() { return redis_; }
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
-    void note(const std::string& text);  // in the diagram
-    void is_refused();
-    void gives_up();                            // which is a flaw without a stop request
-    void holds(const guard& held, hold claim);  // until it says otherwise, or the guard turns false
+    void note(const std::string& text);  // adds a line to the diagram
+    void finds_it_busy();
+    void gives_up();                            // a violation unless a stop was requested
+    void holds(const guard& held, hold claim);  // until the next claim, or until the lease expires
     void holds_until_next_request(const guard& held, hold claim);
     void holds_and_releases(guard& held, hold claim);
 
-    /// Each client has another ttl, so that a lease can end while a ticket lives on.
+    /// Each client has a different TTL, so that a lease can expire while a ticket is still valid.
     [[nodiscard]] lease_options lease() const { return {.ttl = std::chrono::seconds{6 + number_}}; }
 
-    // For the scheduler.
+    // Called by the scheduler.
     void reset();
     [[nodiscard]] bool can(action next) const;
     void perform(action next);
     void on_time_passed();
-    void run_to_end();  // unobserved, also after a crash
+    void run_to_end();  // finishes the client code without checks, even after a crash
 
     [[nodiscard]] std::size_t number() const { return number_; }
     [[nodiscard]] std::string letter() const { return {static_cast<char>('A' + number_)}; }
     [[nodiscard]] bool lives() const { return !has_crashed_ && !(has_begun_ && thread_.has_ended()); }
-    [[nodiscard]] bool is_asleep() const { return lives() && !can(action::step) && !can(action::notice); }
+    [[nodiscard]] bool is_asleep() const { return lives() && !can(action::step) && !can(action::notification); }
     [[nodiscard]] bool is_about_to_release() const { return leaves_with_next_request_; }
     [[nodiscard]] bool has_begun() const { return has_begun_; }
     [[nodiscard]] clock::time_point wakes_at() const { return thread_.wakes_at(); }
-    void read_notices() { gate_.read_notices(); }
+    void read_notifications() { gate_.read_notifications(); }
 
 private:
     void subscribe();
@@ -77,15 +77,15 @@ private:
     std::promise<void> frees_io_thread_;
     stepped_thread thread_;
 
-    // Of this schedule.
+    // State of the current schedule.
     std::stop_source stop_;
-    std::set<std::string> tokens_;  // that it has sent
+    std::set<std::string> tokens_;  // owner tokens sent so far
     std::optional<std::pair<gate::client_request, std::string>> late_reply_;
     std::optional<gate::client_request> late_request_;
     clock::time_point valid_until_{};
-    std::optional<std::uint64_t> fence_;  // of its guard
+    std::optional<std::uint64_t> fence_;  // the current guard's fencing token
     bool leaves_with_next_request_ = false;
-    bool has_met_fault_ = false;  // of a request or a reply
+    bool has_met_fault_ = false;  // a request or reply was lost or delayed
     bool has_begun_ = false;      // its body starts with its first step
     bool has_crashed_ = false;
 };

@@ -1,4 +1,4 @@
-#include "verify/faults/sickness.hpp"
+#include "verify/faults/gray_failure.hpp"
 
 #include <csignal>
 #include <poll.h>
@@ -23,59 +23,60 @@ namespace {
 using namespace std::chrono_literals;
 using std::this_thread::sleep_for;
 
-// A busy machine gathers fewer: waiters ask again every 3 s, and their requests alone would overload its server.
+// The crowd is smaller on a busy machine, where the waiters' polling every 3 s would be enough to overload the server.
 constexpr int crowd_size = 2'000;
 constexpr auto gathering_time = 2s;
 
 constinit thread_local stallable_thread* current_thread = nullptr;
 constinit std::atomic<bool> is_sink_blocked{false};
 
-// One thread of each contended lock, so that the next thread of that lock is healthy.
-void stall_threads(const patient& process) {
+// Stalls only one thread per contended lock, so that each lock still has a healthy thread in this process.
+void stall_threads(const degraded_process& process) {
     const auto candidates = process.load.kinds().size();
     std::set<std::size_t> stalled;
     const auto record_change = [&](const char* change, std::size_t thread) {
         process.log.write({.attempt = change, .target = ::getpid(), .thread = static_cast<std::int64_t>(thread) + 1});
     };
     // If no thread can ever be stalled, the nemesis times out and fails the scenario.
-    for (const testing::deadline end{process.settings.sick_time}; stalled.empty() || !end.expired(); sleep_for(2ms))
+    for (const testing::deadline end{process.settings.failure_duration}; stalled.empty() || !end.expired();
+         sleep_for(2ms))
         for (std::size_t thread = 0; thread < candidates; ++thread)
             if (!stalled.contains(thread) && process.threads[thread].try_stall()) {
                 stalled.insert(thread);
-                record_change("sick", thread);
+                record_change("degraded", thread);
             }
     for (const auto thread : stalled) {
         process.threads[thread].resume();
-        record_change("cured", thread);
+        record_change("recovered", thread);
     }
 }
 
-// Eight leases end, and each has a callback that does not return until the sickness is over.
-void block_lost_callbacks(const patient& process) {
-    const testing::deadline end{process.settings.sick_time};
+// Lets eight leases expire, each with a lost() callback that blocks until the failure is over.
+void block_lost_callbacks(const degraded_process& process) {
+    const testing::deadline end{process.settings.failure_duration};
     std::vector<guard> guards;
     std::list<std::stop_callback<std::function<void()>>> callbacks;
     for (int i = 0; i < 8; ++i) {
         const mutex lock{
-            process.load.redis(), "sick" + std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
+            process.load.redis(), "degraded" + std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
         guards.push_back(lock.acquire());
         callbacks.emplace_back(guards.back().lost(), [&end] { sleep_for(end.left()); });
     }
     sleep_for(end.left());
 }
 
-// The sink sleeps when this lock is renewed.
-void block_sink(const patient& process) {
-    const auto held = mutex{process.load.redis(), "sick", {.lease = {.ttl = 300ms}}}.acquire();
+// The event handler blocks when this lock is renewed.
+void block_sink(const degraded_process& process) {
+    const auto held = mutex{process.load.redis(), "degraded", {.lease = {.ttl = 300ms}}}.acquire();
     is_sink_blocked = true;
-    sleep_for(process.settings.sick_time);
+    sleep_for(process.settings.failure_duration);
     is_sink_blocked = false;
     is_sink_blocked.notify_all();
 }
 
-void block_executor(const patient& process) {
-    const auto time = process.settings.sick_time;
-    const mutex lock{process.load.redis(), "sick"};
+void block_executor(const degraded_process& process) {
+    const auto time = process.settings.failure_duration;
+    const mutex lock{process.load.redis(), "degraded"};
     async::acquire(lock, 1s, run_inline, [time](const std::exception_ptr&, async::guard held) {
         held.release();
         sleep_for(time);
@@ -83,20 +84,20 @@ void block_executor(const patient& process) {
     sleep_for(time);
 }
 
-void read_large_value(const patient& process) {
-    for (const testing::deadline end{process.settings.sick_time}; !end.expired();) {
+void read_large_value(const degraded_process& process) {
+    for (const testing::deadline end{process.settings.failure_duration}; !end.expired();) {
         try {
             static_cast<void>(fenced_read(process.load.redis(), large_value_key, 1));
-        } catch (const error&) {  // the read may time out: only the locks must not notice
+        } catch (const error&) {  // the read may time out, as long as the locks are unaffected
         }
     }
 }
 
-// A client's requests are executed in their order. So the crowd gathers no faster than a busy machine can serve it.
-void await_earlier_requests(const client& redis) { const auto held = mutex{redis, "sick"}.acquire(); }
+// A client's requests are executed in order, so this keeps the crowd from growing faster than the server can handle.
+void await_earlier_requests(const client& redis) { const auto held = mutex{redis, "degraded"}.acquire(); }
 
 // Takes a contended lock, and queues a crowd behind it. The healthy waiters of that lock queue among the crowd.
-guard gather_crowd(const patient& process, const std::stop_token& stop) {
+guard gather_crowd(const degraded_process& process, const std::stop_token& stop) {
     const auto& redis = process.load.redis();
     const auto& name = process.settings.crowded_lock;
     const auto lock_with = [&](const lease_options& lease) -> acquirable {
@@ -116,7 +117,7 @@ guard gather_crowd(const patient& process, const std::stop_token& stop) {
     return held;
 }
 
-void stop_crowd(const patient& process) {
+void stop_crowd(const degraded_process& process) {
     std::stop_source stop;
     auto held = gather_crowd(process, stop.get_token());
     stop.request_stop();
@@ -125,13 +126,13 @@ void stop_crowd(const patient& process) {
 }
 
 // The nemesis kills the process when the file is gone.
-void leave_crowd(const patient& process) {
+void leave_crowd(const degraded_process& process) {
     const auto held = gather_crowd(process, {});
-    std::filesystem::remove(process.settings.order_file);
+    std::filesystem::remove(process.settings.request_file);
     sleep_for(1h);
 }
 
-const std::map<std::string, void (*)(const patient&)> sicknesses{
+const std::map<std::string, void (*)(const degraded_process&)> gray_failures{
     {"stalled_threads", stall_threads}, {"slow_lost_callbacks", block_lost_callbacks},
     {"slow_sink", block_sink},          {"slow_executor", block_executor},
     {"large_value", read_large_value},  {"crowd_stops", stop_crowd},
@@ -155,7 +156,7 @@ void stallable_thread::on_signal(int) {
     errno = saved_errno;
 }
 
-// The library promises nothing for a thread that stalls while it holds an internal mutex. A thread that has slept for a
+// The library guarantees nothing if a thread stalls while it holds an internal mutex. A thread that has slept for a
 // millisecond without a context switch holds none.
 bool stallable_thread::is_asleep() const {
     const auto read_status = [this] {
@@ -179,14 +180,14 @@ bool stallable_thread::try_stall() {
 }
 
 void slow_handler(const event& happening) noexcept {
-    if (happening.type == event::kind::renewed && happening.key == "lock:sick") is_sink_blocked.wait(true);
+    if (happening.type == event::kind::renewed && happening.key == "lock:degraded") is_sink_blocked.wait(true);
 }
 
-void run_ordered_sickness(const patient& process) {
+void run_requested_gray_failure(const degraded_process& process) {
     std::string name;
-    if (!(std::ifstream{process.settings.order_file} >> name)) return;
-    sicknesses.at(name)(process);
-    std::filesystem::remove(process.settings.order_file);
+    if (!(std::ifstream{process.settings.request_file} >> name)) return;
+    gray_failures.at(name)(process);
+    std::filesystem::remove(process.settings.request_file);
 }
 
 }  // namespace tranca::faults_test

@@ -1,4 +1,4 @@
-#include "verify/faults/arena.hpp"
+#include "verify/faults/environment.hpp"
 
 #include <csignal>
 
@@ -15,13 +15,13 @@ using namespace std::chrono_literals;
 using testing::redis_server;
 using testing::tcp_proxy;
 
-arena::arena(const arena_settings& settings, std::uint64_t seed)
+test_environment::test_environment(const environment_settings& settings, std::uint64_t seed)
     : settings_{settings}, random_{seed}, log_{home_ / "nemesis.jsonl"} {
     start_servers();
     auto& load = settings_.load;
     load.resource = home_ / "register.sock";
     resource_.emplace(load.resource, home_ / "register.jsonl", settings.checks);
-    if (settings.has_sick_client)
+    if (settings.has_degraded_client)
         for (auto* const master : masters())
             observers_.emplace_back(*master, home_ / "servers.jsonl");
     begun_ = now();
@@ -32,12 +32,12 @@ arena::arena(const arena_settings& settings, std::uint64_t seed)
     watcher_ = std::jthread{[this](const std::stop_token& stop) { record_stalls(stop); }};
 }
 
-void arena::start_servers() {
+void test_environment::start_servers() {
     auto& urls = settings_.load.urls;
-    // As an argument, so that the account survives a restart.
-    std::vector<std::string> user{"--user", account, "on", std::string{">"} + account, "~*", "+@all"};
+    // The ACL user is defined on the command line so that it survives a restart.
+    std::vector<std::string> user{"--user", acl_user, "on", std::string{">"} + acl_user, "~*", "+@all"};
     user.emplace_back(settings_.has_channels ? "allchannels" : "resetchannels");
-    const auto add_account = [&](redis_server& target) {
+    const auto add_acl_user = [&](redis_server& target) {
         testing::command_text command{"ACL", "SETUSER"};
         command.insert(command.end(), user.begin() + 1, user.end());
         target.must(command);
@@ -51,30 +51,30 @@ void arena::start_servers() {
             urls.push_back(proxies_.back()->url());
         }
         break;
-    case deployment::sharded: start_shards(); return;  // twemproxy knows no accounts
+    case deployment::sharded: start_shards(); return;  // twemproxy has no ACL users
     case deployment::replica_pair:
         urls = {pair_.emplace().url()};
-        add_account(pair_->master());
-        add_account(pair_->replica());
+        add_acl_user(pair_->master());
+        add_acl_user(pair_->replica());
         break;
     case deployment::sentinel:
         urls = {sentinels_.emplace(testing::sentinel_set_options{.through_proxies = true}).url()};
         for (std::size_t i = 0; i < testing::sentinel_set::size; ++i)
-            add_account(sentinels_->server(i));
+            add_acl_user(sentinels_->server(i));
         sentinels_->call_dead_after(60s);  // a busy machine must not cause a failover, which may lose a lock
         break;
     case deployment::cluster:
         urls = {cluster_.emplace(60s).url()};
         for (std::size_t i = 0; i < testing::cluster_set::size; ++i)
-            add_account(cluster_->server(i));
+            add_acl_user(cluster_->server(i));
     }
-    if (settings_.has_sick_client) return;  // on a slow link a login would time out before any request is sent
+    if (settings_.has_degraded_client) return;  // on a slow link a login would time out before any request is sent
     for (auto& url : urls)
-        url.insert(url.find("//") + 2, std::string{account} + ":" + account + "@");
+        url.insert(url.find("//") + 2, std::string{acl_user} + ":" + acl_user + "@");
 }
 
-// The faults of connections hit either side of twemproxy. Without hash tags, a key's helpers hash to any server.
-void arena::start_shards() {
+// Connection faults can hit either side of twemproxy. It ignores hash tags, so helper keys may hash to either server.
+void test_environment::start_shards() {
     std::vector<testing::address> shards;
     for (int i = 0; i < 2; ++i) {
         servers_.push_back(std::make_unique<redis_server>());
@@ -86,16 +86,16 @@ void arena::start_shards() {
     settings_.load.urls = {proxies_.back()->url()};
 }
 
-arena::~arena() {
+test_environment::~test_environment() {
     for (auto& client : clients_)
         client.kill_hard();
 }
 
-milliseconds arena::between(milliseconds least, milliseconds most) {
-    return least + milliseconds{below(static_cast<std::size_t>((most - least).count()) + 1)};
+milliseconds test_environment::between(milliseconds min, milliseconds max) {
+    return min + milliseconds{below(static_cast<std::size_t>((max - min).count()) + 1)};
 }
 
-std::vector<redis_server*> arena::masters() {
+std::vector<redis_server*> test_environment::masters() {
     if (pair_) return {pair_->master().running() ? &pair_->master() : &pair_->replica()};
     if (sentinels_) return {&sentinels_->master()};
     if (cluster_) return {&cluster_->server(0), &cluster_->server(1), &cluster_->server(2)};
@@ -105,48 +105,48 @@ std::vector<redis_server*> arena::masters() {
     return result;
 }
 
-redis_server& arena::server() {
+redis_server& test_environment::server() {
     const auto candidates = masters();
     return *candidates[below(candidates.size())];
 }
 
-tcp_proxy& arena::proxy() {
+tcp_proxy& test_environment::proxy() {
     if (sentinels_) return sentinels_->proxy_at(sentinels_->master_port());
     return pair_ ? pair_->proxy() : *proxies_.at(below(proxies_.size()));
 }
 
-std::vector<std::string> arena::urls_of(std::size_t client) const {
-    if (!settings_.has_sick_client || client == sick_client || servers_.empty()) return settings_.load.urls;
+std::vector<std::string> test_environment::urls_of(std::size_t client) const {
+    if (!settings_.has_degraded_client || client == degraded_client || servers_.empty()) return settings_.load.urls;
     std::vector<std::string> urls;
     for (const auto& master : servers_)
         urls.push_back(master->url());
     return urls;
 }
 
-workload_settings arena::next_client_settings(std::size_t number) {
+workload_settings test_environment::next_client_settings(std::size_t number) {
     auto load = settings_.load;
     load.urls = urls_of(number);
-    if (number == sick_client) load.order_file = home_ / "order";
+    if (number == degraded_client) load.request_file = home_ / "request";
     load.file = home_ / ("client-" + std::to_string(started_++) + ".jsonl");
     load.seed = random_();
     load.client = static_cast<std::int64_t>(number);
     return load;
 }
 
-void arena::start_client(std::size_t number) {
+void test_environment::start_client(std::size_t number) {
     const auto load = next_client_settings(number);
     const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tranca_faults_worker";
     clients_[number] =
         testing::process::start({program, nlohmann::json(load).dump()}, {.output = home_ / "clients.log"});
 }
 
-void arena::kill_client(std::size_t number) {
+void test_environment::kill_client(std::size_t number) {
     log_.write({.attempt = "kill", .target = clients_[number].pid()});
     clients_[number].kill_hard();
     start_client(number);
 }
 
-void arena::stop_client(std::size_t number, milliseconds time) {
+void test_environment::stop_client(std::size_t number, milliseconds time) {
     auto& victim = clients_[number];
     log_.write({.attempt = "stop", .target = victim.pid()});
     victim.freeze();
@@ -155,23 +155,23 @@ void arena::stop_client(std::size_t number, milliseconds time) {
     log_.write({.attempt = "continue", .target = victim.pid()});
 }
 
-void arena::order_sickness(const std::string& name) {
+void test_environment::request_gray_failure(const std::string& name) {
     std::ofstream{home_ / "draft"} << name;
-    std::filesystem::rename(home_ / "draft", home_ / "order");
-    testing::wait_or_throw(settings_.load.sick_time + 20s, "a sickness does not end",
-                           [&] { return !std::filesystem::exists(home_ / "order"); });
+    std::filesystem::rename(home_ / "draft", home_ / "request");
+    testing::wait_or_throw(settings_.load.failure_duration + 20s, "the gray failure did not end",
+                           [&] { return !std::filesystem::exists(home_ / "request"); });
 }
 
-void arena::record_health(const std::string& change) {
-    log_.write({.attempt = change, .target = clients_[sick_client].pid()});
+void test_environment::record_health(const std::string& change) {
+    log_.write({.attempt = change, .target = clients_[degraded_client].pid()});
 }
 
-void arena::record_service(const std::string& change, const std::string& lock) {
+void test_environment::record_service(const std::string& change, const std::string& lock) {
     log_.write({.lock = lock, .attempt = change});
 }
 
-// Whatever takes time takes more on a busy machine: by how much is recorded, and the checkers allow for it.
-void arena::record_stalls(const std::stop_token& stop) const {
+// Records the periods in which this thread got no CPU, so that the checkers can allow for a busy machine.
+void test_environment::record_stalls(const std::stop_token& stop) const {
     for (auto before = now(); !stop.stop_requested();) {
         std::this_thread::sleep_for(1ms);
         const auto later = now();
@@ -180,31 +180,31 @@ void arena::record_stalls(const std::stop_token& stop) const {
     }
 }
 
-void arena::end_clients() {
+void test_environment::end_clients() {
     for (auto& client : clients_)
         client.signal(SIGTERM);
-    const testing::exit_status by_the_signal{.by_signal = true, .code = SIGTERM};  // it had only just been started
+    const testing::exit_status by_the_signal{.by_signal = true, .code = SIGTERM};  // no signal handler yet
     for (auto& client : clients_) {
         const auto status = client.wait(15s);
         if (status && (status->ok() || *status == by_the_signal)) continue;
         std::ostringstream text;
-        text << "client " << client.pid() << " does not end as it should: ";
+        text << "client " << client.pid() << " did not exit cleanly: ";
         if (status) text << *status;
-        else text << "it goes on";
+        else text << "still running";
         text << '\n' << std::ifstream{home_ / "clients.log"}.rdbuf();
         throw std::runtime_error{text.str()};
     }
 }
 
-// Helper keys, such as fences and queues, may stay for a while. Locks may not.
-std::vector<std::string> arena::leftovers() {
+// Helper keys, such as fencing token streams and queues, may remain until they expire, but locks may not.
+std::vector<std::string> test_environment::leftovers() {
     std::vector<std::string> result;
     for (auto* const master : masters()) {
         auto raw = master->raw();
         for (const auto& key : raw.keys()) {
             const auto ttl = raw.pttl(key);
             const bool is_lock = key.starts_with("lock:") && key.find(":{") == std::string::npos;
-            if (ttl == -1) result.push_back(key + " without a ttl");
+            if (ttl == -1) result.push_back(key + " without a TTL");
             // After release_after() a sorted set may outlive its last member.
             if (is_lock && settings_.load.pace == pace::steady && owners_of(raw, key).empty()) continue;
             if (ttl >= 0 && is_lock) result.push_back(key + " for " + std::to_string(ttl) + " ms more");
@@ -213,7 +213,7 @@ std::vector<std::string> arena::leftovers() {
     return result;
 }
 
-history arena::end() {
+history test_environment::end() {
     end_clients();
     watcher_ = {};
     observers_.clear();

@@ -1,7 +1,8 @@
-// What makes a part of a client process sick, while its other threads stay healthy.
+// Gray failures inside a client process, which make one part of it slow or stalled while its other threads stay
+// healthy.
 //
-// The nemesis writes the name of a sickness to a file. The worker runs it, and then removes the file. The locks that a
-// sickness takes for itself are named "sick...", and are not in the history.
+// The nemesis requests a failure by writing its name to a file, which the client removes when the failure is over.
+// Locks that a failure takes for its own use have names that start with "degraded" and are not recorded in the history.
 #pragma once
 
 #include <sys/types.h>
@@ -29,10 +30,10 @@ public:
         stallable_thread& thread_;
     };
 
-    /// The thread itself calls it first.
+    /// Registers the calling thread, and must be called before it can be stalled.
     void attach();
 
-    /// Parks the thread if it sleeps in a blocking acquire. False: it does something else.
+    /// Parks the thread and returns true if it is asleep in a blocking acquire.
     [[nodiscard]] bool try_stall();
     void resume() { must_stall_ = false; }
 
@@ -46,18 +47,18 @@ private:
     std::atomic<bool> is_stalled_{false};
 };
 
-/// Quick, except while the sickness "slow_sink" lasts.
+/// An event handler that blocks during the "slow_sink" failure.
 void slow_handler(const event& happening) noexcept;
 
-/// The process that falls sick.
-struct patient {
+/// The process in which a gray failure runs.
+struct degraded_process {
     const workload_settings& settings;
     const workload& load;
     std::deque<stallable_thread>& threads;
     history_writer log{settings.file};
 };
 
-/// Runs the sickness that the nemesis has ordered, if there is one.
-void run_ordered_sickness(const patient& process);
+/// Runs the gray failure that the nemesis has requested, if there is one.
+void run_requested_gray_failure(const degraded_process& process);
 
 }  // namespace tranca::faults_test

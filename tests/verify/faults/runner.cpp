@@ -1,11 +1,11 @@
-// The fault programme: real processes, faults, and checkers that read what came of it.
+// Runs the fault-injection scenarios and checks their histories. See tests/verify/README.md.
 //
-//     tranca_faults                          each cell once: about two minutes
-//     tranca_faults --only 'mutex_.*'        some of them
-//     tranca_faults --minutes 60             all of them again and again, longer each time, with other seeds
-//     tranca_faults --seed 12345             the same faults and choices again; the operating system makes its own
+//     tranca_faults                      runs every scenario once
+//     tranca_faults --only 'mutex_.*'    runs the matching scenarios
+//     tranca_faults --minutes 60         repeats them in longer rounds with different seeds
 //
-// "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed".
+// In the output, "stalled" is the time for which the checkers excuse delays. The last line is "N passed, N failed",
+// followed by ", N skipped" if any scenario was skipped.
 #include <sched.h>
 
 #include <algorithm>
@@ -26,7 +26,7 @@
 #include <fmt/format.h>
 
 #include "support/deadline.hpp"
-#include "verify/faults/cells.hpp"
+#include "verify/faults/scenarios.hpp"
 #include "verify/replay_command.hpp"
 
 namespace tranca::faults_test {
@@ -34,8 +34,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A sick_* cell needs a whole processor, as much as several other cells. On an overloaded machine nobody is healthy.
-constexpr int jobs_for_a_sick_cell = 4;
+// A gray_* scenario needs a whole CPU and some headroom, because no participant is healthy on an overloaded machine.
+constexpr int jobs_per_gray_scenario = 4;
 
 constexpr int exit_code_skipped = 77;
 
@@ -70,8 +70,8 @@ struct result {
     std::filesystem::path history_file{};
 };
 
-history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, instant& begun) {
-    arena running{spec.arena, seed};
+history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time, instant& begun) {
+    test_environment running{spec.environment, seed};
     begun = running.begun();
     if (spec.script) {
         spec.script(running);
@@ -87,7 +87,7 @@ history run_clients(const cell& spec, std::uint64_t seed, milliseconds time, ins
         if ((is_first || !end.expired()) && !spec.faults.empty())
             running.inject(spec.faults[running.below(spec.faults.size())]);
     }
-    std::this_thread::sleep_for(spec.calm);
+    std::this_thread::sleep_for(spec.cool_down);
     return running.end();
 }
 
@@ -98,21 +98,21 @@ void keep_history(const history& records, const std::filesystem::path& file) {
         out << to_line(line);
 }
 
-std::vector<std::string> problems_of(const cell& spec, const result& outcome) {
+std::vector<std::string> problems_of(const scenario& spec, const result& outcome) {
     std::vector<std::string> problems;
-    for (const auto& checker : spec.breaks)
+    for (const auto& checker : spec.must_violate)
         if (!outcome.by_checker.contains(checker)) problems.push_back("expected a violation of " + checker);
     std::map<std::string, int> listed;
     for (const auto& finding : outcome.found) {
-        const bool is_allowed = std::ranges::count(spec.breaks, finding.checker) > 0 ||
-                                std::ranges::count(spec.may_break, finding.checker) > 0;
+        const bool is_allowed = std::ranges::count(spec.must_violate, finding.checker) > 0 ||
+                                std::ranges::count(spec.may_violate, finding.checker) > 0;
         if (!is_allowed && ++listed[finding.checker] <= 3) problems.push_back((std::ostringstream{} << finding).str());
     }
     if (outcome.sum.grants == 0) problems.emplace_back("no client acquired a lock");
     return problems;
 }
 
-result run(const cell& spec, std::uint64_t seed, milliseconds time, const std::filesystem::path& keep) {
+result run(const scenario& spec, std::uint64_t seed, milliseconds time, const std::filesystem::path& keep) {
     result outcome;
     instant begun = 0;
     history records;
@@ -138,31 +138,31 @@ result run(const cell& spec, std::uint64_t seed, milliseconds time, const std::f
     return outcome;
 }
 
-std::string expectation_of(const cell& spec) {
-    const auto must = spec.breaks.empty() ? "safe" : fmt::format("breaks {}", fmt::join(spec.breaks, " and "));
-    return spec.may_break.empty() ? must : fmt::format("{} but for {}", must, fmt::join(spec.may_break, " or "));
+std::string expectation_of(const scenario& spec) {
+    const auto must = spec.must_violate.empty() ? "expects no violation"
+                                                : fmt::format("must violate {}", fmt::join(spec.must_violate, " and "));
+    return spec.may_violate.empty() ? must : fmt::format("{}, tolerates {}", must, fmt::join(spec.may_violate, " or "));
 }
 
-std::string text_of(const result& outcome, const cell& spec) {
+std::string text_of(const result& outcome, const scenario& spec) {
     std::string found;
     for (const auto& [checker, count] : outcome.by_checker)
         found += fmt::format("{}{} x{}", found.empty() ? "" : ", ", checker, count);
-    auto text =
-        fmt::format("{:<6} {:<27} {:>4} faults {:>6} grants  idle {:>6.1f} ms at most  stalled {:>4} ms  {}: {}",
-                    outcome.problems.empty() ? "ok" : "FAILED", spec.name, outcome.sum.faults, outcome.sum.grants,
-                    static_cast<double>(outcome.sum.idle_us) / 1'000, outcome.sum.stalled_ms, expectation_of(spec),
-                    found.empty() ? "nothing found" : found);
+    auto text = fmt::format("{:<6} {:<28} {:>4} faults {:>6} grants  max idle {:>6.1f} ms  stalled {:>4} ms  {}: {}",
+                            outcome.problems.empty() ? "ok" : "FAILED", spec.name, outcome.sum.faults,
+                            outcome.sum.grants, static_cast<double>(outcome.sum.idle_us) / 1'000,
+                            outcome.sum.stalled_ms, expectation_of(spec), found.empty() ? "nothing found" : found);
     if (outcome.detected_ms >= 0) text += fmt::format(" after {} ms", outcome.detected_ms);
     return text;
 }
 
-class programme {
+class runner {
 public:
-    explicit programme(const options& chosen) : chosen_{chosen} {
-        for (const auto& candidate : cells()) {
+    explicit runner(const options& chosen) : chosen_{chosen} {
+        for (const auto& candidate : scenarios()) {
             if (!std::regex_match(candidate.name, std::regex{chosen.only})) continue;
-            if (candidate.arena.kind != deployment::sharded || testing::is_installed("nutcracker"))
-                (candidate.arena.has_sick_client ? sick_cells_ : other_cells_).push_back(candidate);
+            if (candidate.environment.kind != deployment::sharded || testing::is_installed("nutcracker"))
+                (candidate.environment.has_degraded_client ? gray_scenarios_ : other_scenarios_).push_back(candidate);
             else report_missing_twemproxy(candidate);
         }
     }
@@ -172,8 +172,8 @@ public:
         const std::chrono::duration<double, std::ratio<60>> length{chosen_.minutes};
         const testing::deadline end{std::chrono::duration_cast<milliseconds>(length)};
         for (int round = chosen_.first_round; round == chosen_.first_round || !end.expired(); ++round) {
-            run_cells(sick_cells_, std::max(chosen_.jobs / jobs_for_a_sick_cell, 1), round, end);
-            run_cells(other_cells_, chosen_.jobs, round, end);
+            run_scenarios(gray_scenarios_, std::max(chosen_.jobs / jobs_per_gray_scenario, 1), round, end);
+            run_scenarios(other_scenarios_, chosen_.jobs, round, end);
         }
         std::cout << passed_ << " passed, " << failed_ << " failed";
         if (skipped_ > 0) std::cout << ", " << skipped_ << " skipped";
@@ -183,24 +183,24 @@ public:
     }
 
 private:
-    void report_missing_twemproxy(const cell& spec) {
+    void report_missing_twemproxy(const scenario& spec) {
         const bool skips = is_skipping_allowed();
         ++(skips ? skipped_ : failed_);
         std::cout << (skips ? "skipped " : "FAILED ") << spec.name << ": twemproxy (nutcracker) is not installed"
                   << (skips ? "\n" : "; set TRANCA_ALLOW_SKIP=1 to skip this scenario\n");
     }
 
-    void run_cells(const std::vector<cell>& specs, int at_a_time, int round, const testing::deadline& end) {
+    void run_scenarios(const std::vector<scenario>& specs, int at_a_time, int round, const testing::deadline& end) {
         std::atomic<std::size_t> next{0};
         std::vector<std::jthread> jobs;
         for (int job = 0; job < at_a_time; ++job)
             jobs.emplace_back([&] {
                 for (auto i = next++; i < specs.size() && (round == chosen_.first_round || !end.expired()); i = next++)
-                    run_cell(specs[i], round);
+                    run_scenario(specs[i], round);
             });
     }
 
-    void run_cell(const cell& spec, int round) {
+    void run_scenario(const scenario& spec, int round) {
         const auto time = spec.time * (1 << std::min(round, 3));
         const auto seed = std::hash<std::string>{}(fmt::format("{} {} {}", chosen_.seed, spec.name, round));
         const auto outcome = run(spec, seed, time, chosen_.keep);
@@ -218,8 +218,8 @@ private:
     }
 
     options chosen_;
-    std::vector<cell> sick_cells_;
-    std::vector<cell> other_cells_;
+    std::vector<scenario> gray_scenarios_;
+    std::vector<scenario> other_scenarios_;
     std::mutex reporting_;
     std::atomic<int> passed_{0};
     std::atomic<int> failed_{0};
@@ -232,20 +232,20 @@ private:
 int main(int argc, char** argv) {
     using namespace tranca::faults_test;
     options chosen;
-    CLI::App app{"Locks and semaphores under faults"};
-    app.add_option("--only", chosen.only, "A regular expression for the names of the cells");
-    app.add_option("--seed", chosen.seed, "Repeats a run, as far as the operating system does");
+    CLI::App app{"Fault-injection tests for distributed locks and semaphores"};
+    app.add_option("--only", chosen.only, "A regular expression for the names of the scenarios");
+    app.add_option("--seed", chosen.seed, "Seed for the faults and workloads; thread timing still varies");
     app.add_option("--round", chosen.first_round, "Round to start with, for replaying a failure")
         ->check(CLI::NonNegativeNumber);
-    app.add_option("--minutes", chosen.minutes, "Goes on for so long; 0: each cell once");
-    app.add_option("--jobs", chosen.jobs, "Cells at a time; a sick_* cell counts as several")
+    app.add_option("--minutes", chosen.minutes, "How long to repeat the scenarios; 0 runs each once");
+    app.add_option("--jobs", chosen.jobs, "Number of parallel scenarios; a gray_* scenario counts as several")
         ->check(CLI::PositiveNumber);
-    app.add_option("--keep", chosen.keep, "Folder for the histories of runs that came out wrong");
-    app.add_flag("--list", chosen.list, "Prints the names of the cells");
+    app.add_option("--keep", chosen.keep, "Directory for the histories of failed scenarios");
+    app.add_flag("--list", chosen.list, "Prints the names of the scenarios");
     CLI11_PARSE(app, argc, argv);
     try {
-        if (!chosen.list) return programme{chosen}.run_all();
-        for (const auto& spec : cells())
+        if (!chosen.list) return runner{chosen}.run_all();
+        for (const auto& spec : scenarios())
             std::cout << spec.name << '\n';
     } catch (const std::exception& failure) {
         std::cerr << "tranca_faults: " << failure.what() << "\n0 passed, 1 failed" << std::endl;

@@ -1,12 +1,11 @@
-// Where a run of the fault programme takes place: servers behind proxies, client processes, a fenced register, and
-// their history.
+// The test environment of one scenario: servers behind proxies, client processes, a fenced register and their history.
 //
-//     arena running{{.clients = 6, .load = {.kind = "mutex"}}, seed};
+//     test_environment running{{.clients = 6, .load = {.kind = "mutex"}}, seed};
 //     running.inject("kill_client");
-//     const history all = running.end();                 // ends the clients, looks for leftovers, and collects
+//     const history all = running.end();
 //
-// The nemesis records a fault before it begins, and the end of a stop after it is over, so that no client is blamed for
-// it.
+// A fault is recorded before it begins, and the end of a pause after it is over, so that the checkers never blame a
+// client for the delay.
 #pragma once
 
 #include <list>
@@ -31,59 +30,59 @@
 
 namespace tranca::faults_test {
 
-/// separate: one server, or the masters of a quorum. A Cluster has no proxies, since its nodes announce their own
-/// ports. sharded: two servers behind twemproxy.
+/// `separate` is a single server or the masters of a quorum, and `sharded` is two servers behind twemproxy. A Cluster
+/// has no proxies, because its nodes announce their own ports.
 enum class deployment { separate, sharded, replica_pair, sentinel, cluster };
 
-struct arena_settings {
+struct environment_settings {
     deployment kind{deployment::separate};
     std::size_t servers{1};
     std::size_t clients{6};
-    bool on_disk{false};          // appendonly, fsync always
-    bool has_channels{true};      // false: the clients' account may use none, so waiters poll
-    bool has_sick_client{false};  // only the first client is behind the proxies, and the servers are observed
+    bool on_disk{false};              // appendonly, fsync always
+    bool has_channels{true};          // if false, the ACL user has no Pub/Sub permissions, so waiters poll
+    bool has_degraded_client{false};  // routes only the first client through proxies, and observes the servers
     fencing_checks checks{fencing_checks::reads_and_writes};
     workload_settings load{};
 };
 
-class arena {
+class test_environment {
 public:
-    static constexpr const char* account = "worker";  // of the clients; also its password
-    static constexpr std::size_t sick_client = 0;
+    static constexpr const char* acl_user = "worker";  // the clients' user name and password
+    static constexpr std::size_t degraded_client = 0;
 
-    arena(const arena_settings& settings, std::uint64_t seed);
-    ~arena();
-    arena(const arena&) = delete;
-    arena& operator=(const arena&) = delete;
+    test_environment(const environment_settings& settings, std::uint64_t seed);
+    ~test_environment();
+    test_environment(const test_environment&) = delete;
+    test_environment& operator=(const test_environment&) = delete;
 
-    /// One fault, by its name in nemesis.cpp. All is well again when it returns.
+    /// Injects the fault with this name in nemesis.cpp, and returns when it is over.
     void inject(const std::string& fault);
 
-    /// Ends the clients by SIGTERM, waits for leases to end, and looks for leftovers. Throws if a client ends in
-    /// another way.
+    /// Stops the clients with SIGTERM, records leftover keys and returns the history. Throws if a client does not exit
+    /// cleanly.
     history end();
 
     [[nodiscard]] instant begun() const { return begun_; }
-    [[nodiscard]] milliseconds between(milliseconds least, milliseconds most);
+    [[nodiscard]] milliseconds between(milliseconds min, milliseconds max);
 
     /// Returns the settings for a new client, with its own seed and history file.
     [[nodiscard]] workload_settings next_client_settings(std::size_t number);
 
-    // For the nemesis.
+    // Used by the faults in nemesis.cpp.
     [[nodiscard]] std::size_t below(std::size_t bound) { return random_() % bound; }
     [[nodiscard]] const workload_settings& load() const { return settings_.load; }
     [[nodiscard]] std::vector<testing::redis_server*> masters();
-    [[nodiscard]] testing::redis_server& server();  // one of the masters
+    [[nodiscard]] testing::redis_server& server();  // a random master
     [[nodiscard]] testing::cluster_set& cluster() { return *cluster_; }
     [[nodiscard]] testing::tcp_proxy& proxy();
     [[nodiscard]] testing::replica_pair& pair() { return *pair_; }
     [[nodiscard]] const std::vector<std::unique_ptr<testing::tcp_proxy>>& proxies() const { return proxies_; }
     [[nodiscard]] std::size_t any_client() { return below(clients_.size()); }
-    void kill_client(std::size_t number);  // by kill -9; another one takes its place
+    void kill_client(std::size_t number);  // sends SIGKILL and starts a replacement
     void stop_client(std::size_t number, milliseconds time);
-    void order_sickness(const std::string& name);   // of sickness.cpp; returns when it is over
-    void record_health(const std::string& change);  // of the sick client: "sick" or "cured"
-    /// "outage", "restored" or "restart". By default it concerns all locks.
+    void request_gray_failure(const std::string& name);  // returns when the failure is over
+    void record_health(const std::string& change);       // "degraded" or "recovered"
+    /// Records an "outage", "restored" or "restart" event for one lock or, by default, for all locks.
     void record_service(const std::string& change, const std::string& lock = {});
 
 private:
@@ -95,7 +94,7 @@ private:
     [[nodiscard]] std::vector<std::string> leftovers();
     void record_stalls(const std::stop_token& stop) const;
 
-    arena_settings settings_;
+    environment_settings settings_;
     std::mt19937_64 random_;
     testing::temporary_directory home_;
     history_writer log_;

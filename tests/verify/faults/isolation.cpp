@@ -1,4 +1,4 @@
-// P1 to P5: a sick participant harms only itself. These checkers judge the healthy participants.
+// Checkers for fault isolation: a slow or stalled participant must not harm the healthy ones.
 #include <algorithm>
 #include <iterator>
 #include <set>
@@ -12,7 +12,7 @@ namespace {
 
 constexpr instant longest_sampling_gap = 300 * per_ms;
 
-// The library allows a few later callers to overtake a waiter, however long they hold. So each counts for this at most.
+// The library lets a few later callers overtake a waiter however long they hold, so the delay from each is capped.
 constexpr instant cost_of_overtaking = 100 * per_ms;
 
 instant to_instant(milliseconds time) { return time.count() * per_ms; }
@@ -33,17 +33,17 @@ std::vector<interval> uncovered(interval whole, std::vector<interval> covers) {
     return gaps;
 }
 
-// Without the time in which the whole machine stood still.
+// Returns the length of an interval, excluding stalls of the machine.
 instant running_time(const evidence& of, interval time) { return time.to - time.from - of.stalled(time.from, time.to); }
 
-// While a guard exists, or release_after() keeps the lock.
+// Returns the period in which a guard exists or release_after() keeps the lock.
 interval hold_of(const attempt& acquisition) {
     const auto end = std::min(acquisition.released, acquisition.died);
     return {acquisition.replied, std::max(end, acquisition.kept_until)};
 }
 
 interval wait_of(const evidence& of, const attempt& acquisition) {
-    return {acquisition.asked, std::min({acquisition.replied, acquisition.died, of.all.back().time})};
+    return {acquisition.requested, std::min({acquisition.replied, acquisition.died, of.all.back().time})};
 }
 
 // A quorum may be won with a bare majority. Until a renewal has added the other masters, one restart ends the lease.
@@ -55,7 +55,7 @@ bool met_early_restart(const evidence& of, const attempt& holder) {
     });
 }
 
-// For how long the servers showed one token of one process in a lock, without interruption.
+// An uninterrupted period in which the servers showed the same owner token in a lock.
 struct ownership {
     std::string lock;
     std::int64_t process;
@@ -77,7 +77,7 @@ std::vector<ownership> ownerships_in(const history& records) {
     return ownerships;
 }
 
-// When the process had a right to own the lock on the server.
+// Returns the periods in which the process was entitled to own the lock on the server.
 std::vector<interval> rightful_times(const evidence& of, const ownership& owner) {
     auto times = of.outages_of(owner.lock);
     const auto entry = of.locks.find(owner.lock);
@@ -90,40 +90,40 @@ std::vector<interval> rightful_times(const evidence& of, const ownership& owner)
     return times;
 }
 
-// When a waiter had to wait: for a holder that asked before it or is sick, for release_after(), or for an outage.
+// Returns the periods in which a wait is justified by an earlier or degraded holder, release_after() or an outage.
 std::vector<interval> explained_times(const evidence& of, const attempt& waiter, const attempts& rivals) {
     auto times = of.outages_of(waiter.lock);
     for (const auto& rival : rivals) {
         if (!rival.granted()) continue;
         auto hold = hold_of(rival);
         const bool is_kept = rival.kept_until != 0;
-        if (is_kept) hold.to += waiter.lease * per_ms / 3;  // no notice: the waiter finds out when it asks again
-        if (rival.asked > waiter.asked && !rival.is_sick && !is_kept) hold.from += cost_of_overtaking;
+        if (is_kept) hold.to += waiter.lease * per_ms / 3;  // the waiter is not notified and has to poll
+        if (rival.requested > waiter.requested && !rival.is_degraded && !is_kept) hold.from += cost_of_overtaking;
         if (hold.from < hold.to) times.push_back(hold);
     }
     return times;
 }
 
-// The sick threads that waited for the lock or held it at the same time.
-std::int64_t count_sick_rivals(interval wait, const attempts& rivals) {
+// Counts the degraded threads that waited for the lock or held it during a wait.
+std::int64_t count_degraded_rivals(interval wait, const attempts& rivals) {
     std::set<std::pair<std::int64_t, std::int64_t>> threads;
     for (const auto& rival : rivals)
-        if (rival.is_sick && wait.overlaps(rival.lifetime())) threads.emplace(rival.process, rival.thread);
+        if (rival.is_degraded && wait.overlaps(rival.lifetime())) threads.emplace(rival.process, rival.thread);
     return static_cast<std::int64_t>(threads.size());
 }
 
 void check_delay(const evidence& of, const attempt& waiter, const attempts& rivals, const reporter& report) {
-    const auto& limits = *of.by.promises;
+    const auto& limits = *of.by.isolation;
     const auto wait = wait_of(of, waiter);
     if (wait.to - wait.from <= to_instant(limits.delay)) return;
     instant delay = 0;
     for (const auto& gap : uncovered(wait, explained_times(of, waiter, rivals)))
         delay += running_time(of, gap);
-    const auto sick_rivals = count_sick_rivals(wait, rivals);
-    if (delay > to_instant(limits.delay + 2 * limits.ttl * sick_rivals))
-        report(waiter.lock, waiter.asked,
+    const auto degraded_rivals = count_degraded_rivals(wait, rivals);
+    if (delay > to_instant(limits.delay + 2 * limits.ttl * degraded_rivals))
+        report(waiter.lock, waiter.requested,
                waiter.id + " waited " + in_ms(delay) +
-                   " longer than the holders before it held; sick rivals: " + std::to_string(sick_rivals));
+                   " longer than the holders before it held; degraded rivals: " + std::to_string(degraded_rivals));
 }
 
 void check_error(const evidence& of, const attempt& waiter, const reporter& report) {
@@ -131,7 +131,7 @@ void check_error(const evidence& of, const attempt& waiter, const reporter& repo
     const auto wait = wait_of(of, waiter);
     const auto outages = of.outages_of(waiter.lock);
     if (std::ranges::any_of(outages, [&](const interval& outage) { return outage.overlaps(wait); })) return;
-    const auto time_limit = to_instant(of.by.promises->time_limit);
+    const auto time_limit = to_instant(of.by.isolation->time_limit);
     if (of.stalled(wait.to - 2 * time_limit, wait.to) > time_limit / 4) return;
     report(waiter.lock, wait.to, waiter.id + " got an error from healthy servers: " + waiter.error);
 }
@@ -139,10 +139,10 @@ void check_error(const evidence& of, const attempt& waiter, const reporter& repo
 }  // namespace
 
 void check_kept_leases(const evidence& of, const reporter& report) {
-    if (!of.by.promises) return;
+    if (!of.by.isolation) return;
     for (const auto& [lock, all] : of.locks) {
         for (const auto& holder : all) {
-            if (holder.is_sick || holder.lost_at >= holder.promised_until) continue;
+            if (holder.is_degraded || holder.lost_at >= holder.promised_until) continue;
             const auto ttl = holder.lease * per_ms;
             if (of.stalled(holder.lost_at - ttl, holder.lost_at) > ttl / 4) continue;
             if (met_early_restart(of, holder)) continue;
@@ -153,21 +153,21 @@ void check_kept_leases(const evidence& of, const reporter& report) {
 }
 
 void check_loss_reports(const evidence& of, const reporter& report) {
-    if (!of.by.promises) return;
+    if (!of.by.isolation) return;
     for (const auto& [lock, all] : of.locks) {
         for (const auto& holder : all) {
             if (holder.unreported_at <= holder.lost_at) continue;
             const auto delay = running_time(of, {holder.lost_at, holder.unreported_at}) -
                                of.stopped(holder.process, holder.lost_at, holder.unreported_at);
-            if (delay > to_instant(of.by.promises->loss_report))
+            if (delay > to_instant(of.by.isolation->loss_report))
                 report(lock, holder.lost_at, holder.id + ": no lost() " + in_ms(delay) + " after its lease ended");
         }
     }
 }
 
 void check_owners(const evidence& of, const reporter& report) {
-    if (!of.by.promises) return;
-    const auto longest = to_instant(2 * of.by.promises->ttl + of.by.promises->time_limit);
+    if (!of.by.isolation) return;
+    const auto longest = to_instant(2 * of.by.isolation->ttl + of.by.isolation->time_limit);
     for (const auto& owner : ownerships_in(of.all)) {
         if (owner.time.to - owner.time.from <= longest) continue;
         for (const auto& gap : uncovered(owner.time, rightful_times(of, owner)))
@@ -179,13 +179,13 @@ void check_owners(const evidence& of, const reporter& report) {
 }
 
 void check_service(const evidence& of, const reporter& report) {
-    if (!of.by.promises) return;
+    if (!of.by.isolation) return;
     std::map<std::string, attempts> groups;
     for (const auto& [lock, all] : of.locks)
         std::ranges::copy(all, std::back_inserter(groups[group_of(lock)]));
     for (const auto& [group, all] : groups) {
         for (const auto& waiter : all) {
-            if (waiter.is_sick) continue;
+            if (waiter.is_degraded) continue;
             check_error(of, waiter, report);
             check_delay(of, waiter, all, report);
         }
@@ -193,9 +193,9 @@ void check_service(const evidence& of, const reporter& report) {
 }
 
 void check_scripts(const evidence& of, const reporter& report) {
-    if (!of.by.promises) return;
+    if (!of.by.isolation) return;
     for (const auto& line : of.all)
-        if (line.operation == op::script && line.value > of.by.promises->script_commands)
+        if (line.operation == op::script && line.value > of.by.isolation->script_commands)
             report(line.lock, line.time, "one script ran " + std::to_string(line.value) + " commands");
 }
 

@@ -1,7 +1,8 @@
-// C9: is there an order of all operations, each between its invocation and its reply, in which every reply is right?
-// This is Wing and Gong's linearizability check with Lowe's memoization, for a lock or permits with owners and fences.
-// An operation whose reply was lost may have been executed at any time after it was sent, or never. Where requests are
-// sent again, an attempt may also have been granted and taken back before the reply that counts.
+// Searches for an order of all operations, each between its invocation and its reply, that explains every reply. This
+// is Wing and Gong's linearizability check with Lowe's memoization, applied to locks, permits and fencing tokens.
+//
+// An operation whose reply was lost may have been executed at any time after it was sent, or never. If requests can be
+// resent, an attempt may also have been granted and rolled back before its final reply.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -18,7 +19,7 @@ enum class action { grant, refuse, release, find_gone };
 struct operation {
     action what;
     std::size_t owner;
-    instant asked;
+    instant requested;
     instant replied;              // never: it may not have been executed at all
     bool is_before_reply{false};  // executed, if at all, before the acquire that has a reply
     bool has_known_fence{true};
@@ -37,7 +38,7 @@ struct state {
 
 constexpr std::size_t longest_searched = 16;  // attempts on one lock; histories with more are left out
 
-// At most four operations an attempt: one bit each.
+// The search uses one bit per operation, and an attempt has up to four operations.
 static_assert(4 * longest_searched <= 64);
 
 class search {
@@ -45,7 +46,7 @@ public:
     search(const attempts& all, const rules& by) : all_{all}, by_{by} {
         for (std::size_t owner = 0; owner < all.size(); ++owner)
             add(all[owner], owner);
-        std::ranges::stable_sort(todo_, {}, &operation::asked);
+        std::ranges::stable_sort(todo_, {}, &operation::requested);
         for (std::size_t i = 0; i < todo_.size(); ++i)
             if (!todo_[i].is_optional() && todo_[i].what <= action::refuse) reply_of_.emplace(todo_[i].owner, i);
     }
@@ -56,15 +57,16 @@ private:
     void add(const attempt& acquisition, std::size_t owner) {
         if (acquisition.outcome == phase::unknown || by_.resends)
             for (const auto what : {action::grant, action::release})
-                todo_.push_back({what, owner, acquisition.asked, never, acquisition.outcome != phase::unknown, false});
+                todo_.push_back(
+                    {what, owner, acquisition.requested, never, acquisition.outcome != phase::unknown, false});
         if (acquisition.outcome == phase::failed && acquisition.wait == 0 && acquisition.busy)
-            todo_.push_back({action::refuse, owner, acquisition.asked, acquisition.replied});
+            todo_.push_back({action::refuse, owner, acquisition.requested, acquisition.replied});
         if (!acquisition.granted()) return;
-        todo_.push_back({action::grant, owner, acquisition.asked, acquisition.replied});
-        if (acquisition.release_asked == never) return;
+        todo_.push_back({action::grant, owner, acquisition.requested, acquisition.replied});
+        if (acquisition.release_requested == never) return;
         const bool is_known = acquisition.release_outcome != phase::unknown;
         todo_.push_back({acquisition.release_outcome == phase::failed ? action::find_gone : action::release, owner,
-                         acquisition.release_asked, is_known ? acquisition.released : never});
+                         acquisition.release_requested, is_known ? acquisition.released : never});
     }
 
     [[nodiscard]] bool is_allowed(const operation& next, const state& now) const {
@@ -105,7 +107,7 @@ private:
         if (!seen_.emplace(done, now).second) return false;
         for (std::size_t i = 0; i < todo_.size(); ++i) {
             const auto& next = todo_[i];
-            if (is_done(i) || next.asked > first_reply || !is_allowed(next, now)) continue;
+            if (is_done(i) || next.requested > first_reply || !is_allowed(next, now)) continue;
             const auto reply = reply_of_.find(next.owner);
             if (next.is_before_reply && reply != reply_of_.end() && is_done(reply->second)) continue;
             if (continue_from(done | std::uint64_t{1} << i, after(next, now))) return true;
@@ -116,17 +118,17 @@ private:
     const attempts& all_;
     const rules& by_;
     std::vector<operation> todo_;
-    std::map<std::size_t, std::size_t> reply_of_;  // to the acquire of each owner
+    std::map<std::size_t, std::size_t> reply_of_;  // index of each owner's answered acquire
     std::set<std::pair<std::uint64_t, state>> seen_;
 };
 
-// A lease may have ended all the same on a machine that stood still.
+// The model has no expiry, but even a long lease can expire on a stalled machine.
 bool may_have_expired(const attempts& all) {
     instant last = 0;
     for (const auto& acquisition : all)
         for (const auto end : {acquisition.replied, acquisition.released})
             if (end != never) last = std::max(last, end);
-    return last - all.front().asked > all.front().lease * per_ms;
+    return last - all.front().requested > all.front().lease * per_ms;
 }
 
 }  // namespace
@@ -135,11 +137,11 @@ bool is_searchable(const attempts& of_one_lock) {
     return of_one_lock.size() <= longest_searched && !may_have_expired(of_one_lock);
 }
 
-void search_order(const evidence& of, const reporter& report) {
+void check_linearizability(const evidence& of, const reporter& report) {
     if (!of.by.search) return;
     for (const auto& [lock, all] : of.locks)
         if (is_searchable(all) && !search{all, of.by}.run())
-            report(lock, all.front().asked,
+            report(lock, all.front().requested,
                    "no order of its " + std::to_string(all.size()) + " attempts explains the replies");
 }
 
