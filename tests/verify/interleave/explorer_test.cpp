@@ -61,6 +61,14 @@ TEST_F(Explorer, ReportsAViolationThatDoesNotReproduce) {
     }
 }
 
+TEST_F(Explorer, ReportsAScenarioThatIsNotDeterministic) {
+    const auto sometimes_pings = [run = 0](worker& self) mutable {
+        if (run++ % 2 == 1) ping_twice(self);
+    };
+    const auto result = explore(server(), of_a_lock("a nondeterministic client", {sometimes_pings, ping_twice}));
+    EXPECT_THAT(result.violation.value_or("none"), ::testing::StartsWith("nondeterminism"));
+}
+
 TEST_F(Explorer, RealTimeDoesNotExpireALease) {
     const auto hold = [](worker& self) {
         auto held = ladder::px_lock{self.redis(), "thing", {.ttl = 100ms}}.try_acquire();

@@ -1,5 +1,7 @@
 #include "verify/interleave/search.hpp"
 
+#include <fmt/format.h>
+
 #include "support/deadline.hpp"
 #include "support/seed.hpp"
 
@@ -13,7 +15,7 @@ public:
     virtual ~walks() = default;
     [[nodiscard]] virtual std::size_t choose(const choices& possible) = 0;
     [[nodiscard]] virtual bool advance() { return true; }  // returns false if no schedule is left
-    [[nodiscard]] virtual bool is_repeating() const { return false; }
+    [[nodiscard]] virtual std::optional<std::string> divergence() const { return std::nullopt; }
     [[nodiscard]] virtual bool is_exhausted() const { return false; }
 };
 
@@ -36,35 +38,22 @@ public:
     std::size_t choose(const choices& possible) override {
         if (depth_ == path_.size()) path_.push_back({0, possible});
         const auto& here = path_[depth_++];
-        if (here.possible != possible && !differs_at_) {
-            differs_at_ = depth_ - 1;
-            choices prefix;
-            for (const auto& earlier : std::span{path_}.first(*differs_at_))
-                prefix.push_back(earlier.possible[earlier.index]);
-            std::cout << "nondeterminism after \"" << text(prefix) << "\": the choices were " << text(here.possible)
-                      << ", and are now " << text(possible) << '\n';
-        }
+        if (here.possible != possible && !divergence_)
+            divergence_ = fmt::format("nondeterminism at step {}: the choices were '{}' and are now '{}'", depth_,
+                                      text(here.possible), text(possible));
         return std::min(here.index, possible.size() - 1);
     }
 
     bool advance() override {
         depth_ = 0;
-        if (const auto where = std::exchange(differs_at_, std::nullopt)) {
-            // The machine stalled, and a timer fired: in this walk or, if it differs again, in the first one that
-            // came here.
-            path_.resize(++repeated_ % 3 == 0 ? *where : planned_);
-            planned_ = path_.size();
-            return repeated_ < max_repetitions;
-        }
         while (!path_.empty() && path_.back().index + 1 == path_.back().possible.size())
             path_.pop_back();
-        planned_ = path_.size();
         is_exhausted_ = path_.empty();
         if (!is_exhausted_) ++path_.back().index;
         return !is_exhausted_;
     }
 
-    bool is_repeating() const override { return differs_at_.has_value(); }
+    std::optional<std::string> divergence() const override { return divergence_; }
     bool is_exhausted() const override { return is_exhausted_; }
 
 private:
@@ -73,13 +62,9 @@ private:
         choices possible;
     };
 
-    static constexpr int max_repetitions = 300;
-
     std::vector<fork> path_;
     std::size_t depth_ = 0;
-    std::size_t planned_ = 0;  // how much of the path was chosen before it was walked
-    std::optional<std::size_t> differs_at_;
-    int repeated_ = 0;
+    std::optional<std::string> divergence_;  // set if the same prefix led to different choices
     bool is_exhausted_ = false;
 };
 
@@ -119,7 +104,11 @@ search_result search(testing::redis_server& server, const scenario& setup, std::
     std::size_t shortest = 1'000;
     for (bool goes_on = true; goes_on && result.schedules < max_schedules;) {
         const auto walk = runner.run([&](const choices& possible) { return paths.choose(possible); });
-        if (!walk.is_redundant && !paths.is_repeating()) ++result.schedules;
+        if (!walk.is_redundant) ++result.schedules;
+        if (const auto divergence = paths.divergence()) {
+            const auto violation = walk.violation ? *walk.violation + ", after " + *divergence : *divergence;
+            return report(setup, {result.schedules, false, violation, text(walk.schedule)}, since_start);
+        }
         goes_on = paths.advance();
         if (!walk.violation || walk.schedule.size() >= shortest) continue;
         const auto again = replayed(runner, text(walk.schedule));
