@@ -48,7 +48,7 @@ void cut_power(test_environment& env, std::size_t percent_kept) {
     victim.kill_hard();
     std::filesystem::path last;
     for (const auto& entry : std::filesystem::recursive_directory_iterator{victim.directory()})
-        if (entry.path().string().ends_with(".incr.aof")) last = std::max(last, entry.path());
+        if (entry.path().extension() == ".aof") last = std::max(last, entry.path());
     std::ifstream file{last, std::ios::binary};
     const std::string commands{std::istreambuf_iterator<char>{file}, {}};
     const auto kept = commands.size() * percent_kept / 100;
