@@ -50,7 +50,10 @@ protected:
 TEST_P(ServerState, WaitSurvivesNoreplicas) { passes(no_replicas, errc::no_replicas); }
 TEST_P(ServerState, WaitSurvivesReadonly) { passes(demoted, errc::read_only); }
 TEST_P(ServerState, WaitSurvivesBusy) { passes(busy_script, errc::busy_script); }
-TEST_P(ServerState, WaitSurvivesLoading) { passes(loading, errc::loading); }
+TEST_P(ServerState, WaitSurvivesLoading) {
+    if (!can_prolong_loading(masters.front().server)) GTEST_SKIP() << "this server cannot be kept loading";
+    passes(loading, errc::loading);
+}
 TEST_P(ServerState, WaitSurvivesOom) { passes(out_of_memory, errc::out_of_memory); }
 TEST_P(ServerState, WaitSurvivesMisconf) { passes(disk_error, errc::misconf); }
 TEST_P(ServerState, WaitSurvivesAnOutage) { passes(unreachable, errc::connect_failed); }

@@ -85,6 +85,10 @@ fault unreachable(redis_server& server) {
     return fault{[&server] { server.start_again(); }};
 }
 
+bool can_prolong_loading(redis_server& server) {
+    return !server.must({"CONFIG", "GET", "loading-process-events-interval-bytes"}).items.empty();
+}
+
 fault loading(redis_server& server) {
     many_keys(server, "SET");
     configure(server, "rdbcompression", "no");

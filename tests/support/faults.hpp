@@ -45,6 +45,9 @@ fault unreachable(redis_server& server);  // SIGKILL: refuses connections; undo 
 fault loading(redis_server& server);      // restarts with its keys, replies -LOADING to everything
 fault busy_script(redis_server& server);  // -BUSY to everything; undo is SCRIPT KILL
 
+// Whether loading() works on this server. Early releases of Redis 6.2 lack a setting that it needs.
+[[nodiscard]] bool can_prolong_loading(redis_server& server);
+
 // The role.
 fault demoted(redis_server& server);      // a replica of nobody: writes get -READONLY
 fault no_replicas(redis_server& server);  // writes get -NOREPLICAS

@@ -216,6 +216,7 @@ TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
     EXPECT_TRUE(lock.try_acquire());
     auto& master = set.master();
     for (auto* const begin : {no_replicas, out_of_memory, loading}) {
+        if (begin == loading && !can_prolong_loading(master)) GTEST_SKIP() << "this server cannot be kept loading";
         auto state = begin(master);
         EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }).value().temporary());
         const auto ending = call_after(100ms, [&] { state.end(); });  // how long it lasts
