@@ -1,7 +1,10 @@
 # Fault-injection tests: client processes record a history under faults, and checkers search it for violations.
-find_package(CLI11 REQUIRED)
-find_package(fmt REQUIRED)
-find_package(nlohmann_json REQUIRED)
+find_package(CLI11 QUIET)
+find_package(nlohmann_json QUIET)
+if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
+  tranca_add_skipped(fault_injection "CLI11 or nlohmann-json")
+  return()
+endif()
 
 add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_register.cpp history.cpp liveness.cpp
                                          observer.cpp isolation.cpp linearizability.cpp)
