@@ -129,4 +129,7 @@ private:
     OVER_MODELS_WHERE((condition) && (of.is_sample || wants_every_model()), suite)
 #define OVER_SAMPLE(suite) OVER_SAMPLE_WHERE(true, suite)
 
+// For code that treats all primitives alike, such as `lockable`. With --all-primitives, it runs for the sample.
+#define OVER_ONE_PRIMITIVE(suite) OVER_MODELS_WHERE(wants_every_model() ? of.is_sample : of.title == "mutex", suite)
+
 }  // namespace tranca::testing

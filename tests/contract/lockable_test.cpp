@@ -172,10 +172,10 @@ TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
     unlucky.unlock();
 }
 
-OVER_MODELS_WHERE(of.is_sample, Lockable);
+OVER_ONE_PRIMITIVE(Lockable);
 
 class LockableInTime : public contract {};
-OVER_MODELS_WHERE(of.is_sample, LockableInTime);
+OVER_ONE_PRIMITIVE(LockableInTime);
 
 TEST_P(LockableInTime, RequireThrowsAfterTheLeaseExpires) {
     lockable lock{make(expiring())};

@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class With : public contract {};
-OVER_MODELS_WHERE(of.is_sample, With);
+OVER_ONE_PRIMITIVE(With);
 
 TEST_P(With, RunsTheBodyWhileHeldAndReleases) {
     bool ran = false;
@@ -88,7 +88,7 @@ TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
 }
 
 class WithTtl : public contract {};
-OVER_MODELS_WHERE(of.is_sample, WithTtl);
+OVER_ONE_PRIMITIVE(WithTtl);
 
 TEST_P(WithTtl, ThrowsWhenTheLeaseRanOutMeanwhile) {
     bool ran = false;
