@@ -1,9 +1,9 @@
-# What every primitive promises. models.hpp says what the primitives are.
-add_library(contract_models STATIC contract.cpp models.cpp place.cpp)
-tranca_test_code(contract_models)
+# What every primitive promises. primitives.hpp says what the primitives are.
+add_library(contract_fixtures STATIC contract.cpp primitives.cpp deployment.cpp)
+tranca_test_code(contract_fixtures)
 
 tranca_add_tests(contract_test *_test.cpp SHARDS 11)
-target_link_libraries(contract_test PRIVATE contract_models)
+target_link_libraries(contract_test PRIVATE contract_fixtures)
 
 # Run by exit_test.cpp: a process that ends while it holds a lock.
 add_executable(contract_exit_program exit_program.cpp)

@@ -6,8 +6,8 @@ namespace tranca::testing {
 
 std::deque<contract::master> contract::start_masters() const {
     std::deque<master> started;
-    while (started.size() < of.master_count)
-        started.emplace_back(started.size(), of.key_of(name));
+    while (started.size() < subject.master_count)
+        started.emplace_back(started.size(), subject.key_of(name));
     return started;
 }
 
@@ -46,17 +46,17 @@ void contract::reset_stats() {
 
 void contract::occupy(const std::string& other_name) {
     for (auto& node : masters)
-        of.occupy(other_name == name ? node.raw : node.any_key, other_name);
+        subject.occupy(other_name == name ? node.raw : node.any_key, other_name);
 }
 
 void contract::expire() {
     for (auto& node : masters)
-        of.expire(node.any_key, name);
+        subject.expire(node.any_key, name);
 }
 
 void contract::give_key_another_type() {
     drain(redis);
-    on_each_server([&](redis_server& server) { make_wrong_type(server, of.key_of(name)); });
+    on_each_server([&](redis_server& server) { make_wrong_type(server, subject.key_of(name)); });
 }
 
 // Returns the median, which equals the majority's answer if there is one.
@@ -70,46 +70,48 @@ auto contract::ask_majority(const Question& question) {
 }
 
 std::int64_t contract::holders() {
-    return ask_majority([&](master& node) { return of.holders(node.raw, name); });
+    return ask_majority([&](master& node) { return subject.holders(node.raw, name); });
 }
 
 std::int64_t contract::holders_of(const std::string& other_name) {
-    return ask_majority([&](master& node) { return of.holders(node.any_key, other_name); });
+    return ask_majority([&](master& node) { return subject.holders(node.any_key, other_name); });
 }
 
 std::string contract::owner() {
-    return ask_majority([&](master& node) { return of.owner(node.raw, name); });
+    return ask_majority([&](master& node) { return subject.owner(node.raw, name); });
 }
 
 std::string contract::owner_of(const std::string& other_name) {
-    return ask_majority([&](master& node) { return of.owner(node.any_key, other_name); });
+    return ask_majority([&](master& node) { return subject.owner(node.any_key, other_name); });
 }
 
 bool contract::key_has_another_type() {
-    return std::ranges::all_of(masters, [&](master& node) { return node.raw.command({"LLEN", of.key_of(name)}) == 1; });
+    return std::ranges::all_of(masters, [&](master& node) {
+        return node.raw.command({"LLEN", subject.key_of(name)}) == 1;
+    });
 }
 
 std::int64_t contract::milliseconds_left(milliseconds ttl) {
-    return ask_majority([&](master& node) { return of.milliseconds_left(node.raw, name, ttl); });
+    return ask_majority([&](master& node) { return subject.milliseconds_left(node.raw, name, ttl); });
 }
 
 std::int64_t contract::attempts() {
-    return ask_majority([&](master& node) { return node.raw.calls(of.commands.first) / keys_on_server(); });
+    return ask_majority([&](master& node) { return node.raw.calls(subject.commands.first) / keys_on_server(); });
 }
 
-bool contract::wait_for_a_refusal() const {
+bool contract::wait_for_busy_reply() const {
     std::vector<raw_client> observers;
     for (const auto& node : masters)
         observers.push_back(node.server.raw());
-    const auto has_refused = [&](raw_client& raw) {
-        return of.polls ? raw.calls(of.commands.refusal) > 0 : !tickets_on(raw).empty();
+    const auto has_replied_busy = [&](raw_client& raw) {
+        return subject.polls ? raw.calls(subject.commands.when_busy) > 0 : !tickets_on(raw).empty();
     };
-    return eventually(patience, [&] { return std::ranges::any_of(observers, has_refused); });
+    return eventually(generous_timeout, [&] { return std::ranges::any_of(observers, has_replied_busy); });
 }
 
 bool contract::wait_for_a_sleeper() {
     const auto has_sleeper = [](master& node) { return sleepers_on(node.raw) > 0; };
-    return eventually(patience, [&] { return std::ranges::any_of(masters, has_sleeper); });
+    return eventually(generous_timeout, [&] { return std::ranges::any_of(masters, has_sleeper); });
 }
 
 std::vector<std::string> contract::keys_left_now() {
@@ -127,7 +129,7 @@ std::vector<std::string> contract::keys_left_now() {
     return keys;
 }
 
-// A quorum's last master gets its release in the background. The wait for that is shorter than the default ttl.
+// A quorum's last master gets its release in the background. The wait for that is shorter than the default TTL.
 std::vector<std::string> contract::keys_left() {
     std::vector<std::string> keys;
     static_cast<void>(eventually(masters.size() > 1 ? 3s : 0s, [&] { return (keys = keys_left_now()).empty(); }));
@@ -137,7 +139,7 @@ std::vector<std::string> contract::keys_left() {
 void contract::drain(const clients& senders) {
     for (const auto& sender : senders) {
         const auto& state = state_of(sender);
-        EXPECT_TRUE(eventually(patience, [&] { return !state->transport().is_connecting(); }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return !state->transport().is_connecting(); }));
         state->drain();
     }
 }
@@ -178,7 +180,8 @@ clients contract_with_proxies::connect_through_proxies(const std::string& suffix
 }
 
 bool contract_with_proxies::eventually_on_majority(const std::function<bool(tcp_proxy&)>& condition) {
-    return eventually(patience, [&] { return 2 * std::ranges::count_if(proxies, condition) > std::ssize(proxies); });
+    return eventually(generous_timeout,
+                      [&] { return 2 * std::ranges::count_if(proxies, condition) > std::ssize(proxies); });
 }
 
 }  // namespace tranca::testing

@@ -1,43 +1,45 @@
-// contract: the base of every test that runs over several models.
+// contract: the base of every test that runs over several primitives.
 //
 //     class Exclusion : public contract {};
-//     OVER_EVERY_MODEL(Exclusion);
+//     OVER_ALL_PRIMITIVES(Exclusion);
 //     TEST_P(Exclusion, KeepsASecondClientOut) { auto held = make().try_acquire(); ... }
 //
 // Gives empty masters, clients whose events are kept, and the masters' view of the name "thing".
-// A quorum has three masters, any other model one. A fault hits all of them, and the view is that of their majority.
+// A quorum has three masters, any other primitive one. A fault hits all of them, and the view is that of their majority.
 #pragma once
 
 #include <deque>
 
-#include "contract/models.hpp"
-#include "contract/place.hpp"
+#include "contract/deployment.hpp"
+#include "contract/primitives.hpp"
 
 namespace tranca::testing {
 
 /// What one process connects with: a client for each master.
 using clients = std::vector<client>;
 
-class contract : public ::testing::Test, public ::testing::WithParamInterface<model> {
+class contract : public ::testing::Test, public ::testing::WithParamInterface<primitive_under_test> {
 protected:
     struct master {
         master(std::size_t index, const std::string& key) : server{fresh(index)}, where{index, key} {}
 
         redis_server& server;
-        const place where;
+        const deployment where;
         raw_client raw{server.raw()};        // has the key of "thing"
         raw_client any_key{where.by_key()};  // finds other names, too
     };
 
-    [[nodiscard]] acquirable make(const lock_settings& settings = {}) const { return of.make(redis, settings); }
+    [[nodiscard]] acquirable make(const lock_settings& settings = {}) const { return subject.make(redis, settings); }
     [[nodiscard]] acquirable make_on(const clients& other, const lock_settings& settings = {}) const {
-        return of.make(other, settings);
+        return subject.make(other, settings);
     }
 
     /// One that a holder of it keeps out: another of its kind, or for readers a writer.
-    [[nodiscard]] acquirable rival(const lock_settings& settings = {}) const { return of.make_rival(redis, settings); }
+    [[nodiscard]] acquirable rival(const lock_settings& settings = {}) const {
+        return subject.make_rival(redis, settings);
+    }
     [[nodiscard]] acquirable rival_on(const clients& other, const lock_settings& settings = {}) const {
-        return of.make_rival(other, settings);
+        return subject.make_rival(other, settings);
     }
 
     /// New clients, as another process would have. `suffix` is appended to each URL.
@@ -64,10 +66,10 @@ protected:
     [[nodiscard]] std::int64_t attempts();  // since reset_stats()
 
     /// Behind twemproxy the second key of a multi_mutex is on the other shard.
-    [[nodiscard]] std::int64_t keys_on_server() const { return where.is_sharded() ? 1 : of.key_count; }
+    [[nodiscard]] std::int64_t keys_on_server() const { return where.is_sharded() ? 1 : subject.key_count; }
 
-    /// Waits until a master has refused an attempt. Any thread may call it.
-    [[nodiscard]] bool wait_for_a_refusal() const;
+    /// Waits until a master has replied that the lock is busy. Any thread may call it.
+    [[nodiscard]] bool wait_for_busy_reply() const;
 
     /// Waits until a waiter sleeps on one of the masters.
     [[nodiscard]] bool wait_for_a_sleeper();
@@ -78,7 +80,7 @@ protected:
     /// Waits until the clients have sent what they send in the background. A quorum returns before its last master replies.
     static void drain(const clients& senders);
 
-    /// Acquires and releases once, so that later counts include neither the check of rights nor the text of scripts.
+    /// Acquires and releases once, so that later counts include neither the check of permissions nor the text of scripts.
     void warm_up(const acquirable& primitive) { warm_up(primitive, redis); }
     void warm_up(const acquirable& primitive, const clients& senders);
 
@@ -86,10 +88,10 @@ protected:
     void record_commands();
     [[nodiscard]] std::vector<monitored_command> commands_sent();
 
-    const model& of{GetParam()};
+    const primitive_under_test& subject{GetParam()};
     const std::string name{"thing"};
     std::deque<master> masters{start_masters()};
-    const place& where{masters.front().where};
+    const deployment& where{masters.front().where};
     event_log events;
     clients redis{connect("", events.options())};
 
@@ -118,18 +120,20 @@ private:
 };
 
 // "Expiry.FreesWhatADeadHolderHeld/px_lock" and so on.
-#define OVER_MODELS_WHERE(condition, suite)                                                                     \
-    INSTANTIATE_TEST_SUITE_P(                                                                                   \
-        , suite, ::testing::ValuesIn(models_where([]([[maybe_unused]] const model& of) { return condition; })), \
-        [](const auto& shown) { return shown.param.title; })
-#define OVER_EVERY_MODEL(suite) OVER_MODELS_WHERE(true, suite)
+#define OVER_PRIMITIVES_WHERE(condition, suite)                                                                    \
+    INSTANTIATE_TEST_SUITE_P(, suite,                                                                              \
+                             ::testing::ValuesIn(primitives_where(                                                 \
+                                 []([[maybe_unused]] const primitive_under_test& subject) { return condition; })), \
+                             [](const auto& shown) { return shown.param.title; })
+#define OVER_ALL_PRIMITIVES(suite) OVER_PRIMITIVES_WHERE(true, suite)
 
-// For tests that take time, of behaviour that the primitives share: only `tests/run --all` runs them over every model.
+// For behavior that similar primitives share. With --all-primitives, these suites run for every primitive.
 #define OVER_SAMPLE_WHERE(condition, suite) \
-    OVER_MODELS_WHERE((condition) && (of.is_sample || wants_every_model()), suite)
+    OVER_PRIMITIVES_WHERE((condition) && (subject.is_sample || wants_all_primitives()), suite)
 #define OVER_SAMPLE(suite) OVER_SAMPLE_WHERE(true, suite)
 
 // For code that treats all primitives alike, such as `lockable`. With --all-primitives, it runs for the sample.
-#define OVER_ONE_PRIMITIVE(suite) OVER_MODELS_WHERE(wants_every_model() ? of.is_sample : of.title == "mutex", suite)
+#define OVER_ONE_PRIMITIVE(suite) \
+    OVER_PRIMITIVES_WHERE(wants_all_primitives() ? subject.is_sample : subject.title == "mutex", suite)
 
 }  // namespace tranca::testing

@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Exclusion : public contract {};
-OVER_EVERY_MODEL(Exclusion);
+OVER_ALL_PRIMITIVES(Exclusion);
 
 TEST_P(Exclusion, KeepsASecondClientOut) {
     const auto held = make().try_acquire();
@@ -28,12 +28,12 @@ TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
     ASSERT_TRUE(held);
     drain(redis);
     const auto token = owner();
-    std::int64_t left = of.has_ttl ? milliseconds_left(ttl) : 0;
+    std::int64_t left = subject.has_ttl ? milliseconds_left(ttl) : 0;
     for (int i = 0; i < 10; ++i) {
         EXPECT_TRUE(rival({.ttl = 1h}).try_acquire().empty());
         EXPECT_EQ(owner(), token);
         EXPECT_EQ(holders(), 1);
-        if (!of.has_ttl) continue;
+        if (!subject.has_ttl) continue;
         const auto now_left = milliseconds_left(ttl);
         EXPECT_LE(now_left, left);  // it only falls
         left = now_left;
@@ -54,7 +54,7 @@ TEST_P(Exclusion, GivesEveryAcquisitionATokenOfItsOwn) {
 }
 
 class Limit : public contract {};
-OVER_MODELS_WHERE(of.has_limit, Limit);
+OVER_PRIMITIVES_WHERE(subject.has_limit, Limit);
 
 TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
     for (const std::int64_t limit : {1, 2, 3, 7}) {
@@ -73,7 +73,7 @@ TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
 }
 
 TEST_P(Limit, MayBeAsBigAsItsType) {
-    const auto largest = of.polls ? std::numeric_limits<std::int64_t>::max() : std::int64_t{1} << 31;
+    const auto largest = subject.polls ? std::numeric_limits<std::int64_t>::max() : std::int64_t{1} << 31;
     for (const std::int64_t limit :
          {std::int64_t{1} << 31, std::int64_t{1} << 53, std::numeric_limits<std::int64_t>::max()}) {
         flush();
@@ -83,7 +83,7 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
 }
 
 class Expiry : public contract {};
-OVER_SAMPLE_WHERE(of.has_ttl, Expiry);
+OVER_SAMPLE_WHERE(subject.has_ttl, Expiry);
 
 TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     auto late = make().try_acquire();
@@ -129,7 +129,7 @@ TEST_P(Expiry, GuardIsFalseBeforeAnotherClientAcquires) {
     // The reply to an attempt may come after so short a lease, which is an error.
     const auto acquire_soon = [](const acquirable& primitive) {
         guard held;
-        for (const deadline end{patience}; held.empty() && !end.expired();) {
+        for (const deadline end{generous_timeout}; held.empty() && !end.expired();) {
             const auto late = thrown_by([&] { held = primitive.try_acquire(); });
             EXPECT_TRUE(!late || late->reason() == errc::timeout) << late->what();
         }
@@ -147,7 +147,7 @@ TEST_P(Expiry, FreesWhatADeadHolderHeld) {
     const milliseconds ttl = 1s;
     const stopwatch since_start;
     make({.ttl = ttl}).acquire().abandon();
-    EXPECT_TRUE(rival({.ttl = ttl}).try_acquire_for(patience));
+    EXPECT_TRUE(rival({.ttl = ttl}).try_acquire_for(generous_timeout));
     EXPECT_GE(since_start.elapsed(), ttl);
     EXPECT_LT(since_start.elapsed(), ttl + 1s) << "a waiter asks when the lease ends";
 }

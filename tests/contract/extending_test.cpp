@@ -7,7 +7,7 @@ namespace tranca::testing {
 namespace {
 
 class Extending : public contract {};
-OVER_EVERY_MODEL(Extending);
+OVER_ALL_PRIMITIVES(Extending);
 
 TEST_P(Extending, ReturnsTrueWhileHeld) {
     auto held = make().acquire();
@@ -22,11 +22,11 @@ TEST_P(Extending, ReturnsTrueWhileHeld) {
 TEST_P(Extending, FailsAndChangesNothingIfAnotherClientHolds) {
     auto held = make().acquire();
     occupy();
-    const auto left = of.has_ttl ? milliseconds_left(10s) : 0;
+    const auto left = subject.has_ttl ? milliseconds_left(10s) : 0;
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(held);
     EXPECT_TRUE(is_foreign());
-    EXPECT_TRUE(!of.has_ttl || milliseconds_left(10s) <= left);
+    EXPECT_TRUE(!subject.has_ttl || milliseconds_left(10s) <= left);
 }
 
 TEST_P(Extending, NeverBringsBackWhatIsGone) {
@@ -82,7 +82,7 @@ TEST_P(ExtendingOnAFrozenServer, ThrowsAndChangesNothing) {
 }
 
 class ExtendingTtl : public contract {};
-OVER_SAMPLE_WHERE(of.has_ttl, ExtendingTtl);
+OVER_SAMPLE_WHERE(subject.has_ttl, ExtendingTtl);
 
 TEST_P(ExtendingTtl, SetsAndNeverAdds) {
     auto held = make({.ttl = 10s}).acquire();
@@ -105,7 +105,7 @@ TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
     EXPECT_TRUE(held.extend());
     other.join();
     // A semaphore of the ladder repeats the score of its first request, so its permit lasts only from then.
-    if (of.format == holder_format::start_times) {
+    if (subject.format == holder_format::start_times) {
         const milliseconds left{milliseconds_left(10s)};
         EXPECT_LE(held.safe_until(), clock::now() + left - 1s) << "the margin";
     } else {
@@ -116,15 +116,16 @@ TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
 
 TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
     auto held = make({.ttl = 3s, .margin = 2s, .renew_every = 0ms}).acquire();
-    EXPECT_TRUE(eventually(patience, [&] { return !held; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
     EXPECT_FALSE(held.extend());
     EXPECT_TRUE(held.lost().stop_requested());
-    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::lease_lost) == 1; })) << events.text();
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::lease_lost) == 1; }))
+        << events.text();
 }
 
 // The semaphores of the ladder refuse it.
 class ExtendingByALongerTtl : public contract {};
-OVER_MODELS_WHERE(of.has_ttl&& of.format != holder_format::start_times, ExtendingByALongerTtl);
+OVER_PRIMITIVES_WHERE(subject.has_ttl&& subject.format != holder_format::start_times, ExtendingByALongerTtl);
 
 TEST_P(ExtendingByALongerTtl, OutlastsLaterExtensionsByTheUsualOne) {
     auto held = make().acquire();
@@ -146,7 +147,7 @@ TEST_P(ExtendingByALongerTtl, DoesNotProlongALeaseThatIsGone) {
 
 // A renewal that arrives late must not undo a longer extension.
 class LongerLease : public contract {};
-OVER_MODELS_WHERE(!of.polls && of.key_count == 1 && of.acquires_on_calling_thread, LongerLease);
+OVER_PRIMITIVES_WHERE(!subject.polls && subject.key_count == 1 && subject.acquires_on_calling_thread, LongerLease);
 
 TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
     const auto held = make().acquire();

@@ -70,7 +70,7 @@ TEST_P(Fork, WhileAnotherThreadWaitsDisturbsNobody) {
         auto next = rival_on(other).try_acquire_for(20s);
         EXPECT_TRUE(next);
     }};
-    EXPECT_TRUE(wait_for_a_refusal());
+    EXPECT_TRUE(wait_for_busy_reply());
     for (int i = 0; i < 5; ++i) {
         child_process child{[&] {
             EXPECT_FALSE(held);

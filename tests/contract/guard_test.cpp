@@ -96,10 +96,10 @@ TEST_P(Guard, ThatIsReplacedReleasesWhatItHeldExactlyOnce) {
     EXPECT_EQ(holders_of("first"), 0);
     EXPECT_EQ(holders_of("second"), 1);
     EXPECT_TRUE(held);
-    EXPECT_THAT(releases(), ElementsAre(of.key_of("first")));
+    EXPECT_THAT(releases(), ElementsAre(subject.key_of("first")));
     held = guard{};
     EXPECT_EQ(holders_of("second"), 0);
-    EXPECT_THAT(releases(), ElementsAre(of.key_of("second")));
+    EXPECT_THAT(releases(), ElementsAre(subject.key_of("second")));
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
@@ -140,7 +140,7 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
     }
     EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_EQ(holders(), 1);
-    EXPECT_TRUE(!of.has_ttl || milliseconds_left(ttl) > 5'000);
+    EXPECT_TRUE(!subject.has_ttl || milliseconds_left(ttl) > 5'000);
     EXPECT_TRUE(rival().try_acquire().empty());
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
@@ -148,12 +148,12 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
 OVER_SAMPLE(Guard);
 
 class GuardInTime : public contract {};
-OVER_SAMPLE_WHERE(of.has_ttl, GuardInTime);
+OVER_SAMPLE_WHERE(subject.has_ttl, GuardInTime);
 
 TEST_P(GuardInTime, TurnsFalseByItself) {
     auto held = make(expiring()).acquire();
     EXPECT_TRUE(held);
-    EXPECT_TRUE(eventually(patience, [&] { return !held; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
     EXPECT_GE(clock::now(), held.safe_until());
 }
 
@@ -161,7 +161,7 @@ TEST_P(GuardInTime, DestructorAfterExpirySendsNothingAndReportsIt) {
     {
         auto held = make(expiring()).acquire();
         const auto over = clock::now() + expiring().ttl + 5ms;  // the client allows for drift
-        EXPECT_TRUE(eventually(patience, [&] { return clock::now() > over; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > over; }));
         record_commands();
     }
     EXPECT_THAT(commands_sent(), IsEmpty());

@@ -104,7 +104,7 @@ TEST_P(Lockable, ReportsEveryReleaseResult) {
     EXPECT_EQ(result_after([] {}), release_result::released);
     EXPECT_EQ(result_after([&] { flush(); }), release_result::expired);
     EXPECT_EQ(result_after([&] { occupy(); }),
-              of.recognises_others() ? release_result::taken : release_result::expired);
+              subject.recognizes_others() ? release_result::taken : release_result::expired);
     EXPECT_TRUE(is_foreign());
 }
 
@@ -168,7 +168,7 @@ TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
         EXPECT_THROW(unlucky.lock(), error);
         EXPECT_THROW(static_cast<void>(unlucky.try_lock()), error);
     }
-    EXPECT_TRUE(unlucky.try_lock_for(patience));
+    EXPECT_TRUE(unlucky.try_lock_for(generous_timeout));
     unlucky.unlock();
 }
 
@@ -181,7 +181,7 @@ TEST_P(LockableInTime, RequireThrowsAfterTheLeaseExpires) {
     lockable lock{make(expiring())};
     const std::unique_lock held{lock};
     const auto lost = lock.lost();
-    EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
     EXPECT_THROW(lock.require(), lease_lost);
     EXPECT_TRUE(held.owns_lock());  // the standard's guard cannot know
 }

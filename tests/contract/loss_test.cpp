@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Loss : public contract {};
-OVER_SAMPLE_WHERE(of.has_ttl, Loss);
+OVER_SAMPLE_WHERE(subject.has_ttl, Loss);
 
 TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     const milliseconds ttl = 2s;
@@ -18,7 +18,7 @@ TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     EXPECT_GE(loss.time.load(), held.safe_until());
     EXPECT_LT(loss.time.load(), expires_after);
     EXPECT_FALSE(held);
-    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::lease_lost) == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::lease_lost) == 1; }));
 }
 
 TEST_P(Loss, IsReportedOnceIfTimerAndExtendBothDetectIt) {
@@ -32,8 +32,8 @@ TEST_P(Loss, IsReportedOnceIfTimerAndExtendBothDetectIt) {
         EXPECT_FALSE(lease.extend());  // while the timer finds it out as well
     }
     for (const auto& loss : losses)
-        EXPECT_TRUE(loss.reported_within(patience));
-    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::lease_lost) >= leases; }));
+        EXPECT_TRUE(loss.reported_within(generous_timeout));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::lease_lost) >= leases; }));
     EXPECT_TRUE(throughout(50ms, [&] { return events.count(event::kind::lease_lost) == leases; })) << events.text();
 }
 
@@ -44,7 +44,7 @@ TEST_P(Loss, IsPostponedByAnExtension) {
     std::this_thread::sleep_until(first_end - 700ms);
     ASSERT_TRUE(held.extend());
     EXPECT_GT(held.safe_until(), first_end + 100ms);
-    EXPECT_TRUE(loss.reported_within(patience));
+    EXPECT_TRUE(loss.reported_within(generous_timeout));
     EXPECT_GE(loss.time.load(), held.safe_until());
 }
 
@@ -56,14 +56,14 @@ TEST_P(Loss, IsNotReportedAfterARelease) {
     const auto end = left.safe_until();
     released.release();
     left.abandon();
-    EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 50ms; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > end + 50ms; }));
     EXPECT_FALSE(loss.calls > 0 || other_loss.calls > 0);
     EXPECT_EQ(events.count(event::kind::lease_lost), 0);
 }
 
 TEST_P(Loss, TokenTakenAfterTheLossIsAlreadyStopped) {
     auto held = make(expiring()).acquire();
-    EXPECT_TRUE(eventually(patience, [&] { return !held; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
     EXPECT_TRUE(held.lost().stop_requested());
 }
 
@@ -85,7 +85,7 @@ TEST_P(Loss, CallbackMayUseTheGuard) {
                                          static_cast<void>(make().try_acquire());  // and released
                                          ++calls;
                                      }};
-    EXPECT_TRUE(eventually(patience, [&] { return calls == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return calls == 1; }));
     EXPECT_EQ(extended, 0);
     EXPECT_THAT(keys_left(), IsEmpty());
 }
@@ -99,7 +99,7 @@ TEST_P(Loss, CallbackMayDestroyGuardAndClient) {
                                          owned.reset();
                                          done = true;
                                      }};
-    EXPECT_TRUE(eventually(patience, [&] { return done.load(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return done.load(); }));
 }
 
 TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
@@ -113,7 +113,7 @@ TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
     const std::stop_callback on_first{first.lost(), block};
     const auto second = make(expiring("second")).acquire();
     const std::stop_callback on_second{second.lost(), block};
-    EXPECT_TRUE(eventually(patience, [&] { return blocked == 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return blocked == 2; }));
     const auto other = make(expiring()).acquire();
     const loss_watch loss{other};
     EXPECT_TRUE(loss.reported_within(5s));

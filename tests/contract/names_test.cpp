@@ -67,7 +67,7 @@ TEST_P(Names, AreShortenedAndEscapedInErrors) {
 OVER_SAMPLE(Names);
 
 class LongNames : public contract {};
-OVER_MODELS_WHERE(of.is_sample&& of.master_count == 1, LongNames);
+OVER_PRIMITIVES_WHERE(subject.is_sample&& subject.master_count == 1, LongNames);
 
 TEST_P(LongNames, MayBeAMegabyteLong) {
     const std::string vast(key::max_size - 16, 'x');
@@ -81,7 +81,7 @@ TEST_P(LongNames, MayBeAMegabyteLong) {
 }
 
 class AnyNames : public contract {};
-OVER_MODELS_WHERE(of.polls && !of.has_limit, AnyNames);
+OVER_PRIMITIVES_WHERE(subject.polls && !subject.has_limit, AnyNames);
 
 TEST_P(AnyNames, MayHaveUnmatchedBraces) {
     for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {

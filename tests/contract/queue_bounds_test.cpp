@@ -38,7 +38,7 @@ TEST_P(QueueBounds, ReleaseSkipsDeadTicketsInSeveralScripts) {
     add_dead_tickets(-dead_count);
     monitor_reader monitor{server};
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_TRUE(next.is_granted_within(patience));
+    EXPECT_TRUE(next.is_granted_within(generous_timeout));
     const auto commands = monitor.take();
     EXPECT_LT(longest_script(commands), dead_count / 2);
     std::set<std::vector<std::string>> seen;
@@ -54,7 +54,7 @@ TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
     ASSERT_TRUE(asleep(1));
     monitor_reader monitor{server};
     add_dead_tickets(1'000);
-    EXPECT_TRUE(eventually(patience, [&] { return raw.must({"ZCARD", primitive.queue_key()}) == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.must({"ZCARD", primitive.queue_key()}) == 1; }));
     EXPECT_EQ(tickets_on(raw).size(), 1U);
     EXPECT_LT(longest_script(monitor.take()), dead_count / 2);
 }
@@ -78,11 +78,11 @@ TEST_P(QueueBounds, UnfinishedHandOverIsNotOvertakenAndTheWaiterFinishesIt) {
     add_dead_tickets(-dead_count);
     proxy.black_hole(direction::to_client);
     held.release();
-    ASSERT_TRUE(eventually(patience, [&] { return tickets_on(raw).size() < dead_count; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return tickets_on(raw).size() < dead_count; }));
     proxy.refuse_connections();
     proxy.cut();
     EXPECT_TRUE(make().try_acquire().empty());
-    EXPECT_TRUE(next.is_granted_within(patience));
+    EXPECT_TRUE(next.is_granted_within(generous_timeout));
 }
 
 }  // namespace

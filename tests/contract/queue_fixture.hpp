@@ -12,7 +12,7 @@ namespace tranca::testing {
 /// Less than the 3 s after which a waiter asks again.
 inline constexpr milliseconds at_once{2'000};
 
-/// A waiter with this ttl asks again every second.
+/// A waiter with this TTL asks again every second.
 inline constexpr milliseconds brief_ttl{3'000};
 
 struct queued_primitive {
@@ -56,7 +56,7 @@ struct queued_primitive {
          }},
     };
     // The default run omits primitives whose script another one covers.
-    if (!wants_every_model())
+    if (!wants_all_primitives())
         std::erase_if(primitives, [](const queued_primitive& primitive) {
             return primitive.title == "FairMutex" || primitive.title == "NumberedSemaphore" ||
                    primitive.title == "SharedMutex";
@@ -121,7 +121,7 @@ protected:
 
     [[nodiscard]] bool first_waiter_asks_again() {
         const auto before = read_first_ticket().stamp;
-        return eventually(patience, [&] { return read_first_ticket().stamp != before; });
+        return eventually(generous_timeout, [&] { return read_first_ticket().stamp != before; });
     }
 
     /// Another process that waits for the lock, and keeps it until it is killed.
@@ -134,7 +134,7 @@ protected:
     }
 
     [[nodiscard]] bool has_subscribers(std::size_t count) {
-        return eventually(patience, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == count; });
+        return eventually(generous_timeout, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == count; });
     }
 
     const queued_primitive& primitive{GetParam()};

@@ -21,7 +21,7 @@ TEST_P(QueueKeys, InspectCountsTheWaiters) {
     const auto held = hold();
     EXPECT_EQ(make().inspect().waiters, 0);
     const waiting_client first{server.url(), primitive}, second{server.url(), primitive};
-    EXPECT_TRUE(eventually(patience, [&] { return make().inspect().waiters == 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return make().inspect().waiters == 2; }));
     EXPECT_TRUE(make().inspect().held());
 }
 
@@ -32,7 +32,7 @@ TEST_P(QueueKeys, WaitersSurviveTheLossOfEither) {
         waiting_client first{server.url(), primitive, brief_ttl}, second{server.url(), primitive, brief_ttl};
         ASSERT_TRUE(asleep(2));
         raw.del(key);
-        ASSERT_TRUE(eventually(patience, [&] {
+        ASSERT_TRUE(eventually(generous_timeout, [&] {
             return raw.must({"ZCARD", primitive.queue_key()}).integer >= 2 && sleepers_on(raw) == 2;
         }));
         held.release();

@@ -83,7 +83,7 @@ TEST_P(Fairness, WaiterThatGivesUpPassesItsGrantOn) {
         ASSERT_TRUE(asleep(2));
         const std::jthread stopper{[&] { first.give_up(); }};
         held.release();
-        if (first.is_granted_within(patience)) first.held.release();
+        if (first.is_granted_within(generous_timeout)) first.held.release();
         EXPECT_TRUE(second.is_granted_within(at_once)) << "in round " << round;
     }
 }
@@ -141,9 +141,9 @@ protected:
                 for (++started; const auto held = lock.try_acquire_for(1h, stop);)
                     std::this_thread::sleep_for(5ms);  // its work
             });
-        ASSERT_TRUE(eventually(patience, [&] { return started == steady.size(); }));
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return started == steady.size(); }));
         for (int i = 0; i < 5; ++i)
-            EXPECT_TRUE(rare(redis).try_acquire_for(patience));
+            EXPECT_TRUE(rare(redis).try_acquire_for(generous_timeout));
     }
 
     client redis{server.url()};

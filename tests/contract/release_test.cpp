@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Release : public contract {};
-OVER_EVERY_MODEL(Release);
+OVER_ALL_PRIMITIVES(Release);
 
 TEST_P(Release, ReturnsReleasedExactlyOnce) {
     auto held = make().acquire();
@@ -41,11 +41,11 @@ TEST_P(Release, ReturnsExpiredIfTheKeyIsGone) {
 TEST_P(Release, KeepsTheLockOfAnotherOwner) {
     auto held = make().acquire();
     occupy();
-    const auto result = of.recognises_others() ? release_result::taken : release_result::expired;
+    const auto result = subject.recognizes_others() ? release_result::taken : release_result::expired;
     EXPECT_EQ(held.release(), result);
     EXPECT_EQ(held.release(), release_result::not_held);
     EXPECT_TRUE(is_foreign());
-    EXPECT_EQ(events.count(of.recognises_others() ? event::kind::release_taken : event::kind::release_expired), 1);
+    EXPECT_EQ(events.count(subject.recognizes_others() ? event::kind::release_taken : event::kind::release_expired), 1);
     EXPECT_EQ(events.size(), 1u) << events.text();
 }
 
@@ -141,7 +141,7 @@ TEST_P(ReleaseOnAFrozenServer, WaitsOnlyOnceForManyGuards) {
         EXPECT_LT(since_start.elapsed(), 8s);
     }
     // What was sent without waiting arrives when the server goes on.
-    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }));
 }
 
 // A release in the background comes before the same client's next try, also if it has to be sent again.
@@ -154,7 +154,8 @@ protected:
     const clients patient = connect_through_proxies("?command_timeout=30s");
     const acquirable primitive = make_on(patient, {.ttl = 60s});
 };
-OVER_MODELS_WHERE(of.is_sample || of.title == "fair_mutex" || of.title == "shared_mutex", TryAfterOwnRelease);
+OVER_PRIMITIVES_WHERE(subject.is_sample || subject.title == "fair_mutex" || subject.title == "shared_mutex",
+                      TryAfterOwnRelease);
 
 TEST_P(TryAfterOwnRelease, Succeeds) {
     for (int i = 0; i < 50; ++i) {
@@ -175,7 +176,7 @@ TEST_P(TryAfterOwnRelease, SucceedsDespiteNoscript) {
     }
     release_in_background(std::move(held));
     auto next = std::async(std::launch::async, [&] { return primitive.try_acquire(); });
-    const auto about_lock = text_like(of.key_of(name) + "( |$)");
+    const auto about_lock = text_like(subject.key_of(name) + "( |$)");
     EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands(about_lock) >= 2; }));
     for (auto& proxy : proxies)
         proxy.let_go();
@@ -191,14 +192,14 @@ TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseAwaitsItsRepeat) {
         for (auto& proxy : proxies)
             proxy.forget_commands();
         release_in_background(std::move(held));
-        const auto repeats = 12 * static_cast<std::size_t>(of.key_count);
+        const auto repeats = 12 * static_cast<std::size_t>(subject.key_count);
         ASSERT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVALSHA") >= repeats; }));
     }
     EXPECT_TRUE(primitive.try_acquire());
 }
 
 class ReleaseInBackground : public contract {};
-OVER_EVERY_MODEL(ReleaseInBackground);
+OVER_ALL_PRIMITIVES(ReleaseInBackground);
 
 TEST_P(ReleaseInBackground, ReturnsWithoutAReplyAndGoesBeforeTheNextTry) {
     const auto patient = connect("?command_timeout=60s");

@@ -130,13 +130,13 @@ TEST_P(ServerState, RepeatedNoscriptIsAnError) {
     while (newcomers.size() < masters.size())
         newcomers.emplace_back(forgetful.emplace_back(after_handshake(always_error("NOSCRIPT No such script."))).url());
     EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomers).try_acquire_for(10s); }));
-    EXPECT_LE(forgetful.front().commands("EVAL|EVALSHA|SCRIPT"), 16 * static_cast<std::size_t>(of.key_count));
+    EXPECT_LE(forgetful.front().commands("EVAL|EVALSHA|SCRIPT"), 16 * static_cast<std::size_t>(subject.key_count));
 }
 
 TEST_P(ServerState, ExtendDetectsAnEviction) {
     auto held = make().acquire();
     on_each_server(evict_keys_with_ttl);
-    const bool stays = !of.has_ttl || of.format == holder_format::start_times;  // these keys have no ttl
+    const bool stays = !subject.has_ttl || subject.format == holder_format::start_times;  // these keys have no ttl
     EXPECT_EQ(held.extend(), stays);
     EXPECT_EQ(static_cast<bool>(held), stays);
     EXPECT_EQ(holders(), stays ? 1 : 0);
@@ -150,11 +150,11 @@ class SlowServerState : public ServerState {};
 TEST_P(SlowServerState, HolderSurvivesBusy) { holder_outlives(busy_script); }
 TEST_P(SlowServerState, HolderSurvivesMisconf) { holder_outlives(disk_error); }
 
-OVER_MODELS_WHERE(of.is_sample, SlowServerState);
+OVER_PRIMITIVES_WHERE(subject.is_sample, SlowServerState);
 
 // The masters of a quorum have no replicas.
 class Switchover : public contract {};
-OVER_MODELS_WHERE(of.is_sample&& of.master_count == 1, Switchover);
+OVER_PRIMITIVES_WHERE(subject.is_sample&& subject.master_count == 1, Switchover);
 
 TEST_P(Switchover, IsFollowedByAHolder) {
     replica_pair pair;
@@ -198,7 +198,7 @@ TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServer) {
 }
 
 class DeathWithinTheLease : public contract {};
-OVER_SAMPLE_WHERE(of.has_ttl, DeathWithinTheLease);
+OVER_SAMPLE_WHERE(subject.has_ttl, DeathWithinTheLease);
 
 TEST_P(DeathWithinTheLease, DestructorWaitsNoLongerThanTheLease) {
     const auto patient = connect("?command_timeout=30s");

@@ -9,7 +9,7 @@ protected:
     /// Asks to stop once an attempt was made in vain, and remembers when.
     [[nodiscard]] std::jthread stop_after_a_refusal() {
         return std::jthread{[this] {
-            EXPECT_TRUE(wait_for_a_refusal());
+            EXPECT_TRUE(wait_for_busy_reply());
             stopped_at = clock::now();
             stop.request_stop();
         }};
@@ -88,7 +88,7 @@ TEST_P(ClosingClient, EndsEveryWait) {
     std::optional closing{connect()};
     const auto primitive = make_on(*closing, {.poll = 1h});
     std::jthread other{[&] {
-        EXPECT_TRUE(wait_for_a_refusal());
+        EXPECT_TRUE(wait_for_busy_reply());
         closing.reset();
     }};
     const stopwatch since_start;

@@ -62,7 +62,7 @@ protected:
 private:
     const clients other_ = connect();
 };
-OVER_SAMPLE_WHERE(of.is_exact, ManyThreads);
+OVER_SAMPLE_WHERE(subject.is_exact, ManyThreads);
 
 TEST_P(ManyThreads, HoldALockableOneAtATime) {
     std::array locks{lockable{make_for(0)}, lockable{make_for(1)}};
@@ -77,7 +77,7 @@ TEST_P(ManyThreads, HoldALockableOneAtATime) {
 }
 
 TEST_P(ManyThreads, NeverExceedTheLimit) {
-    critical_section section{masters.front().server, of.has_limit ? 2 : 1};
+    critical_section section{masters.front().server, subject.has_limit ? 2 : 1};
     on_threads([&](std::size_t worker) {
         const auto primitive = make_for(worker, {.limit = 2});
         for (int i = 0; i < 20; ++i) {
@@ -95,7 +95,7 @@ TEST_P(ManyThreads, ExcludeEachOtherWhileConnectionsAreKilled) {
             kill_all_connections();
             const auto entries = section.entries();  // so that some connections live long enough to be used
             static_cast<void>(
-                eventually(patience, [&] { return stop.stop_requested() || section.entries() > entries; }));
+                eventually(generous_timeout, [&] { return stop.stop_requested() || section.entries() > entries; }));
         }
     }};
     on_threads([&](std::size_t worker) {
@@ -124,7 +124,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
 }
 
 class WatchedByThreads : public contract {};
-OVER_MODELS_WHERE(of.is_sample, WatchedByThreads);
+OVER_PRIMITIVES_WHERE(subject.is_sample, WatchedByThreads);
 
 // Timers, notifiers, releases and destructions of guards and clients in every order.
 TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {

@@ -10,7 +10,7 @@ class UnknownOutcome : public contract_with_proxies {
 protected:
     void SetUp() override {
         // The first request also connects and checks rights. On a busy machine that exceeds the short timeouts.
-        ASSERT_TRUE(primitive.try_acquire_for(patience));
+        ASSERT_TRUE(primitive.try_acquire_for(generous_timeout));
         drain(through);
         warm_up(primitive, through);
         proxies.front().forget_commands();
@@ -33,7 +33,7 @@ protected:
         for (auto& proxy : proxies)
             proxy.pass();
         EXPECT_TRUE(!failure || failure->in_doubt() || keys_left().empty()) << trouble;
-        EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }))
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }))
             << trouble << ": " << ::testing::PrintToString(keys_left());
         EXPECT_TRUE(!failure || !contains_token(failure->what())) << failure->what();
         EXPECT_TRUE(!failure || !repeats_itself(failure->what())) << failure->what();
@@ -73,7 +73,7 @@ TEST_P(UnknownOutcome, LateRetryDoesNotReleaseTheGrant) {
         proxy.forget_commands();
     }
     auto waiter = std::async(std::launch::async, [&] { return primitive.try_acquire_for(30s); });
-    const std::size_t scripts = of.polls ? 2 : 4;
+    const std::size_t scripts = subject.polls ? 2 : 4;
     EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVAL|EVALSHA") >= scripts; }));
     std::vector<std::vector<seen_command>> unconfirmed;
     for (auto& proxy : proxies)
@@ -131,7 +131,7 @@ TEST_P(UnknownOutcome, TruncatedRequestLeavesNothing) {
 
 TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
     for (auto& proxy : proxies)
-        proxy.hold(of.commands.next_grant());
+        proxy.hold(subject.commands.next_grant());
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_TRUE(failure.in_doubt());
@@ -139,12 +139,12 @@ TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
 
 TEST_P(UnknownOutcome, IsInDoubtIfTheCleanupGetsNoReply) {
     for (auto& proxy : proxies) {
-        proxy.swallow_reply(of.commands.next_grant(), ending::keep_open);
+        proxy.swallow_reply(subject.commands.next_grant(), ending::keep_open);
         proxy.swallow_reply("EVAL|EVALSHA", ending::keep_open);
     }
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_TRUE(failure.in_doubt());
-    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }));
 }
 
 TEST_P(UnknownOutcome, AttemptOnAFrozenServerFailsAndIsUndoneLater) {
@@ -156,7 +156,7 @@ TEST_P(UnknownOutcome, AttemptOnAFrozenServerFailsAndIsUndoneLater) {
         EXPECT_EQ(failure.reason(), errc::timeout);
         EXPECT_TRUE(failure.in_doubt());
     }
-    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }));
     EXPECT_TRUE(primitive.try_acquire_for(5s));
 }
 
@@ -172,7 +172,7 @@ TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
     const auto& proxy = proxies.front();
     const auto connections = proxy.connections_seen();
     auto waiter = std::async(std::launch::async, [&] { return primitive.acquire(); });
-    EXPECT_TRUE(eventually(patience, [&] {
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
         return events.count(event::kind::server_unavailable) > 0 && proxy.connections_seen() >= connections + 3;
     }));
     EXPECT_EQ(events.count(event::kind::server_unavailable), 1) << events.text();
@@ -205,7 +205,7 @@ TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
         const auto held = primitive.try_acquire_for(20s);
         ASSERT_TRUE(held);
     }
-    EXPECT_TRUE(eventually(patience, [&] { return keys_left().empty(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }));
 }
 
 TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
@@ -216,17 +216,17 @@ TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
     freeze.end();
     // The server first works off what has arrived meanwhile, so a request may still time out.
     const auto is_answered = [&] { return !thrown_by([&] { EXPECT_TRUE(other.try_acquire().empty()); }); };
-    EXPECT_TRUE(eventually(patience, is_answered));
+    EXPECT_TRUE(eventually(generous_timeout, is_answered));
     EXPECT_EQ(owner_of("other"), "foreign");
 }
 
 OVER_SAMPLE(UnknownOutcome);
 
 class ResentScript : public UnknownOutcome {};
-OVER_SAMPLE_WHERE(!of.polls, ResentScript);
+OVER_SAMPLE_WHERE(!subject.polls, ResentScript);
 
 TEST_P(ResentScript, ThatTimesOutIsNoFinalError) {
-    auto held = primitive.try_acquire_for(patience);
+    auto held = primitive.try_acquire_for(generous_timeout);
     drain(through);
     on_each_server(flush_scripts);
     for (auto& proxy : proxies)
@@ -244,11 +244,11 @@ protected:
     const clients through = connect_through_proxies("?command_timeout=5s");
     const acquirable primitive = make_on(through, {.ttl = 60s, .margin = 59'300ms});
 };
-OVER_SAMPLE_WHERE(of.has_ttl, LateGrant);
+OVER_SAMPLE_WHERE(subject.has_ttl, LateGrant);
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
     for (auto& proxy : proxies) {
-        proxy.delay_replies(700ms, of.commands.next_grant());
+        proxy.delay_replies(700ms, subject.commands.next_grant());
         // A multi_mutex first tries to extend a late grant.
         proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::extend_mutex.sha1()}));
     }
@@ -286,7 +286,7 @@ TEST_P(LateCleanup, DoesNotReleaseTheGrant) {
     proxy.hold(named("ZREM"));
     guard next;
     std::jthread waiter{[&] { next = primitive.try_acquire_for(30s); }};
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     const auto unconfirmed = proxy.commands();
     held.release();
     proxy.cut_held();
@@ -296,7 +296,7 @@ TEST_P(LateCleanup, DoesNotReleaseTheGrant) {
     EXPECT_EQ(holders(), 1);
 }
 
-OVER_MODELS_WHERE(of.has_limit&& of.polls, LateCleanup);
+OVER_PRIMITIVES_WHERE(subject.has_limit&& subject.polls, LateCleanup);
 
 }  // namespace
 }  // namespace tranca::testing

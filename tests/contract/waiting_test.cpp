@@ -11,13 +11,13 @@ protected:
         auto held = rival_on(elsewhere, {.ttl = 60s}).acquire();
         reset_stats();
         return std::jthread{[this, held = std::move(held)]() mutable {
-            EXPECT_TRUE(wait_for_a_refusal());
+            EXPECT_TRUE(wait_for_busy_reply());
             EXPECT_EQ(held.release(), release_result::released);
         }};
     }
 
     // A hand-off and an adoption each repeat the command by which attempts() counts.
-    const std::int64_t commands_of_a_grant = of.is_adopted ? 3 : 1;
+    const std::int64_t commands_of_a_grant = subject.is_adopted ? 3 : 1;
 
 private:
     const clients elsewhere = connect();
@@ -119,13 +119,13 @@ TEST_P(Waiting, GetsItWhenItComesFree) {
 OVER_SAMPLE(Waiting);
 
 class WaitingWithTtl : public contract {};
-OVER_SAMPLE_WHERE(of.has_ttl, WaitingWithTtl);
+OVER_SAMPLE_WHERE(subject.has_ttl, WaitingWithTtl);
 
 TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
     constexpr auto ttl = 1s;  // the same for both: a semaphore of the ladder expires others by its own ttl
     const auto start = clock::now();
     make({.ttl = ttl}).acquire().abandon();
-    auto held = rival({.ttl = ttl}).try_acquire_for(patience);
+    auto held = rival({.ttl = ttl}).try_acquire_for(generous_timeout);
     ASSERT_TRUE(held);
     EXPECT_GT(held.safe_until(), start + ttl + 200ms) << "a lease from the start of the wait ends within a ttl";
     EXPECT_LE(held.safe_until(), clock::now() + ttl - 100ms);
@@ -137,13 +137,13 @@ TEST_P(WaitingWithTtl, CountsTheLeaseFromBeforeTheRequest) {
     const auto held = make({.ttl = 10s}).try_acquire();
     const auto after = clock::now();
     ASSERT_TRUE(held);
-    const auto drift_of_quorum = of.master_count > 1 ? 102ms : 0ms;
+    const auto drift_of_quorum = subject.master_count > 1 ? 102ms : 0ms;
     const auto lease = 10s - 1ms - 10ms - 1s - drift_of_quorum;  // less precision, drift and margin
     EXPECT_GE(held.safe_until(), before + lease);
     EXPECT_LE(held.safe_until(), after + lease);
 }
 
-OVER_SAMPLE_WHERE(of.polls, WaitingAtRest);
+OVER_SAMPLE_WHERE(subject.polls, WaitingAtRest);
 
 }  // namespace
 }  // namespace tranca::testing

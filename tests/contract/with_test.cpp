@@ -95,7 +95,7 @@ TEST_P(WithTtl, ThrowsWhenTheLeaseRanOutMeanwhile) {
     EXPECT_THROW(with(make(expiring()),
                       [&](guard& held) {
                           ran = true;
-                          EXPECT_TRUE(eventually(patience, [&] { return !held; }));
+                          EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
                       }),
                  lease_lost);
     EXPECT_TRUE(ran);
@@ -105,7 +105,7 @@ TEST_P(WithTtl, DoesNotThrowIfTheBodyReleasedInTime) {
     with(make(expiring()), [&](guard& held) {
         const auto until = held.safe_until();
         EXPECT_EQ(held.release(), release_result::released);
-        EXPECT_TRUE(eventually(patience, [&] { return clock::now() > until; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > until; }));
     });
 }
 

@@ -225,8 +225,9 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
     }
     for (int i = 0; i < count; ++i)
         loop.run_one();  // starts each acquire; the completions queue behind them
-    ASSERT_TRUE(eventually(
-        patience, [&] { return events->count(event::kind::acquired) == count && raw.keys("lock:*[0-9]").empty(); }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] {
+        return events->count(event::kind::acquired) == count && raw.keys("lock:*[0-9]").empty();
+    }));
     run_on_threads();
     EXPECT_EQ(started, 0);
     EXPECT_EQ(failed, count);
@@ -253,7 +254,7 @@ TEST_F(Asio, CancellationAfterTheGrantReleasesTheLock) {
         EXPECT_TRUE(held.empty());
     };
     async_acquire(lock, 5s, asio::bind_cancellation_slot(signal.slot(), asio::bind_executor(loop, on_completion)));
-    ASSERT_TRUE(eventually(patience, [&] { return raw.exists("lock:thing") == 1; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return raw.exists("lock:thing") == 1; }));
     signal.emit(asio::cancellation_type::total);
     loop.run();
     EXPECT_TRUE(is_aborted(failure));
@@ -270,9 +271,9 @@ TEST_F(Asio, BodyGetsEveryTypeOfCancellationThatTheCallerAllows) {
     };
     const auto on_completion = [&](std::exception_ptr thrown) { failure = std::move(thrown); };
     asio::co_spawn(loop, allow_total(), asio::bind_cancellation_slot(signal.slot(), on_completion));
-    ASSERT_TRUE(eventually(patience, [&] { return loop.poll(), started == 1; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return loop.poll(), started == 1; }));
     signal.emit(asio::cancellation_type::total);
-    loop.run_for(patience);
+    loop.run_for(generous_timeout);
     EXPECT_TRUE(is_aborted(failure));
 }
 
@@ -293,7 +294,7 @@ TEST_F(Asio, NoCancellationIsLostOnSeveralThreads) {
     }
     run_on_threads();
     EXPECT_EQ(aborted, count);
-    EXPECT_TRUE(eventually(patience, [&] { return raw.keys("lock:*[0-9]").empty(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }
 
 enum class phase { waiting, granted, in_body };
@@ -317,7 +318,7 @@ TEST_P(AsioShutdown, LoopClientAndSignalMayEndInAnyOrder) {
         asio::co_spawn(*own_loop, hold(mutex{*own_client, name}, started),
                        asio::bind_cancellation_slot(signal->slot(), asio::detached));
         own_loop->run_one();
-        ASSERT_TRUE(eventually(patience, [&] {
+        ASSERT_TRUE(eventually(generous_timeout, [&] {
             if (reached == phase::in_body) own_loop->poll();
             return reached == phase::in_body ? started == 1 : raw.exists("lock:" + name) == 1;
         }));
@@ -329,7 +330,7 @@ TEST_P(AsioShutdown, LoopClientAndSignalMayEndInAnyOrder) {
             if (next == destroy_signal) signal.reset();
         }
         if (reached == phase::waiting) continue;
-        ASSERT_TRUE(eventually(patience, [&] { return raw.exists("lock:" + name) == 0; })) << "round " << round;
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return raw.exists("lock:" + name) == 0; })) << "round " << round;
     } while (std::ranges::next_permutation(steps).found);
 }
 
@@ -339,7 +340,7 @@ TEST_F(Asio, LoopMayBeDestroyedWhileALossIsReported) {
         std::atomic<int> started = 0;
         auto own_loop = std::make_unique<asio::io_context>();
         asio::co_spawn(*own_loop, hold(fake, started), asio::detached);
-        ASSERT_TRUE(eventually(patience, [&] { return own_loop->poll(), started == 1; }));
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return own_loop->poll(), started == 1; }));
         const std::jthread reporter{[&] { fake.expire(); }};
         std::this_thread::sleep_for(std::chrono::microseconds{i % 50});
         own_loop.reset();

@@ -82,7 +82,7 @@ TEST_F(Elector, CampaignsAgainAfterALoss) {
     ASSERT_TRUE(eventually(5s, [&] { return terms >= 1; }));
     {
         const auto still = frozen(server);
-        EXPECT_TRUE(eventually(patience, [&] { return ended >= 1; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return ended >= 1; }));
     }
     EXPECT_TRUE(eventually(10s, [&] { return terms >= 2; }));
     const int before = terms;
@@ -103,7 +103,7 @@ public:
           }) {}
 
     [[nodiscard]] bool reports(const std::vector<std::string>& expected) {
-        return eventually(patience, [&] {
+        return eventually(generous_timeout, [&] {
             const std::lock_guard lock{mutex_};
             return reports_ == expected;
         });

@@ -18,8 +18,9 @@ protected:
     template <class Lock>
     [[nodiscard]] std::future<guard> begin_attempt(const Lock& lock) {
         auto attempt = std::async(std::launch::async, [lock] { return lock.try_acquire(); });
-        EXPECT_TRUE(eventually(
-            patience, [&] { return attempt.wait_for(0s) == std::future_status::ready || proxy.wait_until_held(1ms); }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] {
+            return attempt.wait_for(0s) == std::future_status::ready || proxy.wait_until_held(1ms);
+        }));
         return attempt;
     }
 
@@ -41,7 +42,7 @@ TEST_F(Flaw, NaiveLockStaysHeldAfterACrash) {
 TEST_F(Flaw, NaiveWaiterReleasesAnAttemptWhoseReplyIsLost) {
     const client impatient{proxy.url() + "?command_timeout=500ms"};
     proxy.hold_reply("SETNX");
-    auto held = naive_lock{impatient, "thing"}.try_acquire_for(patience);
+    auto held = naive_lock{impatient, "thing"}.try_acquire_for(generous_timeout);
     EXPECT_GE(proxy.commands("SETNX"), 2U);
     EXPECT_EQ(held.release(), release_result::released);
 }
@@ -56,7 +57,8 @@ TEST(NaiveLock, IsNotReleasedAfterItsClientWhileTheServerIsFrozen) {
         server.freeze();
         held.release();
     }
-    EXPECT_TRUE(eventually(patience, [&] { return open_descriptors() <= descriptors && thread_count() <= threads; }));
+    EXPECT_TRUE(
+        eventually(generous_timeout, [&] { return open_descriptors() <= descriptors && thread_count() <= threads; }));
 }
 
 // The first client sends its PEXPIRE late. By then the lock has another owner, whose lease it shortens.

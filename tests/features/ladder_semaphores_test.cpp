@@ -107,7 +107,7 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
             over->store(true);
             ::pause();
         }};
-        EXPECT_TRUE(eventually(patience, [&] { return over->load() || proxy.wait_until_held(1ms); }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return over->load() || proxy.wait_until_held(1ms); }));
         doomed.kill_hard();
         proxy.cut_held();
         proxy.pass();
@@ -158,7 +158,7 @@ TEST_F(HelperLock, WaitEndsByTimeoutDeadlineOrStopRequest) {
     std::stop_source stop;
     const std::jthread other{[&] {
         auto own = server.raw();
-        EXPECT_TRUE(eventually(patience, [&] { return own.calls("set") >= 1; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return own.calls("set") >= 1; }));
         stop.request_stop();
     }};
     EXPECT_TRUE(patient.try_acquire_for(30s, stop.get_token()).empty());
@@ -174,7 +174,7 @@ TEST_F(HelperLock, SlowReleaseDoesNotFailTheAcquire) {
     proxy.hold_reply(text_like("EVALSHA .* lock:thing"));
     const auto held = permits.try_acquire();
     EXPECT_TRUE(held);
-    EXPECT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
     proxy.let_go();
 }
 

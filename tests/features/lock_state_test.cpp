@@ -77,7 +77,7 @@ TEST_F(LockState, LockThatExpiresDuringTheScanIsNotListed) {
     occupy();
     proxy.hold_reply("SCAN");
     auto locks = std::async(std::launch::async, [&] { return find_locks(through); });
-    EXPECT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
     raw.del(lock_key);
     proxy.let_go();
     EXPECT_THAT(locks.get(), IsEmpty());

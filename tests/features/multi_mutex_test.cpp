@@ -135,17 +135,17 @@ TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
     const auto lost = held.lost();
     for (const std::string key : {"lock:a", "lock:b"}) {
         raw.must({"PEXPIRE", key, "15000"});
-        EXPECT_TRUE(eventually(patience, [&] { return raw.pttl(key) > 20'000; })) << key;
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.pttl(key) > 20'000; })) << key;
     }
     raw.del("lock:b");
-    EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
     EXPECT_EQ(raw.exists("lock:b"), 0);
 }
 
 TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     for (const auto& key : {"lock:b"s, helper_key("lock:b", "fences")}) {
         make_wrong_type(server, key);
-        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(patience); })) << key;
+        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(generous_timeout); })) << key;
         EXPECT_EQ(raw.exists("lock:a"), 0);
         EXPECT_EQ(raw.must({"LLEN", key}).integer, 1);
         raw.del(key);
@@ -164,7 +164,7 @@ TEST_F(MultiMutex, FencesOfManyGrantsStillGrowAfterTheirKeysAreLost) {
 TEST_F(MultiMutex, KeepsOnlyEarlierNamesWhileItWaits) {
     auto blocker = others({"b"}).acquire();
     auto waiter = std::async(std::launch::async, [&] { return multi_mutex{redis, {"c", "b", "a"}}.acquire(); });
-    EXPECT_TRUE(eventually(patience, [&] {
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
         return sleepers_on(raw) == 1 && locked_keys() == names{"lock:a", "lock:b"};
     }));
     blocker.release();
@@ -177,7 +177,7 @@ TEST_F(MultiMutex, DoesNotDeadlockWithAHolderOfSingleLocks) {
     auto second = others({"b"}).acquire();
     auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
     EXPECT_TRUE(asleep(1));
-    EXPECT_TRUE(others({"a"}).try_acquire_for(patience));
+    EXPECT_TRUE(others({"a"}).try_acquire_for(generous_timeout));
     second.release();
     EXPECT_FALSE(waiter.get().empty());
 }
@@ -222,7 +222,7 @@ TEST_F(MultiMutex, RenewsTheNamesThatItKeepsWhateverItsLeaseOptions) {
     const auto is_renewal = [](const monitored_command& command) {
         return command.name() == "PEXPIRE" && command.arguments[1] == "lock:a";
     };
-    EXPECT_TRUE(eventually(patience, [&] { return std::ranges::any_of(monitor.take(), is_renewal); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return std::ranges::any_of(monitor.take(), is_renewal); }));
 }
 
 }  // namespace

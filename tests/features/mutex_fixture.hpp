@@ -18,7 +18,7 @@ inline const std::string occupant = std::string(token::size, 'f') + "-another pr
 /// How soon a waiter is granted the lock that a release passes on: it would ask again by itself after 3 s.
 constexpr milliseconds woken = 1'500ms;
 
-/// `renew_every`: nullopt for a third of the ttl.
+/// `renew_every`: nullopt for a third of the TTL.
 [[nodiscard]] inline mutex_options lasting(milliseconds ttl, std::optional<milliseconds> renew_every = {}) {
     return {.lease = {.ttl = ttl, .renew_every = renew_every}};
 }

@@ -225,7 +225,7 @@ TEST_F(LocalQueue, TurnOfAStalledThreadMovesOn) {
     const waiter second{lock};
     ASSERT_TRUE(second.is_queued());
     vacate();
-    EXPECT_TRUE(second.granted_within(patience));
+    EXPECT_TRUE(second.granted_within(generous_timeout));
 }
 
 // On a busy machine the 100 ms for passing it on may be over. Then the stalled thread gets the turn instead.
@@ -238,9 +238,9 @@ TEST_F(LocalQueue, LeaseThatIsPassedToAStalledThreadMovesOn) {
     ASSERT_TRUE(second.is_queued());
     const auto stall = second.stalled();
     vacate();
-    ASSERT_TRUE(first.granted_within(patience));
+    ASSERT_TRUE(first.granted_within(generous_timeout));
     first.held.release();
-    EXPECT_TRUE(another()->lock.try_acquire_for(patience));
+    EXPECT_TRUE(another()->lock.try_acquire_for(generous_timeout));
 }
 
 TEST_F(LocalQueue, ExtensionDoesNotProlongTheTimeForPassingItOn) {
@@ -250,7 +250,7 @@ TEST_F(LocalQueue, ExtensionDoesNotProlongTheTimeForPassingItOn) {
     const waiter next{lock};
     EXPECT_TRUE(throughout(150ms, [&] { return held.extend(); }));
     held.release();
-    ASSERT_TRUE(next.granted_within(patience));
+    ASSERT_TRUE(next.granted_within(generous_timeout));
     EXPECT_NE(raw.get(lock_key), first_owner) << "the server has not had a say";
 }
 

@@ -79,7 +79,7 @@ TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
 }
 
 TEST_F(MutexLoss, RefusedRenewalIsReportedBeforeTheLoss) {
-    const auto other = rights(server, {"~*", "&*", "+@all"});
+    const auto other = user_with(server, {"~*", "&*", "+@all"});
     const client own{other.url(), log.options()};
     const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
     server.must({"ACL", "SETUSER", other.name(), "-evalsha", "-eval"});

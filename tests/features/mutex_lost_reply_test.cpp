@@ -23,7 +23,7 @@ TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
     const auto owner = raw.get(lock_key);
     proxy.forget_commands();
     proxy.cut();
-    EXPECT_TRUE(eventually(patience, [&] { return proxy.commands(calling(scripts::acquire_mutex())) >= 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.commands(calling(scripts::acquire_mutex())) >= 2; }));
     proxy.cut();
     proxy.pass();
     ASSERT_TRUE(next.granted_within(20s));
@@ -47,7 +47,7 @@ TEST_F(LostReply, ReleaseIsSentAgain) {
         proxy.hold(release());
     const std::jthread cutter{[&] {
         for (int cut = 0; cut < 3; ++cut) {
-            ASSERT_TRUE(proxy.wait_until_held(patience));
+            ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
             proxy.cut_held();
         }
     }};

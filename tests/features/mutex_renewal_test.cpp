@@ -128,7 +128,7 @@ TEST_F(Renewal, OfAHealthyBatchIsNotRepeatedSingly) {
     const auto has_been_renewed = [end = held.back().safe_until() + 500ms](const guard& lock) {
         return lock.safe_until() > end;
     };
-    ASSERT_TRUE(eventually(patience, [&] { return std::ranges::all_of(held, has_been_renewed); }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return std::ranges::all_of(held, has_been_renewed); }));
     EXPECT_LT(proxy.commands(extension()), held.size());
 }
 
@@ -148,7 +148,7 @@ TEST_F(Renewal, FailureInABatchIsConfirmedSingly) {
     for (int i = 0; i < 20; ++i)
         held.push_back(mutex{behind_proxy, std::to_string(i), options}.acquire());
     const auto batch = text_like("^EVALSHA " + std::string{scripts::extend_mutex.sha1()} + " (?!1 )");
-    EXPECT_TRUE(eventually(patience, [&] { return sharded.commands(batch) >= 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return sharded.commands(batch) >= 2; }));
     EXPECT_TRUE(renewed(2 * held.size()));
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
 }

@@ -38,7 +38,7 @@ TEST_P(QuorumOf, GrantNeedsMoreThanHalfOfTheMasters) {
     for (std::size_t i = 0; i <= most_taken; ++i)
         occupy(i);
     EXPECT_TRUE(own.lock().try_acquire().empty());
-    EXPECT_TRUE(eventually(patience, [&] { return holding(nodes) == most_taken + 1; }));  // the foreign ones
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(nodes) == most_taken + 1; }));  // the foreign ones
     EXPECT_TRUE(throughout(50ms, [&] { return holding(nodes) == most_taken + 1; }));
     node(0).must({"DEL", lock_key});
     const auto held = own.lock().try_acquire();
@@ -61,7 +61,7 @@ TEST_F(QuorumMutex, IsBusyWithoutWaitingForASilentMaster) {
 TEST_F(QuorumMutex, CountsAKeyOfAnotherTypeAsARefusal) {
     node(0).must({"RPUSH", lock_key, "a list"});
     EXPECT_FALSE(mine.lock().try_acquire().empty());
-    ASSERT_TRUE(eventually(patience, [&] { return holding(3) == 1; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 1; }));
     node(1).must({"RPUSH", lock_key, "a list"});
     EXPECT_TRUE(mine.lock().try_acquire().empty());
 }

@@ -41,9 +41,9 @@ TEST_P(MinorityOfAQuorum, FaultyMasterIsToleratedAndVotesAgainAfterRecovery) {
         EXPECT_LT(longest_cycle(mine), short_time);
         EXPECT_LT(longest_cycle(voters{urls(3)}), short_time);
     }
-    EXPECT_TRUE(eventually(patience, [&] { return !exists(0); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !exists(0); }));
     node(1).kill_hard();  // now it is needed
-    EXPECT_TRUE(mine.lock().try_acquire_for(patience));
+    EXPECT_TRUE(mine.lock().try_acquire_for(generous_timeout));
 }
 
 // The contract has every error that a server can reply with.
@@ -89,7 +89,7 @@ TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     EXPECT_THAT(failure.text(),
                 ::testing::ContainsRegex(std::to_string(node(0).port()) + "|" + std::to_string(node(1).port())));
     EXPECT_THAT(failure.text(), HasSubstr("of 3 servers replied"));
-    EXPECT_TRUE(eventually(patience, [&] { return !exists(2); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !exists(2); }));
 }
 
 TEST_F(QuorumFaults, SilentMajorityIsAnErrorInDoubt) {
@@ -102,7 +102,7 @@ TEST_F(QuorumFaults, SilentMajorityIsAnErrorInDoubt) {
         EXPECT_EQ(failure.reason(), errc::timeout);
         EXPECT_TRUE(failure.in_doubt());
     }
-    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));  // it was released behind the acquire
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));  // it was released behind the acquire
 }
 
 TEST_F(QuorumFaults, WaitSurvivesABrieflyFrozenMajority) {
@@ -131,7 +131,7 @@ TEST_F(QuorumFaults, TryAndExtendKeepTheirTimeLimitWithAFrozenMajority) {
         url += "?command_timeout=30s";
     const voters holder{all}, newcomer{all};
     const auto options = quorum_lasting(60s, 500ms);
-    auto held = holder.lock(options).try_acquire_for(patience);
+    auto held = holder.lock(options).try_acquire_for(generous_timeout);
     const std::array silence{frozen(node(0)), frozen(node(1))};
     const stopwatch since_start;
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return held.extend(); }));

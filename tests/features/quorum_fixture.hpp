@@ -8,7 +8,7 @@
 
 namespace tranca::testing {
 
-/// The default time limit is 50 ms at most, which a busy machine exceeds.
+/// The default timeout is 50 ms at most, which a busy machine exceeds.
 [[nodiscard]] inline quorum_options quorum_lasting(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
     return {.lease = {.ttl = ttl}, .time_limit = time_limit, .label = "me"};
 }
@@ -61,7 +61,8 @@ protected:
     }
     /// Acquires once, and waits until each of the first `count` nodes has granted it. A majority may reply earlier.
     [[nodiscard]] static guard held_on_all(const quorum_mutex& lock, std::size_t count) {
-        EXPECT_TRUE(eventually(patience, [&] { return holding(count) == 0; }));  // an earlier release has arrived
+        EXPECT_TRUE(
+            eventually(generous_timeout, [&] { return holding(count) == 0; }));  // an earlier release has arrived
         auto held = lock.acquire();
         EXPECT_TRUE(eventually(2s, [&] { return holding(count) == count; }));  // before a renewal would restore it
         return held;

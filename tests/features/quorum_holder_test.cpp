@@ -13,7 +13,7 @@ TEST_F(QuorumHolder, IsRenewedByAMajority) {
     auto held = held_on_all(mine.lock(quorum_lasting(2s)), 3);
     node(0).kill_hard();
     const auto end = held.safe_until();
-    EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 1s; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > end + 1s; }));
     EXPECT_TRUE(held);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
@@ -26,10 +26,11 @@ TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
     for (std::size_t i = 0; i < 3; ++i) {
         node(i).must({"FLUSHALL"});
         EXPECT_TRUE(others.lock().try_acquire().empty());
-        EXPECT_TRUE(eventually(patience, [&] { return value(i).substr(0, 32) == value((i + 1) % 3).substr(0, 32); }));
+        EXPECT_TRUE(
+            eventually(generous_timeout, [&] { return value(i).substr(0, 32) == value((i + 1) % 3).substr(0, 32); }));
     }
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
 }
 
 // It has won without the master on which it waited. Its release must not hand that master to its own ticket.
@@ -42,7 +43,7 @@ TEST_F(QuorumHolder, LeavesNoTicketOnAMasterThatARenewalHasRestored) {
     run_idempotent(state_of(first), commands.acquire(owner, ticket{1, ""}));
     node(0).must({"DEL", lock_key});
     lease_of(held)->restore_key(0);
-    EXPECT_TRUE(eventually(patience, [&] { return value(0).starts_with(owner.text()); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return value(0).starts_with(owner.text()); }));
     EXPECT_EQ(node(0).must({"EXISTS", helper_key(lock_key, "queue")}).integer, 0);
 }
 
@@ -68,9 +69,9 @@ TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {
     node(1).must({"FLUSHALL"});
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(held);
-    EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
     EXPECT_EQ(held.release(), release_result::expired);
-    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
     auto next = held_on_all(mine.lock(), 3);
     occupy(0);
     occupy(1);
@@ -86,7 +87,7 @@ TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
     const auto watched = mutex{mine[0], "other", {.lease = {.ttl = 1'500ms}}}.acquire();
     const auto end = watched.safe_until();
     const std::array silence{frozen(node(1)), frozen(node(2))};
-    EXPECT_TRUE(eventually(patience, [&] { return clock::now() > end + 500ms; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > end + 500ms; }));
     EXPECT_TRUE(watched);
 }
 
@@ -103,13 +104,13 @@ TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
              trouble{"unreachable", [&] { proxy.refuse_connections(), proxy.cut(); },
                      [&] { proxy.accept_connections(); }},
              trouble{"request is lost", [&] { proxy.hold("EVALSHA|EVAL"); },
-                     [&] { EXPECT_TRUE(proxy.wait_until_held(patience)), proxy.cut_held(); }},
+                     [&] { EXPECT_TRUE(proxy.wait_until_held(generous_timeout)), proxy.cut_held(); }},
          }) {
         auto held = held_on_all(own.lock(quorum_lasting(60s)), 3);
         begin();
         EXPECT_EQ(held.release(), release_result::released);
         end();
-        EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; })) << name;
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; })) << name;
     }
 }
 
@@ -121,7 +122,7 @@ TEST_F(QuorumHolder, ReleaseIsUnknownIfAMajorityIsFrozen) {
         EXPECT_EQ(held.release(), release_result::unknown);
         EXPECT_LT(since_start.elapsed(), 3s);  // the time limit of a command is a second
     }
-    EXPECT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
 }
 
 // A lease is passed on from thread to thread only where both want the same one.
@@ -162,7 +163,7 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     const voters own{{node(0).url(), node(1).url(), link.url() + "?command_timeout=60s"}};
     const auto lock = own.lock(quorum_lasting(60s));
     static_cast<void>(held_on_all(lock, 3).release());
-    ASSERT_TRUE(eventually(patience, [&] { return holding(3) == 0; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
     flush_scripts(node(2));
     node(2).must({"SCRIPT", "LOAD", std::string{scripts::release_mutex().text}});
     // The first attempt is plain, and is refused. The later ones use the script.
@@ -170,7 +171,7 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     occupy(1);
     link.hold_reply(calling(scripts::acquire_mutex()));
     auto released = std::async(std::launch::async, [&] { return lock.acquire().release(); });
-    EXPECT_TRUE(link.wait_until_held(patience));
+    EXPECT_TRUE(link.wait_until_held(generous_timeout));
     node(0).must({"DEL", lock_key});
     node(1).must({"DEL", lock_key});
     EXPECT_EQ(released.get(), release_result::released);

@@ -17,7 +17,7 @@ protected:
     /// Waits until one of three masters has so many sleeping waiters, and returns its number.
     static std::size_t master_with_sleepers(std::size_t count) {
         std::size_t number = 0;
-        EXPECT_TRUE(eventually(patience, [&] { return sleepers_at(++number %= 3) == count; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_at(++number %= 3) == count; }));
         return number;
     }
 };
@@ -32,7 +32,7 @@ TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
     event_loop events;
     async::acquire(third.lock(), 30s, events.executor(), [&](auto, async::guard got) { served += got ? 1 : 0; });
     auto raw = node(0).raw();
-    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 3; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 3; }));
     raw.reset_stats();
     EXPECT_TRUE(throughout(2s, [&] { return served == 0; }));
     EXPECT_LT(raw.calls("evalsha"), 3 * 15);  // it tries all masters again after 0.25, 0.5, 1 and 2 s
@@ -91,7 +91,7 @@ TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
     const auto descriptors_before = open_descriptors();
     {
         const voters own{urls(3)};
-        const auto cycle = [lock = own.lock()] { EXPECT_TRUE(lock.try_acquire_for(patience)); };
+        const auto cycle = [lock = own.lock()] { EXPECT_TRUE(lock.try_acquire_for(generous_timeout)); };
         for (int i = 0; i < 10; ++i)
             cycle();
         const auto silence = frozen(node(0));
@@ -102,7 +102,7 @@ TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
         EXPECT_LE(open_descriptors(), descriptors + 20);
         EXPECT_LE(thread_count(), threads + 2);
     }
-    EXPECT_TRUE(eventually(patience, [&] { return open_descriptors() <= descriptors_before; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return open_descriptors() <= descriptors_before; }));
 }
 
 TEST_F(QuorumWait, FirstWaitOfAClientSurvivesAShortSilence) {
@@ -139,14 +139,14 @@ TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
 TEST_F(QuorumWait, StaleKeyOnTheFirstMasterBlocksNobody) {
     const voters others{urls(3)};
     auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
-    auto waiter = std::async(std::launch::async, [&] { return mine.lock().try_acquire_for(patience); });
+    auto waiter = std::async(std::launch::async, [&] { return mine.lock().try_acquire_for(generous_timeout); });
     const auto first = master_with_sleepers(1);
     node(first).must({"SET", lock_key, std::string(token::size, 'f') + "-crashed", "PX", "60000"});
     const stopwatch since_release;
     held.release();
     EXPECT_FALSE(waiter.get().empty());
     EXPECT_LT(since_release.elapsed(), 5s);
-    EXPECT_TRUE(mine.lock().try_acquire_for(patience));
+    EXPECT_TRUE(mine.lock().try_acquire_for(generous_timeout));
 }
 
 TEST_F(QuorumWait, KeepsNoRestartedMasterFromTheHolder) {
@@ -160,7 +160,7 @@ TEST_F(QuorumWait, KeepsNoRestartedMasterFromTheHolder) {
     }};
     const auto first = master_with_sleepers(1);
     node(first).must({"DEL", lock_key});
-    EXPECT_TRUE(eventually(patience, [&] { return value(first) == of_holder; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return value(first) == of_holder; }));
     EXPECT_TRUE(held);
 }
 
@@ -173,7 +173,7 @@ TEST_F(QuorumWait, WidensItsTimeLimitForDistantMasters) {
     }
     const voters distant{distant_urls};
     const auto lock = distant.lock(quorum_lasting(10s, 50ms));
-    EXPECT_TRUE(lock.try_acquire_for(patience));
+    EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); }));
 }
 
@@ -213,7 +213,9 @@ TEST_F(QuorumWait, SeveralWaitersThatAreNextAreServedWithADeadMaster) {
     client of_first{node(first).url()};
     run_idempotent(state_of(of_first), lease_of(held)->context().commands_of().release(lease_of(held)->owner(first)));
     const auto queue = helper_key(lock_key, "queue");
-    EXPECT_TRUE(eventually(patience, [&] { return node((first + 1) % 3).must({"ZCARD", queue}).integer >= 3; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
+        return node((first + 1) % 3).must({"ZCARD", queue}).integer >= 3;
+    }));
     node((first + 2) % 3).kill_hard();
     held.release();
 }
@@ -230,10 +232,10 @@ TEST_F(QuorumWait, ReleaseAfterWithdrawsTheTicketOnTheThirdMaster) {
         return node(number).must({"EXISTS", helper_key(lock_key, "queue"), helper_key(lock_key, "tickets")}).integer >
                0;
     };
-    auto waiter = std::async(std::launch::async, [&] { return mine.lock({}).try_acquire_for(3 * patience); });
-    EXPECT_TRUE(eventually(patience, [&] { return has_waiter(0); }));
+    auto waiter = std::async(std::launch::async, [&] { return mine.lock({}).try_acquire_for(3 * generous_timeout); });
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return has_waiter(0); }));
     rivals[0].release();
-    EXPECT_TRUE(eventually(patience, [&] { return has_waiter(1); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return has_waiter(1); }));
     rivals[2].release();
     EXPECT_EQ(waiter.get().release_after(1h), release_result::released);
     EXPECT_TRUE(eventually(longest_ticket / 2, [&] { return !has_waiter(1); }));
@@ -246,7 +248,7 @@ TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
     const voters others{urls(3)};
     const auto lock = mine.lock();
     auto held = held_on_all(others.lock(), 3);
-    auto handed_over = std::async(std::launch::async, [&] { return !lock.try_acquire_for(patience).empty(); });
+    auto handed_over = std::async(std::launch::async, [&] { return !lock.try_acquire_for(generous_timeout).empty(); });
     master_with_sleepers(1);
     held.release();
     ASSERT_TRUE(handed_over.get());

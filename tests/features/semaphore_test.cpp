@@ -130,7 +130,7 @@ TEST_F(PermitHolder, LeaseIsNotChangedByAContendersTtl) {
         EXPECT_TRUE(limited_to(2, 10ms).try_acquire().empty());
         EXPECT_TRUE(limited_to(2, 10ms).try_acquire_for(30ms).empty());
     }
-    EXPECT_TRUE(limited_to(2, 1s).try_acquire_for(patience));
+    EXPECT_TRUE(limited_to(2, 1s).try_acquire_for(generous_timeout));
     EXPECT_EQ(raw.must({"ZSCORE", "semaphore:thing", permit}).text, end);
     EXPECT_GT(raw.pttl("semaphore:thing"), 50'000);
     EXPECT_TRUE(held);
@@ -241,7 +241,7 @@ TEST_F(Limit, SetLimitOverridesDeclaredLimits) {
 TEST_F(Limit, ThatIsRaisedWakesWaiters) {
     const auto calls = limited_to(1);
     const auto held = calls.acquire();
-    std::jthread waiter{[&] { EXPECT_TRUE(calls.try_acquire_for(patience)); }};
+    std::jthread waiter{[&] { EXPECT_TRUE(calls.try_acquire_for(generous_timeout)); }};
     ASSERT_TRUE(asleep(1));
     const stopwatch since_then;
     calls.set_limit(2);
@@ -271,8 +271,10 @@ TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
         auto held = calls.acquire();
         if (is_lowered_first) calls.set_limit(2);
         raw.reset_stats();
-        auto heavy = std::async(std::launch::async, [&] { return calls.weighted(3).try_acquire_for(patience); });
-        EXPECT_TRUE(is_lowered_first ? eventually(patience, [&] { return raw.calls("evalsha") > 0; }) : asleep(1));
+        auto heavy =
+            std::async(std::launch::async, [&] { return calls.weighted(3).try_acquire_for(generous_timeout); });
+        EXPECT_TRUE(is_lowered_first ? eventually(generous_timeout, [&] { return raw.calls("evalsha") > 0; })
+                                     : asleep(1));
         if (!is_lowered_first) calls.set_limit(2);
         EXPECT_TRUE(calls.try_acquire());
         held.release();
@@ -302,7 +304,8 @@ TEST_F(Limit, HoldsAfterTheLossOfAnyHelperKey) {
         SCOPED_TRACE(role);
         const auto calls = numbered(3);
         auto two = calls.weighted(2).acquire();
-        auto waiter = std::async(std::launch::async, [&] { return calls.weighted(2).try_acquire_for(patience); });
+        auto waiter =
+            std::async(std::launch::async, [&] { return calls.weighted(2).try_acquire_for(generous_timeout); });
         EXPECT_TRUE(asleep(1));
         EXPECT_EQ(raw.del(helper_key("semaphore:thing", role)), 1);
         EXPECT_TRUE(calls.weighted(2).try_acquire().empty());
@@ -327,7 +330,7 @@ TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
             waiters.emplace_back([&] {
                 const auto held = calls.acquire();
                 const auto entry = section.enter();
-                EXPECT_TRUE(eventually(patience, [&] { return section.most_inside() >= 4; }));
+                EXPECT_TRUE(eventually(generous_timeout, [&] { return section.most_inside() >= 4; }));
                 server.must({"PING"});
                 section.leave(entry);
                 ++served;
@@ -336,15 +339,15 @@ TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
         EXPECT_EQ(server.foreign_connections(), 2);
         const stopwatch since_the_release;
         all.release();
-        EXPECT_TRUE(eventually(patience, [&] { return served == 64; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return served == 64; }));
         EXPECT_LT(since_the_release.elapsed(), 3s);
     }
 }
 
-using SemaphoreRights = redis_fixture;
+using SemaphorePermissions = redis_fixture;
 
-TEST_F(SemaphoreRights, NumberedSemaphoreIsCheckedEvenAfterAPlainOne) {
-    const auto user = without(server, {"hmget"});  // only the release of numbers needs it
+TEST_F(SemaphorePermissions, NumberedSemaphoreIsCheckedEvenAfterAPlainOne) {
+    const auto user = user_without(server, {"hmget"});  // only the release of numbers needs it
     const client limited{user.url()};
     EXPECT_TRUE(semaphore(limited, "plain", 1).acquire());
     const semaphore numbered{limited, "numbered", 1, {.numbered = true}};
@@ -368,7 +371,7 @@ TEST_F(PermitNumbers, AreNotGrantedUntilEveryHolderHasRestoredItsOwn) {
     raw.del(state_key);
     EXPECT_TRUE(permits.try_acquire().empty());
     EXPECT_TRUE(first.extend());
-    EXPECT_THAT(permits_of(permits.try_acquire_for(patience)), ElementsAre(1));
+    EXPECT_THAT(permits_of(permits.try_acquire_for(generous_timeout)), ElementsAre(1));
 }
 
 TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {

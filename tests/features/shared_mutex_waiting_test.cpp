@@ -186,11 +186,11 @@ TEST_F(SharedWaiting, FirstReaderGetsALargerFenceThanAWriterThatTheServerHasForg
     static_cast<void>(lock.acquire());
     const auto older = raw.must({"HGET", state, "fence"}).text;
     const auto written_at = wall_time();
-    ASSERT_TRUE(eventually(patience, [&] { return wall_time() > written_at; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return wall_time() > written_at; }));
     const auto of_writer = lock.acquire().fence();
     raw.must({"HSET", state, "fence", older});
     const auto forgotten_at = wall_time();
-    ASSERT_TRUE(eventually(patience, [&] { return wall_time() > forgotten_at; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return wall_time() > forgotten_at; }));
     EXPECT_GT(readers.acquire().fence(), of_writer);
 }
 
@@ -204,16 +204,16 @@ TEST_F(SharedWaiting, SecondReadOfAThreadIsReportedOnlyBehindAWriter) {
         EXPECT_TRUE(own.acquire());
         has_read.set_value();
         auto direct = server.raw();
-        EXPECT_TRUE(eventually(patience, [&] { return sleepers_on(direct) == 1; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(direct) == 1; }));
         EXPECT_EQ(events.size(), 0U);
         EXPECT_TRUE(fails_with(errc::stopped, [&] { return own.acquire(stop); }));
         return guard{};
     }};
     has_read.get_future().wait();
     const auto writer = wait_for(another());
-    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
     reader.stop();
-    EXPECT_TRUE(reader.is_done(patience));  // before the writer gives up
+    EXPECT_TRUE(reader.is_done(generous_timeout));  // before the writer gives up
 }
 
 TEST_F(SharedWaiting, ReaderSharesItsFenceHoweverLongItHolds) {

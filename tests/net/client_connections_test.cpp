@@ -18,7 +18,8 @@ protected:
         std::vector<std::jthread> threads;
         for (int i = 0; i < count; ++i)
             threads.emplace_back([&] { EXPECT_FALSE(thrown_by([&] { redis.command("BLPOP", "gate", 0); })); });
-        EXPECT_TRUE(eventually(patience, [&] { return admin.info("blocked_clients") == std::to_string(count); }));
+        EXPECT_TRUE(
+            eventually(generous_timeout, [&] { return admin.info("blocked_clients") == std::to_string(count); }));
         for (int i = 0; i < count; ++i)
             admin.must({"LPUSH", "gate", "open"});
     }
@@ -79,9 +80,9 @@ TEST_F(ClientConnections, ClosesConnectionsWithItsClientAndStaysUsable) {
     open_connections(*redis, 2);
     EXPECT_EQ(open_sockets(), before + 3);
     redis.reset();
-    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return open_sockets() == before; }));
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return open_sockets() == before; }));
 }
 
 TEST_F(ClientConnections, MovesWithItsClient) {
@@ -243,7 +244,8 @@ TEST_F(ClientConnections, NeedsNoFreeDescriptorForAWait) {
 TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
     client redis{proxy.url() + short_timeouts};
     const auto is_open = [&](std::size_t count) {
-        return eventually(patience, [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
+        return eventually(generous_timeout,
+                          [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
     };
     const auto gets_reply = [&] { return redis.command("PING").text() == "PONG"; };
     EXPECT_TRUE(gets_reply() && is_open(1));
@@ -256,7 +258,7 @@ TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
         proxy.cut();
         EXPECT_TRUE(is_open(0) && gets_reply() && is_open(1));
     }
-    EXPECT_TRUE(eventually(patience, [&] { return open_sockets() == before; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return open_sockets() == before; }));
 }
 
 TEST_F(ClientConnections, WaitersForManyNamesShareTheirAttemptsToConnect) {

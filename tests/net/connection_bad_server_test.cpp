@@ -169,7 +169,7 @@ TEST(HostileServer, InvalidRepliesAreProtocolErrors) {
     EXPECT_EQ(held.release(), release_result::unknown);
     const auto scripts = server.commands("EVALSHA");
     EXPECT_EQ(error_of([&] { return lock.try_acquire(); }).code(), errc::protocol);
-    EXPECT_TRUE(eventually(patience, [&] { return server.commands("EVALSHA") > scripts; }))
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return server.commands("EVALSHA") > scripts; }))
         << "what may have been granted was not released";
 }
 

@@ -25,7 +25,7 @@ TEST_F(ConnectionExchange, OversizedRequestIsAnError) {
         client sender{narrow.url() + "?command_timeout=20s"};
         const auto failure = error_of([&] { return sender.run(large); });
         EXPECT_THAT(failure.reason(), AnyOf(errc::server, errc::connection_lost)) << failure.what();
-        EXPECT_TRUE(eventually(patience, [&] { return !thrown_by([&] { sender.command("PING"); }); }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return !thrown_by([&] { sender.command("PING"); }); }));
     }
 }
 
@@ -116,9 +116,9 @@ TEST_F(ConnectionExchange, CanQueueRequestsAndReadTheRepliesLater) {
             replies.push_back(std::move(*received));
         return replies.size() == count;
     };
-    ASSERT_TRUE(eventually(patience, [&] { return has_replies(1); }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return has_replies(1); }));
     raw.must({"LPUSH", "list", "x"});
-    ASSERT_TRUE(eventually(patience, [&] { return has_replies(2); }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return has_replies(2); }));
     EXPECT_TRUE(replies[0].is_ok());
     EXPECT_EQ(replies[1][1].text(), "x");
     EXPECT_FALSE(redis.is_stale());

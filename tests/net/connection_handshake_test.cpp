@@ -29,7 +29,7 @@ TEST_F(ConnectionHandshake, WrongPasswordFailsAndIsNotShown) {
 }
 
 TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
-    const account worker{server, "w@rker:1", {"~*", "+@all"}};
+    const acl_user worker{server, "w@rker:1", {"~*", "+@all"}};
     client redis{worker.url() + "/5?client_name=worker-1"};
     for (int i = 1; i <= 5; ++i) {
         EXPECT_EQ(redis.command("ACL", "WHOAMI").text(), "w@rker:1");
@@ -43,9 +43,9 @@ TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
 }
 
 TEST_F(ConnectionHandshake, ToleratesARefusedSetnameButNotARefusedSelect) {
-    const auto no_client = without(server, {"client"});
+    const auto no_client = user_without(server, {"client"});
     EXPECT_FALSE(connection{endpoint::parse(no_client.url() + "?client_name=worker")}.is_stale());
-    const auto no_select = without(server, {"select"});
+    const auto no_select = user_without(server, {"select"});
     const auto forbidden = refusal(endpoint::parse(no_select.url() + "/5?client_name=worker"));
     EXPECT_EQ(forbidden.code(), errc::no_permission);
     EXPECT_THAT(forbidden.text(), HasSubstr("SELECT"));
@@ -55,7 +55,7 @@ TEST_F(ConnectionHandshake, ToleratesARefusedSetnameButNotARefusedSelect) {
 }
 
 TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
-    const account worker{server, "worker", {"~*", "+@all"}};
+    const acl_user worker{server, "worker", {"~*", "+@all"}};
     tcp_proxy proxy{server.tcp()};
     auto where = endpoint::parse(worker.url() + "/5?client_name=worker&connect_timeout=20s");
     where.port = proxy.where().port;

@@ -8,9 +8,9 @@ class token_service {
 public:
     enum class mode { answers, hangs, throws };
 
-    void issue(credentials account, std::optional<milliseconds> life = {}) {
+    void issue(credentials acl_user, std::optional<milliseconds> life = {}) {
         const std::lock_guard lock{mutex_};
-        account_ = std::move(account);
+        account_ = std::move(acl_user);
         life_ = life;
     }
 
@@ -21,9 +21,9 @@ public:
         behaviour.wait(mode::hangs);
         if (behaviour == mode::throws) throw std::runtime_error{"the vault is sealed"};
         const std::lock_guard lock{mutex_};
-        auto account = account_;
-        if (life_) account.expires_at = std::chrono::system_clock::now() + *life_;
-        return account;
+        auto acl_user = account_;
+        if (life_) acl_user.expires_at = std::chrono::system_clock::now() + *life_;
+        return acl_user;
     }
 
     void set(mode next) {
@@ -49,7 +49,7 @@ protected:
     Credentials() { issue(first); }
     ~Credentials() override { service->set(mode::answers); }
 
-    void issue(const account& user, std::optional<milliseconds> life = {}) {
+    void issue(const acl_user& user, std::optional<milliseconds> life = {}) {
         service->issue({.user = user.name(), .password = user.password()}, life);
     }
 
@@ -61,20 +61,20 @@ protected:
         const auto is_of_user = [&](const std::string& line) { return line.find(" user=" + user + " ") != line.npos; };
         return std::ranges::count_if(where.must({"CLIENT", "LIST"}).lines(), is_of_user);
     }
-    [[nodiscard]] std::int64_t connections_of(const account& user) { return connections_of(user.name(), server); }
+    [[nodiscard]] std::int64_t connections_of(const acl_user& user) { return connections_of(user.name(), server); }
 
     [[nodiscard]] bool is_renewed() {
         const auto before = raw.expires_at("lock:a");
-        return before > 0 && eventually(patience, [&] { return raw.expires_at("lock:a") > before; });
+        return before > 0 && eventually(generous_timeout, [&] { return raw.expires_at("lock:a") > before; });
     }
 
     [[nodiscard]] static std::future<guard> wait_for(const mutex& lock) {
-        return std::async(std::launch::async, [&lock] { return lock.try_acquire_for(3 * patience); });
+        return std::async(std::launch::async, [&lock] { return lock.try_acquire_for(3 * generous_timeout); });
     }
 
     const mutex_options often_renewed{.lease = {.ttl = 20s, .renew_every = 30ms}};
-    const account first = without(server, {});
-    const account second = without(server, {});
+    const acl_user first = user_without(server, {});
+    const acl_user second = user_without(server, {});
     const std::shared_ptr<token_service> service = std::make_shared<token_service>();
     const client redis{server.url(), options()};
     const mutex lock{redis, "a", often_renewed};
@@ -104,7 +104,7 @@ TEST_F(Credentials, IdleConnectionIsReplacedBeforeTheyExpire) {
     EXPECT_TRUE(takes_between(2800ms, 4s, [&] {
         EXPECT_TRUE(lock.acquire());
         issue(second);
-        EXPECT_TRUE(eventually(patience, [&] { return connections_of(first) == 0; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return connections_of(first) == 0; }));
     }));
     EXPECT_EQ(connections_of(second), 1);
 }
@@ -119,7 +119,7 @@ TEST_F(Credentials, HolderAndWaiterOutliveRotationsWithoutAGap) {
     for (const auto& [outdated, current] : {std::pair{&first, &second}, {&second, &first}, {&first, &second}}) {
         issue(*current, 300ms);
         bool had_gap = false;
-        EXPECT_TRUE(eventually(patience, [&, user = outdated] {
+        EXPECT_TRUE(eventually(generous_timeout, [&, user = outdated] {
             had_gap |= raw.must({"PUBSUB", "CHANNELS", "tranca:*"}).size() != 1 || sleepers_on(raw) != 1;
             return connections_of(*user) == 0;
         }));
@@ -134,7 +134,7 @@ TEST_F(Credentials, HangingFunctionDelaysNeitherRenewalsNorAReconnect) {
     issue(first, 300ms);
     auto held = lock.acquire();
     service->set(mode::hangs);
-    ASSERT_TRUE(eventually(patience, [&] { return service->hanging_calls > 0; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return service->hanging_calls > 0; }));
     EXPECT_TRUE(is_renewed());
     kill_connections(server);
     EXPECT_TRUE(is_renewed());
@@ -142,7 +142,8 @@ TEST_F(Credentials, HangingFunctionDelaysNeitherRenewalsNorAReconnect) {
     EXPECT_EQ(service->hanging_calls, 1) << "it is never called twice at the same time";
     issue(second);
     service->set(mode::answers);
-    EXPECT_TRUE(eventually(patience, [&] { return connections_of(first) == 0 && connections_of(second) == 1; }));
+    EXPECT_TRUE(
+        eventually(generous_timeout, [&] { return connections_of(first) == 0 && connections_of(second) == 1; }));
 }
 
 TEST_F(Credentials, HangingFunctionKeepsNeitherACallerNorTheDestructor) {
@@ -167,12 +168,12 @@ TEST_F(Credentials, FunctionThatThrowsLaterIsAskedAgainWhileTheLastOnesServe) {
     auto held = lock.acquire();
     service->set(mode::throws);
     const int calls = service->calls;
-    ASSERT_TRUE(eventually(patience, [&] { return service->calls > calls; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return service->calls > calls; }));
     kill_connections(server);
     EXPECT_TRUE(is_renewed());
     issue(second);
     service->set(mode::answers);
-    EXPECT_TRUE(eventually(patience, [&] { return connections_of(first) == 0; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return connections_of(first) == 0; }));
     EXPECT_EQ(held.release(), release_result::released);
 }
 
@@ -192,7 +193,7 @@ TEST_F(Credentials, ThatAreWrongForAMomentEndNeitherAWaitNorALease) {
     service->issue({.user = first.name(), .password = "not-yet-valid"});
     const int calls = service->calls;
     kill_connections(server);
-    ASSERT_TRUE(eventually(patience, [&] { return service->calls > calls + 6; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return service->calls > calls + 6; }));
     server.must({"ACL", "SETUSER", first.name(), ">not-yet-valid"});
     EXPECT_TRUE(is_renewed());
     EXPECT_EQ(held.release(), release_result::released);

@@ -2,7 +2,7 @@
 #include <tranca/detail/net/slot_map.hpp>
 
 #include "support/cluster_set.hpp"
-#include "support/documented_rights.hpp"
+#include "support/documented_acl.hpp"
 #include "support/sentinel_set.hpp"
 
 namespace tranca::testing {
@@ -13,10 +13,10 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
     const client first{url}, second{url};
     auto held = mutex{first, "thing", options}.acquire();
     EXPECT_TRUE(held.extend());
-    auto waiter =
-        std::async(std::launch::async, [&] { return mutex(second, "thing", options).try_acquire_for(2 * patience); });
+    auto waiter = std::async(std::launch::async,
+                             [&] { return mutex(second, "thing", options).try_acquire_for(2 * generous_timeout); });
     auto observer = master.raw();
-    EXPECT_TRUE(eventually(patience, [&] { return sleepers_on(observer) == 1; })) << "the waiter polls";
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(observer) == 1; })) << "the waiter polls";
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(waiter.get().release(), release_result::released);
     EXPECT_THAT(master.must({"ACL", "LOG"}).items, IsEmpty());
@@ -25,14 +25,14 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
 TEST(Sentinel, HandsALockOverOnTheMaster) {
     sentinel_set set;
     set.call_dead_after(1min);  // no failover on a busy machine
-    add_documented_account(set.master(), {"+role", "+@connection"});
+    add_documented_user(set.master(), {"+role", "+@connection"});
     expect_hand_over(set.master(), set.url("app:password@"), {.replicas = {.count = 1, .within = 5s}});
 }
 
 TEST(Cluster, HandsALockOverOnTheNodeOfItsHashSlot) {
     cluster_set set{60s};
     for (std::size_t node = 0; node < cluster_set::size; ++node)
-        add_documented_account(set.server(node), {"+@connection", "+cluster|slots", "+cluster|myid"});
+        add_documented_user(set.server(node), {"+@connection", "+cluster|slots", "+cluster|myid"});
     expect_hand_over(set.owner_of(hash_slot(lock_key)), set.url("app:password@"));
 }
 

@@ -5,9 +5,9 @@ namespace {
 
 redis_server::options lacking(const std::string& command) { return {.arguments = {"--rename-command", command, ""}}; }
 
-void expect_scripts_are_sent_as_text(redis_server& server, const std::string& account) {
+void expect_scripts_are_sent_as_text(redis_server& server, const std::string& acl_user) {
     tcp_proxy proxy{server.tcp()};
-    const client redis{"redis://" + account + proxy.where().text()};
+    const client redis{"redis://" + acl_user + proxy.where().text()};
     const auto use = [&](const acquirable& lock) {
         auto held = lock.acquire();
         EXPECT_TRUE(held.extend());
@@ -29,7 +29,7 @@ TEST(MissingCommand, WithoutEvalshaScriptsAreSentAsText) {
 
 TEST(MissingCommand, WithoutTheRightToEvalshaScriptsAreSentAsText) {
     auto& server = fresh();
-    const auto user = without(server, {"evalsha"});
+    const auto user = user_without(server, {"evalsha"});
     expect_scripts_are_sent_as_text(server, user.name() + ":" + user.password() + "@");
 }
 

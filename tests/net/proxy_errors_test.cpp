@@ -22,8 +22,8 @@ public:
 
 class ProxyError : public redis_fixture, public ::testing::WithParamInterface<const char*> {
 protected:
-    [[nodiscard]] bool has_refused(std::size_t count) {
-        return eventually(patience, [&] { return proxy.commands(named("EVAL.*")) >= count; });
+    [[nodiscard]] bool has_replied_busy(std::size_t count) {
+        return eventually(generous_timeout, [&] { return proxy.commands(named("EVAL.*")) >= count; });
     }
 
     refusing_proxy proxy{server.tcp()};
@@ -36,7 +36,7 @@ TEST_P(ProxyError, DoesNotEndAWait) {
     auto waiter = std::async(std::launch::async, [&] { return lock.acquire(); });
     EXPECT_TRUE(queued(1));
     proxy.refuse_with(GetParam());
-    EXPECT_TRUE(has_refused(4));
+    EXPECT_TRUE(has_replied_busy(4));
     raw.del("lock:a");
     proxy.recover();
     EXPECT_TRUE(waiter.get());
@@ -46,18 +46,18 @@ TEST_P(ProxyError, DoesNotDropARelease) {
     auto held = lock.acquire();
     proxy.refuse_with(GetParam());
     auto release = std::async(std::launch::async, [&] { return held.release(); });
-    EXPECT_TRUE(has_refused(3));
+    EXPECT_TRUE(has_replied_busy(3));
     proxy.recover();
-    EXPECT_TRUE(eventually(patience, [&] { return raw.exists("lock:a") == 0; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.exists("lock:a") == 0; }));
 }
 
 TEST_P(ProxyError, DoesNotEndALease) {
     auto held = mutex(redis, "a", {.lease = {.ttl = 20s, .renew_every = 30ms}}).acquire();
     proxy.refuse_with(GetParam());
-    EXPECT_TRUE(has_refused(3));
+    EXPECT_TRUE(has_replied_busy(3));
     const auto expiry = raw.expires_at("lock:a");
     proxy.recover();
-    EXPECT_TRUE(eventually(patience, [&] { return raw.expires_at("lock:a") > expiry; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.expires_at("lock:a") > expiry; }));
     EXPECT_EQ(held.release(), release_result::released);
 }
 
@@ -87,7 +87,7 @@ TEST_F(ErrorReplies, FinalOneEndsAWaitAtOnce) {
                                        {"unsupported command 'set'", errc::server},
                                        {"ERR user_script:1: attempt to compare nil with number", errc::server}}) {
         proxy.refuse_with(text);
-        EXPECT_TRUE(fails_with(reason, text, [&] { return lock.try_acquire_for(patience); }));
+        EXPECT_TRUE(fails_with(reason, text, [&] { return lock.try_acquire_for(generous_timeout); }));
         EXPECT_EQ(proxy.commands(calling(scripts::acquire_mutex())), 0U) << text;
     }
 }

@@ -87,7 +87,7 @@ TEST_F(Tls, NamesTheServerInItsHello) {
                         errc::connect_failed));
         }};
         unique_fd guest;
-        EXPECT_TRUE(eventually(patience, [&] { return static_cast<bool>(guest = accept_from(listener)); }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return static_cast<bool>(guest = accept_from(listener)); }));
         std::string hello(4'096, '\0');
         const auto size = ::recv(guest.get(), hello.data(), hello.size(), 0);
         hello.resize(size > 0 ? static_cast<std::size_t>(size) : 0);

@@ -37,10 +37,10 @@ private:
 class Transport : public redis_fixture {
 protected:
     /// Connects, and checks the rights for mutexes.
-    static void warm_up(const client& redis) { EXPECT_TRUE(mutex(redis, "warm-up").try_acquire_for(patience)); }
+    static void warm_up(const client& redis) { EXPECT_TRUE(mutex(redis, "warm-up").try_acquire_for(generous_timeout)); }
 
     [[nodiscard]] bool is_free_soon(const std::string& key) {
-        return eventually(patience, [&] { return raw.exists(key) == 0; });
+        return eventually(generous_timeout, [&] { return raw.exists(key) == 0; });
     }
 
     tcp_proxy proxy{server.tcp()};
@@ -76,7 +76,7 @@ TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
     async_acquisitions acquisitions;
     for (std::size_t i = 0; i < count; ++i)
         acquisitions.start(mutex{redis, std::to_string(i), {.lease = long_lease}});
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     const auto reads = [&] { return std::stoul(raw.info("total_reads_processed")); };
     const auto before = reads();
     proxy.let_go();
@@ -94,7 +94,7 @@ TEST_F(Transport, OnlyTheReleaseIsResentForAnEndedToken) {
     proxy.hold_reply("EVALSHA");
     proxy.forget_commands();
     std::jthread waiter{[&](const std::stop_token& stop) { EXPECT_TRUE(permits.try_acquire_for(60s, stop).empty()); }};
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     waiter = {};
     proxy.let_go();
     const auto resent = [&](std::string_view operation) {
@@ -102,18 +102,18 @@ TEST_F(Transport, OnlyTheReleaseIsResentForAnEndedToken) {
             return command.arguments[0] == "EVAL" && std::ranges::count(command.arguments, operation) == 1;
         });
     };
-    EXPECT_TRUE(eventually(patience, [&] { return resent("release") == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return resent("release") == 1; }));
     EXPECT_EQ(resent("acquire"), 0);
     EXPECT_TRUE(permits.try_acquire());
 }
 
 TEST_F(Transport, ReleaseIsRepeatedUntilItIsAnswered) {
     const client redis{proxy.url() + short_timeouts};
-    auto held = mutex{redis, "a", {.lease = long_lease}}.try_acquire_for(patience);
+    auto held = mutex{redis, "a", {.lease = long_lease}}.try_acquire_for(generous_timeout);
     ASSERT_TRUE(held);
     proxy.black_hole(direction::to_server);
     EXPECT_EQ(held.release(), release_result::unknown);
-    EXPECT_TRUE(eventually(patience, [&] { return proxy.connections_seen() >= 3; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.connections_seen() >= 3; }));
     proxy.refuse_connections();
     proxy.cut();
     EXPECT_TRUE(throughout(100ms, [&] { return raw.exists("lock:a") == 1; }));
@@ -125,8 +125,8 @@ TEST_F(Transport, RenewalReplacesASilentConnectionBehindAPatientRequest) {
     const client redis{patient_url};
     const auto held = mutex{redis, "a", {.lease = {.ttl = 3s}}}.acquire();
     proxy.hold(text_like("lock:b"));
-    const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(patience)); }};
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(generous_timeout)); }};
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_TRUE(throughout(3s, [&] { return static_cast<bool>(held); }));
     proxy.cut_held();
 }
@@ -136,7 +136,7 @@ TEST_F(Transport, GuardReleasesAKeyThatARenewalWithoutAReplyHasKept) {
     auto held = mutex{redis, "a", {.lease = {.ttl = 3s, .renew_every = 2s}}}.acquire();
     const auto first_lease_ends = clock::now() + 3100ms;
     proxy.black_hole(direction::to_client);
-    ASSERT_TRUE(eventually(patience, [&] { return clock::now() > first_lease_ends; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return clock::now() > first_lease_ends; }));
     proxy.cut();
     proxy.pass();
     held = {};
@@ -149,8 +149,8 @@ TEST_F(Transport, QuorumWaitGoesOnIfAResendAfterNoscriptIsLate) {
     lock.acquire().release();
     raw.must({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});  // the next fence needs a script
     proxy.hold("EVAL");
-    auto next = std::async(std::launch::async, [&] { return lock.try_acquire_for(patience); });
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    auto next = std::async(std::launch::async, [&] { return lock.try_acquire_for(generous_timeout); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_EQ(next.wait_for(500ms), std::future_status::timeout);
     proxy.let_go();
     EXPECT_TRUE(next.get().fence());
@@ -196,7 +196,7 @@ TEST_F(Transport, SlowConnectDoesNotHoldAWaiterBeyondItsDeadline) {
 TEST_F(Transport, BlockingCommandDoesNotDelayLocks) {
     client redis{patient_url};
     const std::jthread blocked{[&] { EXPECT_EQ(redis.command("BLPOP", "list", 0)[1].text(), "x"); }};
-    EXPECT_TRUE(eventually(patience, [&] { return raw.info("blocked_clients") == "1"; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.info("blocked_clients") == "1"; }));
     EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     EXPECT_EQ(raw.info("blocked_clients"), "1");
@@ -208,9 +208,9 @@ TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
     const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 20ms}}}.acquire();
     proxy.throttle_requests(1'024, 1ms);
     auto large = std::async(std::launch::async, [&] { redis.command("SET", "large", std::string(8 << 20, 'x')); });
-    EXPECT_TRUE(eventually(patience, [&] { return proxy.connections_seen() == 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.connections_seen() == 2; }));
     const auto until = held.safe_until() + 300ms;
-    EXPECT_TRUE(eventually(patience, [&] { return held.safe_until() > until; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return held.safe_until() > until; }));
     EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
     EXPECT_EQ(large.wait_for(0s), std::future_status::timeout);
     proxy.cut();
@@ -221,7 +221,7 @@ TEST_F(Transport, FencedValueDoesNotShareTheConnectionOfTheLocks) {
     const client redis{patient_url};
     proxy.hold_reply(text_like(" report "));
     const std::jthread reader{[&] { EXPECT_FALSE(fenced_read(redis, "report", 1).refused); }};
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_TRUE(mutex(redis, "a").try_acquire_for(1s));
     proxy.let_go();
 }
@@ -235,12 +235,12 @@ TEST_F(Transport, OwnPauseIsNotBlamedOnTheServer) {
         const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "third").try_acquire()); }};
         EXPECT_TRUE(mutex(redis, "second").try_acquire());
     }};
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     paused_client.freeze();
     EXPECT_TRUE(throughout(2'200ms, [&] { return paused_client.running(); }));
     proxy.let_go();
     paused_client.resume();
-    EXPECT_EQ(paused_client.wait(patience), exited(0));
+    EXPECT_EQ(paused_client.wait(generous_timeout), exited(0));
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 add_library(
   tranca_test_support STATIC
   cluster_set.cpp
-  documented_rights.cpp
+  documented_acl.cpp
   faults.cpp
   holders.cpp
   poll_thread.cpp

@@ -83,8 +83,8 @@ void cluster_set::follow_masters() {
     }
 }
 
-std::string cluster_set::url(std::string_view account) const {
-    return "redis-cluster://" + std::string{account} + hosts(&redis_server::tcp);
+std::string cluster_set::url(std::string_view credentials) const {
+    return "redis-cluster://" + std::string{credentials} + hosts(&redis_server::tcp);
 }
 
 std::string cluster_set::tls_url() const { return "rediss-cluster://" + hosts(&redis_server::tls); }
@@ -231,9 +231,9 @@ void cluster_set::clear() {
     wait_in_sync();
 }
 
-void cluster_set::set_account(const std::string& user, const std::string& password, const std::string& rights) {
+void cluster_set::set_user(const std::string& user, const std::string& password, const std::string& permissions) {
     command_text words{"ACL", "SETUSER", user, "reset", "on", ">" + password, "~*"};
-    std::istringstream list{rights};
+    std::istringstream list{permissions};
     for (std::string right; list >> right;)
         words.push_back(right);
     for (auto& each : servers_)

@@ -31,7 +31,7 @@ public:
     // port.
     explicit cluster_set(std::chrono::milliseconds node_timeout, const tls_certificates* tls = nullptr);
 
-    [[nodiscard]] std::string url(std::string_view account = {}) const;
+    [[nodiscard]] std::string url(std::string_view credentials = {}) const;
     [[nodiscard]] std::string tls_url() const;  // rediss-cluster://127.0.0.1:A,127.0.0.1:B,127.0.0.1:C
     [[nodiscard]] redis_server& server(std::size_t index) { return *servers_.at(index); }
     [[nodiscard]] std::size_t index_of(const redis_server& server) const;
@@ -58,7 +58,7 @@ public:
     void clear();
 
     // ACL SETUSER at every node, for all keys.
-    void set_account(const std::string& user, const std::string& password, const std::string& rights);
+    void set_user(const std::string& user, const std::string& password, const std::string& permissions);
 
     // Since clear(), by all nodes together: error replies with this first word, and calls of a command.
     [[nodiscard]] std::int64_t error_count(std::string_view word);

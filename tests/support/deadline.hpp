@@ -1,4 +1,4 @@
-// deadline: polling with a time limit, and a stopwatch, so that tests need no fixed sleeps.
+// deadline: polling with a timeout, and a stopwatch, so that tests need no fixed sleeps.
 //
 //     EXPECT_TRUE(eventually(2s, [&] { return raw.exists("lock:a") == 0; }));
 //     const stopwatch since_start;
@@ -17,9 +17,10 @@ namespace tranca::testing {
 using steady = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-inline constexpr milliseconds patience{10'000};  // for what happens at once unless something is broken
+// How long to wait for something that happens promptly unless there is a bug.
+inline constexpr milliseconds generous_timeout{10'000};
 
-// Time limits for a client whose request is meant to time out. Shorter ones fail other requests on a busy machine.
+// URL options for a client whose request is meant to time out.
 inline constexpr const char* short_timeouts = "?command_timeout=500ms&connect_timeout=500ms";
 
 class stopwatch {

@@ -221,7 +221,7 @@ fault password_required(redis_server& server, const std::string& password) {
     return fault{[&server, before] { server.set_password(before); }};
 }
 
-account::account(redis_server& server, std::string name, const std::vector<std::string>& rules)
+acl_user::acl_user(redis_server& server, std::string name, const std::vector<std::string>& rules)
     : server_{&server}, name_{std::move(name)}, password_{"of-" + name_}, deletion_{[&server, user = name_] {
           server.must({"ACL", "DELUSER", user});
       }} {
@@ -230,18 +230,18 @@ account::account(redis_server& server, std::string name, const std::vector<std::
     server.must(words);
 }
 
-std::string account::url() const { return server_->url_as(name_, password_); }
+std::string acl_user::url() const { return server_->url_as(name_, password_); }
 
-account rights(redis_server& server, const std::vector<std::string>& rules) {
+acl_user user_with(redis_server& server, const std::vector<std::string>& rules) {
     static std::atomic<int> count{0};
-    return account{server, "account-" + std::to_string(++count), rules};
+    return acl_user{server, "account-" + std::to_string(++count), rules};
 }
 
-account without(redis_server& server, const std::vector<std::string>& commands) {
+acl_user user_without(redis_server& server, const std::vector<std::string>& commands) {
     std::vector<std::string> rules{"~*", "&*", "+@all"};
     for (const auto& command : commands)
         rules.push_back("-" + command);
-    return rights(server, rules);
+    return user_with(server, rules);
 }
 
 }  // namespace tranca::testing

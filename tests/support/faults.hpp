@@ -2,7 +2,7 @@
 //
 //     const fault busy = busy_script(server);        // in force when the call returns, over when `busy` goes
 //     flush_scripts(server);                         // done and over
-//     const account reader = rights(server, {"~*", "&*", "+@read"});      // an ACL user, for client{reader.url()}
+//     const acl_user reader = user_with(server, {"~*", "&*", "+@read"});      // an ACL user, for client{reader.url()}
 //
 // For one server; the network's faults are in tcp_proxy.hpp, a wholly invented server is fake_server.hpp, a dying
 // client is in process.hpp. Two faults on one server at a time are fine unless both set the same thing (memory and
@@ -74,15 +74,15 @@ std::int64_t kill_connections(redis_server& server, std::string_view name = {});
 // Keys.
 void make_wrong_type(redis_server& server, const std::string& key);  // a list stands where the lock was
 
-// Rights.
+// Permissions.
 fault password_required(redis_server& server,
                         const std::string& password);  // of new connections; server.url() contains it
 
 // An ACL user, deleted (and its connections closed) with the object.
-class account {
+class acl_user {
 public:
     // Rules as of ACL SETUSER, applied to a user without any right.
-    account(redis_server& server, std::string name, const std::vector<std::string>& rules);
+    acl_user(redis_server& server, std::string name, const std::vector<std::string>& rules);
 
     [[nodiscard]] std::string url() const;  // logs in as this user
     [[nodiscard]] const std::string& name() const { return name_; }
@@ -95,7 +95,7 @@ private:
     fault deletion_;
 };
 
-account without(redis_server& server, const std::vector<std::string>& commands);  // {"client", "info", "hello"}
-account rights(redis_server& server, const std::vector<std::string>& rules);      // any: {"~*", "+set", "+get"}
+acl_user user_without(redis_server& server, const std::vector<std::string>& commands);  // {"client", "info", "hello"}
+acl_user user_with(redis_server& server, const std::vector<std::string>& rules);        // any: {"~*", "+set", "+get"}
 
 }  // namespace tranca::testing

@@ -68,7 +68,7 @@ void raw_client::reconnect() {
     }
     if (settings_.name.empty()) return;
     transmit({"CLIENT", "SETNAME", settings_.name});
-    receive();  // an account without the right to do this goes unnamed
+    receive();  // an ACL user without the right to do this goes unnamed
 }
 
 bool raw_client::stale() const {

@@ -20,8 +20,8 @@ namespace tranca::testing {
 /// Is the program in PATH or in /usr/sbin?
 [[nodiscard]] bool is_installed(const std::string& program);
 
-/// What TRANCA_TEST_PLACE names; see contract/place.hpp.
-[[nodiscard]] std::string chosen_place();
+/// What TRANCA_TEST_DEPLOYMENT names; see contract/deployment.hpp.
+[[nodiscard]] std::string chosen_deployment();
 
 enum class hash_tags { respected, ignored };
 

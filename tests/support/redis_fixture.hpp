@@ -28,7 +28,7 @@ inline const std::string fence_key = detail::helper_key(lock_key, "fences");
     return tickets;
 }
 
-/// How many waiters sleep until a notice comes. The others poll.
+/// How many waiters sleep until a notification comes. The others poll.
 [[nodiscard]] inline std::size_t sleepers_on(raw_client& raw) {
     const auto has_channel = [](const std::string& ticket) { return !ticket.ends_with(' '); };
     return static_cast<std::size_t>(std::ranges::count_if(tickets_on(raw), has_channel));

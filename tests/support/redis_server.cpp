@@ -205,7 +205,7 @@ redis_server& shared_server(std::size_t index) {
     static const command_text without_channels{"--user", "default", "on", "nopass", "~*", "resetchannels", "+@all"};
     static std::map<std::size_t, redis_server> servers;
     const redis_server::options settings{.arguments =
-                                             chosen_place() == "no_channels" ? without_channels : command_text{}};
+                                             chosen_deployment() == "no_channels" ? without_channels : command_text{}};
     return servers.try_emplace(index, settings).first->second;
 }
 
@@ -215,10 +215,10 @@ redis_server& fresh(std::size_t index) {
     return server;
 }
 
-bool wants_every_model() { return std::getenv("TRANCA_TEST_ALL_PRIMITIVES") != nullptr; }
+bool wants_all_primitives() { return std::getenv("TRANCA_TEST_ALL_PRIMITIVES") != nullptr; }
 
-std::string chosen_place() {
-    const char* const chosen = std::getenv("TRANCA_TEST_PLACE");
+std::string chosen_deployment() {
+    const char* const chosen = std::getenv("TRANCA_TEST_DEPLOYMENT");
     return chosen != nullptr ? chosen : "";
 }
 

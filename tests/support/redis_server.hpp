@@ -97,8 +97,8 @@ redis_server& shared_server(std::size_t index);
 // The same, emptied: no keys, no scripts, counters at zero, running.
 redis_server& fresh(std::size_t index = 0);
 
-// Are slow tests to run over every primitive, and not over a sample? `tests/run --all` sets TRANCA_TEST_ALL_PRIMITIVES.
-[[nodiscard]] bool wants_every_model();
+// Whether `tests/run --all-primitives` asked for every primitive instead of a sample.
+[[nodiscard]] bool wants_all_primitives();
 
 // `redis-server`, or what TRANCA_TEST_SERVER names.
 [[nodiscard]] std::string chosen_server();

@@ -1,4 +1,4 @@
-// script_calls: recognises the library's scripts among the commands that a proxy sees.
+// script_calls: recognizes the library's scripts among the commands that a proxy sees.
 //
 //     proxy.hold(calling(scripts::acquire_mutex()));
 #pragma once

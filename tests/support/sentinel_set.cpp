@@ -122,11 +122,11 @@ void sentinel_set::start_sentinel(std::size_t index) {
                 "TILT-TRIGGER", "3600000"});
 }
 
-std::string sentinel_set::url(std::string_view account) const {
+std::string sentinel_set::url(std::string_view credentials) const {
     std::string hosts;
     for (const auto& each : sentinels_)
         hosts += (hosts.empty() ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(each.port);
-    return "redis-sentinel://" + std::string{account} + hosts + "/" + std::string{name};
+    return "redis-sentinel://" + std::string{credentials} + hosts + "/" + std::string{name};
 }
 
 std::size_t sentinel_set::index_of(std::uint16_t known) const {

@@ -47,7 +47,7 @@ public:
     explicit sentinel_set(options settings = {});
 
     // redis-sentinel:// with all three sentinels, without passwords; those that are dead too.
-    [[nodiscard]] std::string url(std::string_view account = {}) const;
+    [[nodiscard]] std::string url(std::string_view credentials = {}) const;
     [[nodiscard]] std::string tls_url() const;  // rediss-sentinel://
     [[nodiscard]] std::uint16_t sentinel_port(std::size_t index) const { return sentinels_.at(index).port; }
     [[nodiscard]] redis_server& server(std::size_t index) { return *servers_.at(index); }

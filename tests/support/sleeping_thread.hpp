@@ -32,14 +32,14 @@ public:
     }
     [[nodiscard]] bool done() const { return done_; }
 
-    /// It gets no processor until the fault ends: a signal handler keeps it. Call it while it sleeps.
+    /// It gets no CPU until the fault ends: a signal handler keeps it. Call it while it sleeps.
     [[nodiscard]] fault stalled() {
         ::signal(SIGUSR1, [](int) {
             for (is_stalled = true; is_stalled;)
                 ::poll(nullptr, 0, 5);
         });
         ::pthread_kill(thread_.native_handle(), SIGUSR1);
-        wait_or_throw(patience, "the thread does not get its signal", [] { return is_stalled.load(); });
+        wait_or_throw(generous_timeout, "the thread does not get its signal", [] { return is_stalled.load(); });
         return fault{[] { is_stalled = false; }};
     }
 

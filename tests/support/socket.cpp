@@ -85,7 +85,7 @@ bool is_free(std::uint16_t port) {
 }
 
 // Other users run tests here, too.
-std::filesystem::path reservation_folder() {
+std::filesystem::path reservation_directory() {
     const auto folder = std::filesystem::temp_directory_path() / "tranca-test-ports";
     std::error_code ignored;
     if (std::filesystem::create_directory(folder, ignored))
@@ -103,7 +103,7 @@ bool is_alive(const std::filesystem::path& reservation) {
 // has killed still has clients and neighbours who try to reach it. A reservation lasts as long as the process that made
 // it; what it leaves behind is a small file. False: another process has it, or this one had it before.
 bool reserve_port(std::uint16_t port) {
-    static const auto folder = reservation_folder();
+    static const auto folder = reservation_directory();
     const auto reservation = folder / std::to_string(port);
     for (int attempt = 0; attempt < 2; ++attempt) {
         const unique_fd made{::open(reservation.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666)};

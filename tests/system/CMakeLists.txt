@@ -1,9 +1,9 @@
 # The library among other programs. Each shard starts a Cluster or sentinels of its own, so these have their own programs.
 tranca_add_tests(cluster_test cluster_*_test.cpp SHARDS 5 REAL_TIME PROPERTIES PROCESSORS 2)
-target_link_libraries(cluster_test PRIVATE contract_models)
+target_link_libraries(cluster_test PRIVATE contract_fixtures)
 
 tranca_add_tests(sentinel_test sentinel_*_test.cpp SHARDS 4 REAL_TIME PROPERTIES PROCESSORS 2)
-target_link_libraries(sentinel_test PRIVATE contract_models)
+target_link_libraries(sentinel_test PRIVATE contract_fixtures)
 
 file(GLOB other_tests CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *_test.cpp)
 list(FILTER other_tests EXCLUDE REGEX "^(cluster|sentinel|libc|tool)_")

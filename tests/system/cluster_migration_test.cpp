@@ -205,7 +205,7 @@ TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectForAnEndedToken) {
         EXPECT_TRUE(permits.try_acquire_for(60s, stop.get_token()).empty());
     }
     std::vector<std::string> arguments;
-    EXPECT_TRUE(eventually(patience, [&] {
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
         for (const auto& command : monitor.take())
             arguments.insert(arguments.end(), command.arguments.begin(), command.arguments.end());
         return std::ranges::count(arguments, "release") > 0;
@@ -229,9 +229,11 @@ TEST_F(ClusterMigration, PermitIsRenewedWhileOnlyItsOwnKeyHasMoved) {
 TEST_F(ClusterMigration, WaiterKeepsItsTurn) {
     const mutex_options fair{.lease = {.ttl = 60s}, .fairness = fairness::strict};
     auto held = mutex{redis, name, fair}.acquire();
-    auto next = std::async(std::launch::async, [&] { return mutex{other, name, fair}.try_acquire_for(patience); });
+    auto next = std::async(std::launch::async, [&] {
+        return mutex{other, name, fair}.try_acquire_for(generous_timeout);
+    });
     auto old_node = from->raw();
-    ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(old_node) == 1; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(old_node) == 1; }));
     set.move_slot(slot, set.index_of(*to));
     held.release();
     EXPECT_TRUE(mutex(redis, name, fair).try_acquire().empty());

@@ -17,7 +17,7 @@ protected:
     [[nodiscard]] bool is_there(const std::string& name) { return owner_of(name).raw().exists("lock:" + name) == 1; }
     /// Soon: what an attempt in vain had taken is released in the background.
     [[nodiscard]] bool are_free(const names& some) {
-        return eventually(patience,
+        return eventually(generous_timeout,
                           [&] { return std::ranges::none_of(some, [&](auto& name) { return is_there(name); }); });
     }
 
@@ -61,7 +61,7 @@ TEST_F(Slots, AreWaitedForWithoutHoldingLaterNames) {
         guard got;
         const sleeping_thread waiter{[&] { got = all().try_acquire_for(30s); }};
         auto raw = owner_of(busy).raw();
-        EXPECT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 1; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 1; }));
         auto later = wanted;
         std::erase_if(later, [&](const std::string& name) { return name <= busy; });
         EXPECT_TRUE(are_free(later));
@@ -77,12 +77,13 @@ TEST_F(Slots, AreRenewedAndLostTogether) {
         const auto lost = held.lost();
         for (const auto& name : wanted) {
             owner_of(name).must({"PEXPIRE", "lock:" + name, "15000"});
-            EXPECT_TRUE(eventually(patience, [&] { return owner_of(name).raw().pttl("lock:" + name) > 20'000; }));
+            EXPECT_TRUE(
+                eventually(generous_timeout, [&] { return owner_of(name).raw().pttl("lock:" + name) > 20'000; }));
         }
         move_elsewhere(gone);
         EXPECT_TRUE(held.extend());
         owner_of(gone).must({"DEL", "lock:" + gone});
-        EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
         EXPECT_EQ(held.release(), release_result::expired);
         EXPECT_TRUE(are_free(wanted));
     }
@@ -126,8 +127,8 @@ TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
 TEST_F(Slots, TooFewReplicasEndAWait) {
     const multi_mutex lock{redis, wanted, {.replicas = {.count = 9, .within = 1ms}}};
     const stopwatch since_start;
-    EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return lock.try_acquire_for(patience); }));
-    EXPECT_LT(since_start.elapsed(), patience);
+    EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return lock.try_acquire_for(generous_timeout); }));
+    EXPECT_LT(since_start.elapsed(), generous_timeout);
 }
 
 }  // namespace

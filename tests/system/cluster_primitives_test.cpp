@@ -1,7 +1,7 @@
 // Every primitive, with names that live at every node.
 #include <tranca/detail/runtime/client_state.hpp>
 
-#include "contract/models.hpp"
+#include "contract/primitives.hpp"
 #include "support/cluster_fixture.hpp"
 
 namespace tranca::testing {
@@ -15,7 +15,7 @@ protected:
 
 TEST_F(ClusterPrimitives, WorkAtEveryNode) {
     for (std::size_t node = 0; node < cluster_set::masters; ++node)
-        for (const auto& primitive : models()) {
+        for (const auto& primitive : all_primitives()) {
             if (primitive.master_count > 1) continue;
             const auto name = name_at(node) + primitive.title;
             SCOPED_TRACE(name);
@@ -133,10 +133,10 @@ TEST_F(ClusterPrimitives, ClientSubscribesAtEachNodeWithAnotherChannel) {
     for (std::size_t node = 0; node < cluster_set::masters; ++node) {
         const auto name = name_at(node);
         auto raw = owner_of(name).raw();
-        EXPECT_TRUE(eventually(patience, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
         held.push_back(mutex{redis, name}.acquire());
         waiters.emplace_back([this, name] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s)); });
-        ASSERT_TRUE(eventually(patience, [&] { return sleepers_on(raw) == 1; }));
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 1; }));
         const auto subscribed = raw.must({"PUBSUB", "CHANNELS"});
         ASSERT_EQ(subscribed.size(), 1U);
         EXPECT_THAT(tickets_on(raw), ElementsAre(::testing::EndsWith(subscribed[0].text)));

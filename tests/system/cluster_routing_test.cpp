@@ -57,7 +57,7 @@ TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByOneRedirect) {
         set.move_slot(hash_slot(moved), set.index_of(*to));
     std::this_thread::sleep_for(50ms);  // a client reads the slot map at most so often
     // The first redirect starts a search for the whole map, in the background.
-    EXPECT_TRUE(eventually(patience, [&] {
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
         redis.command("SET", names.front(), "1");
         return redis.server(names.back()).port == to->port();
     }));
@@ -89,7 +89,7 @@ TEST_F(ClusterRouting, FollowsAMigratingSlot) {
     EXPECT_GT(before, 2) << "it is repeated until command_timeout";
     client patient{set.url() + "?command_timeout=60s"};
     std::jthread asker{[&] { EXPECT_EQ(patient.command("MGET", here, gone)[1].text(), "gone"); }};
-    EXPECT_TRUE(eventually(patience, [&] { return set.error_count("TRYAGAIN") > before + 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return set.error_count("TRYAGAIN") > before + 2; }));
     set.end_move(slot, *from, *to);
     asker.join();
     EXPECT_EQ(redis.command("GET", here).text(), "here");
@@ -98,9 +98,8 @@ TEST_F(ClusterRouting, FollowsAMigratingSlot) {
 
 // What was tried at one node says nothing of another one: what cannot be released there is not taken.
 TEST_F(ClusterRouting, ChecksRightsAtEachNode) {
-    set.set_account(
-        "worker", "secret",
-        "+cluster|slots +asking +eval +evalsha +set +xadd +get +mget +del +time +pttl +pexpire +zrange +hdel");
+    set.set_user("worker", "secret",
+                 "+cluster|slots +asking +eval +evalsha +set +xadd +get +mget +del +time +pttl +pexpire +zrange +hdel");
     const client narrow{set.url("worker:secret@")};
     const mutex lock{narrow, name, {.lease = renewed_often}};
     EXPECT_TRUE(mutex(narrow, name_at(1)).try_acquire());
@@ -121,7 +120,7 @@ TEST_F(ClusterRouting, ChecksRightsAtEachNode) {
 
 TEST_F(ClusterRouting, ReplacesCredentialsOnEveryNode) {
     for (const auto* user : {"early", "late"})
-        set.set_account(user, "token", "+@all");
+        set.set_user(user, "token", "+@all");
     const auto is_late = std::make_shared<std::atomic<bool>>();
     const auto ask = [is_late] {
         if (*is_late) return credentials{.user = "late", .password = "token"};
@@ -136,7 +135,7 @@ TEST_F(ClusterRouting, ReplacesCredentialsOnEveryNode) {
         const auto has_late_user = [&] {
             return master.must({"CLIENT", "LIST"}).text.find(" user=late ") != std::string::npos;
         };
-        EXPECT_TRUE(eventually(patience, has_late_user)) << index;
+        EXPECT_TRUE(eventually(generous_timeout, has_late_user)) << index;
         master.must({"ACL", "DELUSER", "early"});
     }
     EXPECT_EQ(held.release(), release_result::released);
@@ -147,11 +146,11 @@ TEST_F(ClusterRouting, PlainUrlIsReportedAtOnceWithTheRightScheme) {
     client plain{another_than(owner).url()};
     const auto names_scheme = [](const auto& body) { return fails_with(errc::server, "redis-cluster://", body); };
     const stopwatch since_start;
-    EXPECT_TRUE(names_scheme([&] { return mutex(plain, "a").try_acquire_for(patience); }));
-    EXPECT_TRUE(names_scheme([&] { return shared_mutex(plain, "a").try_acquire_for(patience); }));
-    EXPECT_TRUE(names_scheme([&] { return multi_mutex(plain, {"a", "b"}).try_acquire_for(patience); }));
+    EXPECT_TRUE(names_scheme([&] { return mutex(plain, "a").try_acquire_for(generous_timeout); }));
+    EXPECT_TRUE(names_scheme([&] { return shared_mutex(plain, "a").try_acquire_for(generous_timeout); }));
+    EXPECT_TRUE(names_scheme([&] { return multi_mutex(plain, {"a", "b"}).try_acquire_for(generous_timeout); }));
     EXPECT_TRUE(names_scheme([&] { return plain.command("GET", "lock:a"); }));
-    EXPECT_LT(since_start.elapsed(), patience);
+    EXPECT_LT(since_start.elapsed(), generous_timeout);
     EXPECT_EQ(owner.raw().dbsize(), 0);
 }
 

@@ -34,7 +34,8 @@ TEST_F(ClusterTls, WorksWithEveryNodeAndAfterASlotMoves) {
         EXPECT_TRUE(leads_to_tls(name));
         move_elsewhere(name);
         EXPECT_TRUE(held.extend());  // after a MOVED that names the other port
-        EXPECT_TRUE(eventually(patience, [&] { return leads_to_tls(name); }));  // a search may have been under way
+        EXPECT_TRUE(
+            eventually(generous_timeout, [&] { return leads_to_tls(name); }));  // a search may have been under way
         EXPECT_TRUE(is_renewed(held));
         EXPECT_EQ(held.release(), release_result::released);
         waiter.join();

@@ -109,19 +109,19 @@ TEST_F(SilentNameService, DoesNotHoldAWaiterBeyondItsDeadline) {
         EXPECT_FALSE(failure.in_doubt());
     }));
     set_silent(false);
-    EXPECT_TRUE(lock.try_acquire_for(patience));
+    EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
 }
 
 TEST_F(SilentNameService, DoesNotHoldAReleaseBeyondItsTimeLimits) {
     const client redis{"redis://silent.example?connect_timeout=500ms&command_timeout=500ms"};
-    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(patience);
+    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
     set_silent(true);
     kill_connections(server);
     const stopwatch since_start;
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_LT(since_start.elapsed(), 3s);
     set_silent(false);
-    EXPECT_TRUE(eventually(patience, [&] { return raw.exists("lock:a") == 0; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.exists("lock:a") == 0; }));
 }
 
 }  // namespace

@@ -189,11 +189,12 @@ TEST_F(ResourceLimits, RenewalGoesOnAfterTheMemoryHadRunOut) {
     auto renewed_until = clock::time_point::max();
     {
         const scarce no_memory{percent_refused_elsewhere, 100};
-        EXPECT_TRUE(eventually(patience, [&] { return lost.stop_requested(); }));  // the others' renewals have failed
+        EXPECT_TRUE(
+            eventually(generous_timeout, [&] { return lost.stop_requested(); }));  // the others' renewals have failed
         renewed_until = clock::now() + 7'200ms;
     }
     const auto is_renewed_since = [&](const guard& held) { return held.safe_until() > renewed_until; };
-    EXPECT_TRUE(eventually(patience, [&] { return std::ranges::all_of(all, is_renewed_since); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return std::ranges::all_of(all, is_renewed_since); }));
 }
 
 TEST_F(ResourceLimits, BackgroundThreadsSurviveAllocationsThatFailNowAndThen) {

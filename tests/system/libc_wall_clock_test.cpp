@@ -100,7 +100,7 @@ TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
     const loss_watch loss{brief};
     seconds_suspended += 120;
     EXPECT_FALSE(brief);
-    EXPECT_TRUE(loss.reported_within(patience));
+    EXPECT_TRUE(loss.reported_within(generous_timeout));
     EXPECT_TRUE(lasting);
     EXPECT_LT(lasting.safe_until(), end - 119s);
     EXPECT_TRUE(mutex(redis, "later").try_acquire());
@@ -111,7 +111,7 @@ TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     const client patient{proxy.url() + "?command_timeout=20s"};
     proxy.hold_reply("SET");
     auto result = std::async(std::launch::async, [&] { return mutex{patient, "thing"}.try_acquire(); });
-    ASSERT_TRUE(proxy.wait_until_held(patience));
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     seconds_suspended += 120;
     proxy.let_go();
     const auto held = result.get();

@@ -1,5 +1,5 @@
 // Who is asked for the master, in which order, for how long, and what is reported when there is none.
-#include "contract/models.hpp"
+#include "contract/primitives.hpp"
 #include "support/sentinel_fixture.hpp"
 
 namespace tranca::testing {
@@ -10,7 +10,7 @@ using SentinelSearch = sentinel_fixture;
 TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     client redis{url + "&client_name=mine"};
     EXPECT_TRUE(redis.server().host.empty());
-    for (const auto& primitive : models()) {
+    for (const auto& primitive : all_primitives()) {
         if (primitive.master_count > 1) continue;
         const auto lock = primitive.make({&redis, 1}, {.name = primitive.title, .ttl = 60s});
         auto held = lock.try_acquire();
@@ -195,7 +195,7 @@ TEST(SentinelPasswords, ChangingCredentialsServeTheMasterButNotTheSentinels) {
     const client redis{guarded.url(), {.credentials = ask}};
     auto held = mutex(redis, "a").acquire();
     const int before = *calls;
-    EXPECT_TRUE(eventually(patience, [&] { return *calls > before + 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return *calls > before + 1; }));
     EXPECT_EQ(held.release(), release_result::released);
 }
 

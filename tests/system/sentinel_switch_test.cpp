@@ -142,7 +142,7 @@ TEST_F(SentinelSwitch, RightsAtTheOldMasterDoNotCountForTheNewOne) {
     auto failure = std::async(std::launch::async, [&] {
         return error_of([&] { return mutex{redis, "thing"}.try_acquire(); });
     });
-    EXPECT_TRUE(proxy.wait_until_held(patience));
+    EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
     name_master(next);
     EXPECT_TRUE(eventually(10s, [&] {
         redis.command("PING");
@@ -163,7 +163,8 @@ TEST_F(SentinelSwitch, IsNotDelayedByASentinelThatHangs) {
     first.black_hole(direction::to_client);
     const redis_server another;
     name_master(another);
-    EXPECT_TRUE(eventually(patience, [&] { return redis.command("PING"), redis.server().port == another.port(); }));
+    EXPECT_TRUE(
+        eventually(generous_timeout, [&] { return redis.command("PING"), redis.server().port == another.port(); }));
 }
 
 }  // namespace

@@ -76,7 +76,8 @@ TEST_F(Twemproxy, TwentyMutexesAreRenewed) {
     EXPECT_TRUE(has_keys_on_both("lock:?"));
     const auto two_renewals_later = clock::now() + 27s + 200ms;  // the ttl less its margin
     for (std::size_t number = 0; number < guards.size(); ++number) {
-        EXPECT_TRUE(eventually(patience, [&] { return guards[number].safe_until() > two_renewals_later; })) << number;
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return guards[number].safe_until() > two_renewals_later; }))
+            << number;
         EXPECT_EQ(by_key.exists("lock:" + std::to_string(number)), 1);
     }
     for (auto& held : guards)
@@ -96,7 +97,7 @@ TEST_F(Twemproxy, ElectorsFollowEachOther) {
         elector{redis, name, "first"}.run({}, [&](const term& current, const std::stop_token&) {
             first_number = current.number;
             EXPECT_EQ(follower.leader(), current);
-            EXPECT_TRUE(eventually(patience, [&] { return watched == current.number; }));
+            EXPECT_TRUE(eventually(generous_timeout, [&] { return watched == current.number; }));
         });
         EXPECT_EQ(follower.leader(), std::nullopt);
         follower.run({}, [&](const term& current, const std::stop_token&) { EXPECT_GT(current.number, first_number); });
@@ -117,7 +118,7 @@ TEST_F(Twemproxy, QuorumMutexExcludesAndItsFencesGrow) {
         EXPECT_TRUE(held.extend());
         const auto fence = held.fence().value();
         EXPECT_EQ(held.release(), release_result::released);
-        EXPECT_GT(rival.try_acquire_for(patience).fence(), fence);
+        EXPECT_GT(rival.try_acquire_for(generous_timeout).fence(), fence);
     }
 }
 
@@ -134,8 +135,8 @@ TEST_F(Twemproxy, WaiterNeitherSpinsNorKeepsReconnecting) {
     EXPECT_LE(observer->connections_seen(), 4u);
     EXPECT_LE(observer->commands().size(), 250u);  // the first in the queue asks every 4 ms at most
     observer->forget_commands();
-    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(patience); });
-    EXPECT_TRUE(eventually(patience, [&] { return observer->commands().size() >= 2; }));
+    auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(generous_timeout); });
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return observer->commands().size() >= 2; }));
     held.release();
     EXPECT_TRUE(waiter.get());
 }

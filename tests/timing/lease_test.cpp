@@ -130,7 +130,7 @@ TEST_F(Reconnecting, SingleAttemptBehindAWaiterGetsNoEarlierFailure) {
 TEST(QuorumTimeLimit, DefaultSufficesForHealthyMastersAndEndsAWaitForFrozenOnes) {
     const std::array masters{client{fresh(0).url()}, client{fresh(1).url()}, client{fresh(2).url()}};
     const quorum_mutex lock{masters, "thing"};
-    auto held = lock.try_acquire_for(patience);
+    auto held = lock.try_acquire_for(generous_timeout);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
     const std::array silence{frozen(shared_server(0)), frozen(shared_server(1))};

@@ -57,7 +57,7 @@ TEST_F(WaitsAtRest, UseNoProcessor) {
         EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 20);
     };
     const auto has_waiters = [&](std::int64_t count) {
-        return eventually(patience, [&] {
+        return eventually(generous_timeout, [&] {
             return raw.must({"ZCARD", helper_key("semaphore:thing", "permit-queue")}).integer == count;
         });
     };

@@ -1,38 +1,38 @@
-# The contract behind proxies, and for an account without channels; see ../../contract/place.hpp.
-add_custom_target(contract_in_places ALL)
-add_dependencies(contract_in_places contract_test)
+# The contract behind proxies, and for an ACL user without channels; see ../../contract/deployment.hpp.
+add_custom_target(contract_in_deployments ALL)
+add_dependencies(contract_in_deployments contract_test)
 
-# For the sake of time, only over some of the models.
-function(run_contract_in place)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "MODELS;WITHOUT")
-  list(TRANSFORM arg_MODELS PREPEND "*/")
-  list(JOIN arg_MODELS ":" chosen)
-  # These connect with accounts of their own.
-  list(APPEND arg_WITHOUT "Rights*")
+# For the sake of time, only over some of the primitives.
+function(run_contract_in deployment)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "PRIMITIVES;WITHOUT")
+  list(TRANSFORM arg_PRIMITIVES PREPEND "*/")
+  list(JOIN arg_PRIMITIVES ":" chosen)
+  # These connect with ACL users of their own.
+  list(APPEND arg_WITHOUT "Permissions*")
   # It has servers of its own.
   list(APPEND arg_WITHOUT "Switchover.*")
-  # These take long. twemproxy refuses such long keys; the other test concerns only the client's threads.
+  # These take long. twemproxy rejects such long keys; the other test concerns only the client's threads.
   list(APPEND arg_WITHOUT "LongNames.*" "*.GuardsMayBeDestroyedWhileTheirLeasesEnd/*")
   list(JOIN arg_WITHOUT ":" left_out)
   tranca_run_in_shards(
-    contract_in_${place} contract_test
+    contract_in_${deployment} contract_test
     SHARDS 5
     FILTER "${chosen}-${left_out}"
-    ENVIRONMENT TRANCA_TEST_PLACE=${place} TRANCA_TEST_ALL_PRIMITIVES=1)
+    ENVIRONMENT TRANCA_TEST_DEPLOYMENT=${deployment} TRANCA_TEST_ALL_PRIMITIVES=1)
 endfunction()
 
 # The ladder always polls, so channels mean nothing to it.
 # A waiter that polls does not sleep long enough to be stalled in its sleep.
-set(needs_notices "Sickness.StalledWaiter*")
-run_contract_in(no_channels MODELS mutex semaphore multi_mutex shared_mutex quorum WITHOUT ${needs_notices})
+set(needs_notifications "GrayFailure.StalledWaiter*")
+run_contract_in(no_channels PRIMITIVES mutex semaphore multi_mutex shared_mutex quorum WITHOUT ${needs_notifications})
 
-run_contract_in(haproxy MODELS px_lock mutex semaphore shared_mutex)
+run_contract_in(haproxy PRIMITIVES px_lock mutex semaphore shared_mutex)
 
 # The ladder's semaphores need MULTI.
 run_contract_in(
   twemproxy
-  MODELS mutex semaphore numbered_semaphore multi_mutex shared_mutex shared_side quorum
-  WITHOUT ${needs_notices}
+  PRIMITIVES mutex semaphore numbered_semaphore multi_mutex shared_mutex shared_side quorum
+  WITHOUT ${needs_notifications}
           # twemproxy has no SELECT.
           "Release.FindsItsDatabaseAgainAfterEveryReconnect/*"
           # It closes a client's first connection, at the test for a plain XADD. The error then says that.
@@ -46,5 +46,5 @@ run_contract_in(
           "Lockable.ThrowsWithoutAServerAndStaysUsable/*"
           "With.NeverRunsTheBodyWithoutTheLock/*"
           # These watch or block one server, and need all their keys there.
-          "Guard.ThatIsReplacedReleasesWhatItHeldExactlyOnce/*"
+          "Guard.ThatIsRedeploymentdReleasesWhatItHeldExactlyOnce/*"
           "ExtendingTtl.CountsTheLeaseFromTheRequestThatSucceeded/multi_mutex")

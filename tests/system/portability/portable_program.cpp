@@ -26,7 +26,7 @@ using tranca::guard;
 using tranca::mutex;
 using steady = std::chrono::steady_clock;
 
-constexpr auto patience = 20s;
+constexpr auto generous_timeout = 20s;
 
 // With such a ttl a waiter asks again only after 3 s, and nothing expires during a scenario.
 constexpr tranca::lease_options long_lease{.ttl = 60s};
@@ -40,7 +40,7 @@ void require(bool holds, const char* condition, int line) {
 }
 
 bool eventually(const auto& condition) {
-    for (const auto deadline = steady::now() + patience; !condition(); std::this_thread::sleep_for(2ms))
+    for (const auto deadline = steady::now() + generous_timeout; !condition(); std::this_thread::sleep_for(2ms))
         if (steady::now() > deadline) return false;
     return true;
 }
@@ -72,7 +72,7 @@ bool is_readable(int descriptor, std::chrono::milliseconds limit) {
 
 std::future<guard> wait_in_thread(const client& redis, std::stop_token stop = {}) {
     return std::async(std::launch::async, [lock = mutex{redis, "thing", {.lease = long_lease}}, stop] {
-        return lock.try_acquire_for(patience, stop);
+        return lock.try_acquire_for(generous_timeout, stop);
     });
 }
 
@@ -81,7 +81,7 @@ void exclusion() {
     client redis{url};
     const mutex lock{redis, "thing", {.lease = long_lease}};
     const auto own_number = std::to_string(redis.command("INCR", "processes").integer());
-    const auto deadline = steady::now() + 2 * patience;
+    const auto deadline = steady::now() + 2 * generous_timeout;
     for (std::int64_t changes = 0; changes < 100;) {
         REQUIRE(steady::now() < deadline);
         const guard held = lock.acquire();
@@ -172,7 +172,7 @@ void threads() {
     for (int i = 0; i < 4; ++i)
         workers.emplace_back([&] {
             for (int round = 0; round < 25; ++round) {
-                const guard held = permit.try_acquire_for(patience);
+                const guard held = permit.try_acquire_for(generous_timeout);
                 REQUIRE(held && redis.command("INCR", "inside").integer() == 1);
                 redis.command("DECR", "inside");
             }
@@ -184,12 +184,12 @@ void async() {
     guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
     tranca::async::event_queue events;
     tranca::async::guard granted;
-    tranca::async::acquire(mutex{other, "thing"}, patience, events.executor(),
+    tranca::async::acquire(mutex{other, "thing"}, generous_timeout, events.executor(),
                            [&](std::exception_ptr, tranca::async::guard result) { granted = std::move(result); });
     REQUIRE(eventually([&] { return has_waiter(redis); }));
     REQUIRE(!is_readable(events.descriptor(), 0ms));
     held.release();
-    REQUIRE(is_readable(events.descriptor(), patience) && events.run() == 1 && granted);
+    REQUIRE(is_readable(events.descriptor(), generous_timeout) && events.run() == 1 && granted);
     REQUIRE(!is_readable(events.descriptor(), 0ms));
     granted.release();
     REQUIRE(eventually([&] { return !is_taken(redis); }));

@@ -154,7 +154,7 @@ void pause_beyond_timeout(test_environment& env) {
 // polls, and then tests the subscription. From that point it counts as healthy.
 void make_subscriptions_half_open(test_environment& env) {
     const auto is_subscribe = [](const auto& command) { return command.arguments.front().ends_with("SUBSCRIBE"); };
-    testing::wait_or_throw(testing::patience, "the client never subscribed",
+    testing::wait_or_throw(testing::generous_timeout, "the client never subscribed",
                            [&] { return std::ranges::any_of(env.proxies().front()->commands(), is_subscribe); });
     env.record_health("degraded");
     for (const auto& proxy : env.proxies())

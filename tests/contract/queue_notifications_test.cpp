@@ -4,10 +4,10 @@
 namespace tranca::testing {
 namespace {
 
-OVER_QUEUED_PRIMITIVES(Notices);
+OVER_QUEUED_PRIMITIVES(Notifications);
 
 // A waiter that polls asks every 4 ms. That of a quorum tries all masters again after 0.25 s and after 0.5 s.
-TEST_P(Notices, WaiterDoesNotPollInLongOrShortWaits) {
+TEST_P(Notifications, WaiterDoesNotPollInLongOrShortWaits) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
@@ -16,15 +16,15 @@ TEST_P(Notices, WaiterDoesNotPollInLongOrShortWaits) {
     EXPECT_LE(raw.calls("evalsha"), primitive.title == "QuorumMutex" ? 9 : 1);
     next.give_up();
     ASSERT_TRUE(queued(0));
-    EXPECT_FALSE(next.is_granted_within(patience));
+    EXPECT_FALSE(next.is_granted_within(generous_timeout));
     raw.reset_stats();
     EXPECT_TRUE(next.lock().try_acquire_for(150ms).empty());
     EXPECT_LE(raw.calls("evalsha"), 5);
 }
 
-TEST_P(Notices, WaiterWithoutChannelsPollsAndKeepsItsPlace) {
-    for (const auto& user : {rights(server, {"~*", "resetchannels", "+@all"}), without(server, {"subscribe"}),
-                             without(server, {"publish"})}) {
+TEST_P(Notifications, WaiterWithoutChannelsPollsAndKeepsItsPlace) {
+    for (const auto& user : {user_with(server, {"~*", "resetchannels", "+@all"}), user_without(server, {"subscribe"}),
+                             user_without(server, {"publish"})}) {
         auto held = hold();
         waiting_client polling{user.url(), primitive};
         ASSERT_TRUE(queued(1));
@@ -39,8 +39,8 @@ TEST_P(Notices, WaiterWithoutChannelsPollsAndKeepsItsPlace) {
     }
 }
 
-TEST_P(Notices, HolderThatMayNotPublishHandsOverInSilence) {
-    const auto user = without(server, {"publish", "pubsub"});
+TEST_P(Notifications, HolderThatMayNotPublishHandsOverInSilence) {
+    const auto user = user_without(server, {"publish", "pubsub"});
     const client silent{user.url()};
     auto held = primitive.make(silent, {}).acquire();
     waiting_client next{server.url(), primitive, brief_ttl};
@@ -50,7 +50,7 @@ TEST_P(Notices, HolderThatMayNotPublishHandsOverInSilence) {
     EXPECT_TRUE(next.is_granted_within(1s + at_once));
 }
 
-TEST_P(Notices, LostSubscriptionIsReplaced) {
+TEST_P(Notifications, LostSubscriptionIsReplaced) {
     for (const bool is_released_meanwhile : {true, false}) {
         auto held = hold();
         waiting_client next{server.url(), primitive};
@@ -62,7 +62,7 @@ TEST_P(Notices, LostSubscriptionIsReplaced) {
     }
 }
 
-TEST_P(Notices, LostNoticeOnlyCostsTime) {
+TEST_P(Notifications, LostNoticeOnlyCostsTime) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};
@@ -75,7 +75,7 @@ TEST_P(Notices, LostNoticeOnlyCostsTime) {
 }
 
 // Its grant has expired since, and the waiter has a new ticket.
-TEST_P(Notices, LateNoticeGrantsNothing) {
+TEST_P(Notifications, LateNoticeGrantsNothing) {
     const auto held = hold();
     waiting_client next{server.url(), primitive, brief_ttl};
     ASSERT_TRUE(asleep(1));
@@ -86,7 +86,7 @@ TEST_P(Notices, LateNoticeGrantsNothing) {
     EXPECT_FALSE(next.is_granted_within(100ms));
 }
 
-TEST_P(Notices, RepeatedNoticeGrantsNothing) {
+TEST_P(Notifications, RepeatedNoticeGrantsNothing) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
@@ -105,7 +105,7 @@ TEST_P(Notices, RepeatedNoticeGrantsNothing) {
     EXPECT_FALSE(next.is_granted_within(100ms));
 }
 
-TEST_P(Notices, ForgedAndGarbledNoticesGrantNothing) {
+TEST_P(Notifications, ForgedAndGarbledNoticesGrantNothing) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
@@ -144,10 +144,10 @@ TEST_P(ForeignLock, MakesWaitersPoll) {
     EXPECT_TRUE(next.is_granted_within(at_once));
 }
 
-OVER_QUEUED_PRIMITIVES(DeafSubscription);
+OVER_QUEUED_PRIMITIVES(HalfOpenSubscription);
 
 // The server still sees the subscriber, so only the client can find out.
-TEST_P(DeafSubscription, IsReplacedAfterTheFirstMissedNotice) {
+TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotice) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};
@@ -156,12 +156,12 @@ TEST_P(DeafSubscription, IsReplacedAfterTheFirstMissedNotice) {
     for (const auto& command : proxy.commands())
         if (command.arguments.front() == "SUBSCRIBE") proxy.black_hole(direction::to_client, command.connection);
     held.release();
-    ASSERT_TRUE(next.is_granted_within(patience));
+    ASSERT_TRUE(next.is_granted_within(generous_timeout));
     next.held.release();
     held = hold();
     next.wait_again();
-    EXPECT_TRUE(
-        eventually(patience, [&] { return sleepers_on(raw) == 1 && read_first_ticket().channel != old_channel; }));
+    EXPECT_TRUE(eventually(generous_timeout,
+                           [&] { return sleepers_on(raw) == 1 && read_first_ticket().channel != old_channel; }));
 }
 
 }  // namespace

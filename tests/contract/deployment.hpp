@@ -1,7 +1,7 @@
-// place: what stands between the contract's clients and one of its masters. TRANCA_TEST_PLACE selects it.
+// What stands between the clients of a contract test and one of its masters, as selected by TRANCA_TEST_DEPLOYMENT:
 //
 //     (unset)       nothing
-//     no_channels   nothing, but the account may use no channel; see shared_server()
+//     no_channels   nothing, but the ACL user may use no channel; see shared_server()
 //     haproxy       HAProxy
 //     twemproxy     twemproxy, over that server and a second one
 //
@@ -12,10 +12,10 @@
 
 namespace tranca::testing {
 
-class place {
+class deployment {
 public:
     /// In front of shared_server(master). Exits with 77, which ctest counts as skipped, if the proxy is not installed.
-    place(std::size_t master, const std::string& key);
+    deployment(std::size_t master, const std::string& key);
 
     [[nodiscard]] address tcp() const { return proxy_ ? proxy_->tcp() : servers_.front()->tcp(); }
     [[nodiscard]] bool is_sharded() const { return servers_.size() > 1; }

@@ -1,24 +1,24 @@
 // The ACL line of include/tranca/reference.md and its additions. contract/rights_test.cpp runs each primitive with it.
-#include "support/documented_rights.hpp"
+#include "support/documented_acl.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class DocumentedAccount : public redis_fixture {
+class DocumentedAcl : public redis_fixture {
 protected:
-    DocumentedAccount() { server.must({"ACL", "LOG", "RESET"}); }
+    DocumentedAcl() { server.must({"ACL", "LOG", "RESET"}); }
     void TearDown() override { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); }
 };
 
-TEST_F(DocumentedAccount, ElectsALeader) {
-    const auto user = documented_account(server);
+TEST_F(DocumentedAcl, ElectsALeader) {
+    const auto user = documented_user(server);
     const client redis{user.url()};
     const elector candidate{redis, "a", "here:1"};
     candidate.run({}, [&](const term& current, const std::stop_token&) { EXPECT_EQ(candidate.leader(), current); });
 }
 
-TEST_F(DocumentedAccount, FindsLocksAndReleasesThemByForce) {
-    const auto user = documented_account(server);
+TEST_F(DocumentedAcl, FindsLocksAndReleasesThemByForce) {
+    const auto user = documented_user(server);
     const client redis{user.url()};
     multi_mutex{redis, {"a", "{tag}b"}}.acquire().abandon();
     semaphore{redis, "c", 2, {.numbered = true}}.acquire().abandon();
@@ -28,15 +28,15 @@ TEST_F(DocumentedAccount, FindsLocksAndReleasesThemByForce) {
         EXPECT_TRUE(force_release(redis, state, state.holders.at(0))) << state.name;
 }
 
-TEST_F(DocumentedAccount, UpgradesAndDowngrades) {
-    const auto user = documented_account(server);
+TEST_F(DocumentedAcl, UpgradesAndDowngrades) {
+    const auto user = documented_user(server);
     const client redis{user.url()};
     const shared_mutex lock{redis, "a"};
     auto held = lock.shared().acquire();
     auto other = lock.shared().acquire();
-    auto upgrade = std::async(std::launch::async, [&] { return lock.try_upgrade_for(held, patience); });
+    auto upgrade = std::async(std::launch::async, [&] { return lock.try_upgrade_for(held, generous_timeout); });
     EXPECT_TRUE(asleep(1));
-    auto reader = std::async(std::launch::async, [&] { return lock.shared().try_acquire_for(patience); });
+    auto reader = std::async(std::launch::async, [&] { return lock.shared().try_acquire_for(generous_timeout); });
     EXPECT_TRUE(asleep(2));
     other.release();
     EXPECT_EQ(upgrade.get(), upgrade_result::upgraded);
@@ -44,8 +44,8 @@ TEST_F(DocumentedAccount, UpgradesAndDowngrades) {
     EXPECT_TRUE(reader.get());
 }
 
-TEST_F(DocumentedAccount, SelectsADatabaseWithItsAddition) {
-    const auto user = documented_account(server, {"+@connection"});
+TEST_F(DocumentedAcl, SelectsADatabaseWithItsAddition) {
+    const auto user = documented_user(server, {"+@connection"});
     const client redis{user.url() + "/5?client_name=billing"};
     EXPECT_TRUE(mutex(redis, "a").acquire());
 }
@@ -53,7 +53,7 @@ TEST_F(DocumentedAccount, SelectsADatabaseWithItsAddition) {
 using AccountWithFewKeys = redis_fixture;
 
 TEST_F(AccountWithFewKeys, ErrorForAnotherPrefixNamesTheKey) {
-    const auto user = documented_account(server);
+    const auto user = documented_user(server);
     const client redis{user.url()};
     const auto names = [](const std::string& key, const acquirable& lock) {
         return fails_with(errc::no_permission, key, [&] { return lock.acquire(); });

@@ -1,4 +1,4 @@
-#include "contract/models.hpp"
+#include "contract/primitives.hpp"
 
 #include <tranca/detail/runtime/caller.hpp>
 #include <tranca/detail/runtime/lock.hpp>
@@ -63,14 +63,14 @@ public:
     explicit wrapped_lock(std::shared_ptr<const detail::lock> impl) : acquirable(std::move(impl)) {}
 };
 
-model through_async(model of) {
-    of.title = "async_" + of.title;
-    of.make = [make = of.make](client_span redis, const lock_settings& settings) {
+primitive_under_test through_async(primitive_under_test subject) {
+    subject.title = "async_" + subject.title;
+    subject.make = [make = subject.make](client_span redis, const lock_settings& settings) {
         return wrapped_lock{std::make_shared<async_lock>(make(redis, settings))};
     };
-    of.is_sample = false;
-    of.acquires_on_calling_thread = false;
-    return of;
+    subject.is_sample = false;
+    subject.acquires_on_calling_thread = false;
+    return subject;
 }
 
 template <class Lock>
@@ -159,7 +159,7 @@ acquirable make_semaphore(client_span redis, const lock_settings& settings) {
     return semaphore{redis.front(), settings.name, settings.limit, {.lease = settings.lease(), .numbered = Numbered}};
 }
 
-// The default time limit is 50 ms at most, which a busy machine exceeds. tests/timing runs that default.
+// The default timeout is 50 ms at most, which a busy machine exceeds. tests/timing runs that default.
 acquirable make_quorum(client_span redis, const lock_settings& settings) {
     quorum_options options{.lease = settings.lease(), .time_limit = redis.front().where().command_timeout};
     if (settings.margin) options.drift = 0ms;  // it would be added to the margin that the test wants
@@ -196,19 +196,19 @@ std::vector<std::string> members(raw_client& raw, const std::string& key) {
 
 }  // namespace
 
-std::int64_t model::holders(raw_client& raw, const std::string& name) const {
+std::int64_t primitive_under_test::holders(raw_client& raw, const std::string& name) const {
     if (format == holder_format::text) return raw.exists(key_of(name));
     return static_cast<std::int64_t>(members(raw, key_of(name)).size());
 }
 
-std::string model::owner(raw_client& raw, const std::string& name) const {
+std::string primitive_under_test::owner(raw_client& raw, const std::string& name) const {
     std::string first;
     if (format == holder_format::text) first = raw.get(key_of(name)).value_or("");
     else if (const auto all = members(raw, key_of(name)); !all.empty()) first = all.front();
     return first.substr(0, first.find_first_of("-+_|"));
 }
 
-std::int64_t model::milliseconds_left(raw_client& raw, const std::string& name, milliseconds ttl) const {
+std::int64_t primitive_under_test::milliseconds_left(raw_client& raw, const std::string& name, milliseconds ttl) const {
     const auto key = key_of(name);
     if (format == holder_format::text) return raw.pttl(key);
     const auto all = members(raw, key);
@@ -220,7 +220,7 @@ std::int64_t model::milliseconds_left(raw_client& raw, const std::string& name, 
     return std::llround(score) - server_milliseconds(raw);
 }
 
-void model::expire(raw_client& raw, const std::string& name) const {
+void primitive_under_test::expire(raw_client& raw, const std::string& name) const {
     const auto key = key_of(name);
     if (format == holder_format::text) {
         for (const auto& held_key : {key, key_of(second(name))})
@@ -231,7 +231,7 @@ void model::expire(raw_client& raw, const std::string& name) const {
         raw.must({"ZADD", key, "XX", "1", member});
 }
 
-void model::occupy(raw_client& raw, const std::string& name) const {
+void primitive_under_test::occupy(raw_client& raw, const std::string& name) const {
     const auto key = key_of(name);
     const auto foreign = "foreign" + std::string(25, '_');  // as long as a token
     raw.del(key);
@@ -250,13 +250,13 @@ void model::occupy(raw_client& raw, const std::string& name) const {
     }
 }
 
-const std::vector<model>& models() {
+const std::vector<primitive_under_test>& all_primitives() {
     using enum holder_format;
-    static const std::vector<model> all = [] {
+    static const std::vector<primitive_under_test> all = [] {
         const attempt_commands by_set{"set", "set", "SET"};
         const attempt_commands by_counter{"incr", "zrem", "EXEC", 2};
         const attempt_commands by_script{"time", "", "EVALSHA"};
-        std::vector<model> result{
+        std::vector<primitive_under_test> result{
             {"naive_lock", "lock:", text, {"setnx", "setnx", "SETNX"}, make_naive_lock},
             {"timeout_lock", "lock:", text, {"setnx", "ttl", "SETNX"}, ladder_lock<ladder::timeout_lock>},
             {"px_lock", "lock:", text, by_set, ladder_lock<ladder::px_lock>},
@@ -285,21 +285,21 @@ const std::vector<model>& models() {
             entry.is_adopted = is("adopted_mutex", "adopted_semaphore");
             entry.acquires_on_calling_thread = !entry.is_adopted && !is("recursive_mutex");
             // twemproxy has no XADD, so these take a lock and its fence by the script.
-            if (chosen_place() == "twemproxy" && is("mutex", "multi_mutex", "recursive_mutex", "adopted_mutex"))
+            if (chosen_deployment() == "twemproxy" && is("mutex", "multi_mutex", "recursive_mutex", "adopted_mutex"))
                 entry.commands = by_script;
             entry.key_count = is("multi_mutex") ? 2 : 1;
             entry.master_count = is("quorum") ? 3 : 1;
         }
         for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})
-            result.push_back(through_async(*std::ranges::find(result, title, &model::title)));
+            result.push_back(through_async(*std::ranges::find(result, title, &primitive_under_test::title)));
         return result;
     }();
     return all;
 }
 
-std::vector<model> models_where(bool (*is_chosen)(const model&)) {
-    std::vector<model> chosen;
-    std::ranges::copy_if(models(), std::back_inserter(chosen), is_chosen);
+std::vector<primitive_under_test> primitives_where(bool (*is_chosen)(const primitive_under_test&)) {
+    std::vector<primitive_under_test> chosen;
+    std::ranges::copy_if(all_primitives(), std::back_inserter(chosen), is_chosen);
     return chosen;
 }
 

@@ -1,8 +1,8 @@
-// models: every primitive that keeps the contract: how to make it, and what the server knows of it.
+// Describes each primitive that the contract tests cover: how to create it, and how it stores its holders in Redis.
 //
-//     for (const model& each : models()) { auto held = each.make(clients, {.name = "thing"}).acquire(); ... }
+//     for (const auto& each : all_primitives()) { auto held = each.make(clients, {.name = "thing"}).acquire(); ... }
 //
-// Another primitive joins by an entry in models.cpp; no test changes.
+// To cover another primitive, add an entry to primitives.cpp.
 #pragma once
 
 namespace tranca::testing {
@@ -32,10 +32,10 @@ enum class holder_format {
     sides,        // the same, but "<token>|r|<label>" for a reader and "<token>|w|<label>" for a writer
 };
 
-/// The commands by which a test recognises the steps of an attempt.
+/// The commands by which a test recognizes the steps of an attempt.
 struct attempt_commands {
     std::string first;            // sent once for each attempt and key, as commandstats names it
-    std::string refusal;          // of the ladder: the last one of a refused attempt
+    std::string when_busy;        // the last command of a ladder primitive that finds the lock busy
     std::string grant;            // makes the client a holder ...
     std::size_t grant_number{1};  // ... at this occurrence in an attempt, from 1
 
@@ -43,7 +43,7 @@ struct attempt_commands {
     [[nodiscard]] command_match next_grant() const { return nth(grant_number, named(grant)); }
 };
 
-struct model {
+struct primitive_under_test {
     using maker = std::function<acquirable(std::span<const client>, const lock_settings&)>;  // a client for each master
 
     std::string title;
@@ -64,7 +64,7 @@ struct model {
 
     [[nodiscard]] std::string key_of(const std::string& name) const { return prefix + name; }
     /// Can a release see that the lock is another owner's?
-    [[nodiscard]] bool recognises_others() const { return format == holder_format::text; }
+    [[nodiscard]] bool recognizes_others() const { return format == holder_format::text; }
 
     [[nodiscard]] std::int64_t holders(raw_client& raw, const std::string& name) const;
     [[nodiscard]] std::string owner(raw_client& raw, const std::string& name) const;  // the token of the first of them
@@ -72,11 +72,13 @@ struct model {
     void expire(raw_client& raw, const std::string& name) const;  // as if the time of every holder were over
     void occupy(raw_client& raw, const std::string& name) const;  // "foreign" is now the only holder
 
-    friend std::ostream& operator<<(std::ostream& out, const model& of) { return out << of.title; }
+    friend std::ostream& operator<<(std::ostream& out, const primitive_under_test& subject) {
+        return out << subject.title;
+    }
 };
 
 /// Every primitive that keeps the contract.
-[[nodiscard]] const std::vector<model>& models();
-[[nodiscard]] std::vector<model> models_where(bool (*is_chosen)(const model&));
+[[nodiscard]] const std::vector<primitive_under_test>& all_primitives();
+[[nodiscard]] std::vector<primitive_under_test> primitives_where(bool (*is_chosen)(const primitive_under_test&));
 
 }  // namespace tranca::testing

@@ -5,7 +5,7 @@
 namespace tranca::testing {
 namespace {
 
-class ToolInPlaces : public Tool {
+class ToolInDeployments : public Tool {
 protected:
     /// A Cluster of one node, which has no slots yet.
     [[nodiscard]] static redis_server cluster_node() {
@@ -20,7 +20,7 @@ protected:
     }
 };
 
-TEST_F(ToolInPlaces, RunOutlivesAChangeOfThePassword) {
+TEST_F(ToolInDeployments, RunOutlivesAChangeOfThePassword) {
     const auto file = home / "password";
     std::ofstream{file} << "first\n";
     raw.must({"ACL", "SETUSER", "rotated", "reset", "on", ">first", "~*", "+@all"});
@@ -36,14 +36,14 @@ TEST_F(ToolInPlaces, RunOutlivesAChangeOfThePassword) {
     EXPECT_EQ(raw.exists("lock:job"), 0);
 }
 
-TEST_F(ToolInPlaces, ReadsAPasswordFromAPipeOnce) {
+TEST_F(ToolInDeployments, ReadsAPasswordFromAPipeOnce) {
     raw.must({"ACL", "SETUSER", "piped", "on", ">secret", "~*", "+@all"});
     const auto url = "redis://piped@" + server.tcp().text();
     EXPECT_EQ(run_script("tranca --url " + url + " --password-file <(echo secret) audit"), ended_with(0)) << output();
     EXPECT_EQ(run({"--password-file", home / "missing", "list"}), ended_with(64));
 }
 
-TEST_F(ToolInPlaces, ServerWithoutStreamsNeedsNoFence) {
+TEST_F(ToolInDeployments, ServerWithoutStreamsNeedsNoFence) {
     const redis_server limited{{.arguments = {"--rename-command", "XADD", "", "--rename-command", "WAIT", ""}}};
     EXPECT_EQ(run({"--url", limited.url(), "run", "job", "--", "true"}), ended_with(69));
     EXPECT_THAT(output(), AllOf(HasSubstr("--no-fence"), Not(HasSubstr("fencing::off"))));
@@ -54,11 +54,11 @@ TEST_F(ToolInPlaces, ServerWithoutStreamsNeedsNoFence) {
     EXPECT_THAT(output(), AllOf(HasSubstr("fences: no"), HasSubstr("--no-fence"), HasSubstr("WAIT: no")));
 }
 
-TEST_F(ToolInPlaces, ListAcceptsANodeOnlyIfItHasAllSlots) {
+TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
     auto node = cluster_node();
     auto other_node = cluster_node();
     node.must({"CLUSTER", "ADDSLOTSRANGE", "0", "16383"});
-    const auto limited = without(node, {"cluster"});
+    const auto limited = user_without(node, {"cluster"});
     ASSERT_TRUE(has_slots(node, "16384"));
     node.must({"SET", "lock:old", "theirs"});
     for (const auto& url : {node.url(), limited.url()}) {
@@ -76,7 +76,7 @@ TEST_F(ToolInPlaces, ListAcceptsANodeOnlyIfItHasAllSlots) {
     }
 }
 
-TEST_F(ToolInPlaces, AuditSaysWhatAServerOffers) {
+TEST_F(ToolInDeployments, AuditSaysWhatAServerOffers) {
     const redis_server small{{.arguments = {"--maxclients", "50"}}};
     EXPECT_EQ(run({"--url", small.url(), "audit"}), ended_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("waiting: notices\n"), HasSubstr("fences: yes\n"), HasSubstr("WAIT: yes\n"),
@@ -87,17 +87,17 @@ TEST_F(ToolInPlaces, AuditSaysWhatAServerOffers) {
                                 HasSubstr(R"("problems": [])")));
 }
 
-TEST_F(ToolInPlaces, AuditNamesTheRightsThatAnAccountLacks) {
-    const auto limited = rights(server, {"~*", "resetchannels", "+@all", "-info", "-wait"});
+TEST_F(ToolInDeployments, AuditNamesTheRightsThatAnAccountLacks) {
+    const auto limited = user_with(server, {"~*", "resetchannels", "+@all", "-info", "-wait"});
     EXPECT_EQ(run({"--url", limited.url(), "audit"}), ended_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("waiting: polling"), HasSubstr("&tranca:*"), HasSubstr("+wait"),
                                 HasSubstr("eviction: unknown"), HasSubstr("+info")));
-    const auto silent = without(server, {"publish"});
+    const auto silent = user_without(server, {"publish"});
     EXPECT_EQ(run({"--url", silent.url(), "audit"}), ended_with(0));
     EXPECT_THAT(output(), HasSubstr("waiting: polling"));
 }
 
-TEST_F(ToolInPlaces, WorksBehindTwemproxy) {
+TEST_F(ToolInDeployments, WorksBehindTwemproxy) {
     if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
     redis_server second;
     const auto proxy = real_proxy::twemproxy({server.tcp(), second.tcp()});

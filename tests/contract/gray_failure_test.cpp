@@ -32,13 +32,13 @@ private:
     std::shared_ptr<state> shared_ = std::make_shared<state>();
 };
 
-class Sickness : public contract_with_proxies {
+class GrayFailure : public contract_with_proxies {
 protected:
     const lock_settings renewed_often{.name = "renewed", .renew_every = 100ms};
 
     /// More than once, since a renewal of a quorum may restore one master before the next is emptied.
     [[nodiscard]] bool deletes_keys_until(const std::function<bool()>& condition) {
-        return eventually(patience, [&] {
+        return eventually(generous_timeout, [&] {
             flush();
             return condition();
         });
@@ -49,10 +49,10 @@ protected:
         return eventually(5s, [&] { return held.safe_until() > end; });
     }
 };
-OVER_SAMPLE_WHERE(!of.polls, Sickness);
+OVER_SAMPLE_WHERE(!subject.polls, GrayFailure);
 
 // Promise 1.
-TEST_P(Sickness, StalledWaiterDelaysNoOtherThreadOfItsClient) {
+TEST_P(GrayFailure, StalledWaiterDelaysNoOtherThreadOfItsClient) {
     const auto others = connect();
     const auto taken = rival_on(others).acquire();
     std::stop_source stop;
@@ -71,7 +71,7 @@ client_options on_failure(const std::function<void()>& handler) {
     }};
 }
 
-TEST_P(Sickness, SlowHandlerOrExecutorDelaysNoRenewal) {
+TEST_P(GrayFailure, SlowHandlerOrExecutorDelaysNoRenewal) {
     for (const bool is_of_handler : {true, false}) {
         blocker slow;
         const auto own = connect("", {.on_event = [is_of_handler, block = slow.function()](const event& happening) {
@@ -81,13 +81,13 @@ TEST_P(Sickness, SlowHandlerOrExecutorDelaysNoRenewal) {
         const auto held = make_on(own, renewed_often).acquire();
         const auto executor = [block = slow.function()](const std::function<void()>& work) { block(), work(); };
         if (!is_of_handler) async::acquire(make_on(own), 0ms, executor, [](const auto&, auto) {});
-        ASSERT_TRUE(eventually(patience, [&] { return slow.blocked() > 0; }));
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return slow.blocked() > 0; }));
         EXPECT_TRUE(is_renewed(held)) << is_of_handler;
     }
 }
 
 // Promise 2.
-TEST_P(Sickness, SlowCallbacksDelayNoOtherLoss) {
+TEST_P(GrayFailure, SlowCallbacksDelayNoOtherLoss) {
     constexpr int count = 12;
     blocker slow;
     const auto own = connect("", on_failure(slow.function()));
@@ -101,7 +101,7 @@ TEST_P(Sickness, SlowCallbacksDelayNoOtherLoss) {
     slow.open();
 }
 
-TEST_P(Sickness, SlowEventHandlerDelaysNoCompletion) {
+TEST_P(GrayFailure, SlowEventHandlerDelaysNoCompletion) {
     std::atomic<bool> has_completed = false;
     blocker slow;
     const auto own = connect("", on_failure(slow.function()));
@@ -109,15 +109,15 @@ TEST_P(Sickness, SlowEventHandlerDelaysNoCompletion) {
     EXPECT_TRUE(deletes_keys_until([&] { return slow.blocked() > 0; }));
     async::acquire(
         make_on(own), 0ms, [](const auto& work) { work(); }, [&](const auto&, auto) { has_completed = true; });
-    EXPECT_TRUE(eventually(patience, [&] { return has_completed.load(); }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return has_completed.load(); }));
     slow.open();
 }
 
 // Promise 3.
-TEST_P(Sickness, WaiterWhoseRepliesAreLostDoesNotKeepTheLock) {
+TEST_P(GrayFailure, WaiterWhoseRepliesAreLostDoesNotKeepTheLock) {
     const lock_settings brief{.ttl = 2s};
     const auto slow = connect_through_proxies(short_timeouts);
-    static_cast<void>(make_on(slow, brief).try_acquire_for(patience));
+    static_cast<void>(make_on(slow, brief).try_acquire_for(generous_timeout));
     drain(slow);
     for (auto& proxy : proxies)
         proxy.black_hole(direction::to_client);
@@ -125,30 +125,30 @@ TEST_P(Sickness, WaiterWhoseRepliesAreLostDoesNotKeepTheLock) {
     const std::jthread waiter{[&](const std::stop_token& stop) {
         static_cast<void>(thrown_by([&] { return make_on(slow, brief).try_acquire_for(60s, stop); }));
     }};
-    ASSERT_TRUE(eventually(patience, [&] { return holders() == 1; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return holders() == 1; }));
     EXPECT_TRUE(rival(brief).try_acquire_for(4 * brief.ttl));
 }
 
-TEST_P(Sickness, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
+TEST_P(GrayFailure, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
     const auto slow = connect_through_proxies(short_timeouts);
     const auto lock = make_on(slow, {.ttl = 60s});
-    static_cast<void>(lock.try_acquire_for(patience));
+    static_cast<void>(lock.try_acquire_for(generous_timeout));
     drain(slow);
     for (auto& proxy : proxies)
         proxy.hold(any_command());
     EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }));
     ASSERT_TRUE(eventually_on_majority([](tcp_proxy& proxy) { return proxy.connections_seen() > 1; }));
-    EXPECT_TRUE(make_on(slow, {.name = "other"}).try_acquire_for(patience));  // behind the release
+    EXPECT_TRUE(make_on(slow, {.name = "other"}).try_acquire_for(generous_timeout));  // behind the release
     monitor_reader monitor{masters.front().server};
     for (auto& proxy : proxies)
         proxy.let_go();
-    ASSERT_TRUE(eventually(patience, [&] { return !monitor.take().empty(); }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return !monitor.take().empty(); }));
     EXPECT_TRUE(eventually(30s, [&] { return holders() == 0; }));
 }
 
 // Its client reports the event, so it must not go through the asynchronous front.
 class WaitForItself : public contract {};
-OVER_MODELS_WHERE(of.acquires_on_calling_thread, WaitForItself);
+OVER_PRIMITIVES_WHERE(subject.acquires_on_calling_thread, WaitForItself);
 
 TEST_P(WaitForItself, IsReported) {
     std::stop_source stop;
@@ -156,7 +156,7 @@ TEST_P(WaitForItself, IsReported) {
         const auto held = make().acquire();
         EXPECT_TRUE(fails_with(errc::stopped, [&] { return rival().acquire(stop.get_token()); }));
     }};
-    EXPECT_TRUE(eventually(patience, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
     stop.request_stop();
 }
 

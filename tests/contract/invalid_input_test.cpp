@@ -8,7 +8,7 @@ namespace {
 using microseconds = std::chrono::microseconds;
 static_assert(!std::is_convertible_v<microseconds, milliseconds>);
 
-class Refusal : public contract {
+class InvalidInput : public contract {
 protected:
     /// Expects that making it fails with a text that says `word`.
     void refuses(const lock_settings& how, const std::string& word) {
@@ -24,32 +24,32 @@ protected:
     void TearDown() override { EXPECT_THAT(commands_sent(), IsEmpty()); }
 };
 
-TEST_P(Refusal, OfABadName) {
+TEST_P(InvalidInput, OfABadName) {
     refuses({.name = ""}, "empty");
     refuses({.name = std::string(key::max_size + 1, 'x')}, "1048576");
-    if (!of.has_limit) return;
+    if (!subject.has_limit) return;
     for (const std::string bad : {"x{", "a{b", "we}ird", "{}x", "}x"})  // no hash tag
         refuses({.name = bad}, bad);
-    if (!of.polls) return;
+    if (!subject.polls) return;
     for (const std::string other : {":owner", ":counter"})  // other keys of a semaphore of the ladder
         refuses({.name = "thing" + other}, other);
 }
 
 // unit/lease_times_test.cpp has every bound of a lease.
-TEST_P(Refusal, OfANumberOutOfRange) {
-    if (of.has_ttl) {
+TEST_P(InvalidInput, OfANumberOutOfRange) {
+    if (subject.has_ttl) {
         refuses({.ttl = 0ms}, "ttl");
         refuses({.ttl = 100ms, .margin = 100ms}, "margin");
     }
-    if (of.polls)
+    if (subject.polls)
         for (const auto poll : {0ms, -1ms, milliseconds::min(), milliseconds::max()})
             refuses({.poll = poll}, "poll");
-    if (of.has_limit)
+    if (subject.has_limit)
         for (const std::int64_t limit : {std::int64_t{0}, std::int64_t{-1}, std::numeric_limits<std::int64_t>::min()})
             refuses({.limit = limit}, "limit");
 }
 
-OVER_EVERY_MODEL(Refusal);
+OVER_ALL_PRIMITIVES(InvalidInput);
 
 }  // namespace
 }  // namespace tranca::testing

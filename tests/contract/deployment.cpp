@@ -1,11 +1,11 @@
-#include "contract/place.hpp"
+#include "contract/deployment.hpp"
 
 namespace tranca::testing {
 namespace {
 
 void skip_all_tests_without(const std::string& program) {
     if (is_installed(program)) return;
-    std::cout << "skipped: needs " << program << std::endl;
+    std::cout << "missing tool: " << program << std::endl;
     std::exit(77);
 }
 
@@ -13,8 +13,8 @@ constexpr std::size_t first_extra_shard = 100;  // an index that no master has
 
 }  // namespace
 
-place::place(std::size_t master, const std::string& key) : servers_{&shared_server(master)} {
-    const auto name = chosen_place();
+deployment::deployment(std::size_t master, const std::string& key) : servers_{&shared_server(master)} {
+    const auto name = chosen_deployment();
     if (name == "twemproxy") {
         skip_all_tests_without("nutcracker");
         start_twemproxy(fresh(first_extra_shard + master), key);
@@ -24,11 +24,11 @@ place::place(std::size_t master, const std::string& key) : servers_{&shared_serv
         if (!running[master]) running[master].reset(new real_proxy{real_proxy::haproxy(servers_.front()->tcp())});
         proxy_ = running[master];
     } else if (!name.empty() && name != "no_channels") {
-        throw std::invalid_argument{"TRANCA_TEST_PLACE names no place: " + name};
+        throw std::invalid_argument{"TRANCA_TEST_DEPLOYMENT is unknown: " + name};
     }
 }
 
-errc place::reported(errc direct) const {
+errc deployment::reported(errc direct) const {
     if (!proxy_) return direct;
     if (!is_sharded()) return direct == errc::connect_failed ? errc::connection_lost : direct;
     constexpr std::array reworded{errc::connect_failed, errc::busy_script, errc::loading, errc::out_of_memory};
@@ -37,7 +37,7 @@ errc place::reported(errc direct) const {
 
 // Tries both orders of the shards, until `key` goes to the first server.
 // Twice, since a server that reserves no port, as those of the benchmarks, may have taken that of the proxy.
-void place::start_twemproxy(redis_server& second, const std::string& key) {
+void deployment::start_twemproxy(redis_server& second, const std::string& key) {
     auto& server = *servers_.front();
     servers_.push_back(&second);
     std::vector shards{server.tcp(), second.tcp()};

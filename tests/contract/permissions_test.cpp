@@ -1,19 +1,19 @@
 // Accounts with restricted ACL rights, and keys that hold foreign data.
 #include "contract/contract.hpp"
-#include "support/documented_rights.hpp"
+#include "support/documented_acl.hpp"
 
 namespace tranca::testing {
 namespace {
 
 // The same account on each master.
-class Rights : public contract {
+class Permissions : public contract {
 protected:
     using rules = std::vector<std::string>;
 
     [[nodiscard]] clients connect_with(const rules& granted) {
         clients connected;
         for (auto& node : masters)
-            connected.emplace_back(accounts_.emplace_back(rights(node.server, granted)).url());
+            connected.emplace_back(accounts_.emplace_back(user_with(node.server, granted)).url());
         return connected;
     }
     [[nodiscard]] clients connect_without(const std::string& command) {
@@ -32,7 +32,7 @@ protected:
             ASSERT_TRUE(held);
             // The ladder is renewed by hand only, so its caller gets the error.
             const auto refusal = thrown_by([&] { EXPECT_TRUE(held.extend()); });
-            EXPECT_TRUE(of.polls || !refusal) << refusal->what();
+            EXPECT_TRUE(subject.polls || !refusal) << refusal->what();
             EXPECT_EQ(held.release(), release_result::released);
         }
         EXPECT_THAT(keys_left(), IsEmpty());
@@ -54,17 +54,17 @@ protected:
     }
 
 private:
-    std::deque<account> accounts_;
+    std::deque<acl_user> accounts_;
 };
-OVER_EVERY_MODEL(Rights);
+OVER_ALL_PRIMITIVES(Permissions);
 
-TEST_P(Rights, AccountWithoutScriptsFailsAndAcquiresNothing) {
+TEST_P(Permissions, AccountWithoutScriptsFailsAndAcquiresNothing) {
     const auto limited = connect_without("@scripting");
     EXPECT_TRUE(fails_with(errc::no_permission, "NOPERM", [&] { return make_on(limited).acquire(); }));
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(Rights, AccountWithoutOneCommandWorksOrFailsAtOnce) {
+TEST_P(Permissions, AccountWithoutOneCommandWorksOrFailsAtOnce) {
     const auto commands = commands_of_a_cycle();
     ASSERT_THAT(commands, ::testing::IsSupersetOf({"EVAL", "EVALSHA"}));
     for (const auto& command : commands) {
@@ -73,17 +73,17 @@ TEST_P(Rights, AccountWithoutOneCommandWorksOrFailsAtOnce) {
     }
 }
 
-TEST_P(Rights, AccountWithFewKeysWorksOrFailsAtOnce) {
-    for (const auto& keys : {"~" + of.key_of(name), "~elsewhere:*"s}) {
+TEST_P(Permissions, AccountWithFewKeysWorksOrFailsAtOnce) {
+    for (const auto& keys : {"~" + subject.key_of(name), "~elsewhere:*"s}) {
         const auto limited = connect_with({keys, "&*", "+@all"});
         works_or_fails_early(make_on(limited), "other keys than " + keys);
     }
 }
 
 // One key pattern covers the lock and its helper keys.
-TEST_P(Rights, DocumentedRulesAreEnough) {
-    auto granted = of.polls ? documented_rules({"+@transaction"}) : documented_rules();
-    if (of.prefix.empty()) granted.push_back("~" + name + "*");  // the semaphores of the ladder
+TEST_P(Permissions, DocumentedRulesAreEnough) {
+    auto granted = subject.polls ? documented_rules({"+@transaction"}) : documented_rules();
+    if (subject.prefix.empty()) granted.push_back("~" + name + "*");  // the semaphores of the ladder
     const auto limited = connect_with(granted), holding = connect_with(granted);
     on_each_server([](redis_server& server) { server.must({"ACL", "LOG", "RESET"}); });
     make_on(limited).acquire().abandon();
@@ -93,21 +93,21 @@ TEST_P(Rights, DocumentedRulesAreEnough) {
     EXPECT_TRUE(held.extend());
     EXPECT_TRUE(rival_on(limited).try_acquire().empty());
     EXPECT_TRUE(rival_on(limited).try_acquire_for(20ms).empty());
-    auto next = std::async(std::launch::async, [&] { return rival_on(limited).try_acquire_for(patience); });
-    EXPECT_TRUE(of.polls || wait_for_a_sleeper());
+    auto next = std::async(std::launch::async, [&] { return rival_on(limited).try_acquire_for(generous_timeout); });
+    EXPECT_TRUE(subject.polls || wait_for_a_sleeper());
     EXPECT_EQ(held.release(), release_result::released);
     held = next.get();
     EXPECT_TRUE(held);
-    if (of.has_ttl) held.release_after(5s);
+    if (subject.has_ttl) held.release_after(5s);
     on_each_server([](redis_server& server) { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); });
 }
 
 // The ladder checks its rights only where nobody holds the lock.
-class RightsOnABusyLock : public Rights {};
-OVER_MODELS_WHERE(!of.polls, RightsOnABusyLock);
+class PermissionsOnABusyLock : public Permissions {};
+OVER_PRIMITIVES_WHERE(!subject.polls, PermissionsOnABusyLock);
 
 // A client checks its rights once. A script that ends early, because the lock is busy, must not pass that check.
-TEST_P(RightsOnABusyLock, AreCheckedAsOnAFreeOne) {
+TEST_P(PermissionsOnABusyLock, AreCheckedAsOnAFreeOne) {
     if (masters.front().raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}) == 0)
         GTEST_SKIP() << "Redis 6.2 cannot check rights in a script";
     for (const auto& command : commands_of_a_cycle()) {
@@ -122,10 +122,10 @@ TEST_P(RightsOnABusyLock, AreCheckedAsOnAFreeOne) {
 }
 
 class ForeignKey : public contract {};
-OVER_EVERY_MODEL(ForeignKey);
+OVER_ALL_PRIMITIVES(ForeignKey);
 
 TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
-    const auto key = of.key_of(name);
+    const auto key = subject.key_of(name);
     give_key_another_type();
     guard held;
     const auto failure = thrown_by([&] { held = make().try_acquire_for(30ms); });

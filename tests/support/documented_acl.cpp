@@ -1,4 +1,4 @@
-#include "support/documented_rights.hpp"
+#include "support/documented_acl.hpp"
 
 #include <fstream>
 #include <iterator>
