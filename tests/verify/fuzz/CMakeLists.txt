@@ -1,13 +1,12 @@
 # Fuzz targets, one binary each: libFuzzer feeds bytes, the sanitizers and the targets' own rules watch. Only with
-# TRANCA_BUILD_FUZZ (the preset `asan`); tests/verify/fuzz/run builds and runs them.
+# TRANCA_BUILD_FUZZ (the preset `fuzz`); tests/verify/fuzz/run builds and runs them.
 
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "TRANCA_BUILD_FUZZ needs clang, whose libFuzzer the targets are linked to")
 endif()
 
-# The library tells the fuzzer which of its branches were taken. With that, clang 14 cannot instrument the calls of
-# coroutines (LLVM issue 49689).
-target_compile_options(tranca PRIVATE -fsanitize=fuzzer-no-link -fno-sanitize=function)
+# The library tells the fuzzer which of its branches were taken.
+target_compile_options(tranca PRIVATE -fsanitize=fuzzer-no-link)
 
 add_custom_target(fuzzers)
 foreach(target endpoint key reply reply_stream lock_reply notice)
