@@ -5,6 +5,7 @@
 //     }
 #pragma once
 
+#include <fcntl.h>
 #include <sched.h>
 
 #include "verify/interleave/search.hpp"
@@ -97,7 +98,10 @@ inline void stay_on_one_core() {
 }
 
 [[nodiscard]] inline std::unique_ptr<testing::redis_server> start_server_with_frozen_clock() {
-    ::setenv("LD_PRELOAD", TRANCA_FROZEN_CLOCK, 1);
+    // LD_PRELOAD cannot handle a path with spaces, so the server finds the library through our descriptor.
+    const testing::unique_fd library{::open(TRANCA_FROZEN_CLOCK, O_RDONLY | O_CLOEXEC)};
+    const auto path = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(library.get());
+    ::setenv("LD_PRELOAD", path.c_str(), 1);
     auto server = std::make_unique<testing::redis_server>();
     ::unsetenv("LD_PRELOAD");
     if (std::stoll(server->must({"TIME"})[0].text) != server_time_ms / 1'000)
