@@ -178,7 +178,7 @@ public:
         std::cout << passed_ << " passed, " << failed_ << " failed";
         if (skipped_ > 0) std::cout << ", " << skipped_ << " skipped";
         std::cout << std::endl;
-        if (skipped_ > 0 && passed_ + failed_ == 0) return exit_code_skipped;
+        if (skipped_ > 0 && failed_ == 0) return exit_code_skipped;
         return failed_ == 0 && passed_ > 0 ? 0 : 1;
     }
 
