@@ -1,5 +1,6 @@
 // Checks the virtual clock that the default suite relies on; see support/virtual_time/launcher.cpp.
 #include <poll.h>
+#include <sys/eventfd.h>
 #include <sys/syscall.h>
 
 namespace tranca::testing {
@@ -35,6 +36,20 @@ TEST_F(VirtualTime, EndsEveryKindOfWaitOnTime) {
     EXPECT_TRUE(takes_between(5s, 5100ms, [&] { condition.wait_for(lock, 5s, never); }));
     EXPECT_TRUE(
         takes_between(5s, 5100ms, [&] { condition.wait_until(lock, std::chrono::system_clock::now() + 5s, never); }));
+}
+
+TEST_F(VirtualTime, PollReportsDataThatArrivedWhileTheProcessWasStopped) {
+    const unique_fd event{::eventfd(0, 0)};
+    child_process reader{[&] {
+        pollfd entry{.fd = event.get(), .events = POLLIN, .revents = 0};
+        return ::poll(&entry, 1, 1'000);
+    }};
+    std::this_thread::sleep_for(100ms);
+    reader.freeze();
+    ::eventfd_write(event.get(), 1);
+    std::this_thread::sleep_for(2s);
+    reader.resume();
+    EXPECT_EQ(reader.wait(generous_timeout), exited(1));
 }
 
 TEST_F(VirtualTime, IsSharedWithTheServer) {

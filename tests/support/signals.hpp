@@ -8,10 +8,12 @@
 
 #include <signal.h>
 #include <sys/time.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <cstdint>
 #include <ctime>
+#include <thread>
 
 namespace tranca::testing {
 
@@ -69,9 +71,16 @@ public:
         ::sigaction(SIGALRM, &action, &before_);
         const itimerval every_millisecond{{0, 1000}, {0, 1000}};
         ::setitimer(ITIMER_REAL, &every_millisecond, nullptr);
+        // That timer runs in real time, of which a wait on the virtual clock takes almost none.
+        const signals_blocked inherited_by_sender;
+        sender_ = std::jthread{[](const std::stop_token& stop) {
+            for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds{5}))
+                ::kill(::getpid(), SIGALRM);
+        }};
     }
 
     ~signal_storm() {
+        sender_ = {};
         const itimerval off{};
         ::setitimer(ITIMER_REAL, &off, nullptr);
         ignore_the_last_one();
@@ -97,6 +106,7 @@ private:
     }
 
     struct sigaction before_ {};
+    std::jthread sender_;
 };
 
 }  // namespace tranca::testing

@@ -87,6 +87,19 @@ timer& claim_timer() {
     fail("too many threads are waiting");
 }
 
+// Blocks or unblocks wake_signal on this thread until the end of the scope.
+struct wake_signal_mask {
+    explicit wake_signal_mask(int how) {
+        sigset_t wake;
+        ::sigemptyset(&wake);
+        ::sigaddset(&wake, wake_signal);
+        ::pthread_sigmask(how, &wake, &previous);
+    }
+    ~wake_signal_mask() { ::pthread_sigmask(SIG_SETMASK, &previous, nullptr); }
+
+    sigset_t previous{};
+};
+
 // Makes a blocking call that the launcher interrupts at `deadline`. The call receives its timeout, which is either zero
 // or decades, and therefore serves equally as a duration and as a point in time.
 template <class Call>
@@ -94,10 +107,6 @@ auto call_with_timer(nanoseconds deadline, const Call& call) {
     constexpr timespec no_wait{};
     if (clock->now() >= deadline) return call(&no_wait);
 
-    sigset_t wake, previous;
-    ::sigemptyset(&wake);
-    ::sigaddset(&wake, wake_signal);
-    ::pthread_sigmask(SIG_UNBLOCK, &wake, &previous);
     auto& entry = claim_timer();
     entry.real_timeout = {std::numeric_limits<std::int32_t>::max(), 0};
     entry.deadline = deadline;
@@ -106,7 +115,6 @@ auto call_with_timer(nanoseconds deadline, const Call& call) {
 
     entry.deadline = never;
     entry.thread = 0;
-    if (::sigismember(&previous, wake_signal) == 1) ::pthread_sigmask(SIG_BLOCK, &wake, nullptr);
     return result;
 }
 
@@ -138,15 +146,20 @@ time_t virtual_seconds(time_t* result) {
 }
 
 int virtual_ppoll(pollfd* entries, nfds_t count, const timespec* timeout, const sigset_t* mask) {
-    const auto call = [&](const timespec* real) {
-        return original<virtual_ppoll>("ppoll")(entries, count, real, mask);
-    };
-    if (clock == nullptr || timeout == nullptr) return call(timeout);
+    const auto call = original<virtual_ppoll>("ppoll");
+    if (clock == nullptr || timeout == nullptr) return call(entries, count, timeout, mask);
     const auto deadline = clock->now() + to_duration(*timeout);
+
+    // The C library copies this timeout before the system call, so an early signal has to stay pending until then.
+    const wake_signal_mask blocked{SIG_BLOCK};
+    sigset_t during = mask != nullptr ? *mask : blocked.previous;
+    ::sigdelset(&during, wake_signal);
     for (;;) {
-        const int ready = call_with_timer(deadline, call);
+        const int ready =
+            call_with_timer(deadline, [&](const timespec* real) { return call(entries, count, real, &during); });
         const bool has_expired = clock->now() >= deadline;
-        if (has_expired && ready < 0 && errno == EINTR) return 0;
+        if (has_expired && ready < 0 && errno == EINTR)
+            continue;  // Data may have arrived while the process was stopped.
         if (has_expired || ready != 0) return ready;
     }
 }
@@ -191,6 +204,7 @@ int virtual_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid
     const auto call = original<virtual_clockwait>("pthread_cond_clockwait");
     if (clock == nullptr) return call(condition, mutex, which, until);
     const auto deadline = to_duration(*until) - offset_of(which);
+    const wake_signal_mask unblocked{SIG_UNBLOCK};
     call_with_timer(deadline, [&](const timespec* real) { return call(condition, mutex, CLOCK_MONOTONIC, real); });
     return clock->now() >= deadline ? ETIMEDOUT : 0;
 }
@@ -211,6 +225,7 @@ long virtual_syscall(long number, long word, long flags, long value, long timeou
     const auto time = to_duration(*reinterpret_cast<const timespec*>(timeout));
     const clockid_t which = (flags & FUTEX_CLOCK_REALTIME) != 0 ? CLOCK_REALTIME : CLOCK_MONOTONIC;
     const auto deadline = operation == FUTEX_WAIT ? clock->now() + time : time - offset_of(which);
+    const wake_signal_mask unblocked{SIG_UNBLOCK};
     const long result = call_with_timer(deadline, [&](const timespec* real) {
         return call(number, word, flags & ~FUTEX_CLOCK_REALTIME, value, reinterpret_cast<long>(real), fifth, sixth);
     });

@@ -29,7 +29,7 @@ struct timer {
     std::atomic<nanoseconds> deadline{never};
 
     /// The timeout that the thread passes to the real call. The launcher sets it to zero before it sends wake_signal,
-    /// so the call returns even if it had not started yet, or if the C library restarts it after the signal.
+    /// so a futex wait ends even if it had not started yet, or if the C library restarts it after the signal.
     timespec real_timeout{};
 };
 
