@@ -1,11 +1,11 @@
-// Accounts with restricted ACL rights, and keys that hold foreign data.
+// ACL users with restricted permissions, and keys that hold foreign data.
 #include "contract/contract.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
 namespace {
 
-// The same account on each master.
+// The same ACL user on each master.
 class Permissions : public contract {
 protected:
     using rules = std::vector<std::string>;
@@ -58,13 +58,13 @@ private:
 };
 OVER_ALL_PRIMITIVES(Permissions);
 
-TEST_P(Permissions, AccountWithoutScriptsFailsAndAcquiresNothing) {
+TEST_P(Permissions, UserWithoutScriptsFailsAndAcquiresNothing) {
     const auto limited = connect_without("@scripting");
     EXPECT_TRUE(fails_with(errc::no_permission, "NOPERM", [&] { return make_on(limited).acquire(); }));
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(Permissions, AccountWithoutOneCommandWorksOrFailsAtOnce) {
+TEST_P(Permissions, UserWithoutOneCommandWorksOrFailsAtOnce) {
     const auto commands = commands_of_a_cycle();
     ASSERT_THAT(commands, ::testing::IsSupersetOf({"EVAL", "EVALSHA"}));
     for (const auto& command : commands) {
@@ -73,7 +73,7 @@ TEST_P(Permissions, AccountWithoutOneCommandWorksOrFailsAtOnce) {
     }
 }
 
-TEST_P(Permissions, AccountWithFewKeysWorksOrFailsAtOnce) {
+TEST_P(Permissions, UserWithFewKeysWorksOrFailsAtOnce) {
     for (const auto& keys : {"~" + subject.key_of(name), "~elsewhere:*"s}) {
         const auto limited = connect_with({keys, "&*", "+@all"});
         works_or_fails_early(make_on(limited), "other keys than " + keys);
@@ -102,14 +102,14 @@ TEST_P(Permissions, DocumentedRulesAreEnough) {
     on_each_server([](redis_server& server) { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); });
 }
 
-// The ladder checks its rights only where nobody holds the lock.
+// The ladder checks its permissions only where nobody holds the lock.
 class PermissionsOnABusyLock : public Permissions {};
 OVER_PRIMITIVES_WHERE(!subject.polls, PermissionsOnABusyLock);
 
-// A client checks its rights once. A script that ends early, because the lock is busy, must not pass that check.
+// A client checks its permissions once. A script that ends early, because the lock is busy, must not pass that check.
 TEST_P(PermissionsOnABusyLock, AreCheckedAsOnAFreeOne) {
     if (masters.front().raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}) == 0)
-        GTEST_SKIP() << "Redis 6.2 cannot check rights in a script";
+        GTEST_SKIP() << "Redis 6.2 cannot check permissions in a script";
     for (const auto& command : commands_of_a_cycle()) {
         const auto limited = connect_without(command);
         occupy();

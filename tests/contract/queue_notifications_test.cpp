@@ -1,4 +1,4 @@
-// A notice only saves time. Waiters do not poll where notices work, and keep their guarantees where they do not.
+// A notification only saves time. Waiters do not poll where notifications work, and keep their guarantees where they do not.
 #include "contract/queue_fixture.hpp"
 
 namespace tranca::testing {
@@ -62,7 +62,7 @@ TEST_P(Notifications, LostSubscriptionIsReplaced) {
     }
 }
 
-TEST_P(Notifications, LostNoticeOnlyCostsTime) {
+TEST_P(Notifications, LostNotificationOnlyCostsTime) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};
@@ -75,7 +75,7 @@ TEST_P(Notifications, LostNoticeOnlyCostsTime) {
 }
 
 // Its grant has expired since, and the waiter has a new ticket.
-TEST_P(Notifications, LateNoticeGrantsNothing) {
+TEST_P(Notifications, LateNotificationGrantsNothing) {
     const auto held = hold();
     waiting_client next{server.url(), primitive, brief_ttl};
     ASSERT_TRUE(asleep(1));
@@ -86,7 +86,7 @@ TEST_P(Notifications, LateNoticeGrantsNothing) {
     EXPECT_FALSE(next.is_granted_within(100ms));
 }
 
-TEST_P(Notifications, RepeatedNoticeGrantsNothing) {
+TEST_P(Notifications, RepeatedNotificationGrantsNothing) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
@@ -94,18 +94,18 @@ TEST_P(Notifications, RepeatedNoticeGrantsNothing) {
     auto eavesdropper = server.raw();
     eavesdropper.must({"SUBSCRIBE", channel});
     held.release();
-    const auto notice = eavesdropper.receive()[2].text;
+    const auto notification = eavesdropper.receive()[2].text;
     ASSERT_TRUE(next.is_granted_within(at_once));
-    raw.must({"PUBLISH", channel, notice});
+    raw.must({"PUBLISH", channel, notification});
     EXPECT_EQ(next.held.release(), release_result::released);
     held = hold();
     next.wait_again();
     ASSERT_TRUE(asleep(1));
-    raw.must({"PUBLISH", channel, notice});
+    raw.must({"PUBLISH", channel, notification});
     EXPECT_FALSE(next.is_granted_within(100ms));
 }
 
-TEST_P(Notifications, ForgedAndGarbledNoticesGrantNothing) {
+TEST_P(Notifications, ForgedAndGarbledNotificationsGrantNothing) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
@@ -132,7 +132,7 @@ class ForeignLock : public queue_fixture {};
 INSTANTIATE_TEST_SUITE_P(, ForeignLock, ::testing::ValuesIn(string_locks()),
                          [](const auto& shown) { return shown.param.title; });
 
-// Another program releases by DEL, which sends no notice.
+// Another program releases by DEL, which sends no notification.
 TEST_P(ForeignLock, MakesWaitersPoll) {
     raw.must({"SET", primitive.key, "another program", "NX", "PX", "60000"});
     waiting_client next{server.url(), primitive};
@@ -147,7 +147,7 @@ TEST_P(ForeignLock, MakesWaitersPoll) {
 OVER_QUEUED_PRIMITIVES(HalfOpenSubscription);
 
 // The server still sees the subscriber, so only the client can find out.
-TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotice) {
+TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotification) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};

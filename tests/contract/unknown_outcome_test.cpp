@@ -9,7 +9,7 @@ namespace {
 class UnknownOutcome : public contract_with_proxies {
 protected:
     void SetUp() override {
-        // The first request also connects and checks rights. On a busy machine that exceeds the short timeouts.
+        // The first request also connects and checks permissions.
         ASSERT_TRUE(primitive.try_acquire_for(generous_timeout));
         drain(through);
         warm_up(primitive, through);
@@ -181,7 +181,7 @@ TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
     EXPECT_TRUE(held);
 }
 
-// Nothing was asked for yet but whether the account may release: that can have no effect.
+// Nothing was asked for yet but whether the ACL user may release: that can have no effect.
 TEST_P(UnknownOutcome, TimeoutOfTheRightsCheckIsNotInDoubt) {
     const auto newcomer = connect_through_proxies(short_timeouts);
     const auto first = make_on(newcomer);

@@ -8,9 +8,9 @@ class token_service {
 public:
     enum class mode { answers, hangs, throws };
 
-    void issue(credentials acl_user, std::optional<milliseconds> life = {}) {
+    void issue(credentials account, std::optional<milliseconds> life = {}) {
         const std::lock_guard lock{mutex_};
-        account_ = std::move(acl_user);
+        account_ = std::move(account);
         life_ = life;
     }
 
@@ -21,9 +21,9 @@ public:
         behaviour.wait(mode::hangs);
         if (behaviour == mode::throws) throw std::runtime_error{"the vault is sealed"};
         const std::lock_guard lock{mutex_};
-        auto acl_user = account_;
-        if (life_) acl_user.expires_at = std::chrono::system_clock::now() + *life_;
-        return acl_user;
+        auto account = account_;
+        if (life_) account.expires_at = std::chrono::system_clock::now() + *life_;
+        return account;
     }
 
     void set(mode next) {

@@ -5,9 +5,9 @@ namespace {
 
 redis_server::options lacking(const std::string& command) { return {.arguments = {"--rename-command", command, ""}}; }
 
-void expect_scripts_are_sent_as_text(redis_server& server, const std::string& acl_user) {
+void expect_scripts_are_sent_as_text(redis_server& server, const std::string& userinfo) {
     tcp_proxy proxy{server.tcp()};
-    const client redis{"redis://" + acl_user + proxy.where().text()};
+    const client redis{"redis://" + userinfo + proxy.where().text()};
     const auto use = [&](const acquirable& lock) {
         auto held = lock.acquire();
         EXPECT_TRUE(held.extend());

@@ -70,8 +70,8 @@ TEST_F(TlsFiles, ErrorsNameTheCure) {
     install(certificates().ca(), "ca.crt");
     EXPECT_THAT(refusal_at(server.tls_url() + system_authorities).what(), HasSubstr("ca_file="));
     EXPECT_THAT(refusal_at(server.tls_url() + trusting + "&server_name=elsewhere").what(), HasSubstr("server_name="));
-    for (const auto* acl_user : {"", ":secret@"})
-        EXPECT_THAT(refusal_at("redis://"s + acl_user + server.tls().text()).what(), HasSubstr("use rediss://"));
+    for (const auto* userinfo : {"", ":secret@"})
+        EXPECT_THAT(refusal_at("redis://"s + userinfo + server.tls().text()).what(), HasSubstr("use rediss://"));
     EXPECT_THAT(refusal_at("rediss://" + server.tcp().text() + trusting + "&connect_timeout=500ms").what(),
                 HasSubstr("use redis://"));
 }

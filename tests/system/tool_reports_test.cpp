@@ -177,10 +177,10 @@ TEST_F(Tool, FailsIfItsOutputCannotBeWritten) {
 TEST_F(Tool, WorksWithinThePrefixOfALimitedAccount) {
     raw.must({"ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all"});
     raw.set("lock:other", "theirs");
-    const auto acl_user = "export TRANCA_URL=" + server.url_as("shop", "secret") + " TRANCA_PREFIX=shop:; ";
-    EXPECT_EQ(run_script(acl_user + "tranca run a -- tranca run -n 2 b -- tranca list"), ended_with(0));
+    const auto exports = "export TRANCA_URL=" + server.url_as("shop", "secret") + " TRANCA_PREFIX=shop:; ";
+    EXPECT_EQ(run_script(exports + "tranca run a -- tranca run -n 2 b -- tranca list"), ended_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("shop:a  (mutex)"), HasSubstr("shop:b  (semaphore of 2)")));
-    EXPECT_EQ(run_script(acl_user + "tranca audit && tranca show a"), ended_with(0)) << output();
+    EXPECT_EQ(run_script(exports + "tranca audit && tranca show a"), ended_with(0)) << output();
     EXPECT_EQ(run({"--prefix", "lock:ot", "break", "--yes", "her"}), ended_with(0));
 }
 

@@ -254,10 +254,10 @@ TEST(EndpointRefusal, NeverShowsThePassword) {
                                   "redis-cluster://n1/Geheim",
                                   "redis-cluster://n1?x=Geheim"};
     // Not encoded, or encoded badly: no piece of it is shown.
-    for (const auto* acl_user :
+    for (const auto* userinfo :
          {":Ge/heim", ":Ge?heim", ":Ge#heim", ":Ge%heim", ":Geheim%", ":Geheim%4", ":Ge%zzheim", "Geheim",
           "Geheim:", "u:Ge/heim", "u:Ge?db=1&heim", ":Ge/heim?x", ":Geheim/1", ":Ge[heim/"})
-        urls.push_back("redis://"s + acl_user + "@h:6379/0");
+        urls.push_back("redis://"s + userinfo + "@h:6379/0");
     for (const auto* rest : {"", ":0", ":x", "h:x", "h/x", "[::1", "h?db=x", "h?x=Geheim", "h?Geheim", "h#Geheim",
                              "h?command_timeout=Geheim", "h?client_name=a%20Geheim", "h/Geheim", "h:Geheim", "h%zz"})
         for (const auto* scheme : {"redis", "rediss", "http", "unix"})

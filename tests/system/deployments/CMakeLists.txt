@@ -46,5 +46,5 @@ run_contract_in(
           "Lockable.ThrowsWithoutAServerAndStaysUsable/*"
           "With.NeverRunsTheBodyWithoutTheLock/*"
           # These watch or block one server, and need all their keys there.
-          "Guard.ThatIsRedeploymentdReleasesWhatItHeldExactlyOnce/*"
+          "Guard.ThatIsReplacedReleasesWhatItHeldExactlyOnce/*"
           "ExtendingTtl.CountsTheLeaseFromTheRequestThatSucceeded/multi_mutex")
