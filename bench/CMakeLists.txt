@@ -3,6 +3,11 @@
 find_package(benchmark QUIET)
 if(NOT benchmark_FOUND)
   message(WARNING "The benchmarks are not built, because Google Benchmark is missing.")
+  if(COMMAND tranca_add_tests AND TRANCA_EXTENDED_TESTS)
+    add_custom_target(bench_tests)
+    tranca_add_skipped(bench "Google Benchmark")
+    set_tests_properties(bench PROPERTIES LABELS bench)
+  endif()
   return()
 endif()
 

@@ -87,7 +87,7 @@ function(tranca_add_tests name)
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
   tranca_test_code(${name})
-  tranca_run_in_shards(${name} ${name} ${ARGN})
+  tranca_run_in_shards(${name} ${name} ${ARGN}) # which ignores the patterns
 endfunction()
 
 # Adds any command as a test. Exit status 77 means that a tool is missing. The timeout serves only to end a hang.

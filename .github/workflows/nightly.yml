@@ -34,5 +34,5 @@ jobs:
           path: |
             build/extended/*.log
             build/conda/*.log
-            build/asan/found
+            build/fuzz/found
             build/*/fault-histories
