@@ -203,6 +203,23 @@ TEST_F(Transport, BlockingCommandDoesNotDelayLocks) {
     raw.must({"LPUSH", "list", "x"});
 }
 
+TEST_F(Transport, ResendsScriptsInTheirOriginalOrder) {
+    const client redis{patient_url};
+    std::array guards{mutex{redis, "first"}.acquire(), mutex{redis, "second"}.acquire()};
+    flush_scripts(server);
+    proxy.forget_commands();
+    proxy.hold_reply("EVALSHA");
+    for (auto& held : guards)
+        const async::guard released_in_background{std::move(held)};
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return proxy.commands("EVALSHA") == 2; }));
+
+    proxy.forget_commands();
+    proxy.let_go();
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return proxy.commands().size() == 2; }));
+    EXPECT_THAT(proxy.commands()[0].arguments, ::testing::Contains("lock:first"));
+    EXPECT_THAT(proxy.commands()[1].arguments, ::testing::Contains("lock:second"));
+}
+
 TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
     client redis{patient_url};
     const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 20ms}}}.acquire();
