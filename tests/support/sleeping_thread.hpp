@@ -35,8 +35,10 @@ public:
     /// It gets no CPU until the fault ends: a signal handler keeps it. Call it while it sleeps.
     [[nodiscard]] fault stalled() {
         ::signal(SIGUSR1, [](int) {
+            const int interrupted_errno = errno;
             for (is_stalled = true; is_stalled;)
                 ::poll(nullptr, 0, 5);
+            errno = interrupted_errno;
         });
         ::pthread_kill(thread_.native_handle(), SIGUSR1);
         wait_or_throw(generous_timeout, "the thread does not get its signal", [] { return is_stalled.load(); });

@@ -154,7 +154,9 @@ int virtual_ppoll(pollfd* entries, nfds_t count, const timespec* timeout, const 
     const wake_signal_mask blocked{SIG_BLOCK};
     sigset_t during = mask != nullptr ? *mask : blocked.previous;
     ::sigdelset(&during, wake_signal);
+    const int callers_errno = errno;
     for (;;) {
+        errno = callers_errno;
         const int ready =
             call_with_timer(deadline, [&](const timespec* real) { return call(entries, count, real, &during); });
         const bool has_expired = clock->now() >= deadline;
