@@ -79,6 +79,22 @@ TEST_F(QuorumFaults, BrokenIdleConnectionsAreHarmless) {
     EXPECT_LT(longest_cycle(mine), short_time);
 }
 
+// An attempt ends as soon as a majority has failed, so only its retry finds out that the last connection is broken too.
+TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
+    tcp_proxy near{node(1).tcp()};
+    tcp_proxy distant{node(2).tcp()};
+    const voters masters{{node(0).url(), near.url(), distant.url()}};
+    const auto lock = masters.lock();
+    held_on_all(lock, 3).release();
+    std::this_thread::sleep_for(100ms);  // The last reply arrives in the background.
+
+    node(0).kill_hard();
+    near.swallow_reply();
+    distant.hold(any_command());
+    const auto late_reset = call_after(200ms, [&] { distant.cut_held(); });
+    EXPECT_TRUE(lock.try_acquire());
+}
+
 // A majority that cannot be asked is a failure, not "busy", and it says why.
 TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     node(0).kill_hard();

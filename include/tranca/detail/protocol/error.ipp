@@ -191,9 +191,9 @@ milliseconds detail::retry_delay(errc reason, unsigned earlier_failures) noexcep
 
 std::optional<clock::time_point> detail::retry_policy::on_failure(errc reason, bool was_reached,
                                                                   clock::time_point now) noexcept {
-    const bool is_first = failures++ == 0;
+    const bool may_retry_at_once = failures++ < servers;
     if (is_final(reason)) return std::nullopt;
-    if (is_first && (may_be_stale(reason) || is_redirect(reason))) return now;
+    if (may_retry_at_once && (may_be_stale(reason) || is_redirect(reason))) return now;
     if (deadline == clock::time_point::max() ? !was_reached : now >= deadline) return std::nullopt;
     return std::min(deadline, now + retry_delay(reason, failures - 1));
 }

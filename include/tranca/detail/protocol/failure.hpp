@@ -77,11 +77,13 @@ constexpr bool may_be_stale(errc reason) { return reason == errc::connection_los
 /// Decides whether and when an acquisition retries.
 ///
 /// - A final error ends it.
-/// - A redirect, or a first failure that a stale connection explains, is retried at once, even after the deadline.
+/// - A redirect, or a failure that a stale connection explains, is retried at once, even after the deadline. This is
+///   allowed once per server, because an attempt on a quorum can end before it has found every stale connection.
 /// - Other failures are retried after growing pauses, until the deadline.
 /// - Without a deadline it ends if its server was never reached, since the address may be wrong.
 struct retry_policy {
     clock::time_point deadline;
+    std::size_t servers = 1;
     unsigned failures = 0;  ///< Since the last success.
 
     /// When to retry; `now`: at once. Empty: give up. `was_reached`: a server has replied to this client before.

@@ -82,7 +82,8 @@ private:
 /// The retry_policy of a wait that consists of several attempts: of a multi_mutex, a quorum_mutex or the ladder.
 class wait_retries {
 public:
-    wait_retries(const lock_context& lock, clock::time_point deadline) : lock_(lock), policy_{deadline} {}
+    wait_retries(const lock_context& lock, clock::time_point deadline)
+        : lock_(lock), policy_{deadline, lock.clients.size()} {}
 
     /// Returns when it is time for the next attempt, or the requester is stopped. Throws the failure if there is none.
     [[nodiscard]] task<void> pause_after(caller& requester, const error& failure);
