@@ -126,11 +126,13 @@ TEST(Counters, EndAHoldOnceWhateverEndsIt) {
 TEST(Counters, TrackAtMost4096Holds) {
     counters numbers;
     const auto start = clock::now();
-    for (int hold = 0; hold < 5'000; ++hold)
-        report(numbers, event::kind::acquired, {}, start + hold * 4'096ns);  // all for the same slot
+    const auto report_all = [&](event::kind what) {
+        for (int hold = 0; hold < 4'200; ++hold)
+            report(numbers, what, {}, start + hold * 4ns);  // At least four of them collide in each slot that is hit.
+    };
+    report_all(event::kind::acquired);
     EXPECT_EQ(numbers.held(), 4'096U);
-    for (int hold = 0; hold < 5'000; ++hold)
-        report(numbers, event::kind::released, {}, start + hold * 4'096ns);
+    report_all(event::kind::released);
     EXPECT_EQ(numbers.held(), 0U);
 }
 

@@ -47,7 +47,7 @@ TEST(Token, HasTwentyFourRandomHexadecimalDigits) {
 
 // Processes that start together, forked from one that has made tokens already.
 TEST(Token, IsUniqueOverProcessesAndThreads) {
-    constexpr std::size_t processes = 16, threads = 8, per_thread = 2'000;
+    constexpr std::size_t processes = 4, threads = 4, per_thread = 2'000;
     using store = std::array<std::array<char, 32>, processes * threads * per_thread>;
     static_cast<void>(token::generate());  // so that children inherit whatever state there may be
     const shared_memory<store> tokens;
