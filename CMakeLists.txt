@@ -1,13 +1,12 @@
-# tranca: locks and semaphores on Redis.
+# tranca: distributed locks and semaphores backed by Redis.
 #
-# As a guest (add_subdirectory, FetchContent) this builds the library and nothing else: no tests, no warnings, no flags
-# of ours. The header and source lists stand in src/CMakeLists.txt.
-cmake_minimum_required(VERSION 3.25)
+# The targets are tranca::basic and tranca::tranca, the client tier. As a subproject, tranca builds nothing else.
+cmake_minimum_required(VERSION 3.22...3.25)
 
 project(
   tranca
   VERSION 1.0.0
-  DESCRIPTION "Locks and semaphores on Redis for C++20"
+  DESCRIPTION "Distributed locks and semaphores for C++, backed by Redis"
   LANGUAGES CXX)
 
 file(STRINGS include/tranca/version.hpp tranca_version REGEX "^#define TRANCA_VERSION_")
@@ -16,12 +15,14 @@ if(NOT tranca_version STREQUAL "${PROJECT_VERSION_MAJOR};${PROJECT_VERSION_MINOR
   message(FATAL_ERROR "include/tranca/version.hpp does not have the version ${PROJECT_VERSION}")
 endif()
 
+option(TRANCA_BUILD_CLIENT "Build the client tier (needs C++20 and fmt); the basic tier needs only hiredis" ON)
 option(TRANCA_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TRANCA_BUILD_FUZZ "Build the fuzz targets (needs clang)" OFF)
 option(TRANCA_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(TRANCA_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(TRANCA_BUILD_TOOL "Build the command `tranca` (needs Linux, CLI11 and nlohmann-json)" ${PROJECT_IS_TOP_LEVEL})
 option(TRANCA_INSTALL "Generate the install target and the package files" ${PROJECT_IS_TOP_LEVEL})
+option(TRANCA_WARNINGS_AS_ERRORS "Treat compiler warnings as errors in a top-level build" OFF)
 option(TRANCA_UNITY "Compile many sources of the library at once; OFF: each alone, which shows a missing include" ON)
 option(TRANCA_PLAIN_POSIX "On Linux, use only what macOS and FreeBSD have, too; for tests" OFF)
 mark_as_advanced(TRANCA_UNITY TRANCA_PLAIN_POSIX)
@@ -37,18 +38,38 @@ include(cmake/warnings.cmake)
 include(cmake/sanitizers.cmake)
 
 list(PREPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
-find_package(Threads REQUIRED)
 # MODULE: our own cmake/FindHiredis.cmake, also where CMAKE_FIND_PACKAGE_PREFER_CONFIG is set, as Conan does.
 find_package(Hiredis 0.14.1 MODULE REQUIRED)
-find_package(fmt REQUIRED)
-find_package(OpenSSL QUIET)
-set(TRANCA_WITH_TLS ${OpenSSL_FOUND})
-if(NOT TRANCA_WITH_TLS)
-  message(STATUS "tranca: without TLS, since there is no OpenSSL (Debian, Ubuntu: libssl-dev); rediss:// will be refused")
-endif()
 
-add_subdirectory(src)
-tranca_system_flags(tranca)
+add_library(tranca_basic INTERFACE)
+add_library(tranca::basic ALIAS tranca_basic)
+set_target_properties(tranca_basic PROPERTIES EXPORT_NAME basic)
+target_compile_features(tranca_basic INTERFACE cxx_std_17)
+target_link_libraries(tranca_basic INTERFACE Hiredis::hiredis ${TRANCA_SYSTEM_LIBRARIES})
+tranca_include_directory(tranca_basic)
+
+if(TRANCA_BUILD_CLIENT)
+  find_package(Threads REQUIRED)
+  if(NOT TARGET fmt::fmt) # A parent project may bring its own.
+    find_package(fmt QUIET)
+  endif()
+  if(NOT TARGET fmt::fmt)
+    message(FATAL_ERROR "The client tier of tranca needs fmt (Debian, Ubuntu: libfmt-dev). "
+                        "If you use only tranca::basic, set TRANCA_BUILD_CLIENT to OFF.")
+  endif()
+  find_package(OpenSSL QUIET)
+  set(TRANCA_WITH_TLS ${OpenSSL_FOUND})
+  if(NOT TRANCA_WITH_TLS)
+    message(STATUS "tranca: without TLS, since there is no OpenSSL (Debian, Ubuntu: libssl-dev); rediss:// will be refused")
+  endif()
+  add_subdirectory(src)
+  tranca_system_flags(tranca)
+else()
+  message(STATUS "tranca: only the basic tier is built; the CLI, tests and benchmarks need TRANCA_BUILD_CLIENT")
+  foreach(part TOOL TESTS FUZZ BENCH)
+    set(TRANCA_BUILD_${part} OFF)
+  endforeach()
+endif()
 
 if(TRANCA_BUILD_TOOL)
   find_package(CLI11 QUIET)
@@ -58,7 +79,7 @@ if(TRANCA_BUILD_TOOL)
   else()
     set(TRANCA_BUILD_TOOL OFF)
     set(tranca_tool_lacks "CLI11 or nlohmann-json")
-    message(WARNING "The CLI is not built, because ${tranca_tool_lacks} is missing.")
+    message(STATUS "tranca: the CLI is not built, because ${tranca_tool_lacks} is missing.")
   endif()
 endif()
 
@@ -68,8 +89,10 @@ endif()
 
 if(TRANCA_BUILD_TESTS)
   enable_testing()
-  if(LINUX)
-    find_package(GTest REQUIRED)
+  if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    if(NOT TARGET GTest::gmock)
+      find_package(GTest REQUIRED)
+    endif()
     add_subdirectory(tests)
   else()
     add_subdirectory(tests/system/portability) # the other tests need Linux

@@ -2,7 +2,7 @@
 
 find_package(benchmark QUIET)
 if(NOT benchmark_FOUND)
-  message(WARNING "The benchmarks are not built, because Google Benchmark is missing.")
+  message(STATUS "tranca: the benchmarks are not built, because Google Benchmark is missing.")
   if(COMMAND tranca_add_tests AND TRANCA_EXTENDED_TESTS)
     add_custom_target(bench_tests)
     tranca_add_skipped(bench "Google Benchmark")
@@ -20,17 +20,17 @@ add_library(
   tranca_bench_support STATIC
   support/by_hand.cpp
   support/child_process.cpp
-  support/connection.cpp
   support/market.cpp
   support/meter.cpp
   support/peer.cpp
+  support/raw_connection.cpp
   support/relay.cpp
   support/servers.cpp
   support/suite.cpp
   support/system.cpp
   support/workload.cpp)
 target_include_directories(tranca_bench_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
-target_link_libraries(tranca_bench_support PUBLIC tranca::tranca Hiredis::hiredis fmt::fmt benchmark::benchmark)
+target_link_libraries(tranca_bench_support PUBLIC tranca::tranca tranca::basic fmt::fmt benchmark::benchmark)
 tranca_warnings(tranca_bench_support)
 
 file(GLOB suite CONFIGURE_DEPENDS suite/*.cpp)

@@ -3,19 +3,19 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(tranca_package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/tranca")
-get_target_property(tranca_type tranca TYPE)
+set(tranca_installed_targets tranca_basic)
+set(tranca_pkg_config_files tranca-basic.pc)
+set(tranca_type "")
+if(TRANCA_BUILD_CLIENT)
+  list(APPEND tranca_installed_targets tranca)
+  list(APPEND tranca_pkg_config_files tranca.pc)
+  get_target_property(tranca_type tranca TYPE)
+endif()
 
-install(
-  TARGETS tranca
-  EXPORT tranca_targets
-  RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}"
-  LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}"
-  ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}"
-  FILE_SET HEADERS DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}"
-  FILE_SET internals DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-install(FILES include/tranca/reference.md include/tranca/format.md DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/tranca")
-# For programs that compile the library by tranca/src.hpp.
-install(DIRECTORY include/tranca/detail DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/tranca" FILES_MATCHING PATTERN "*.ipp")
+install(TARGETS ${tranca_installed_targets} EXPORT tranca_targets INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
+# The .ipp files are for programs that compile the client tier through tranca/src.hpp.
+install(DIRECTORY include/tranca TYPE INCLUDE FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp")
+install(DIRECTORY docs/ TYPE DOC)
 install(
   EXPORT tranca_targets
   NAMESPACE tranca::
@@ -26,9 +26,11 @@ install(
 set(TRANCA_STATIC FALSE)
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)" tranca_hiredis_series "${Hiredis_VERSION}")
 math(EXPR tranca_hiredis_next "${CMAKE_MATCH_2} + 1")
-set(TRANCA_HIREDIS_VERSIONS "${tranca_hiredis_series}...<${CMAKE_MATCH_1}.${tranca_hiredis_next}")
+set(TRANCA_HIREDIS_VERSIONS 0.14.1)
 if(tranca_type STREQUAL "STATIC_LIBRARY")
   set(TRANCA_STATIC TRUE)
+  # The structures of hiredis differ between minor versions.
+  set(TRANCA_HIREDIS_VERSIONS "${tranca_hiredis_series}...<${CMAKE_MATCH_1}.${tranca_hiredis_next}")
 endif()
 
 configure_package_config_file(cmake/tranca-config.cmake.in "${PROJECT_BINARY_DIR}/package/tranca-config.cmake"
@@ -72,10 +74,12 @@ else()
   string(REGEX REPLACE "/$" "" tranca_pc_up "${tranca_pc_up}")
   set(TRANCA_PC_PREFIX "\${pcfiledir}/${tranca_pc_up}")
 endif()
-configure_file(cmake/tranca.pc.in "${PROJECT_BINARY_DIR}/package/tranca.pc" @ONLY)
-install(FILES "${PROJECT_BINARY_DIR}/package/tranca.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
+foreach(file IN LISTS tranca_pkg_config_files)
+  configure_file(cmake/${file}.in "${PROJECT_BINARY_DIR}/package/${file}" @ONLY)
+  install(FILES "${PROJECT_BINARY_DIR}/package/${file}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
+endforeach()
 
-# A Debian package: `cmake --workflow --preset package`, or cpack in any build folder. It has the library, the headers and the command.
+# A Debian package: `cmake/build package --target package`, or cpack in any build folder. It has the library, the headers and the command.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "The authors of tranca")
 set(CPACK_DEBIAN_PACKAGE_NAME libtranca-dev)

@@ -1,6 +1,6 @@
 # What differs between operating systems and compilers.
 
-if(NOT LINUX)
+if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
   set(TRANCA_BUILD_TOOL OFF)
 endif()
 if(WIN32)
@@ -8,14 +8,16 @@ if(WIN32)
 endif()
 
 # libc++ 18 and 19, as in Xcode 16, have std::stop_token only with a flag.
-set(TRANCA_SYSTEM_CFLAGS "")
-if(CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND NOT MSVC)
+function(tranca_check_stop_token)
   include(CheckCXXSourceCompiles)
-  block()
-    set(CMAKE_CXX_STANDARD 20)
-    set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
-    check_cxx_source_compiles("#include <stop_token>\nstd::stop_token token;" TRANCA_HAS_STOP_TOKEN)
-  endblock()
+  set(CMAKE_CXX_STANDARD 20)
+  set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
+  check_cxx_source_compiles("#include <stop_token>\nextern std::stop_token token;" TRANCA_HAS_STOP_TOKEN)
+endfunction()
+
+set(TRANCA_SYSTEM_CFLAGS "")
+if(TRANCA_BUILD_CLIENT AND CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND NOT MSVC)
+  tranca_check_stop_token()
   if(NOT TRANCA_HAS_STOP_TOKEN)
     set(TRANCA_SYSTEM_CFLAGS -fexperimental-library)
   endif()

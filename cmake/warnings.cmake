@@ -1,9 +1,23 @@
-# tranca_warnings(target): our warnings for a target of ours. Does nothing when tranca is a guest, or for MSVC.
-# They are errors where the environment has TRANCA_WARNINGS_AS_ERRORS=ON and a preset is used, as .ci/run does: who builds
-# with another compiler or other flags is not stopped by what those find.
+# A parent project may turn any warning of any compiler into an error. As a subproject, tranca therefore provides
+# system headers and compiles its own sources without warnings.
+
+function(tranca_include_directory target)
+  set(kind SYSTEM)
+  if(PROJECT_IS_TOP_LEVEL)
+    set(kind "")
+  endif()
+  target_include_directories(${target} ${kind} INTERFACE "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>")
+endfunction()
+
 function(tranca_warnings target)
+  if(NOT PROJECT_IS_TOP_LEVEL)
+    target_compile_options(${target} PRIVATE -w)
+  endif()
   if(NOT PROJECT_IS_TOP_LEVEL OR MSVC)
     return()
+  endif()
+  if(TRANCA_WARNINGS_AS_ERRORS)
+    target_compile_options(${target} PRIVATE -Werror)
   endif()
   target_compile_options(
     ${target}

@@ -5,7 +5,7 @@
 int main(int argc, char** argv) try {
     tranca::client redis{argc > 1 ? argv[1] : "redis://localhost"};
     const tranca::mutex invoices{redis, "invoices"};
-    const tranca::guard held = invoices.acquire();  // waits for its turn; releases at the end of the block
+    const tranca::guard held = invoices.acquire();  // Renewed in the background until the end of the scope.
     std::cout << "nobody else writes invoices now\n";
 } catch (const tranca::error& failure) {  // such as when Redis cannot be reached
     std::cerr << failure.what() << '\n';

@@ -6,17 +6,10 @@ file(STRINGS "${include}/src.hpp" sources REGEX "^#include <tranca/detail/")
 list(TRANSFORM sources REPLACE "^#include <tranca/(.*)>$" "${include}/\\1")
 set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
 
-# What users include; the rest is for the library itself, and for programs that compile it by src.hpp.
-file(GLOB public CONFIGURE_DEPENDS "${include}/*.hpp" "${include}/ladder/*.hpp")
-file(GLOB internals CONFIGURE_DEPENDS "${include}/detail/*/*.hpp")
-
-add_library(tranca)
+add_library(tranca ${sources})
 add_library(tranca::tranca ALIAS tranca)
-target_sources(
-  tranca
-  PRIVATE ${sources}
-  PUBLIC FILE_SET HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/include" FILES ${public}
-         FILE_SET internals TYPE HEADERS BASE_DIRS "${PROJECT_SOURCE_DIR}/include" FILES ${internals})
+target_include_directories(tranca PRIVATE "${PROJECT_SOURCE_DIR}/include")
+tranca_include_directory(tranca)
 target_compile_features(tranca PUBLIC cxx_std_20)
 # Position-independent also as a static library, so that it can be linked into a shared object, such as a plug-in.
 set_target_properties(

@@ -121,7 +121,7 @@ if(TARGET tranca_tool AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 
 add_subdirectory(support)
-tranca_add_test_directories(unit contract features net)
+tranca_add_test_directories(unit basic contract features net)
 if(TRANCA_EXTENDED_TESTS)
   tranca_add_test_directories(system timing verify)
 endif()

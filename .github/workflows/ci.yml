@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      # Debian 12 has g++ 12 and clang 14, the oldest compilers that tranca supports.
+      # Debian 12 has packages for g++ 11 and clang 14, the oldest compilers that tranca supports.
       image: debian:12
       # --init: the tests wait for orphaned processes to disappear, so process 1 must reap them.
       # SYS_PTRACE: LeakSanitizer stops threads with ptrace.

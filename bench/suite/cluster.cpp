@@ -11,7 +11,7 @@ namespace {
 // Connects to the node that owns its key, and follows no redirect.
 class cluster_twin final : public lock {
 public:
-    cluster_twin(connection& first_node, const std::string& name, const client_settings& settings)
+    cluster_twin(raw_connection& first_node, const std::string& name, const client_settings& settings)
         : owner_(settings.servers[cluster_node_of(slot_of(first_node, "lock:" + name), settings.servers.size())]),
           lock_(owner_, name, settings) {}
 
@@ -19,11 +19,11 @@ public:
     bool release() override { return lock_.release(); }
 
 private:
-    static std::size_t slot_of(connection& any_node, const std::string& key) {
+    static std::size_t slot_of(raw_connection& any_node, const std::string& key) {
         return static_cast<std::size_t>(any_node.call({"CLUSTER", "KEYSLOT", key}).integer());
     }
 
-    connection owner_;
+    raw_connection owner_;
     set_nx_lock lock_;
 };
 

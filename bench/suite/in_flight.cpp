@@ -57,7 +57,7 @@ private:
         sent_.push_back(std::move(held));
     }
 
-    connection redis_;
+    raw_connection redis_;
     const std::string prefix_;
     const std::string release_script_ = redis_.load(compare_and_delete);
     std::deque<cycle> sent_;

@@ -29,7 +29,7 @@ public:
     bool release() override { return majority_accepts({"EVALSHA", release_script_, "1", key_, token_}); }
 
 private:
-    bool majority_accepts(connection::command command) {
+    bool majority_accepts(raw_connection::command command) {
         for (auto& master : masters_) {
             master.send(command);
             master.flush();
@@ -42,7 +42,7 @@ private:
         return votes > masters_.size() / 2;
     }
 
-    std::vector<connection> masters_;
+    std::vector<raw_connection> masters_;
     std::string key_;
     std::string ttl_;
     std::string release_script_;
@@ -60,7 +60,7 @@ lock_factory make_quorum_clients(const client_settings& settings) {
     // The default time limit of 50 ms is too short for a busy machine.
     const quorum_options options{.lease = {.ttl = settings.lease}, .time_limit = settings.lease / 10};
     return [=](const std::string& name) {
-        return std::make_unique<tranca_lock>(quorum_mutex{*masters, name, options});
+        return std::make_unique<tranca_lock<>>(quorum_mutex{*masters, name, options});
     };
 }
 

@@ -41,7 +41,7 @@ private:
         }
     }
 
-    connection redis_;
+    raw_connection redis_;
     milliseconds lease_;
     std::mutex mutex_;
     std::map<std::string, std::string> tokens_;  // by key
@@ -50,7 +50,7 @@ private:
 
 class renewed_lock final : public set_nx_lock {
 public:
-    renewed_lock(connection& redis, renewer& renewals, const std::string& name, const client_settings& settings)
+    renewed_lock(raw_connection& redis, renewer& renewals, const std::string& name, const client_settings& settings)
         : set_nx_lock(redis, name, settings), renewals_(renewals) {}
 
     void acquire() override {
@@ -68,7 +68,7 @@ private:
 };
 
 lock_factory make_renewing_client(const client_settings& settings) {
-    const auto redis = std::make_shared<connection>(settings.servers.front());
+    const auto redis = std::make_shared<raw_connection>(settings.servers.front());
     const auto renewals = std::make_shared<renewer>(settings);
     return [=](const std::string& name) { return std::make_unique<renewed_lock>(*redis, *renewals, name, settings); };
 }

@@ -11,7 +11,7 @@ namespace {
 // The twin of multi_mutex: two locks, always taken in the same order.
 class two_locks final : public lock {
 public:
-    two_locks(connection& redis, const std::string& name, const client_settings& settings)
+    two_locks(raw_connection& redis, const std::string& name, const client_settings& settings)
         : first_(redis, name + "a", settings), second_(redis, name + "b", settings) {}
 
     void acquire() override {

@@ -41,7 +41,7 @@ std::string random_token() {
 
 void sleep_before_retry() { std::this_thread::sleep_for(milliseconds{1}); }
 
-set_nx_lock::set_nx_lock(connection& redis, const std::string& name, const client_settings& settings)
+set_nx_lock::set_nx_lock(raw_connection& redis, const std::string& name, const client_settings& settings)
     : redis_(redis),
       key_("lock:" + name),
       ttl_(std::to_string(settings.lease.count())),
@@ -57,7 +57,7 @@ bool set_nx_lock::try_acquire() { return redis_.call({"SET", key_, token_, "NX",
 
 bool set_nx_lock::release() { return redis_.call({"EVALSHA", release_script_, "1", key_, token_}).integer() == 1; }
 
-wake_list_lock::wake_list_lock(connection& redis, const std::string& name, const client_settings& settings)
+wake_list_lock::wake_list_lock(raw_connection& redis, const std::string& name, const client_settings& settings)
     : redis_(redis),
       key_("lock:" + name),
       wake_list_(key_ + ":wake"),
@@ -75,7 +75,7 @@ bool wake_list_lock::release() {
     return redis_.call({"EVALSHA", release_script_, "2", key_, wake_list_, token_}).integer() == 1;
 }
 
-script_semaphore::script_semaphore(connection& redis, const std::string& name, const client_settings& settings)
+script_semaphore::script_semaphore(raw_connection& redis, const std::string& name, const client_settings& settings)
     : redis_(redis),
       key_("semaphore:" + name),
       limit_(std::to_string(settings.limit)),

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "support/connection.hpp"
 #include "support/library.hpp"
+#include "support/raw_connection.hpp"
 
 namespace tranca::bench {
 
@@ -26,7 +26,7 @@ void sleep_before_retry();
 /// SET NX PX, and a script that compares and deletes. A waiter polls.
 class set_nx_lock : public lock {
 public:
-    set_nx_lock(connection& redis, const std::string& name, const client_settings& settings);
+    set_nx_lock(raw_connection& redis, const std::string& name, const client_settings& settings);
 
     void acquire() override;
     bool release() override;
@@ -35,7 +35,7 @@ protected:
     /// One attempt with `token_`.
     virtual bool try_acquire();
 
-    connection& redis_;
+    raw_connection& redis_;
     std::string key_;
     std::string ttl_;
     std::string token_;
@@ -47,13 +47,13 @@ private:
 /// The same lock without polling: a waiter blocks on a list, and a release pushes to that list.
 class wake_list_lock final : public lock {
 public:
-    wake_list_lock(connection& redis, const std::string& name, const client_settings& settings);
+    wake_list_lock(raw_connection& redis, const std::string& name, const client_settings& settings);
 
     void acquire() override;
     bool release() override;
 
 private:
-    connection& redis_;
+    raw_connection& redis_;
     std::string key_;
     std::string wake_list_;
     std::string ttl_;
@@ -64,13 +64,13 @@ private:
 /// A semaphore: one script expires, counts and inserts holders in a sorted set. A waiter polls.
 class script_semaphore final : public lock {
 public:
-    script_semaphore(connection& redis, const std::string& name, const client_settings& settings);
+    script_semaphore(raw_connection& redis, const std::string& name, const client_settings& settings);
 
     void acquire() override;
     bool release() override;
 
 private:
-    connection& redis_;
+    raw_connection& redis_;
     std::string key_;
     std::string limit_;
     std::string ttl_;
@@ -82,7 +82,7 @@ private:
 template <class Lock>
 library by_hand() {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
-        return [settings, redis = std::make_shared<connection>(settings.servers.front())](const std::string& name) {
+        return [settings, redis = std::make_shared<raw_connection>(settings.servers.front())](const std::string& name) {
             return std::make_unique<Lock>(*redis, name, settings);
         };
     };

@@ -30,14 +30,17 @@ void raise_descriptor_limit() {
 
 void describe_server() {
     const auto& where = servers_of(deployment::single).front();
-    const auto info = connection{where}.call({"INFO", "server"});
+    const auto info = basic::connection{basic_options(where)}.command({"INFO", "server"});
+    const auto version = info_field(info.text(), "redis_version");
+    if (std::pair<int, int> number;
+        std::sscanf(version.c_str(), "%d.%d", &number.first, &number.second) == 2 && number < std::pair{6, 2})
+        throw std::runtime_error("the benchmarks need Redis 6.2 or later, but this server is version " + version);
     const auto valkey = info_field(info.text(), "valkey_version");
-    benchmark::AddCustomContext(
-        "server", fmt::format("{} over {}",
-                              valkey.empty() ? "Redis " + info_field(info.text(), "redis_version") : "Valkey " + valkey,
-                              where.kind == endpoint::transport::unix_socket ? "a Unix socket"
-                              : where.host == "127.0.0.1"                    ? "loopback TCP"
-                                                                             : "TCP"));
+    benchmark::AddCustomContext("server",
+                                fmt::format("{} over {}", valkey.empty() ? "Redis " + version : "Valkey " + valkey,
+                                            where.kind == endpoint::transport::unix_socket ? "a Unix socket"
+                                            : where.host == "127.0.0.1"                    ? "loopback TCP"
+                                                                                           : "TCP"));
 }
 
 int report_current_exception() {

@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <tranca/ladder/locks.hpp>
-
 #include "support/servers.hpp"
 
 namespace tranca::bench {
@@ -15,51 +13,58 @@ namespace {
 
 // KEYS market, inventory   ARGV item, offer, price
 constexpr std::string_view list_in_one_script = R"lua(
-if redis.call('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
-return redis.call('ZADD', KEYS[1], ARGV[3], ARGV[2])
+if redis.command('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
+return redis.command('ZADD', KEYS[1], ARGV[3], ARGV[2])
 )lua";
 
 // KEYS market, buyer's account, seller's account, buyer's inventory   ARGV item, offer
 constexpr std::string_view purchase_in_one_script = R"lua(
-local price = redis.call('ZSCORE', KEYS[1], ARGV[2])
-if not price or tonumber(price) > tonumber(redis.call('HGET', KEYS[2], 'funds')) then return 0 end
-redis.call('HINCRBY', KEYS[3], 'funds', price)
-redis.call('HINCRBY', KEYS[2], 'funds', '-' .. price)
-redis.call('SADD', KEYS[4], ARGV[1])
-return redis.call('ZREM', KEYS[1], ARGV[2])
+local price = redis.command('ZSCORE', KEYS[1], ARGV[2])
+if not price or tonumber(price) > tonumber(redis.command('HGET', KEYS[2], 'funds')) then return 0 end
+redis.command('HINCRBY', KEYS[3], 'funds', price)
+redis.command('HINCRBY', KEYS[2], 'funds', '-' .. price)
+redis.command('SADD', KEYS[4], ARGV[1])
+return redis.command('ZREM', KEYS[1], ARGV[2])
 )lua";
 
 std::string item_name(const std::string& maker, std::int64_t serial) { return fmt::format("{}-{}", maker, serial); }
 std::string item_of(std::string_view offer) { return std::string(offer.substr(0, offer.find('.'))); }
 std::string seller_of(const std::string& offer) { return offer.substr(offer.find('.') + 1); }
-std::int64_t number_in(reply_view text) { return std::stoll(std::string(text.text())); }
+std::int64_t number_in(const basic::reply& text) { return std::stoll(text.text()); }
+
+// Returns false if a watched key has changed. connection::transaction() would throw, which would penalize WATCH.
+bool try_commit(basic::connection& redis, const std::vector<basic::connection::arguments>& commands) {
+    const auto result = redis.pipeline(commands).back();
+    if (result.is_error()) throw std::runtime_error(result.text());
+    return !result.is_nil();
+}
 
 void require(bool invariant, const std::string& violation) {
     if (!invariant) throw std::runtime_error("broken invariant: " + violation);
 }
 
-void audit_money(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void audit_money(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     std::int64_t surplus = 0;
     for (const auto& record : ledgers)
-        surplus += number_in(redis.call({"HGET", keys.account(record.user), "funds"})) - trader::opening_funds;
+        surplus += number_in(redis.command({"HGET", keys.account(record.user), "funds"})) - trader::opening_funds;
     require(surplus == 0, fmt::format("the sum of all funds has changed by {}", surplus));
 }
 
-void audit_items(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void audit_items(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     std::unordered_set<std::string> missing;
     for (const auto& record : ledgers)
         for (std::int64_t serial = 0; serial < record.made; ++serial)
             missing.insert(item_name(record.user, serial));
 
-    const auto account_for = [&missing](reply_view members) {
+    const auto account_for = [&missing](const basic::reply& members) {
         for (std::size_t i = 0; i < members.size(); ++i) {
             const auto item = item_of(members[i].text());
             require(missing.erase(item) == 1, item + " is in two places, or was never made");
         }
     };
-    account_for(redis.call({"ZRANGE", keys.market(), "0", "-1"}));
+    account_for(redis.command({"ZRANGE", keys.market(), "0", "-1"}));
     for (const auto& record : ledgers) {
-        const auto inventory = redis.call({"SMEMBERS", keys.inventory(record.user)});
+        const auto inventory = redis.command({"SMEMBERS", keys.inventory(record.user)});
         account_for(inventory);
         require(std::cmp_equal(inventory.size(), record.made - record.listed + record.bought),
                 "the inventory of " + record.user + " does not match its trades");
@@ -70,20 +75,21 @@ void audit_items(connection& redis, const market_keys& keys, const std::vector<l
 }  // namespace
 
 trader::trader(const endpoint& where, market_keys keys, protection mode, const std::string& user)
-    : redis_(where),
-      locks_(where),
+    : redis_(std::make_unique<basic::connection>(basic_options(where))),
       keys_(std::move(keys)),
       mode_(mode),
       record_{user},
-      list_script_(redis_.load(list_in_one_script)),
-      purchase_script_(redis_.load(purchase_in_one_script)) {
-    redis_.call({"HSET", keys_.account(user), "funds", std::to_string(opening_funds)});
+      list_script_(redis_->command({"SCRIPT", "LOAD", list_in_one_script}).text()),
+      purchase_script_(redis_->command({"SCRIPT", "LOAD", purchase_in_one_script}).text()) {
+    redis_->command({"HSET", keys_.account(user), "funds", std::to_string(opening_funds)});
 }
 
 void trader::list_item() {
     if (record_.listed == record_.made) {
+        std::vector<std::string> add_items{"SADD", keys_.inventory(record_.user)};
         for (int i = 0; i < 100; ++i)
-            redis_.send({"SADD", keys_.inventory(record_.user), item_name(record_.user, record_.made++)});
+            add_items.push_back(item_name(record_.user, record_.made++));
+        redis_->command({add_items.begin(), add_items.end()});
     }
     if (try_listing(item_name(record_.user, record_.listed), std::to_string(1 + record_.listed % 100)))
         ++record_.listed;
@@ -93,22 +99,20 @@ bool trader::try_listing(const std::string& item, const std::string& price) {
     const auto offer = item + "." + record_.user;
     const auto inventory = keys_.inventory(record_.user);
     if (mode_ == protection::script)
-        return redis_.call({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price}).integer() ==
-               1;
+        return redis_->command({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price})
+                   .integer() == 1;
 
-    const guard held = lock_for(offer);
-    if (mode_ == protection::watch) redis_.call({"WATCH", inventory});
-    if (redis_.call({"SISMEMBER", inventory, item}).integer() == 0) return false;
-    redis_.send({"MULTI"});
-    redis_.send({"ZADD", keys_.market(), price, offer});
-    redis_.send({"SREM", inventory, item});
-    return !redis_.call({"EXEC"}).is_nil();
+    const auto held = lock_for(offer);
+    if (mode_ == protection::watch) redis_->command({"WATCH", inventory});
+    if (redis_->command({"SISMEMBER", inventory, item}).integer() == 0) return false;
+    return try_commit(*redis_,
+                      {{"MULTI"}, {"ZADD", keys_.market(), price, offer}, {"SREM", inventory, item}, {"EXEC"}});
 }
 
 std::optional<std::string> trader::pick_offer() {
-    const auto offer = redis_.call({"ZRANDMEMBER", keys_.market()});
+    const auto offer = redis_->command({"ZRANDMEMBER", keys_.market()});
     if (offer.is_nil()) return std::nullopt;
-    return std::string(offer.text());
+    return offer.text();
 }
 
 trader::purchase trader::buy(const std::string& offer) {
@@ -124,45 +128,45 @@ trader::purchase trader::try_purchase(const std::string& offer) {
     const auto seller = keys_.account(seller_of(offer));
     const auto inventory = keys_.inventory(record_.user);
     if (mode_ == protection::script) {
-        const auto bought =
-            redis_.call({"EVALSHA", purchase_script_, "4", market, buyer, seller, inventory, item_of(offer), offer});
+        const auto bought = redis_->command(
+            {"EVALSHA", purchase_script_, "4", market, buyer, seller, inventory, item_of(offer), offer});
         return bought.integer() == 1 ? purchase::done : purchase::gone;
     }
 
-    const guard held = lock_for(offer);
-    if (mode_ == protection::watch) redis_.call({"WATCH", market, buyer});
-    redis_.send({"ZSCORE", market, offer});
-    redis_.send({"HGET", buyer, "funds"});
-    const auto price = redis_.receive();
-    const auto funds = redis_.receive();
+    const auto held = lock_for(offer);
+    if (mode_ == protection::watch) redis_->command({"WATCH", market, buyer});
+    const auto replies = redis_->pipeline({{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
+    const auto& price = replies[0];
+    const auto& funds = replies[1];
     if (price.is_nil() || number_in(price) > number_in(funds)) {
-        if (mode_ == protection::watch) redis_.call({"UNWATCH"});
+        if (mode_ == protection::watch) redis_->command({"UNWATCH"});
         return purchase::gone;
     }
-    redis_.send({"MULTI"});
-    redis_.send({"HINCRBY", seller, "funds", price.text()});
-    redis_.send({"HINCRBY", buyer, "funds", std::to_string(-number_in(price))});
-    redis_.send({"SADD", inventory, item_of(offer)});
-    redis_.send({"ZREM", market, offer});
-    return redis_.call({"EXEC"}).is_nil() ? purchase::retry : purchase::done;
+    const bool is_done = try_commit(*redis_, {{"MULTI"},
+                                              {"HINCRBY", seller, "funds", price.text()},
+                                              {"HINCRBY", buyer, "funds", std::to_string(-number_in(price))},
+                                              {"SADD", inventory, item_of(offer)},
+                                              {"ZREM", market, offer},
+                                              {"EXEC"}});
+    return is_done ? purchase::done : purchase::retry;
 }
 
 // The guard is empty if the mode has no lock.
-guard trader::lock_for(const std::string& offer) const {
+basic::guard trader::lock_for(const std::string& offer) const {
     if (mode_ != protection::market_lock && mode_ != protection::item_lock) return {};
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
-    return ladder::px_lock{locks_, name, {.ttl = std::chrono::seconds{120}}}.acquire();
+    return basic::px_lock{*redis_, name, {.ttl = std::chrono::seconds{120}}}.acquire();
 }
 
-void audit_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     audit_money(redis, keys, ledgers);
     audit_items(redis, keys, ledgers);
 }
 
-void remove_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
+void remove_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     for (const auto& record : ledgers)
-        redis.send({"DEL", keys.account(record.user), keys.inventory(record.user)});
-    redis.call({"DEL", keys.market()});
+        redis.command({"DEL", keys.account(record.user), keys.inventory(record.user)});
+    redis.command({"DEL", keys.market()});
 }
 
 }  // namespace tranca::bench

@@ -11,18 +11,16 @@
 #include <string>
 #include <vector>
 
-#include <tranca/client.hpp>
-#include <tranca/guard.hpp>
-
-#include "support/connection.hpp"
+#include <tranca/basic.hpp>
+#include <tranca/endpoint.hpp>
 
 namespace tranca::bench {
 
 /// What keeps two trades from interfering.
 enum class protection {
     watch,        ///< WATCH and MULTI; a trade is tried again if somebody interfered. The book's table 6.1.
-    market_lock,  ///< One ladder::px_lock for the market. Table 6.2.
-    item_lock,    ///< One ladder::px_lock for each item. Table 6.3.
+    market_lock,  ///< One basic::px_lock for the market. Table 6.2.
+    item_lock,    ///< One basic::px_lock for each item. Table 6.3.
     script,       ///< Each trade is one Lua script. Not in the book.
 };
 
@@ -43,7 +41,7 @@ struct ledger {
     std::int64_t retries = 0;  ///< Of purchases.
 };
 
-/// One user of the market, with connections of its own. Not thread-safe.
+/// One user of the market, with its own connection. Not thread-safe.
 class trader {
 public:
     static constexpr std::int64_t opening_funds = 1'000'000'000'000;
@@ -65,12 +63,11 @@ public:
     [[nodiscard]] const ledger& record() const { return record_; }
 
 private:
-    [[nodiscard]] guard lock_for(const std::string& offer) const;
+    [[nodiscard]] basic::guard lock_for(const std::string& offer) const;
     bool try_listing(const std::string& item, const std::string& price);
     purchase try_purchase(const std::string& offer);
 
-    connection redis_;
-    client locks_;
+    std::unique_ptr<basic::connection> redis_;
     market_keys keys_;
     protection mode_;
     ledger record_;
@@ -79,8 +76,8 @@ private:
 };
 
 /// Throws std::runtime_error unless the money adds up, and every item that was made is in exactly one place.
-void audit_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
+void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
 
-void remove_market(connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
+void remove_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
 
 }  // namespace tranca::bench

@@ -9,7 +9,7 @@ namespace tranca::bench {
 meter::meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client)
     : state_(state),
       outage_watch_(servers),
-      servers_(servers.begin(), servers.end()),
+      servers_(connect_to_all(servers)),
       client_clock_(processor_clock_of(client)) {
     created_ = take_snapshot();
 }
@@ -60,7 +60,7 @@ void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
 meter::snapshot meter::take_snapshot() {
     snapshot result;
     for (auto& server : servers_) {
-        const auto info = server.call({"INFO", "all"});
+        const auto info = server.command({"INFO", "all"});
         const auto number = [&](std::string_view name) { return std::atof(info_field(info.text(), name).c_str()); };
         const auto calls = [&](const std::string& command) {
             const auto fields = info_field(info.text(), "cmdstat_" + command);  // "calls=12,usec=34,..."

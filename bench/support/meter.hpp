@@ -3,13 +3,13 @@
 // Runs Google Benchmark's timer for one run, and sets the counters that bench/README.md explains.
 
 #include <ctime>
+#include <deque>
 #include <vector>
 
-#include <benchmark/benchmark.h>
-
-#include "support/connection.hpp"
 #include "support/servers.hpp"
 #include "support/workload.hpp"
+#include <benchmark/benchmark.h>
+#include <tranca/basic.hpp>
 
 namespace tranca::bench {
 
@@ -49,7 +49,7 @@ private:
 
     benchmark::State& state_;
     outage_watch outage_watch_;  // connects first, so that the first snapshot counts its connections
-    std::vector<connection> servers_;
+    std::deque<basic::connection> servers_;
     clockid_t client_clock_;
     snapshot created_;
     snapshot started_;

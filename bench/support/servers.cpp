@@ -96,9 +96,9 @@ std::vector<endpoint> single_server() {
     return {with_long_timeouts(where)};
 }
 
-void await_cluster(connection& node) {
+void await_cluster(basic::connection& node) {
     const auto deadline = clock::now() + 120s;
-    while (node.call({"CLUSTER", "INFO"}).text().find("cluster_state:ok") == std::string_view::npos) {
+    while (node.command({"CLUSTER", "INFO"}).text().find("cluster_state:ok") == std::string_view::npos) {
         if (clock::now() > deadline)
             throw std::runtime_error("the nodes of the private Cluster do not find each other");
         std::this_thread::sleep_for(20ms);
@@ -107,20 +107,26 @@ void await_cluster(connection& node) {
 
 std::vector<endpoint> start_cluster(std::size_t size) {
     const auto servers = start_servers(size, true);
-    std::vector<connection> nodes(servers.begin(), servers.end());
+    auto nodes = connect_to_all(servers);
+    std::vector<std::vector<std::string>> commands(size, {"CLUSTER", "ADDSLOTS"});
     for (std::size_t slot = 0; slot < hash_slots; ++slot)
-        nodes[cluster_node_of(slot, size)].send({"CLUSTER", "ADDSLOTS", std::to_string(slot)});
+        commands[cluster_node_of(slot, size)].push_back(std::to_string(slot));
+    for (std::size_t node = 0; node < size; ++node)
+        nodes[node].command({commands[node].begin(), commands[node].end()});
     for (auto& node : nodes)
         for (const auto& server : servers)
-            node.call({"CLUSTER", "MEET", server.host, std::to_string(server.port)});
+            node.command({"CLUSTER", "MEET", server.host, std::to_string(server.port)});
     for (auto& node : nodes)
         await_cluster(node);
     return servers;
 }
 
 // A server that is still there may close an idle connection, too.
-void reconnect_if_closed(connection& idle, const endpoint& server) try {
-    if (idle.has_input()) idle = connection{server};
+void reconnect_if_closed(basic::connection& idle) try {
+    auto& context = idle.connect();
+    if (!detail::os::wait_until_readable(context.fd, 0ms)) return;
+    detail::hiredis::invalidate(context);
+    idle.connect();
 } catch (const std::exception& failure) {
     abort_suite(fmt::format("a server is gone: {}", failure.what()));
 }
@@ -147,6 +153,32 @@ const std::vector<endpoint>& servers_of(deployment kind) {
     return distant;
 }
 
+basic::connection_options basic_options(const endpoint& server) {
+    return {.host = server.host,
+            .port = server.port,
+            .unix_socket = server.kind == endpoint::transport::unix_socket ? server.path : "",
+            .user = server.user,
+            .password = server.password,
+            .database = static_cast<int>(server.database),
+            .connect_timeout = server.connect_timeout,
+            .command_timeout = server.command_timeout};
+}
+
+std::deque<basic::connection> connect_to_all(const std::vector<endpoint>& servers) {
+    std::deque<basic::connection> connections;
+    for (const auto& server : servers)
+        connections.emplace_back(basic_options(server)).connect();
+    return connections;
+}
+
+std::string info_field(std::string_view info, std::string_view name) {
+    const auto label = fmt::format("\n{}:", name);
+    const auto position = info.find(label);
+    if (position == std::string_view::npos) return {};
+    const auto value = info.substr(position + label.size());
+    return std::string(value.substr(0, value.find('\r')));
+}
+
 std::optional<pid_t> process_of(const endpoint& server) {
     for (const auto& running : private_servers())
         if (running.where().host == server.host && running.where().port == server.port) return running.pid();
@@ -161,15 +193,14 @@ const std::string& key_prefix() {
 }
 
 void remove_own_keys() {
-    connection redis{servers_of(deployment::single).front()};
+    basic::connection redis{basic_options(servers_of(deployment::single).front())};
     std::string cursor = "0";
     do {
-        const auto page = redis.call({"SCAN", cursor, "MATCH", "*" + key_prefix() + "*", "COUNT", "1000"});
+        const auto page = redis.command({"SCAN", cursor, "MATCH", "*" + key_prefix() + "*", "COUNT", "1000"});
         cursor = page[0].text();
         for (std::size_t i = 0; i < page[1].size(); ++i)
-            redis.send({"DEL", page[1][i].text()});
+            redis.command({"DEL", page[1][i].text()});
     } while (cursor != "0");
-    redis.call({"PING"});
 }
 
 void abort_suite(std::string_view reason) {
@@ -177,14 +208,14 @@ void abort_suite(std::string_view reason) {
     std::_Exit(1);
 }
 
-outage_watch::outage_watch(const std::vector<endpoint>& servers) : connections_(servers.begin(), servers.end()) {
-    thread_ = std::jthread{[this, servers](const std::stop_token& stop) {
+outage_watch::outage_watch(const std::vector<endpoint>& servers) : connections_(connect_to_all(servers)) {
+    thread_ = std::jthread{[this](const std::stop_token& stop) {
         std::mutex mutex;
         std::condition_variable_any timer;
         std::unique_lock locked{mutex};
         while (!timer.wait_for(locked, stop, 1s, [&] { return stop.stop_requested(); }))
-            for (std::size_t i = 0; i < servers.size(); ++i)
-                reconnect_if_closed(connections_[i], servers[i]);
+            for (auto& idle : connections_)
+                reconnect_if_closed(idle);
     }};
 }
 

@@ -8,15 +8,15 @@
 #include <sys/types.h>
 
 #include <cstddef>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <vector>
 
+#include <tranca/basic.hpp>
 #include <tranca/client.hpp>
-
-#include "support/connection.hpp"
 
 namespace tranca::bench {
 
@@ -30,6 +30,14 @@ enum class deployment {
 
 /// Throws std::runtime_error if a server does not start, or if the suite cannot use REDIS_URL.
 [[nodiscard]] const std::vector<endpoint>& servers_of(deployment kind);
+
+/// Converts the address, credentials and timeouts of a single server for the basic tier.
+[[nodiscard]] basic::connection_options basic_options(const endpoint& server);
+
+[[nodiscard]] std::deque<basic::connection> connect_to_all(const std::vector<endpoint>& servers);
+
+/// The value of one field in the reply to INFO. Empty if the field is missing.
+[[nodiscard]] std::string info_field(std::string_view info, std::string_view name);
 
 /// The process id of a private server. Empty for any other server.
 [[nodiscard]] std::optional<pid_t> process_of(const endpoint& server);
@@ -53,7 +61,7 @@ public:
     explicit outage_watch(const std::vector<endpoint>& servers);
 
 private:
-    std::vector<connection> connections_;
+    std::deque<basic::connection> connections_;
     std::jthread thread_;
 };
 

@@ -21,16 +21,17 @@
 
 namespace tranca::bench {
 
+template <class Primitive = acquirable>
 class tranca_lock final : public lock {
 public:
-    explicit tranca_lock(acquirable primitive) : primitive_(std::move(primitive)) {}
+    explicit tranca_lock(Primitive primitive) : primitive_(std::move(primitive)) {}
 
     void acquire() override { held_ = primitive_.acquire(); }
     bool release() override { return held_.release() == release_result::released; }
 
 private:
-    acquirable primitive_;
-    guard held_;
+    Primitive primitive_;
+    decltype(primitive_.acquire()) held_;
 };
 
 using primitive_factory = std::function<acquirable(const client&, const std::string& name, const client_settings&)>;
@@ -44,7 +45,7 @@ inline library with_tranca(std::string label, const primitive_factory& make_prim
             where.seeds = {{where.host, where.port}};
         }
         return [=, redis = std::make_shared<client>(where)](const std::string& name) {
-            return std::make_unique<tranca_lock>(make_primitive(*redis, name, settings));
+            return std::make_unique<tranca_lock<>>(make_primitive(*redis, name, settings));
         };
     };
     return {std::move(label), make_client};

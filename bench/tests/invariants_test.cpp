@@ -87,29 +87,29 @@ protected:
 
     testing::temporary_redis server_;
     endpoint where_ = endpoint::parse(server_.url() + "?command_timeout=30s&connect_timeout=30s");
-    connection redis_{where_};
+    basic::connection redis_{basic_options(where_)};
     market_keys keys_{"test:"};
     trader seller_{where_, keys_, protection::watch, "seller"};
     trader buyer_{where_, keys_, protection::item_lock, "buyer"};
 };
 
 TEST_F(MarketAudit, FindsMoneyThatAppears) {
-    redis_.call({"HINCRBY", keys_.account("seller"), "funds", "1"});
+    redis_.command({"HINCRBY", keys_.account("seller"), "funds", "1"});
     expect_violation("funds has changed by 1");
 }
 
 TEST_F(MarketAudit, FindsAnItemThatWasSoldAndIsStillOffered) {
-    redis_.call({"ZADD", keys_.market(), "1", "seller-0.seller"});
+    redis_.command({"ZADD", keys_.market(), "1", "seller-0.seller"});
     expect_violation("seller-0 is in two places");
 }
 
 TEST_F(MarketAudit, FindsAnItemThatDisappears) {
-    redis_.call({"ZREM", keys_.market(), "seller-1.seller"});
+    redis_.command({"ZREM", keys_.market(), "seller-1.seller"});
     expect_violation("1 items are nowhere");
 }
 
 TEST_F(MarketAudit, FindsAnItemThatMovesWithoutATrade) {
-    redis_.call({"SMOVE", keys_.inventory("seller"), keys_.inventory("buyer"), "seller-2"});
+    redis_.command({"SMOVE", keys_.inventory("seller"), keys_.inventory("buyer"), "seller-2"});
     expect_violation("does not match its trades");
 }
 

@@ -54,8 +54,8 @@ class WholeSuite(unittest.TestCase):
         for work, libraries in self.results.items():
             self.assertLessEqual({"watch"} if work.startswith("marketplace") else {TWIN, "tranca"}, libraries.keys())
 
-    def test_ladder_twins_send_as_many_commands_as_their_steps(self):
-        steps = [work for work in self.results if work.startswith("ladder")]
+    def test_basic_primitives_send_as_many_commands_as_their_baselines(self):
+        steps = [work for work in self.results if work.startswith("basic")]
         self.assertEqual(len(steps), 6)
         for step in steps:
             for counter in "requests", "commands":
@@ -114,7 +114,7 @@ class GivenServer(unittest.TestCase):
         return suite
 
     def test_only_other_keys_remain(self):
-        status, output, errors = run_suite("ladder|uncontended|marketplace_1_1", REDIS_URL=self.url)
+        status, output, errors = run_suite("basic|uncontended|marketplace_1_1", REDIS_URL=self.url)
         self.assertEqual(status, 0, errors)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
         self.assertNotIn("s3cret", output + errors)

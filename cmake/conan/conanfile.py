@@ -13,7 +13,7 @@ from conan.tools.system.package_manager import Apt
 
 class Tranca(ConanFile):
     name = "tranca"
-    description = "Locks and semaphores on Redis for C++20"
+    description = "Distributed locks and semaphores for C++, backed by Redis"
     license = "MIT"
     topics = ("redis", "lock", "mutex", "semaphore", "redlock")
     settings = "os", "compiler", "build_type", "arch"
@@ -26,7 +26,7 @@ class Tranca(ConanFile):
         return os.path.join(self.recipe_folder, "..", "..")
 
     def export_sources(self):
-        for pattern in "CMakeLists.txt", "LICENSE", "cmake/*", "include/*", "src/*":
+        for pattern in "CMakeLists.txt", "LICENSE", "cmake/*", "docs/*", "include/*", "src/*":
             copy(self, pattern, self._tree, self.export_sources_folder)
 
     def set_version(self):

@@ -1,7 +1,9 @@
 #pragma once
 
 // The four ways to acquire a lock. All locks and semaphores share them.
-// reference.md, in this folder, has the options, URLs, errors and rights.
+// docs/reference.md describes the options, URLs, errors and permissions.
+
+#include <tranca/detail/common/require_cxx20.hpp>
 
 #include <chrono>
 #include <memory>
@@ -72,7 +74,6 @@ public:
 
     /// Who holds it, and how many wait? One round trip for each key. Throws error.
     /// A multi_mutex lists the holders and waiters of all its names. A quorum_mutex shows what a majority has.
-    /// The semaphores of the ladder show no holders.
     [[nodiscard]] lock_state inspect() const;
 
     /// Its key in Redis; of a multi_mutex, that of the first name in their sorted order. No I/O.

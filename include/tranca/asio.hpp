@@ -13,6 +13,8 @@
 // - On a loop with several threads, emit a cancellation on the strand of the coroutine that it cancels.
 // - A cancellation_signal must exist for as long as its coroutine can run.
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <concepts>
 #include <exception>
 #include <functional>

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <coroutine>
 #include <exception>
 #include <functional>

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <chrono>
 #include <cstddef>
 #include <functional>

@@ -2,6 +2,8 @@
 
 // Keys, and the requests and replies of commands that you send yourself: see client::command().
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <chrono>
 #include <concepts>
 #include <cstdint>

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <compare>
 #include <cstdint>
 #include <string>
@@ -22,6 +24,7 @@ struct tls_options {
 
 /// Where Redis is, an account on it, and the time limits for talking to it.
 ///
+///     cache.example.com:6379  or  tcp://cache.example.com:6379                 the same as with redis://
 ///     redis://worker:p%40ss@cache.example.com:6380/5?command_timeout=200ms     one server
 ///     rediss://cache.example.com?ca_file=/etc/ssl/redis-ca.pem                 with TLS
 ///     unix:///run/redis/redis.sock?db=2                                        a socket

@@ -2,6 +2,8 @@
 
 // A value in Redis that refuses holders who have lost their lock. It also shows how any other resource can do that.
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -11,21 +13,13 @@
 #include <utility>
 
 #include <tranca/options.hpp>
+#include <tranca/release_result.hpp>
 
 namespace tranca::inline v1 {
 
 namespace detail {
 class lease;
 }
-
-/// How a release went.
-enum class release_result {
-    released,  ///< It was ours and is free now, unless other guards of a recursive_mutex remain.
-    expired,   ///< The lease had ended before the release.
-    taken,     ///< The key is another owner's, and was left alone.
-    unknown,  ///< Not confirmed. A temporary failure is retried in the background; at the latest the ttl ends the lock.
-    not_held,  ///< The guard is empty, was released before, or belongs to the parent process.
-};
 
 /// Holds a lock or a permit, and releases it at the end of the scope.
 ///
@@ -96,7 +90,7 @@ public:
     ///     if (held.extend(10min)) run_a_step_that_may_freeze_the_process();
     ///
     /// A shorter one counts as the lock's own ttl. The margin grows in proportion. Throws errc::invalid_argument
-    /// unless it is positive, and for a longer ttl on a semaphore of the ladder. Two round trips for permits.
+    /// unless it is positive. Two round trips for permits.
     bool extend(milliseconds ttl);
 
     /// Up to one round trip, and at most as long as command_timeout.
@@ -115,7 +109,6 @@ public:
 
     /// As release(), but the lock stays taken until `time` after it was acquired. So other machines do not repeat a
     /// short job. The guard is false before the request is sent. Waiters may find an early expiry up to 3 s late.
-    /// Throws errc::invalid_argument if the lock has no ttl.
     release_result release_after(milliseconds time);
 
     /// Gives a mutex or a semaphore's permits to another process, which passes the text to adopt() within `wait`.

@@ -1,8 +1,10 @@
 #pragma once
 
-// How locks and semaphores behave, and how the library counts time: by the steady clock, and in whole milliseconds.
+// The options of the client tier's locks and semaphores.
 //
 //     tranca::mutex invoices{redis, "invoices", {.lease = {.ttl = 5s}, .label = "billing"}};
+
+#include <tranca/detail/common/require_cxx20.hpp>
 
 #include <chrono>
 #include <compare>
@@ -13,75 +15,10 @@
 #include <string_view>
 #include <type_traits>
 
-#include <tranca/version.hpp>
+#include <tranca/detail/common/durations.hpp>
+#include <tranca/time.hpp>
 
 namespace tranca::inline v1 {
-
-/// The clock of all leases and deadlines.
-using clock = std::chrono::steady_clock;
-using std::chrono::milliseconds;
-
-/// A duration in the options. A number without a unit gives a readable compile error.
-struct timespan : milliseconds {
-    /// Any duration that converts to milliseconds without loss.
-    template <class Rep, class Period>
-        requires std::convertible_to<std::chrono::duration<Rep, Period>, milliseconds>
-    constexpr timespan(std::chrono::duration<Rep, Period> value) noexcept : milliseconds(value) {}
-
-    /// A number without a unit does not compile.
-    template <class Number>
-        requires std::is_arithmetic_v<Number>
-    constexpr timespan(Number) {
-        static_assert(!std::is_arithmetic_v<Number>, "a time needs its unit: write .ttl = 10s, not .ttl = 10");
-    }
-};
-
-namespace detail {
-
-/// The longest ttl or time limit accepted: about 100 years. Longer ones are surely a mistake.
-inline constexpr milliseconds longest_duration = std::chrono::hours{24 * 365 * 100};
-
-/// Throws errc::invalid_argument unless 0 <= value. No I/O.
-void require_not_negative(milliseconds value, std::string_view option);
-
-/// Throws errc::invalid_argument saying that `option` is not a number. No I/O.
-[[noreturn]] TRANCA_API void refuse_not_a_number(std::string_view option);
-
-/// Rounds any duration up to whole milliseconds, saturating at milliseconds::max() and min(). NaN is refused. Pure.
-template <class Rep, class Period>
-[[nodiscard]] constexpr milliseconds ceil_milliseconds(std::chrono::duration<Rep, Period> value) {
-    if constexpr (std::floating_point<Rep>) {
-        if ((value.count() <=> Rep{}) == std::partial_ordering::unordered) refuse_not_a_number("a duration");
-    }
-    // Compared as long double, which holds every representable count, so that the cast below cannot overflow.
-    using wide = std::chrono::duration<long double, std::milli>;
-    const wide exact{value};
-    if (exact >= wide{(milliseconds::max)()}) return (milliseconds::max)();
-    if (exact <= wide{(milliseconds::min)()}) return (milliseconds::min)();
-    return std::chrono::ceil<milliseconds>(value);
-}
-
-/// `start + wait`, saturating at time_point::max() and min(), also if `wait` alone overflows the clock. Pure.
-[[nodiscard]] constexpr clock::time_point deadline_after(milliseconds wait, clock::time_point start) noexcept {
-    constexpr auto most = std::chrono::floor<milliseconds>((clock::duration::max)());
-    if (wait >= milliseconds::zero())
-        return wait > most || start > (clock::time_point::max)() - wait ? (clock::time_point::max)() : start + wait;
-    return wait < -most || start < (clock::time_point::min)() - wait ? (clock::time_point::min)() : start + wait;
-}
-
-/// The deadline that lies `wait` from now; see above. Reads the steady clock.
-[[nodiscard]] inline clock::time_point deadline_after(milliseconds wait) noexcept {
-    return deadline_after(wait, clock::now());
-}
-
-/// The time from now until a deadline of any clock, rounded up.
-template <class Clock, class Duration>
-[[nodiscard]] milliseconds time_left_until(std::chrono::time_point<Clock, Duration> deadline) {
-    using wide = std::chrono::duration<long double, std::nano>;  // so that no difference can overflow
-    return ceil_milliseconds(wide{deadline.time_since_epoch()} - wide{Clock::now().time_since_epoch()});
-}
-
-}  // namespace detail
 
 /// How a lease is kept.
 struct lease_options {

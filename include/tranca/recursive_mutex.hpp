@@ -1,5 +1,7 @@
 #pragma once
 
+#include <tranca/detail/common/require_cxx20.hpp>
+
 #include <string_view>
 
 #include <tranca/acquirable.hpp>

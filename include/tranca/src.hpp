@@ -25,7 +25,6 @@
 #include <tranca/detail/locks/fenced.ipp>
 #include <tranca/detail/locks/guard.ipp>
 #include <tranca/detail/locks/inspect.ipp>
-#include <tranca/detail/locks/ladder.ipp>
 #include <tranca/detail/locks/lockable.ipp>
 #include <tranca/detail/locks/multi_mutex.ipp>
 #include <tranca/detail/locks/mutex.ipp>
@@ -48,7 +47,7 @@
 #include <tranca/detail/net/tls.ipp>
 #include <tranca/detail/net/transport.ipp>
 #include <tranca/detail/protocol/acquisition.ipp>
-#include <tranca/detail/protocol/error.ipp>
+#include <tranca/detail/protocol/failure.ipp>
 #include <tranca/detail/protocol/key.ipp>
 #include <tranca/detail/protocol/lease_state.ipp>
 #include <tranca/detail/protocol/mutex_protocol.ipp>

@@ -1,7 +1,7 @@
 #pragma once
 
-// Everything: locks and semaphores on Redis.
-// In this folder, reference.md has the options, URLs, errors and rights. format.md describes the keys in Redis.
+// The whole client tier. The basic tier is in <tranca/basic.hpp>.
+// docs/reference.md describes the options, URLs, errors and permissions, and docs/format.md the keys in Redis.
 
 #include <tranca/acquirable.hpp>
 #include <tranca/async.hpp>
@@ -13,8 +13,6 @@
 #include <tranca/fenced.hpp>
 #include <tranca/guard.hpp>
 #include <tranca/inspect.hpp>
-#include <tranca/ladder/locks.hpp>
-#include <tranca/ladder/semaphores.hpp>
 #include <tranca/lockable.hpp>
 #include <tranca/multi_mutex.hpp>
 #include <tranca/mutex.hpp>

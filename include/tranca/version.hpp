@@ -6,6 +6,7 @@
 //
 // All names are in the inline namespace tranca::v1. Do not declare them yourself.
 
+#include <tranca/detail/common/require_cxx17.hpp>
 #include <tranca/detail/system/visibility.hpp>
 
 #define TRANCA_VERSION_MAJOR 1
@@ -15,9 +16,13 @@
 /// The version as one number: major * 10000 + minor * 100 + patch.
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
 
-namespace tranca::inline v1::detail {
+namespace tranca {
+inline namespace v1 {
+namespace detail {
 
 // The one friend of the public classes; see detail/protocol/internals.hpp.
 struct internals;
 
-}  // namespace tranca::inline v1::detail
+}  // namespace detail
+}  // namespace v1
+}  // namespace tranca

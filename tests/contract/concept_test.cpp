@@ -1,4 +1,4 @@
-// Every primitive is acquirable. Also checks main_key(), and that the ladder refuses renewal options.
+// Every primitive is acquirable. Also checks main_key().
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -7,8 +7,6 @@ namespace {
 template <class... Primitives>
 constexpr bool all_acquirable = (std::convertible_to<Primitives, acquirable> && ...);
 
-static_assert(all_acquirable<ladder::naive_lock, ladder::timeout_lock, ladder::px_lock>);
-static_assert(all_acquirable<ladder::clock_semaphore, ladder::fair_semaphore, ladder::guarded_semaphore>);
 static_assert(all_acquirable<mutex, semaphore, multi_mutex, shared_mutex, shared_side, quorum_mutex>);
 
 // `if (lock.try_acquire())` does not compile: that guard would be gone before the body. `if (auto held = ...)` does.
@@ -25,9 +23,8 @@ constexpr bool locks_need_named_client = (needs_named_client<Primitives, std::st
 template <class... Primitives>
 constexpr bool semaphores_need_named_client = (needs_named_client<Primitives, std::string, int> && ...);
 
-static_assert(locks_need_named_client<mutex, shared_mutex, ladder::naive_lock, ladder::timeout_lock, ladder::px_lock>);
-static_assert(semaphores_need_named_client<semaphore, ladder::clock_semaphore, ladder::fair_semaphore>);
-static_assert(semaphores_need_named_client<ladder::guarded_semaphore>);
+static_assert(locks_need_named_client<mutex, shared_mutex>);
+static_assert(semaphores_need_named_client<semaphore>);
 static_assert(needs_named_client<multi_mutex, std::vector<std::string>>);
 static_assert(needs_named_client<multi_mutex, std::initializer_list<std::string_view>>);
 static_assert(needs_named_client<elector, std::string, std::string>);
@@ -42,9 +39,9 @@ protected:
 };
 
 TEST_F(Concept, MainKeyIsPrefixAndName) {
-    EXPECT_EQ(ladder::px_lock(redis, "a").main_key(), key{"lock:a"});
-    EXPECT_EQ(ladder::px_lock(redis, "a", {.prefix = ""}).main_key(), key{"a"});
-    EXPECT_EQ(ladder::fair_semaphore(redis, "a", 1).main_key(), key{"a"});
+    EXPECT_EQ(mutex(redis, "a").main_key(), key{"lock:a"});
+    EXPECT_EQ(mutex(redis, "a", {.prefix = ""}).main_key(), key{"a"});
+    EXPECT_EQ(semaphore(redis, "a", 1).main_key(), key{"semaphore:a"});
 }
 
 }  // namespace

@@ -91,8 +91,8 @@ bool contract::key_has_another_type() {
     });
 }
 
-std::int64_t contract::milliseconds_left(milliseconds ttl) {
-    return ask_majority([&](master& node) { return subject.milliseconds_left(node.raw, name, ttl); });
+std::int64_t contract::milliseconds_left() {
+    return ask_majority([&](master& node) { return subject.milliseconds_left(node.raw, name); });
 }
 
 std::int64_t contract::attempts() {
@@ -103,9 +103,7 @@ bool contract::wait_for_busy_reply() const {
     std::vector<raw_client> observers;
     for (const auto& node : masters)
         observers.push_back(node.server.raw());
-    const auto has_replied_busy = [&](raw_client& raw) {
-        return subject.polls ? raw.calls(subject.commands.when_busy) > 0 : !tickets_on(raw).empty();
-    };
+    const auto has_replied_busy = [&](raw_client& raw) { return !tickets_on(raw).empty(); };
     return eventually(generous_timeout, [&] { return std::ranges::any_of(observers, has_replied_busy); });
 }
 
@@ -124,7 +122,7 @@ std::vector<std::string> contract::keys_left_now() {
         // twemproxy closes the connection before the test for a plain XADD has cleaned up. Its keys last a second.
         if (where.is_sharded() && key.starts_with("lock:probe-")) return true;
         const bool is_of_queue = key.ends_with("queue") || key.ends_with("tickets");
-        return (is_helper_key(key) && !is_of_queue) || key.ends_with(":counter");
+        return is_helper_key(key) && !is_of_queue;
     });
     return keys;
 }

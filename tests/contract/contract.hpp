@@ -62,7 +62,7 @@ protected:
     [[nodiscard]] std::string owner_of(const std::string& other_name);
     [[nodiscard]] bool is_foreign() { return holders() == 1 && owner() == "foreign"; }
     [[nodiscard]] bool key_has_another_type();
-    [[nodiscard]] std::int64_t milliseconds_left(milliseconds ttl);
+    [[nodiscard]] std::int64_t milliseconds_left();
     [[nodiscard]] std::int64_t attempts();  // since reset_stats()
 
     /// Behind twemproxy the second key of a multi_mutex is on the other shard.
@@ -119,7 +119,7 @@ private:
     [[nodiscard]] std::deque<tcp_proxy> start_proxies() const;
 };
 
-// "Expiry.FreesWhatADeadHolderHeld/px_lock" and so on.
+// "Expiry.FreesWhatADeadHolderHeld/mutex" and so on.
 #define OVER_PRIMITIVES_WHERE(condition, suite)                                                                    \
     INSTANTIATE_TEST_SUITE_P(, suite,                                                                              \
                              ::testing::ValuesIn(primitives_where(                                                 \

@@ -28,13 +28,12 @@ TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
     ASSERT_TRUE(held);
     drain(redis);
     const auto token = owner();
-    std::int64_t left = subject.has_ttl ? milliseconds_left(ttl) : 0;
+    std::int64_t left = milliseconds_left();
     for (int i = 0; i < 10; ++i) {
         EXPECT_TRUE(rival({.ttl = 1h}).try_acquire().empty());
         EXPECT_EQ(owner(), token);
         EXPECT_EQ(holders(), 1);
-        if (!subject.has_ttl) continue;
-        const auto now_left = milliseconds_left(ttl);
+        const auto now_left = milliseconds_left();
         EXPECT_LE(now_left, left);  // it only falls
         left = now_left;
     }
@@ -73,7 +72,7 @@ TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
 }
 
 TEST_P(Limit, MayBeAsBigAsItsType) {
-    const auto largest = subject.polls ? std::numeric_limits<std::int64_t>::max() : std::int64_t{1} << 31;
+    const auto largest = std::int64_t{1} << 31;
     for (const std::int64_t limit :
          {std::int64_t{1} << 31, std::int64_t{1} << 53, std::numeric_limits<std::int64_t>::max()}) {
         flush();
@@ -83,7 +82,7 @@ TEST_P(Limit, MayBeAsBigAsItsType) {
 }
 
 class Expiry : public contract {};
-OVER_SAMPLE_WHERE(subject.has_ttl, Expiry);
+OVER_SAMPLE(Expiry);
 
 TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     auto late = make().try_acquire();
@@ -113,12 +112,12 @@ TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
         }
         ASSERT_FALSE(held.empty()) << ttl.count();
         ASSERT_TRUE(held || is_very_short) << ttl.count();  // it may also have ended since the call returned
-        EXPECT_LE(milliseconds_left(ttl), ttl.count());
+        EXPECT_LE(milliseconds_left(), ttl.count());
         guard other;
         const auto too_late = thrown_by([&] { other = rival(settings).try_acquire(); });
         EXPECT_TRUE(!other || !held) << ttl.count();
         EXPECT_TRUE(!too_late || is_very_short) << too_late->what();
-        EXPECT_TRUE(is_very_short || milliseconds_left(ttl) > 0) << ttl.count();
+        EXPECT_TRUE(is_very_short || milliseconds_left() > 0) << ttl.count();
     }
 }
 
@@ -157,7 +156,7 @@ TEST_P(Expiry, LongTtlsAreSetExactly) {
         flush();
         const auto held = make({.ttl = ttl}).try_acquire();
         ASSERT_TRUE(held);
-        EXPECT_THAT(milliseconds_left(ttl), AllOf(::testing::Gt(ttl.count() - 1'000), ::testing::Le(ttl.count())));
+        EXPECT_THAT(milliseconds_left(), AllOf(::testing::Gt(ttl.count() - 1'000), ::testing::Le(ttl.count())));
         EXPECT_TRUE(rival({.ttl = ttl}).try_acquire().empty());
     }
 }

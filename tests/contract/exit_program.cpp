@@ -55,7 +55,7 @@ int main(int argc, char** argv) {
     if (argc != 3) return 2;
     std::atexit([] { std::this_thread::sleep_for(std::chrono::milliseconds{20}); });  // after the client's end
     auto& where = redis(argv[1]);
-    held() = tranca::ladder::px_lock{where, "thing", {.ttl = std::chrono::minutes{1}}}.acquire();
+    held() = tranca::mutex{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
     if (held().lost().stop_requested()) return 3;  // starts the timer thread, which must not block the exit
     const std::string_view how = argv[2];
     for (const auto* const command : {"NOSUCHCOMMAND", "SHUTDOWN"})

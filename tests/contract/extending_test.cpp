@@ -22,11 +22,11 @@ TEST_P(Extending, ReturnsTrueWhileHeld) {
 TEST_P(Extending, FailsAndChangesNothingIfAnotherClientHolds) {
     auto held = make().acquire();
     occupy();
-    const auto left = subject.has_ttl ? milliseconds_left(10s) : 0;
+    const auto left = milliseconds_left();
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(held);
     EXPECT_TRUE(is_foreign());
-    EXPECT_TRUE(!subject.has_ttl || milliseconds_left(10s) <= left);
+    EXPECT_LE(milliseconds_left(), left);
 }
 
 TEST_P(Extending, NeverBringsBackWhatIsGone) {
@@ -82,13 +82,13 @@ TEST_P(ExtendingOnAFrozenServer, ThrowsAndChangesNothing) {
 }
 
 class ExtendingTtl : public contract {};
-OVER_SAMPLE_WHERE(subject.has_ttl, ExtendingTtl);
+OVER_SAMPLE(ExtendingTtl);
 
 TEST_P(ExtendingTtl, SetsAndNeverAdds) {
     auto held = make({.ttl = 10s}).acquire();
     for (int i = 0; i < 10; ++i) {
         ASSERT_TRUE(held.extend());
-        EXPECT_LE(milliseconds_left(10s), 10'000);
+        EXPECT_LE(milliseconds_left(), 10'000);
         EXPECT_LE(held.safe_until(), clock::now() + 9s);
     }
 }
@@ -104,13 +104,7 @@ TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
     });
     EXPECT_TRUE(held.extend());
     other.join();
-    // A semaphore of the ladder repeats the score of its first request, so its permit lasts only from then.
-    if (subject.format == holder_format::start_times) {
-        const milliseconds left{milliseconds_left(10s)};
-        EXPECT_LE(held.safe_until(), clock::now() + left - 1s) << "the margin";
-    } else {
-        EXPECT_GE(held.safe_until(), well_again + 8'400ms);  // counted from the first request: less than 8 s
-    }
+    EXPECT_GE(held.safe_until(), well_again + 8'400ms);  // counted from the first request: less than 8 s
     EXPECT_LE(held.safe_until(), clock::now() + 9s);
 }
 
@@ -123,16 +117,15 @@ TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
         << events.text();
 }
 
-// The semaphores of the ladder refuse it.
 class ExtendingByALongerTtl : public contract {};
-OVER_PRIMITIVES_WHERE(subject.has_ttl&& subject.format != holder_format::start_times, ExtendingByALongerTtl);
+OVER_ALL_PRIMITIVES(ExtendingByALongerTtl);
 
 TEST_P(ExtendingByALongerTtl, OutlastsLaterExtensionsByTheUsualOne) {
     auto held = make().acquire();
     ASSERT_TRUE(held.extend(1h));
     ASSERT_TRUE(held.extend());
     ASSERT_TRUE(held.extend(1ms));
-    EXPECT_GT(milliseconds{milliseconds_left(1h)}, 59min);
+    EXPECT_GT(milliseconds{milliseconds_left()}, 59min);
     EXPECT_THAT(held.safe_until() - clock::now(), AllOf(::testing::Gt(50min), ::testing::Le(54min)));
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { held.extend(0ms); }));
     EXPECT_EQ(held.release(), release_result::released);
@@ -147,7 +140,7 @@ TEST_P(ExtendingByALongerTtl, DoesNotProlongALeaseThatIsGone) {
 
 // A renewal that arrives late must not undo a longer extension.
 class LongerLease : public contract {};
-OVER_PRIMITIVES_WHERE(!subject.polls && subject.key_count == 1 && subject.acquires_on_calling_thread, LongerLease);
+OVER_PRIMITIVES_WHERE(subject.key_count == 1 && subject.acquires_on_calling_thread, LongerLease);
 
 TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
     const auto held = make().acquire();
@@ -160,7 +153,7 @@ TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
     send(commands.extend(lease_of(held)->owner(), 1h));
     send(commands.extend(lease_of(held)->owner(), 10s));
     send(commands.acquire(lease_of(held)->owner(), std::nullopt));
-    EXPECT_GT(milliseconds{milliseconds_left(1h)}, 50min);
+    EXPECT_GT(milliseconds{milliseconds_left()}, 50min);
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ protected:
         return eventually(5s, [&] { return held.safe_until() > end; });
     }
 };
-OVER_SAMPLE_WHERE(!subject.polls, GrayFailure);
+OVER_SAMPLE(GrayFailure);
 
 // Promise 1.
 TEST_P(GrayFailure, StalledWaiterDelaysNoOtherThreadOfItsClient) {

@@ -1,8 +1,6 @@
 // A guard owns its lock: moves, assignment, abandon(), destruction and exceptions.
 #include <deque>
 
-#include <tranca/detail/protocol/ladder_scripts.hpp>
-
 #include "contract/contract.hpp"
 #include "support/script_calls.hpp"
 
@@ -17,10 +15,7 @@ static_assert(noexcept(std::declval<guard&>().release()) && noexcept(std::declva
 
 bool is_release(const std::vector<std::string>& arguments) {
     if (arguments.front() != "EVALSHA") return false;
-    const bool is_of_ladder =
-        arguments[1] == scripts::release_lock.sha1() || arguments[1] == scripts::release_permit.sha1();
-    return is_of_ladder || arguments[1] == scripts::release_mutex().sha1() ||
-           std::ranges::count(arguments, "release") == 1;
+    return arguments[1] == scripts::release_mutex().sha1() || std::ranges::count(arguments, "release") == 1;
 }
 
 class Guard : public contract {
@@ -140,7 +135,7 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
     }
     EXPECT_THAT(commands_sent(), IsEmpty());
     EXPECT_EQ(holders(), 1);
-    EXPECT_TRUE(!subject.has_ttl || milliseconds_left(ttl) > 5'000);
+    EXPECT_GT(milliseconds_left(), 5'000);
     EXPECT_TRUE(rival().try_acquire().empty());
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
@@ -148,7 +143,7 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
 OVER_SAMPLE(Guard);
 
 class GuardInTime : public contract {};
-OVER_SAMPLE_WHERE(subject.has_ttl, GuardInTime);
+OVER_SAMPLE(GuardInTime);
 
 TEST_P(GuardInTime, TurnsFalseByItself) {
     auto held = make(expiring()).acquire();

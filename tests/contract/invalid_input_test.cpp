@@ -30,20 +30,12 @@ TEST_P(InvalidInput, OfABadName) {
     if (!subject.has_limit) return;
     for (const std::string bad : {"x{", "a{b", "we}ird", "{}x", "}x"})  // no hash tag
         refuses({.name = bad}, bad);
-    if (!subject.polls) return;
-    for (const std::string other : {":owner", ":counter"})  // other keys of a semaphore of the ladder
-        refuses({.name = "thing" + other}, other);
 }
 
 // unit/lease_times_test.cpp has every bound of a lease.
 TEST_P(InvalidInput, OfANumberOutOfRange) {
-    if (subject.has_ttl) {
-        refuses({.ttl = 0ms}, "ttl");
-        refuses({.ttl = 100ms, .margin = 100ms}, "margin");
-    }
-    if (subject.polls)
-        for (const auto poll : {0ms, -1ms, milliseconds::min(), milliseconds::max()})
-            refuses({.poll = poll}, "poll");
+    refuses({.ttl = 0ms}, "ttl");
+    refuses({.ttl = 100ms, .margin = 100ms}, "margin");
     if (subject.has_limit)
         for (const std::int64_t limit : {std::int64_t{0}, std::int64_t{-1}, std::numeric_limits<std::int64_t>::min()})
             refuses({.limit = limit}, "limit");

@@ -5,14 +5,14 @@ namespace tranca::testing {
 namespace {
 
 class Loss : public contract {};
-OVER_SAMPLE_WHERE(subject.has_ttl, Loss);
+OVER_SAMPLE(Loss);
 
 TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     const milliseconds ttl = 2s;
     auto held = make({.ttl = ttl, .margin = 1s}).acquire();
     const loss_watch loss{held};
     const auto before = clock::now();
-    const auto expires_after = before + milliseconds{milliseconds_left(ttl)};
+    const auto expires_after = before + milliseconds{milliseconds_left()};
     const auto freeze = inject(frozen);
     EXPECT_TRUE(loss.reported_within(5s));
     EXPECT_GE(loss.time.load(), held.safe_until());

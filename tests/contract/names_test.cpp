@@ -80,31 +80,5 @@ TEST_P(LongNames, MayBeAMegabyteLong) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-class AnyNames : public contract {};
-OVER_PRIMITIVES_WHERE(subject.polls && !subject.has_limit, AnyNames);
-
-TEST_P(AnyNames, MayHaveUnmatchedBraces) {
-    for (const std::string odd : {"{", "}", "x{", "a{b", "we}ird", "{}x", "}x"}) {
-        auto held = make({.name = odd}).acquire();
-        EXPECT_EQ(holders_of(odd), 1);
-        EXPECT_EQ(held.release(), release_result::released);
-    }
-}
-
-// Neighbours whose keys could be taken for one another's helpers.
-TEST(NeighbouringNames, AreHeldAtTheSameTime) {
-    client redis{fresh().url()};
-    std::vector<guard> held;
-    held.push_back(ladder::fair_semaphore{redis, "s", 1}.acquire());
-    for (const std::string other : {"s:owner", "s:counter", "s:q", "{s}"})
-        held.push_back(ladder::px_lock{redis, other}.acquire());
-    held.push_back(ladder::clock_semaphore{redis, "{s}", 1}.acquire());
-    held.push_back(ladder::guarded_semaphore{redis, "t", 1}.acquire());
-    held.push_back(ladder::px_lock{redis, "s"}.acquire());
-    held.push_back(ladder::px_lock{redis, "s", {.prefix = "mine:"}}.acquire());
-    for (auto& one : held)
-        EXPECT_EQ(one.release(), release_result::released);
-}
-
 }  // namespace
 }  // namespace tranca::testing

@@ -30,9 +30,7 @@ protected:
             EXPECT_THAT(failure->what(), Not(HasSubstr(accounts_.back().password())));
         } else {
             ASSERT_TRUE(held);
-            // The ladder is renewed by hand only, so its caller gets the error.
-            const auto refusal = thrown_by([&] { EXPECT_TRUE(held.extend()); });
-            EXPECT_TRUE(subject.polls || !refusal) << refusal->what();
+            EXPECT_TRUE(held.extend());
             EXPECT_EQ(held.release(), release_result::released);
         }
         EXPECT_THAT(keys_left(), IsEmpty());
@@ -82,8 +80,7 @@ TEST_P(Permissions, UserWithFewKeysWorksOrFailsAtOnce) {
 
 // One key pattern covers the lock and its helper keys.
 TEST_P(Permissions, DocumentedRulesAreEnough) {
-    auto granted = subject.polls ? documented_rules({"+@transaction"}) : documented_rules();
-    if (subject.prefix.empty()) granted.push_back("~" + name + "*");  // the semaphores of the ladder
+    const auto granted = documented_rules();
     const auto limited = connect_with(granted), holding = connect_with(granted);
     on_each_server([](redis_server& server) { server.must({"ACL", "LOG", "RESET"}); });
     make_on(limited).acquire().abandon();
@@ -94,17 +91,16 @@ TEST_P(Permissions, DocumentedRulesAreEnough) {
     EXPECT_TRUE(rival_on(limited).try_acquire().empty());
     EXPECT_TRUE(rival_on(limited).try_acquire_for(20ms).empty());
     auto next = std::async(std::launch::async, [&] { return rival_on(limited).try_acquire_for(generous_timeout); });
-    EXPECT_TRUE(subject.polls || wait_for_a_sleeper());
+    EXPECT_TRUE(wait_for_a_sleeper());
     EXPECT_EQ(held.release(), release_result::released);
     held = next.get();
     EXPECT_TRUE(held);
-    if (subject.has_ttl) held.release_after(5s);
+    held.release_after(5s);
     on_each_server([](redis_server& server) { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); });
 }
 
-// The ladder checks its permissions only where nobody holds the lock.
 class PermissionsOnABusyLock : public Permissions {};
-OVER_PRIMITIVES_WHERE(!subject.polls, PermissionsOnABusyLock);
+OVER_ALL_PRIMITIVES(PermissionsOnABusyLock);
 
 // A client checks its permissions once. A script that ends early, because the lock is busy, must not pass that check.
 TEST_P(PermissionsOnABusyLock, AreCheckedAsOnAFreeOne) {
@@ -135,30 +131,6 @@ TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
         EXPECT_THAT(failure->what(), HasSubstr("\"" + key + "\""));
     }
     EXPECT_TRUE(key_has_another_type());
-}
-
-using KeyWithoutTtl = redis_fixture;
-
-// A lock somebody made without a time is somebody's: only timeout_lock, whose book says so, gives it one.
-TEST_F(KeyWithoutTtl, IsWaitedForAndLeftAsItIs) {
-    client redis{server.url()};
-    raw.set("lock:thing", "foreign");
-    EXPECT_TRUE(ladder::naive_lock(redis, "thing").try_acquire_for(20ms).empty());
-    EXPECT_TRUE(ladder::px_lock(redis, "thing").try_acquire_for(20ms).empty());
-    EXPECT_EQ(raw.get("lock:thing"), "foreign");
-    EXPECT_EQ(raw.pttl("lock:thing"), -1);
-    EXPECT_TRUE(ladder::timeout_lock(redis, "thing", {.ttl = 5s}).try_acquire().empty());
-    EXPECT_EQ(raw.get("lock:thing"), "foreign");
-    EXPECT_GT(raw.pttl("lock:thing"), 4'000);
-    EXPECT_LE(raw.pttl("lock:thing"), 5'000);
-}
-
-// TTL returns 0 in the last half second of a lock: that one has a time, though the book's first printing renewed it.
-TEST_F(KeyWithoutTtl, ExpiringKeyIsNotMistakenForOne) {
-    client redis{server.url()};
-    const ladder::timeout_lock lock{redis, "thing", {.ttl = 60s}};
-    raw.set("lock:thing", "dead", 400ms);
-    EXPECT_TRUE(lock.try_acquire_for(10s));
 }
 
 }  // namespace

@@ -73,23 +73,6 @@ primitive_under_test through_async(primitive_under_test subject) {
     return subject;
 }
 
-template <class Lock>
-acquirable ladder_lock(client_span redis, const lock_settings& settings) {
-    return Lock{redis.front(), settings.name, {.ttl = settings.ttl, .margin = settings.margin, .poll = settings.poll}};
-}
-
-template <class Semaphore>
-acquirable ladder_semaphore(client_span redis, const lock_settings& settings) {
-    return Semaphore{redis.front(),
-                     settings.name,
-                     settings.limit,
-                     {.ttl = settings.ttl, .margin = settings.margin, .poll = settings.poll}};
-}
-
-acquirable make_naive_lock(client_span redis, const lock_settings& settings) {
-    return ladder::naive_lock{redis.front(), settings.name, {.poll = settings.poll}};
-}
-
 template <fairness Fairness>
 acquirable make_mutex(client_span redis, const lock_settings& settings) {
     return mutex{redis.front(), settings.name, {.lease = settings.lease(), .fairness = Fairness}};
@@ -178,10 +161,6 @@ acquirable make_multi_mutex(client_span redis, const lock_settings& settings) {
     return multi_mutex{redis.front(), {second(settings.name), settings.name}, {.lease = settings.lease()}};
 }
 
-double client_seconds() {
-    return std::chrono::duration<double>{std::chrono::system_clock::now().time_since_epoch()}.count();
-}
-
 std::int64_t server_milliseconds(raw_client& raw) {
     const auto time = raw.must({"TIME"});
     return std::stoll(time[0].text) * 1'000 + std::stoll(time[1].text) / 1'000;
@@ -208,7 +187,7 @@ std::string primitive_under_test::owner(raw_client& raw, const std::string& name
     return first.substr(0, first.find_first_of("-+_|"));
 }
 
-std::int64_t primitive_under_test::milliseconds_left(raw_client& raw, const std::string& name, milliseconds ttl) const {
+std::int64_t primitive_under_test::milliseconds_left(raw_client& raw, const std::string& name) const {
     const auto key = key_of(name);
     if (format == holder_format::text) return raw.pttl(key);
     const auto all = members(raw, key);
@@ -216,7 +195,6 @@ std::int64_t primitive_under_test::milliseconds_left(raw_client& raw, const std:
     const auto text = raw.must({"ZSCORE", key, all.front()}).text;
     if (text.empty()) return 0;  // it has expired meanwhile
     const auto score = std::stod(text);
-    if (format == holder_format::start_times) return std::llround((score - client_seconds()) * 1'000) + ttl.count();
     return std::llround(score) - server_milliseconds(raw);
 }
 
@@ -237,11 +215,6 @@ void primitive_under_test::occupy(raw_client& raw, const std::string& name) cons
     raw.del(key);
     switch (format) {
     case holder_format::text: raw.set(key, "foreign", 60s); return;
-    case holder_format::start_times:
-        raw.must({"ZADD", key, std::to_string(client_seconds()), "foreign"});
-        raw.del(key + ":owner");  // the order of the holders, where that decides
-        raw.must({"ZADD", key + ":owner", "-1", "foreign"});
-        return;
     case holder_format::permits:
         raw.del(helper_key(key, "state"));
         raw.must({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|1|it"});
@@ -253,16 +226,9 @@ void primitive_under_test::occupy(raw_client& raw, const std::string& name) cons
 const std::vector<primitive_under_test>& all_primitives() {
     using enum holder_format;
     static const std::vector<primitive_under_test> all = [] {
-        const attempt_commands by_set{"set", "set", "SET"};
-        const attempt_commands by_counter{"incr", "zrem", "EXEC", 2};
-        const attempt_commands by_script{"time", "", "EVALSHA"};
+        const attempt_commands by_set{"set", "SET"};
+        const attempt_commands by_script{"time", "EVALSHA"};
         std::vector<primitive_under_test> result{
-            {"naive_lock", "lock:", text, {"setnx", "setnx", "SETNX"}, make_naive_lock},
-            {"timeout_lock", "lock:", text, {"setnx", "ttl", "SETNX"}, ladder_lock<ladder::timeout_lock>},
-            {"px_lock", "lock:", text, by_set, ladder_lock<ladder::px_lock>},
-            {"clock_semaphore", "", start_times, {"zadd", "zrem", "EXEC"}, ladder_semaphore<ladder::clock_semaphore>},
-            {"fair_semaphore", "", start_times, by_counter, ladder_semaphore<ladder::fair_semaphore>},
-            {"guarded_semaphore", "", start_times, by_counter, ladder_semaphore<ladder::guarded_semaphore>},
             {"mutex", "lock:", text, by_set, make_mutex<fairness::bounded>},
             {"semaphore", "semaphore:", permits, by_script, make_semaphore<false>},
             {"fair_mutex", "lock:", text, by_script, make_mutex<fairness::strict>},
@@ -277,11 +243,9 @@ const std::vector<primitive_under_test>& all_primitives() {
         };
         for (auto& entry : result) {
             const auto is = [&](const auto&... titles) { return ((entry.title == titles) || ...); };
-            entry.has_ttl = !is("naive_lock");
             entry.has_limit = entry.title.find("semaphore") != std::string::npos;
-            entry.is_exact = !is("clock_semaphore", "fair_semaphore", "shared_side");
-            entry.polls = is("naive_lock", "timeout_lock", "px_lock") || entry.format == start_times;
-            entry.is_sample = is("px_lock", "mutex", "semaphore", "multi_mutex", "quorum");
+            entry.is_exact = !is("shared_side");
+            entry.is_sample = is("mutex", "semaphore", "multi_mutex", "quorum");
             entry.is_adopted = is("adopted_mutex", "adopted_semaphore");
             entry.acquires_on_calling_thread = !entry.is_adopted && !is("recursive_mutex");
             // twemproxy has no XADD, so these take a lock and its fence by the script.
@@ -290,7 +254,7 @@ const std::vector<primitive_under_test>& all_primitives() {
             entry.key_count = is("multi_mutex") ? 2 : 1;
             entry.master_count = is("quorum") ? 3 : 1;
         }
-        for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum", "px_lock"})
+        for (const std::string title : {"mutex", "semaphore", "shared_mutex", "quorum"})
             result.push_back(through_async(*std::ranges::find(result, title, &primitive_under_test::title)));
         return result;
     }();

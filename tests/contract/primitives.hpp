@@ -11,7 +11,6 @@ namespace tranca::testing {
 struct lock_settings {
     std::string name{"thing"};
     milliseconds ttl{lease_options{}.ttl};
-    milliseconds poll{1};
     std::int64_t limit{1};
     std::optional<milliseconds> margin{};
     std::optional<milliseconds> renew_every{};
@@ -26,21 +25,18 @@ struct lock_settings {
 
 /// How a primitive stores its holders.
 enum class holder_format {
-    text,         // a string: the token, and perhaps a label
-    start_times,  // a sorted set of tokens by the start of each lease, in seconds of the client's clock
-    permits,      // a sorted set of "<token>|<weight>|<label>" by the end of each lease, in ms of the server's clock
-    sides,        // the same, but "<token>|r|<label>" for a reader and "<token>|w|<label>" for a writer
+    text,     // a string: the token, and perhaps a label
+    permits,  // a sorted set of "<token>|<weight>|<label>" by the end of each lease, in ms of the server's clock
+    sides,    // the same, but "<token>|r|<label>" for a reader and "<token>|w|<label>" for a writer
 };
 
 /// The commands by which a test recognizes the steps of an attempt.
 struct attempt_commands {
-    std::string first;            // sent once for each attempt and key, as commandstats names it
-    std::string when_busy;        // the last command of a ladder primitive that finds the lock busy
-    std::string grant;            // makes the client a holder ...
-    std::size_t grant_number{1};  // ... at this occurrence in an attempt, from 1
+    std::string first;  // sent once for each attempt and key, as commandstats names it
+    std::string grant;  // makes the client a holder
 
     /// Matches that command of the next attempt.
-    [[nodiscard]] command_match next_grant() const { return nth(grant_number, named(grant)); }
+    [[nodiscard]] command_match next_grant() const { return nth(1, named(grant)); }
 };
 
 struct primitive_under_test {
@@ -52,10 +48,8 @@ struct primitive_under_test {
     attempt_commands commands;
     maker make;
     maker make_rival{make};  // what a holder of it keeps out
-    bool has_ttl{true};      // only then has it a lease that ends
     bool has_limit{false};   // admits one, whatever the lock_settings says
     bool is_exact{true};     // never more holders than allowed, whatever the interleaving
-    bool polls{false};       // as those of the ladder do; the others wait in a queue
     bool is_sample{false};   // one of the few that cover all ways to acquire; see OVER_SAMPLE
     bool is_adopted{false};  // an acquire is followed by hand_off() and adopt()
     bool acquires_on_calling_thread{true};
@@ -68,7 +62,7 @@ struct primitive_under_test {
 
     [[nodiscard]] std::int64_t holders(raw_client& raw, const std::string& name) const;
     [[nodiscard]] std::string owner(raw_client& raw, const std::string& name) const;  // the token of the first of them
-    [[nodiscard]] std::int64_t milliseconds_left(raw_client& raw, const std::string& name, milliseconds ttl) const;
+    [[nodiscard]] std::int64_t milliseconds_left(raw_client& raw, const std::string& name) const;
     void expire(raw_client& raw, const std::string& name) const;  // as if the time of every holder were over
     void occupy(raw_client& raw, const std::string& name) const;  // "foreign" is now the only holder
 

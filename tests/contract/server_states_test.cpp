@@ -136,10 +136,9 @@ TEST_P(ServerState, RepeatedNoscriptIsAnError) {
 TEST_P(ServerState, ExtendDetectsAnEviction) {
     auto held = make().acquire();
     on_each_server(evict_keys_with_ttl);
-    const bool stays = !subject.has_ttl || subject.format == holder_format::start_times;  // these keys have no ttl
-    EXPECT_EQ(held.extend(), stays);
-    EXPECT_EQ(static_cast<bool>(held), stays);
-    EXPECT_EQ(holders(), stays ? 1 : 0);
+    EXPECT_FALSE(held.extend());
+    EXPECT_FALSE(held);
+    EXPECT_EQ(holders(), 0);
 }
 
 OVER_SAMPLE(ServerState);
@@ -198,7 +197,7 @@ TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServer) {
 }
 
 class DeathWithinTheLease : public contract {};
-OVER_SAMPLE_WHERE(subject.has_ttl, DeathWithinTheLease);
+OVER_SAMPLE(DeathWithinTheLease);
 
 TEST_P(DeathWithinTheLease, DestructorWaitsNoLongerThanTheLease) {
     const auto patient = connect("?command_timeout=30s");

@@ -36,7 +36,7 @@ TEST_P(Stopping, BeforehandSendsNothing) {
 TEST_P(Stopping, MakesAcquireThrow) {
     occupy();
     reset_stats();
-    const auto primitive = make({.poll = 1h});
+    const auto primitive = make();
     const auto other = stop_after_a_refusal();
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
     EXPECT_LT(lateness(), 1500ms);
@@ -46,7 +46,7 @@ TEST_P(Stopping, MakesAcquireThrow) {
 TEST_P(Stopping, MakesATimedWaitReturnBusy) {
     occupy();
     reset_stats();
-    const auto primitive = make({.poll = 1h});
+    const auto primitive = make();
     const auto other = stop_after_a_refusal();
     EXPECT_TRUE(primitive.try_acquire_for(1h, stop.get_token()).empty());
     EXPECT_LT(lateness(), 1500ms);
@@ -54,7 +54,7 @@ TEST_P(Stopping, MakesATimedWaitReturnBusy) {
 }
 
 TEST_P(Stopping, EndsAWaitDuringATemporaryServerError) {
-    const auto primitive = make({.poll = 1h});
+    const auto primitive = make();
     warm_up(primitive);
     auto refusing = inject(no_replicas);
     const std::jthread other{[&] {
@@ -86,7 +86,7 @@ TEST_P(ClosingClient, EndsEveryWait) {
     occupy();
     reset_stats();
     std::optional closing{connect()};
-    const auto primitive = make_on(*closing, {.poll = 1h});
+    const auto primitive = make_on(*closing);
     std::jthread other{[&] {
         EXPECT_TRUE(wait_for_busy_reply());
         closing.reset();

@@ -73,8 +73,7 @@ TEST_P(UnknownOutcome, LateRetryDoesNotReleaseTheGrant) {
         proxy.forget_commands();
     }
     auto waiter = std::async(std::launch::async, [&] { return primitive.try_acquire_for(30s); });
-    const std::size_t scripts = subject.polls ? 2 : 4;
-    EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVAL|EVALSHA") >= scripts; }));
+    EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVAL|EVALSHA") >= 4; }));
     std::vector<std::vector<seen_command>> unconfirmed;
     for (auto& proxy : proxies)
         unconfirmed.push_back(proxy.commands());
@@ -223,7 +222,7 @@ TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
 OVER_SAMPLE(UnknownOutcome);
 
 class ResentScript : public UnknownOutcome {};
-OVER_SAMPLE_WHERE(!subject.polls, ResentScript);
+OVER_SAMPLE(ResentScript);
 
 TEST_P(ResentScript, ThatTimesOutIsNoFinalError) {
     auto held = primitive.try_acquire_for(generous_timeout);
@@ -244,7 +243,7 @@ protected:
     const clients through = connect_through_proxies("?command_timeout=5s");
     const acquirable primitive = make_on(through, {.ttl = 60s, .margin = 59'300ms});
 };
-OVER_SAMPLE_WHERE(subject.has_ttl, LateGrant);
+OVER_SAMPLE(LateGrant);
 
 TEST_P(LateGrant, IsRefusedAndGivenBack) {
     for (auto& proxy : proxies) {
@@ -277,26 +276,6 @@ TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
         drain(through);
     }
 }
-
-class LateCleanup : public UnknownOutcome {};
-
-TEST_P(LateCleanup, DoesNotReleaseTheGrant) {
-    auto held = make({.ttl = 60s}).acquire();
-    auto& proxy = proxies.front();
-    proxy.hold(named("ZREM"));
-    guard next;
-    std::jthread waiter{[&] { next = primitive.try_acquire_for(30s); }};
-    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
-    const auto unconfirmed = proxy.commands();
-    held.release();
-    proxy.cut_held();
-    waiter.join();
-    for (const auto& late : unconfirmed)
-        if (late.arguments.front() == "ZREM") masters.front().raw.command(late.arguments);
-    EXPECT_EQ(holders(), 1);
-}
-
-OVER_PRIMITIVES_WHERE(subject.has_limit&& subject.polls, LateCleanup);
 
 }  // namespace
 }  // namespace tranca::testing

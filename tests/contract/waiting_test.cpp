@@ -23,8 +23,6 @@ private:
     const clients elsewhere = connect();
 };
 
-using WaitingAtRest = Waiting;
-
 TEST_P(Waiting, WithNoTimeIsExactlyOneAttempt) {
     const auto primitive = make();
     warm_up(primitive);
@@ -89,14 +87,6 @@ TEST_P(Waiting, ForLessThanAMillisecondIsRoundedUp) {
     EXPECT_GE(since_start.elapsed(), 1ms);
 }
 
-TEST_P(WaitingAtRest, EndsAtItsDeadlineWithALastAttempt) {
-    const auto primitive = make({.poll = 1h});
-    warm_up(primitive);
-    const auto other = held_until_a_refusal();
-    EXPECT_TRUE(takes_between(1s, 3s, [&] { EXPECT_TRUE(primitive.try_acquire_for(1s)); }));
-    EXPECT_EQ(attempts(), 2);
-}
-
 TEST_P(Waiting, EndsAtItsDeadlineWhenNothingComesFree) {
     occupy();
     EXPECT_TRUE(make().try_acquire().empty());
@@ -119,10 +109,10 @@ TEST_P(Waiting, GetsItWhenItComesFree) {
 OVER_SAMPLE(Waiting);
 
 class WaitingWithTtl : public contract {};
-OVER_SAMPLE_WHERE(subject.has_ttl, WaitingWithTtl);
+OVER_SAMPLE(WaitingWithTtl);
 
 TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
-    constexpr auto ttl = 1s;  // the same for both: a semaphore of the ladder expires others by its own ttl
+    constexpr auto ttl = 1s;
     const auto start = clock::now();
     make({.ttl = ttl}).acquire().abandon();
     auto held = rival({.ttl = ttl}).try_acquire_for(generous_timeout);
@@ -142,8 +132,6 @@ TEST_P(WaitingWithTtl, CountsTheLeaseFromBeforeTheRequest) {
     EXPECT_GE(held.safe_until(), before + lease);
     EXPECT_LE(held.safe_until(), after + lease);
 }
-
-OVER_SAMPLE_WHERE(subject.polls, WaitingAtRest);
 
 }  // namespace
 }  // namespace tranca::testing

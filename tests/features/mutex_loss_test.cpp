@@ -119,11 +119,6 @@ TEST_F(Holder, ReleaseAfterReportsAnExpiredLease) {
     auto held = lock_with({.lease = {.ttl = 1s, .renew_every = 0ms}}).acquire();
     ASSERT_TRUE(eventually(5s, [&] { return !held; }));
     EXPECT_EQ(held.release_after(60s), release_result::expired);
-
-    const ladder::naive_lock endless{redis, "endless"};
-    auto holder = endless.acquire();
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { holder.release_after(60s); }));
-    EXPECT_TRUE(holder);
 }
 
 TEST_F(Holder, UnconfirmedReleaseAfterIsRepeatedInTheBackground) {

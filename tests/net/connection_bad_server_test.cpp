@@ -187,18 +187,27 @@ TEST(HostileServer, ReplyOfTheWrongTypeIsNeverBusy) {
                                                  shared_mutex{redis, "f"},
                                                  shared_mutex{redis, "g"}.shared(),
                                                  multi_mutex{redis, {"h", "i"}},
-                                                 quorum_mutex{{redis}, "j", {.time_limit = 5s}},
-                                                 ladder::naive_lock{redis, "k"},
-                                                 ladder::timeout_lock{redis, "l"},
-                                                 ladder::px_lock{redis, "m"},
-                                                 ladder::clock_semaphore{redis, "n", 1},
-                                                 ladder::fair_semaphore{redis, "o", 1},
-                                                 ladder::guarded_semaphore{redis, "p", 1}};
+                                                 quorum_mutex{{redis}, "j", {.time_limit = 5s}}};
         for (const auto& lock : primitives)
             for (const auto wait : {0s, 60s})
                 EXPECT_TRUE(fails_with(errc::protocol, [&] { return lock.try_acquire_for(wait); }))
                     << lock.main_key().bytes() << ", " << wait.count() << " s: " << bytes;
     }
+}
+
+// Imitates Redis 6.0 by removing the command that the client looks for, and hiding the version from its script.
+TEST(OldServer, IsRejectedWithTheRequiredVersion) {
+    redis_server without_hrandfield{{.arguments = {"--rename-command", "HRANDFIELD", ""}}};
+    const fake_server old{[&](const seen_command& command) -> fake_reply {
+        auto arguments = command.arguments;
+        if (command.text().find("REDIS_VERSION") == std::string::npos) return {":0\r\n"};
+        arguments[1].insert(0, "local redis = {pcall = redis.pcall, error_reply = redis.error_reply}");
+        const auto result = without_hrandfield.command(arguments);
+        return {result.is_error() ? "-" + result.text + "\r\n" : ":1\r\n"};
+    }};
+    const client redis{old.url()};
+    EXPECT_TRUE(fails_with(errc::server, "Redis 6.2 or later", [&] { return mutex{redis, "a"}.acquire(); }));
+    EXPECT_TRUE(fails_with(errc::server, "Redis 6.2 or later", [&] { return semaphore{redis, "b", 1}.acquire(); }));
 }
 
 }  // namespace

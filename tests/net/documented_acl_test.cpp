@@ -1,4 +1,4 @@
-// The ACL line of include/tranca/reference.md and its additions. contract/rights_test.cpp runs each primitive with it.
+// The ACL line of docs/reference.md and its additions. contract/rights_test.cpp runs each primitive with it.
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {

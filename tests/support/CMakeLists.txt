@@ -1,4 +1,4 @@
-# Servers, proxies and child processes for tests. What is compiled here does not use the library it helps to test.
+# Servers, proxies and child processes for tests. The compiled part does not use the client tier.
 add_library(
   tranca_test_support STATIC
   cluster_set.cpp
@@ -16,9 +16,9 @@ add_library(
   tcp_proxy.cpp
   test_main.cpp)
 target_compile_features(tranca_test_support PUBLIC cxx_std_20)
-target_compile_definitions(tranca_test_support PRIVATE "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/include/tranca/reference.md\"")
+target_compile_definitions(tranca_test_support PRIVATE "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/docs/reference.md\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
-target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads PRIVATE Hiredis::hiredis)
+target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads tranca::basic)
 set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 # main() is linked only into programs that have none.
 set_source_files_properties(test_main.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

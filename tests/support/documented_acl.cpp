@@ -12,8 +12,7 @@ std::vector<std::string> documented_rules(const std::vector<std::string>& additi
     const std::string start = "ACL SETUSER app on >password ";
     std::string line;
     while (!line.starts_with(start))
-        if (!std::getline(reference, line))
-            throw std::runtime_error{"include/tranca/reference.md has no line " + start};
+        if (!std::getline(reference, line)) throw std::runtime_error{"docs/reference.md has no line " + start};
     std::istringstream words{"resetchannels " + line.substr(start.size())};
     std::vector<std::string> rules{std::istream_iterator<std::string>{words}, {}};
 
@@ -21,7 +20,7 @@ std::vector<std::string> documented_rules(const std::vector<std::string>& additi
     std::getline(reference, rest_of_section, '#');
     for (const auto& addition : additions) {
         if (rest_of_section.find('`' + addition + '`') == std::string::npos)
-            throw std::runtime_error{"include/tranca/reference.md does not list " + addition};
+            throw std::runtime_error{"docs/reference.md does not list " + addition};
         rules.push_back(addition);
     }
     return rules;

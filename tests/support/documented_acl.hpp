@@ -1,4 +1,4 @@
-// documented_acl: an ACL user with the ACL rules that include/tranca/reference.md gives.
+// documented_acl: an ACL user with the ACL rules that docs/reference.md gives.
 //
 //     const acl_user user = documented_user(server, {"+@transaction"});
 #pragma once

@@ -85,7 +85,7 @@ private:
 
 // Runs a function in a forked process.
 //
-//     child_process holder{[&] { client redis{url}; auto held = px_lock{redis, "a"}.acquire(); barrier.wait(); }};
+//     child_process holder{[&] { client redis{url}; auto held = mutex{redis, "a"}.acquire(); barrier.wait(); }};
 //     holder.kill_hard();
 //     EXPECT_EQ(holder.wait(2s), exited(0));
 //

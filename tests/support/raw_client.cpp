@@ -1,19 +1,16 @@
 #include "support/raw_client.hpp"
 
-#include <hiredis/hiredis.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <sstream>
 
+#include <tranca/basic/connection.hpp>
+
 #include "support/signals.hpp"
 
 namespace tranca::testing {
 namespace {
-
-timeval to_timeval(std::chrono::milliseconds span) {
-    return {.tv_sec = span.count() / 1000, .tv_usec = static_cast<suseconds_t>(span.count() % 1000 * 1000)};
-}
 
 redis_value::type kind_of(int type) {
     switch (type) {
@@ -36,6 +33,12 @@ redis_value convert(const redisReply& reply) {
     return value;
 }
 
+bool is_closed(int socket) {
+    char byte = 0;
+    const ssize_t size = ::recv(socket, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+    return size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR);
+}
+
 std::int64_t calls_of(const std::string& statistics) {  // "calls=3,usec=..."
     const auto first = statistics.find('=');
     return first == std::string::npos ? 0 : std::stoll(statistics.substr(first + 1));
@@ -43,75 +46,64 @@ std::int64_t calls_of(const std::string& statistics) {  // "calls=3,usec=..."
 
 }  // namespace
 
-void raw_client::closer::operator()(redisContext* context) const noexcept {
-    const signals_blocked quiet;
-    ::redisFree(context);
-}
+struct raw_client::session : basic::connection {
+    using connection::connection;
+};
+
+raw_client::raw_client(raw_client&&) noexcept = default;
+raw_client& raw_client::operator=(raw_client&&) noexcept = default;
+raw_client::~raw_client() = default;
 
 raw_client::raw_client(address server, options settings) : server_{std::move(server)}, settings_{std::move(settings)} {
     reconnect();
 }
 
-void raw_client::reconnect() {
-    const signals_blocked quiet;
-    const timeval limit = to_timeval(settings_.timeout);
-    context_.reset();
-    context_.reset(server_.kind == transport::tcp ? ::redisConnectWithTimeout(server_.host.c_str(), server_.port, limit)
-                                                  : ::redisConnectUnixWithTimeout(server_.path.c_str(), limit));
-    if (!context_ || context_->err != 0)
-        throw raw_error{"connect " + server_.text() + ": " + (context_ ? context_->errstr : "no memory")};
-    ::redisSetTimeout(context_.get(), limit);
-    awaited_ = 0;
-    if (!settings_.password.empty()) {
-        transmit({"AUTH", settings_.password});
-        if (const auto reply = receive(); reply.is_error()) throw raw_error{"AUTH: " + reply.text};
-    }
-    if (settings_.name.empty()) return;
-    transmit({"CLIENT", "SETNAME", settings_.name});
-    receive();  // an ACL user without the right to do this goes unnamed
+void raw_client::reconnect() try {
+    const signals_blocked quiet;  // A signal would make hiredis give up connecting.
+    connection_ = std::make_unique<session>(basic::connection_options{.host = server_.host,
+                                                                      .port = server_.port,
+                                                                      .unix_socket = server_.path,
+                                                                      .password = settings_.password,
+                                                                      .connect_timeout = settings_.timeout,
+                                                                      .command_timeout = settings_.timeout});
+    connection_->connect();
+    // An ACL user without permission for this stays unnamed.
+    if (!settings_.name.empty()) static_cast<void>(connection_->pipeline({{"CLIENT", "SETNAME", settings_.name}}));
+} catch (const error& failure) {
+    fail(failure);
 }
 
-bool raw_client::stale() const {
-    if (context_->err != 0) return true;
-    char byte = 0;
-    const ssize_t got = ::recv(context_->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
-    return awaited_ == 0 && (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR));
+raw_client::session& raw_client::open_connection() {
+    if (!connection_ || is_closed(connection_->connect().fd)) reconnect();
+    return *connection_;
 }
 
-void raw_client::transmit(const command_text& words) {
-    std::vector<const char*> data;
-    std::vector<std::size_t> sizes;
-    for (const auto& word : words) {
-        data.push_back(word.data());
-        sizes.push_back(word.size());
-    }
-    if (::redisAppendCommandArgv(context_.get(), static_cast<int>(words.size()), data.data(), sizes.data()) != REDIS_OK)
-        throw raw_error{words.at(0) + ": " + context_->errstr};
-    ++awaited_;
-    for (int done = 0; done == 0;)
-        if (::redisBufferWrite(context_.get(), &done) != REDIS_OK)
-            throw raw_error{words.at(0) + ": " + context_->errstr};
+void raw_client::fail(const std::exception& failure) {
+    connection_.reset();
+    throw raw_error{server_.text() + ": " + failure.what()};
 }
 
-void raw_client::send(const command_text& words) {
-    const signals_blocked quiet;
-    if (stale()) reconnect();
-    transmit(words);
+redis_value raw_client::command(const command_text& words) try {
+    const basic::connection::arguments arguments(words.begin(), words.end());
+    return convert(open_connection().pipeline({arguments}).front().native_handle());
+} catch (const error& failure) {
+    fail(failure);
 }
 
-redis_value raw_client::receive() {
-    const signals_blocked quiet;
-    void* reply = nullptr;
-    if (::redisGetReply(context_.get(), &reply) != REDIS_OK)
-        throw raw_error{"reply of " + server_.text() + ": " + context_->errstr};
-    --awaited_;
-    const std::unique_ptr<void, void (*)(void*)> owner{reply, ::freeReplyObject};
-    return convert(*static_cast<const redisReply*>(reply));
+void raw_client::send(const command_text& words) try {
+    auto& context = open_connection().connect();
+    const detail::os::sigpipe_guard no_sigpipe{context.fd};
+    detail::hiredis::append(context, {words.begin(), words.end()});
+    detail::hiredis::flush(context, clock::now() + settings_.timeout);
+} catch (const error& failure) {
+    fail(failure);
 }
 
-redis_value raw_client::command(const command_text& words) {
-    send(words);
-    return receive();
+redis_value raw_client::receive() try {
+    if (!connection_) throw raw_error{server_.text() + ": the connection has failed"};
+    return convert(detail::hiredis::receive(connection_->connect(), clock::now() + settings_.timeout).native_handle());
+} catch (const error& failure) {
+    fail(failure);
 }
 
 redis_value raw_client::must(const command_text& words) {

@@ -1,4 +1,4 @@
-// raw_client: the test's own direct connection to a server, by plain hiredis.
+// raw_client: the test's own direct connection to a server, on top of basic::connection.
 //
 //     raw_client raw{server.tcp()};
 //     raw.set("lock:a", "foreign");
@@ -22,8 +22,6 @@
 #include <vector>
 
 #include "support/socket.hpp"
-
-struct redisContext;
 
 namespace tranca::testing {
 
@@ -77,8 +75,8 @@ public:
 
 struct raw_options {
     std::string password{};
-    std::chrono::milliseconds timeout{60'000};  // A socket timeout, which always runs in real time.
-    std::string name{"tranca-test"};            // empty: sends no CLIENT SETNAME
+    std::chrono::milliseconds timeout{60'000};
+    std::string name{"tranca-test"};  // empty: sends no CLIENT SETNAME
 };
 
 class raw_client {
@@ -86,12 +84,14 @@ public:
     using options = raw_options;
 
     explicit raw_client(address server, options settings = {});
+    raw_client(raw_client&&) noexcept;
+    raw_client& operator=(raw_client&&) noexcept;
+    ~raw_client();
 
     redis_value command(const command_text& words);  // one round trip
     redis_value must(const command_text& words);     // the same; an error reply throws raw_error
     void send(const command_text& words);            // writes only: for commands that block
     redis_value receive();                           // the next reply
-    void reconnect();
 
     std::optional<std::string> get(std::string_view key);
     void set(std::string_view key, std::string_view value);
@@ -113,17 +113,15 @@ public:
     std::int64_t id();  // CLIENT ID
 
 private:
-    struct closer {
-        void operator()(redisContext* context) const noexcept;
-    };
+    struct session;  // A basic::connection, hidden so that a change to the basic tier does not recompile every test.
 
-    void transmit(const command_text& words);
-    [[nodiscard]] bool stale() const;
+    void reconnect();
+    [[nodiscard]] session& open_connection();
+    [[noreturn]] void fail(const std::exception& failure);
 
     address server_;
     options settings_;
-    std::unique_ptr<redisContext, closer> context_;
-    std::size_t awaited_{0};  // replies still to come
+    std::unique_ptr<session> connection_;  // Null after a failure.
 };
 
 }  // namespace tranca::testing

@@ -177,7 +177,7 @@ void redis_server::set_password(const std::string& password) {
 void redis_server::clear() {
     process_.resume();
     if (!process_.running()) start_again();
-    must({"CLIENT", "UNPAUSE"});
+    command({"CLIENT", "UNPAUSE"});  // Redis 6.0, which the basic tier supports, does not have it.
     // The client of the last test may still have to release something.
     static_cast<void>(eventually(std::chrono::seconds{2}, [&] { return foreign_connections() == 0; }));
     must({"FLUSHALL"});

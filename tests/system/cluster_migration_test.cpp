@@ -54,8 +54,7 @@ TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
     const lease_options lease{.ttl = 60s};
     const std::vector<acquirable> locks{mutex{redis, name, {.lease = lease}},
                                         semaphore{redis, name + "permits", 1, {.lease = lease}},
-                                        shared_mutex{redis, name + "sides", {.lease = lease}},
-                                        ladder::clock_semaphore{redis, name + "ladder", 1, {.ttl = lease.ttl}}};
+                                        shared_mutex{redis, name + "sides", {.lease = lease}}};
     std::vector<guard> held;
     for (const auto& lock : locks)
         held.push_back(lock.acquire());

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A client of a tranca mutex that follows include/tranca/format.md alone.
+"""A client of a tranca mutex that follows docs/format.md alone.
 
 Usage: format_client.py PORT KEY [--extra-fields]
 

@@ -1,4 +1,4 @@
-// Holds include/tranca/format.md to the code. format_client.py follows that page alone.
+// Holds docs/format.md to the code. format_client.py follows that page alone.
 #include <cstdio>
 
 namespace tranca::testing {

@@ -64,6 +64,13 @@ struct url_example {
     std::string result;
 };
 
+TEST(Endpoint, AcceptsHostAndPortWithoutTheRedisScheme) {
+    for (const std::string server : {"cache:7000", "redis:6379", "10.0.0.1:7000", "[::1]:7000"}) {
+        EXPECT_EQ(endpoint::parse(server).printable(), "redis://" + server);
+        EXPECT_EQ(endpoint::parse("tcp://" + server).printable(), "redis://" + server);
+    }
+}
+
 TEST(Endpoint, IsReadFromAUrl) {
     const std::vector<url_example> all{
         {"redis://127.0.0.1", ""},
@@ -172,8 +179,8 @@ TEST(EndpointRefusal, SaysWhatIsWrong) {
     };
     const std::vector<mistake> all{
         {"redis://, rediss://, unix://",
-         {"", "redis", "localhost:6379", "http://h", "redis:/h", "redis:h", "REDIS://h", "://h", "//h", " redis://h",
-          "redis+socket:///a", "unix:/a"}},
+         {"", "redis", "rediss:secret@h:6379", "h:6379/5", "http://h", "redis:/h", "redis:h", "REDIS://h", "://h",
+          "//h", " redis://h", "redis+socket:///a", "unix:/a"}},
         {"host",
          {"redis://", "redis:///5", "redis://:6379", "redis://u:p@", "redis://u:p@/1", "redis://[]", "redis://a b",
           "redis://a%00b", "redis://a%0Ab", "redis://h%zz", "redis-sentinel://", "redis-sentinel:///m",

@@ -21,14 +21,12 @@ function(run_contract_in deployment)
     ENVIRONMENT TRANCA_TEST_DEPLOYMENT=${deployment} TRANCA_TEST_ALL_PRIMITIVES=1)
 endfunction()
 
-# The ladder always polls, so channels mean nothing to it.
 # A waiter that polls does not sleep long enough to be stalled in its sleep.
 set(needs_notifications "GrayFailure.StalledWaiter*")
 run_contract_in(no_channels PRIMITIVES mutex semaphore multi_mutex shared_mutex quorum WITHOUT ${needs_notifications})
 
-run_contract_in(haproxy PRIMITIVES px_lock mutex semaphore shared_mutex)
+run_contract_in(haproxy PRIMITIVES mutex semaphore shared_mutex)
 
-# The ladder's semaphores need MULTI.
 run_contract_in(
   twemproxy
   PRIMITIVES mutex semaphore numbered_semaphore multi_mutex shared_mutex shared_side quorum

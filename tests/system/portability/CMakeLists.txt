@@ -1,6 +1,6 @@
 # The one test that needs no more of the system than the library does. `run` builds it, and more, for other systems.
 add_executable(portable_program portable_program.cpp)
-target_link_libraries(portable_program PRIVATE tranca::tranca $<$<PLATFORM_ID:Windows>:ws2_32>)
+target_link_libraries(portable_program PRIVATE tranca::tranca tranca::basic $<$<PLATFORM_ID:Windows>:ws2_32>)
 tranca_warnings(portable_program)
 if(COMMAND tranca_test_flags)
   tranca_test_flags(portable_program)

@@ -2,15 +2,9 @@
 # another system, so this builds them from their sources. `run` has put those that need it into build/portability.
 set(tranca_sources "${PROJECT_SOURCE_DIR}/build/portability")
 
-# Makes find_package() accept the targets below.
-function(tranca_provide package)
-  file(WRITE "${CMAKE_FIND_PACKAGE_REDIRECTS_DIR}/${package}Config.cmake" "")
-endfunction()
-
 add_library(fmt::fmt INTERFACE IMPORTED)
 target_include_directories(fmt::fmt INTERFACE "${tranca_sources}/include")
 target_compile_definitions(fmt::fmt INTERFACE FMT_HEADER_ONLY)
-tranca_provide(fmt)
 
 if(CMAKE_CROSSCOMPILING)
   enable_language(C)
@@ -19,7 +13,7 @@ if(CMAKE_CROSSCOMPILING)
   add_library(hiredis STATIC ${tranca_hiredis})
   target_include_directories(hiredis SYSTEM INTERFACE "${tranca_sources}/vendor")
   target_link_libraries(hiredis PRIVATE $<$<PLATFORM_ID:Windows>:ws2_32>)
-  set_target_properties(hiredis PROPERTIES UNITY_BUILD OFF COMPILE_WARNING_AS_ERROR OFF)
+  set_target_properties(hiredis PROPERTIES UNITY_BUILD OFF)
 endif()
 
 if(NOT WIN32)
@@ -30,5 +24,4 @@ if(NOT WIN32)
   target_compile_features(gtest PRIVATE cxx_std_17)
   add_library(GTest::gtest ALIAS gtest)
   add_library(GTest::gmock ALIAS gtest)
-  tranca_provide(GTest)
 endif()

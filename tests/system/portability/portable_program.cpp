@@ -14,6 +14,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include <tranca/basic.hpp>
 #include <tranca/tranca.hpp>
 
 #define REQUIRE(...) require(static_cast<bool>(__VA_ARGS__), #__VA_ARGS__, __LINE__)
@@ -195,17 +196,22 @@ void async() {
     REQUIRE(eventually([&] { return !is_taken(redis); }));
 }
 
-void ladder() {
-    using namespace tranca::ladder;
-    client redis{url};
-    const std::vector<tranca::acquirable> steps{naive_lock{redis, "1"},        timeout_lock{redis, "2"},
-                                                px_lock{redis, "3"},           clock_semaphore{redis, "4", 1},
-                                                fair_semaphore{redis, "5", 1}, guarded_semaphore{redis, "6", 1}};
-    for (const auto& lock : steps) {
-        guard held = lock.try_acquire();
-        REQUIRE(held && !is_held(lock.try_acquire_for(20ms)));
-        REQUIRE(held.release() == tranca::release_result::released && is_held(lock.try_acquire()));
-    }
+void basic_tier() {
+    using namespace tranca::basic;
+    const auto where = tranca::endpoint::parse(url);
+    connection redis{
+        {.host = where.host, .port = where.port, .unix_socket = where.path, .command_timeout = generous_timeout}};
+    const auto check = [](const acquirable& lock) {
+        auto held = lock.try_acquire();
+        REQUIRE(held && held.extend() && lock.try_acquire_for(20ms).empty());
+        REQUIRE(held.release() == tranca::release_result::released && !lock.try_acquire().empty());
+    };
+    check(naive_lock{redis, "1"});
+    check(timeout_lock{redis, "2"});
+    check(px_lock{redis, "3"});
+    check(clock_semaphore{redis, "4", 1});
+    check(fair_semaphore{redis, "5", 1});
+    check(guarded_semaphore{redis, "6", 1});
 }
 
 // `scenarios` checks that the lock is free after these two, and that the process ends in order.
@@ -260,7 +266,7 @@ int main(int argc, char** argv) try {
                                                       {"stop_token", stop_token},
                                                       {"threads", threads},
                                                       {"async", async},
-                                                      {"ladder", ladder},
+                                                      {"basic_tier", basic_tier},
                                                       {"exit", hold_until_exit},
                                                       {"exit_during_work", exit_during_work},
                                                       {"refused", refused}};

@@ -17,8 +17,8 @@ struct scripted_client {
         if (number != 0) settings.mistake = mistake::none;
     }
 
-    guard acquire() { return acquire({.ttl = settings.ttl}); }
-    guard acquire(const lease_options& lease) {
+    any_guard acquire() { return acquire({.ttl = settings.ttl}); }
+    any_guard acquire(const lease_options& lease) {
         auto held = steps.acquire(load.exclusive_turn(lease), settings.wait);
         if (held.empty())
             throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};

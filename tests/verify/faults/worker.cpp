@@ -68,7 +68,7 @@ milliseconds worker::next_wait() {
     return below(4) == 0 ? milliseconds{below(60)} : settings_.wait;
 }
 
-guard worker::acquire(turn next, milliseconds wait) {
+any_guard worker::acquire(turn next, milliseconds wait) {
     turn_ = std::move(next);
     ++count_;
     write({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()});
@@ -86,19 +86,21 @@ guard worker::acquire(turn next, milliseconds wait) {
     }
 }
 
-guard worker::acquire_blocking(milliseconds wait) {
+any_guard worker::acquire_blocking(milliseconds wait) {
     const stallable_thread::waiting scope{self_};
-    return turn_->from.try_acquire_for(wait, stop_);
+    if (const auto* const lock = std::get_if<basic_lock>(&turn_->from))
+        return {.basic_tier = (*lock)->try_acquire_for(wait)};
+    return {.client_tier = std::get<acquirable>(turn_->from).try_acquire_for(wait, stop_)};
 }
 
-guard worker::acquire_async(milliseconds wait) {
+any_guard worker::acquire_async(milliseconds wait) {
     const auto result = std::make_shared<std::promise<guard>>();
     const auto complete = [result](const std::exception_ptr& failure, async::guard held) {
         if (failure) result->set_exception(failure);
         else result->set_value(std::move(held).to_blocking());
     };
-    async::acquire(turn_->from, wait, run_inline, complete, stop_);
-    return result->get_future().get();
+    async::acquire(std::get<acquirable>(turn_->from), wait, run_inline, complete, stop_);
+    return {.client_tier = result->get_future().get()};
 }
 
 release_result worker::release_async(guard& held) {
@@ -107,10 +109,10 @@ release_result worker::release_async(guard& held) {
     return result->get_future().get();
 }
 
-void worker::write_grant(const guard& held) {
-    fence_ = held.fence(turn_->names.front()).value_or(0);
+void worker::write_grant(const any_guard& held) {
+    fence_ = held.client_tier.fence(turn_->names.front()).value_or(0);
     if (makes(mistake::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
-    permits_.assign(held.permit_numbers().begin(), held.permit_numbers().end());
+    permits_.assign(held.client_tier.permit_numbers().begin(), held.client_tier.permit_numbers().end());
     if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
     record grant{.operation = op::acquire,
@@ -120,18 +122,18 @@ void worker::write_grant(const guard& held) {
                  .wall = std::chrono::duration_cast<microseconds>(wall).count(),
                  .promised_until = promised_end_of(held)};
     for (const auto& name : turn_->names) {
-        grant.fence = name == turn_->names.front() ? fence_ : held.fence(name).value_or(0);
+        grant.fence = name == turn_->names.front() ? fence_ : held.client_tier.fence(name).value_or(0);
         write_for(name, grant);
     }
 }
 
-instant worker::end_of(const guard& held) const {
+instant worker::end_of(const any_guard& held) const {
     const auto until = std::min(held.safe_until(), clock::now() + 1h);  // a naive lock never expires
     return (until + (makes(mistake::ignores_expiry) ? 1h : 0h)).time_since_epoch().count();
 }
 
 // Returns how long the lease options guarantee the lock to a healthy holder.
-instant worker::promised_end_of(const guard& held) const {
+instant worker::promised_end_of(const any_guard& held) const {
     const auto& lease = turn_->lease;
     if (lease.renew_every == 0ms) return end_of(held);
     if (lease.max_hold > 0ms) return std::max(end_of(held), requested_ + lease.max_hold.count() * per_ms);
@@ -148,8 +150,8 @@ microseconds worker::next_check() {
     return microseconds{(200 + below(800)) * (is_steady() ? 15 : 1)};
 }
 
-void worker::work(guard& held) {
-    const auto lost = is_steady() ? held.lost() : std::stop_token{};
+void worker::work(any_guard& held) {
+    const auto lost = is_steady() ? held.client_tier.lost() : std::stop_token{};
     const auto value = access(false, 0);
     const auto leaves = clock::now() + next_hold();
     if (below(4) == 0) extend(held);
@@ -165,7 +167,7 @@ void worker::work(guard& held) {
 }
 
 // The time is read first, so that a guard recorded as valid was certainly valid at that time.
-void worker::check_guard(const guard& held) {
+void worker::check_guard(const any_guard& held) {
     write({.time = now(),
            .operation = op::check,
            .phase = held ? phase::ok : phase::failed,
@@ -184,7 +186,7 @@ void worker::await_loss_report(const std::stop_token& lost) {
     if (unreported_at != 0) write({.time = unreported_at, .operation = op::loss, .phase = phase::failed});
 }
 
-void worker::extend(guard& held) {
+void worker::extend(any_guard& held) {
     write({.operation = op::extend, .phase = phase::invoked});
     try {
         if (held.extend()) write({.operation = op::extend, .phase = phase::ok, .valid_until = end_of(held)});
@@ -195,15 +197,15 @@ void worker::extend(guard& held) {
 }
 
 // Upgrades or downgrades a shared_mutex, which is recorded as a release followed by a new attempt.
-void worker::change_side(guard& held) {
+void worker::change_side(any_guard& held) {
     const auto wait = next_wait();
     write({.operation = op::release, .phase = phase::invoked});
     // Both invocations are recorded first, because a client that is killed now may hold the lock in either mode.
     write_next({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()}, !turn_->shared);
     auto result = upgrade_result::upgraded;
     try {
-        if (turn_->shared) result = turn_->changes_by->try_upgrade_for(held, wait, stop_);
-        else if (!turn_->changes_by->downgrade(held)) result = upgrade_result::lost;
+        if (turn_->shared) result = turn_->changes_by->try_upgrade_for(held.client_tier, wait, stop_);
+        else if (!turn_->changes_by->downgrade(held.client_tier)) result = upgrade_result::lost;
     } catch (const error&) {  // the mode is unknown, and the lock is about to be released
         return write_next({.operation = op::acquire, .phase = phase::unknown}, !turn_->shared);
     }
@@ -235,38 +237,38 @@ std::optional<std::int64_t> worker::access(bool writes, std::int64_t value) {
     return resource_.access(requested);
 }
 
-void worker::leave(guard& held) {
+void worker::leave(any_guard& held) {
     if (settings_.pace == pace::dense && below(64) == 0) abandon(held);
     else if (is_steady() && below(24) == 0) release_later(held);
     else release(held);
 }
 
-void worker::abandon(guard& held) {
+void worker::abandon(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     if (makes(mistake::removes_the_ttl)) load_.redis().command("PERSIST", "lock:" + turn_->names.front());
     held.abandon();
     write({.operation = op::release, .phase = phase::unknown, .why = "abandoned"});
 }
 
-void worker::release(guard& held) {
+void worker::release(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     auto result = release_result::released;
     if (makes(mistake::deletes_the_key)) {
         held.abandon();
         load_.redis().command("DEL", "lock:" + turn_->names.front());
     } else {
-        result = is_async_ ? release_async(held) : held.release();
+        result = is_async_ ? release_async(held.client_tier) : held.release();
     }
     const bool is_done = result == release_result::released || makes(mistake::hides_the_loss);
     const bool is_unknown = result == release_result::unknown;
     write({.operation = op::release, .phase = is_done ? phase::ok : is_unknown ? phase::unknown : phase::failed});
 }
 
-void worker::release_later(guard& held) {
+void worker::release_later(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     const milliseconds time{below(150)};
     record outcome{.operation = op::release, .phase = phase::unknown, .why = "release_after"};
-    held.release_after(time);
+    held.client_tier.release_after(time);
     outcome.promised_until = now() + time.count() * per_ms;
     write(outcome);
 }

@@ -5,6 +5,7 @@
 #include <random>
 #include <stop_token>
 
+#include "verify/faults/any_guard.hpp"
 #include "verify/faults/fenced_register.hpp"
 #include "verify/faults/gray_failure.hpp"
 #include "verify/faults/history.hpp"
@@ -24,11 +25,11 @@ public:
     void run();
 
     // Individual operations, which the controls call in a fixed order. The others refer to the latest acquire().
-    guard acquire(turn next, milliseconds wait);
+    any_guard acquire(turn next, milliseconds wait);
     std::optional<std::int64_t> access(bool writes, std::int64_t value);
-    void check_guard(const guard& held);
-    void release(guard& held);
-    void abandon(guard& held);  // leaves the lock on the server, as a crash would
+    void check_guard(const any_guard& held);
+    void release(any_guard& held);
+    void abandon(any_guard& held);  // leaves the lock on the server, as a crash would
 
 private:
     [[nodiscard]] bool makes(mistake which) const;
@@ -39,21 +40,21 @@ private:
     void write_for(const std::string& name, record entry) const;
     [[nodiscard]] std::string attempt_on(const std::string& name) const;
     [[nodiscard]] milliseconds next_wait();
-    guard acquire_blocking(milliseconds wait);
-    guard acquire_async(milliseconds wait);
+    any_guard acquire_blocking(milliseconds wait);
+    any_guard acquire_async(milliseconds wait);
     static release_result release_async(guard& held);
-    void write_grant(const guard& held);
-    [[nodiscard]] instant end_of(const guard& held) const;
-    [[nodiscard]] instant promised_end_of(const guard& held) const;
+    void write_grant(const any_guard& held);
+    [[nodiscard]] instant end_of(const any_guard& held) const;
+    [[nodiscard]] instant promised_end_of(const any_guard& held) const;
     [[nodiscard]] std::chrono::microseconds next_hold();
     [[nodiscard]] std::chrono::microseconds next_check();
-    void work(guard& held);
+    void work(any_guard& held);
     void await_loss_report(const std::stop_token& lost);
-    void extend(guard& held);
-    void change_side(guard& held);
+    void extend(any_guard& held);
+    void change_side(any_guard& held);
     void write_next(const record& entry, bool is_shared);
-    void leave(guard& held);
-    void release_later(guard& held);
+    void leave(any_guard& held);
+    void release_later(any_guard& held);
     void pause();
 
     const workload_settings& settings_;

@@ -13,6 +13,11 @@ namespace tranca::faults_test {
 
 using namespace std::chrono_literals;
 
+template <class Lock>
+static basic_lock share(const Lock& lock) {
+    return std::make_shared<Lock>(lock);
+}
+
 workload::workload(workload_settings settings, const client_options& options) : settings_{std::move(settings)} {
     const auto timeout = std::to_string(settings_.command_timeout.count()) + "ms";
     for (const auto& url : settings_.urls)
@@ -23,6 +28,17 @@ workload::workload(workload_settings settings, const client_options& options) : 
     if (settings_.kind == "quorum" && settings_.pace != pace::steady)
         quorum_.emplace(std::span<const client>{clients_}, "thing",
                         quorum_options{.lease = lease_, .time_limit = settings_.time_limit});
+}
+
+basic::connection& workload::connection_of_this_thread() const {
+    const auto& where = redis().where();
+    const basic::connection_options options{.host = where.host,
+                                            .port = where.port,
+                                            .unix_socket = where.path,
+                                            .connect_timeout = where.connect_timeout,
+                                            .command_timeout = where.command_timeout};
+    const std::lock_guard lock{connections_mutex_};
+    return connections_.try_emplace(std::this_thread::get_id(), options).first->second;
 }
 
 std::vector<std::string> workload::kinds() const {
@@ -89,10 +105,11 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
         return {{name},
                 quorum_mutex{
                     std::span<const client>{clients_}, name, {.lease = lease, .time_limit = settings_.time_limit}}};
-    if (kind == "px") return {{name}, ladder::px_lock{redis(), name, {.ttl = settings_.ttl}}};
+    if (kind == "px") return {{name}, share(basic::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
     if (kind == "guarded_semaphore")
         return {{name},
-                ladder::guarded_semaphore{redis(), name, settings_.limit, {.ttl = settings_.ttl, .helper_ttl = 300ms}},
+                share(basic::guarded_semaphore{
+                    connection_of_this_thread(), name, settings_.limit, {.ttl = settings_.ttl}, {.ttl = 300ms}}),
                 1};
     throw std::runtime_error{"unknown kind of lock: " + kind};
 }
@@ -100,16 +117,18 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
 turn workload::exclusive_turn(const lease_options& lease) const {
     const auto& kind = settings_.kind;
     const std::string name = "thing";
-    const auto turn_on = [&](acquirable lock, std::int64_t permits = 0) {
+    const auto turn_on = [&](auto lock, std::int64_t permits = 0) {
         return turn{.names = {name}, .from = std::move(lock), .permits = permits, .lease = lease};
     };
     if (kind == "mutex") return turn_on(mutex{redis(), name, {.lease = lease}});
     if (kind == "shared") return turn_on(shared_mutex{redis(), name, {.lease = lease}});
-    if (kind == "naive") return turn_on(ladder::naive_lock{redis(), name});
+    if (kind == "naive") return turn_on(share(basic::naive_lock{connection_of_this_thread(), name}));
     if (kind == "numbered") return turn_on(semaphore{redis(), name, 1, {.lease = lease, .numbered = true}}, 1);
     if (kind == "clock_semaphore") {
         const auto wall_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
-        return turn_on(ladder::clock_semaphore{redis(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}, 1);
+        return turn_on(
+            share(basic::clock_semaphore{connection_of_this_thread(), name, 1, {.ttl = lease.ttl, .now = wall_clock}}),
+            1);
     }
     if (kind != "multi") throw std::runtime_error{"unknown kind of lock: " + kind};
     const std::vector<std::string> names{name + ".a", name + ".b"};

@@ -1,25 +1,30 @@
 // The settings of a client, and the locks that it acquires.
 //
 //     const workload load{{.kind = "numbered", .urls = {url}, .limit = 3}};
-//     tranca::guard held = load.next(random, 0).from.try_acquire_for(20ms);
+//     const turn next = load.next(random, 0);
 //
 // The kinds of lock are mutex, fair (a FIFO mutex), semaphore, numbered (a semaphore with numbered permits), shared,
-// multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The ladder adds px and
-// guarded_semaphore and, for the controls, naive and clock_semaphore.
+// multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The basic tier adds px
+// and guarded_semaphore and, for the controls, naive and clock_semaphore.
 //
 // With pace::steady the lease options are random, and each thread always uses the same kind.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <mutex>
 #include <optional>
 #include <random>
 #include <string>
+#include <thread>
+#include <variant>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
 #include <tranca/async.hpp>
+#include <tranca/basic.hpp>
 #include <tranca/tranca.hpp>
 
 template <>
@@ -85,10 +90,12 @@ inline constexpr const char* large_value_key = "large_value";
 /// An executor that runs a completion on the library's thread.
 inline void run_inline(const std::function<void()>& completion) { completion(); }
 
+using basic_lock = std::shared_ptr<const basic::acquirable>;
+
 /// The lock and options for one acquisition.
 struct turn {
     std::vector<std::string> names;
-    acquirable from;
+    std::variant<acquirable, basic_lock> from;
     std::int64_t permits{0};                   // of a semaphore
     std::optional<shared_mutex> changes_by{};  // set if the holder can upgrade or downgrade
     bool shared{false};
@@ -107,6 +114,7 @@ public:
     [[nodiscard]] client& redis() const { return clients_.front(); }
 
 private:
+    [[nodiscard]] basic::connection& connection_of_this_thread() const;
     [[nodiscard]] lease_options draw_lease(std::mt19937_64& random) const;
     [[nodiscard]] turn make_turn(const std::string& kind, const std::string& name, const lease_options& lease,
                                  std::mt19937_64& random) const;
@@ -114,6 +122,8 @@ private:
     workload_settings settings_;
     lease_options lease_;
     mutable std::vector<client> clients_;
+    mutable std::mutex connections_mutex_;
+    mutable std::map<std::thread::id, basic::connection> connections_;
     std::optional<quorum_mutex> quorum_;  // reused because it remembers its last fencing token
 };
 

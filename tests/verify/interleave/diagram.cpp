@@ -1,6 +1,5 @@
 #include "verify/interleave/diagram.hpp"
 
-#include <tranca/detail/protocol/ladder_scripts.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/protocol/permit_protocol.hpp>
 
@@ -17,11 +16,7 @@ struct named_script {
 
 #define NAMED(name) \
     named_script { #name, detail::scripts::name }
-const named_script all_scripts[]{NAMED(release_lock),
-                                 NAMED(check_lock),
-                                 NAMED(release_permit),
-                                 NAMED(refresh_permit),
-                                 NAMED(fenced_read),
+const named_script all_scripts[]{NAMED(fenced_read),
                                  NAMED(fenced_write),
                                  NAMED(extend_mutex),
                                  NAMED(extend_permits),
@@ -65,6 +60,7 @@ std::string diagram::describe(const std::vector<std::string>& command) const {
         for (const auto& entry : all_scripts)
             if (command[1] == entry.script.sha1() || command[1] == entry.script.text)
                 return (entry.name != nullptr ? entry.name : command.at(3 + std::stoul(command[2]))) + " " + command[3];
+    if (command.size() > 3 && command[0] == "EVAL") return "EVAL ... " + command[3];
     std::string result;
     for (const auto& word : command) {
         const auto owner = begins_with_token(word) ? owners_.find(word.substr(0, token_size)) : owners_.end();

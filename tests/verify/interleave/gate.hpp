@@ -27,6 +27,7 @@ public:
     explicit gate(const testing::address& server);
 
     [[nodiscard]] std::string url() const { return address_.url(); }
+    [[nodiscard]] const std::string& socket_path() const { return address_.path; }
 
     /// Accepts connections, queues requests, and answers SUBSCRIBE.
     void read_from_client();

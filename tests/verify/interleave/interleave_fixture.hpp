@@ -15,7 +15,7 @@ namespace tranca::interleave {
 
 using namespace std::chrono_literals;
 
-// The TTL for the ladder's locks, which are never renewed.
+// The TTL for the basic locks, which are never renewed.
 inline constexpr std::chrono::milliseconds long_ttl = 60s;
 
 // Longer than all time that passes in a schedule.

@@ -45,17 +45,17 @@ void restart_token_sequence() { token_jitter.seed(testing::seed("token jitter"))
 [[gnu::visibility("default")]] int stepped_clock_gettime(clockid_t which, timespec* result) __asm__("clock_gettime");
 [[gnu::visibility("default")]] int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit,
                                                  const sigset_t* mask) __asm__("ppoll");
-[[gnu::visibility("default")]] ssize_t stepped_getrandom(unsigned char* bytes, std::size_t size,
-                                                         unsigned flags) __asm__("getrandom");
+[[gnu::visibility("default")]] int stepped_poll(pollfd* entries, nfds_t count, int timeout) __asm__("poll");
+[[gnu::visibility("default")]] int stepped_getentropy(unsigned char* bytes, std::size_t size) __asm__("getentropy");
 
 // An owner token affects a schedule in two ways: Redis sorts members with equal scores by it, and the library derives
 // its retry jitter from the last byte. A counter followed by a seeded byte keeps tokens unique and both repeatable.
-ssize_t stepped_getrandom(unsigned char* bytes, std::size_t size, unsigned flags) {
-    if (current_thread == nullptr) return original<decltype(&stepped_getrandom)>("getrandom")(bytes, size, flags);
+int stepped_getentropy(unsigned char* bytes, std::size_t size) {
+    if (current_thread == nullptr) return original<decltype(&stepped_getentropy)>("getentropy")(bytes, size);
     auto value = ++token_count * 256 + token_jitter() % 256;
     for (auto index = size; index > 0; value /= 256)
         bytes[--index] = static_cast<unsigned char>(value % 256);
-    return static_cast<ssize_t>(size);
+    return 0;
 }
 
 // Returning early is safe, because callers of a futex must handle spurious wakeups.
@@ -79,7 +79,16 @@ int stepped_clock_gettime(clockid_t which, timespec* result) {
 int stepped_ppoll(pollfd* entries, nfds_t count, const timespec* limit, const sigset_t* mask) {
     if (current_thread == nullptr) return original<decltype(&stepped_ppoll)>("ppoll")(entries, count, limit, mask);
     for (const auto until = time_after(*limit);; current_thread->stop(until))
-        if (const int ready = ::poll(entries, count, 0); ready != 0 || virtual_now() >= until) return ready;
+        if (const int ready = original<decltype(&stepped_poll)>("poll")(entries, count, 0);
+            ready != 0 || virtual_now() >= until)
+            return ready;
+}
+
+int stepped_poll(pollfd* entries, nfds_t count, int timeout) {
+    if (current_thread == nullptr || count != 1 || entries->fd != current_thread->stepped_socket)
+        return original<decltype(&stepped_poll)>("poll")(entries, count, timeout);
+    const timespec limit{timeout / 1'000, timeout % 1'000 * 1'000'000};
+    return stepped_ppoll(entries, count, &limit, nullptr);
 }
 
 stepped_thread::~stepped_thread() {

@@ -40,6 +40,12 @@ worker::worker(shared_state& shared, std::size_t number, const testing::address&
     state_of(redis_)->renewed_leases() -= 1'000;  // so the client's thread does all I/O, even while it holds a lease
 }
 
+redisContext* worker::connect_to_gate() {
+    auto context = detail::hiredis::open_context({.unix_socket = gate_.socket_path(), .command_timeout = 1h});
+    thread_.stepped_socket = context->fd;
+    return context.release();
+}
+
 void worker::reset() {
     gate_.reset(shared_.setup.has_notifications);
     if (shared_.setup.has_notifications && !gate_.is_subscribed()) subscribe();
@@ -110,25 +116,25 @@ void worker::gives_up() {
 }
 
 void worker::holds(const guard& held, hold claim) {
-    if (!held) return shared_.holders.report("an acquire returned an expired guard");
-    note("HOLDS THE LOCK");
     if (!claim.fence && std::exchange(fence_, held.fence()) != held.fence()) claim.fence = fence_;
     claim.permits.assign(held.permit_numbers().begin(), held.permit_numbers().end());
-    valid_until_ = held.safe_until();
+    enter(claim, static_cast<bool>(held), held.safe_until());
+}
+
+void worker::holds(const basic::guard& held, const hold& claim) {
+    enter(claim, static_cast<bool>(held), held.safe_until());
+}
+
+void worker::enter(const hold& claim, bool is_valid, clock::time_point valid_until) {
+    if (!is_valid) return shared_.holders.report("an acquire returned an expired guard");
+    note("HOLDS THE LOCK");
+    valid_until_ = valid_until;
     // No other client can have acquired the lock since this grant.
     if (claim.how == mode::exclusive) shared_.holders.begin_acquire(number_);
     shared_.holders.enter(number_, claim);
 }
 
-void worker::holds_until_next_request(const guard& held, hold claim) {
-    holds(held, std::move(claim));
-    await_background_calls();
-    leaves_with_next_request_ = true;
-}
-
-void worker::holds_and_releases(guard& held, hold claim) {
-    holds_until_next_request(held, std::move(claim));
-    const auto result = held.release();
+void worker::check_release(release_result result) {
     fence_.reset();
     note(std::string{"release: "} + name_of(result));
     shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;

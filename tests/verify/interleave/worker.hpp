@@ -9,6 +9,8 @@
 // The client's I/O thread is kept busy, so that the stepped thread does all I/O and no lease is renewed.
 #pragma once
 
+#include <tranca/basic.hpp>
+
 #include "verify/interleave/diagram.hpp"
 #include "verify/interleave/gate.hpp"
 #include "verify/interleave/holders.hpp"
@@ -34,13 +36,24 @@ public:
 
     // Called by the client code of a scenario.
     client& redis() { return redis_; }
+    basic::connection& basic_connection() { return basic_connection_; }
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
     void finds_it_busy();
     void gives_up();                            // a violation unless a stop was requested
     void holds(const guard& held, hold claim);  // until the next claim, or until the lease expires
-    void holds_until_next_request(const guard& held, hold claim);
-    void holds_and_releases(guard& held, hold claim);
+    void holds(const basic::guard& held, const hold& claim);
+
+    void holds_until_next_request(const auto& held, const hold& claim) {
+        holds(held, claim);
+        await_background_calls();
+        leaves_with_next_request_ = true;
+    }
+
+    void holds_and_releases(auto& held, const hold& claim) {
+        holds_until_next_request(held, claim);
+        check_release(held.release());
+    }
 
     /// Each client has a different TTL, so that a lease can expire while a ticket is still valid.
     [[nodiscard]] lease_options lease() const { return {.ttl = std::chrono::seconds{6 + number_}}; }
@@ -62,6 +75,9 @@ public:
     void read_notifications() { gate_.read_notifications(); }
 
 private:
+    [[nodiscard]] redisContext* connect_to_gate();
+    void enter(const hold& claim, bool is_valid, clock::time_point valid_until);
+    void check_release(release_result result);
     void subscribe();
     void run(const body& work);
     void poll_once(clock::duration limit);
@@ -74,6 +90,7 @@ private:
     std::size_t number_;
     gate gate_;
     client redis_;
+    basic::connection basic_connection_{[this] { return connect_to_gate(); }};
     std::promise<void> frees_io_thread_;
     stepped_thread thread_;
 

@@ -1,6 +1,6 @@
 #include <tranca/detail/locks/inspect.hpp>
 
-#include <tranca/detail/protocol/ladder_scripts.hpp>
+#include <tranca/detail/common/check_and_delete.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/protocol/permit_protocol.hpp>
 #include <tranca/detail/runtime/lease.hpp>
@@ -94,7 +94,7 @@ std::optional<lock_state> state_in(std::string_view name, const reply_view& rece
     return state;
 }
 
-// A name with braces that form no hash tag has no helper keys. Only the ladder and other programs use such names.
+// A name with braces that form no hash tag has no helper keys. Only the basic tier and other programs use such names.
 request query_for(std::string_view name) {
     const bool has_helper_keys = hash_slot(helper_key(name, "queue")) == hash_slot(name);
     if (!has_helper_keys) return read_lock.call({name, name, name, name});
@@ -152,7 +152,8 @@ void scan(const shared_client& client, const std::optional<endpoint::address>& n
 
 request release_for(const lock_state& lock, const lock_holder& holder) {
     const key name{holder.key};
-    if (!holder.since) return scripts::release_lock.call({holder.key}, holder.entry);  // another program's lock
+    static constexpr script release_foreign_lock{check_and_delete};
+    if (!holder.since) return release_foreign_lock.call({holder.key}, holder.entry);
     const auto owner = token::of_text(holder.token);
     // With the fields that a later version may have added.
     const auto label_at = lock.type == lock_state::kind::mutex ? token::size : holder.entry.find('|', token::size + 1);
@@ -205,7 +206,7 @@ lock_state detail::read_state(const lock_context& lock) {
                              [](const lock_holder& holder) { return holder.remaining.value_or(milliseconds::max()); });
     // A key without holders does not show its kind.
     const auto type = lock.commands_of().type();
-    if (type == lease_commands::kind::shared_mutex) state.type = lock_state::kind::shared_mutex;
+    if (type == protocol::kind::shared_mutex) state.type = lock_state::kind::shared_mutex;
     else if (lock.commands_of().has_shared_key()) state.type = lock_state::kind::semaphore;
     return state;
 }

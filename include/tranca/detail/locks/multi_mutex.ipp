@@ -61,9 +61,7 @@ private:
     // The index of the first name that is not kept.
     [[nodiscard]] std::size_t next() const noexcept { return kept_.keys.size(); }
 
-    [[nodiscard]] const protocol& commands_of(std::size_t index) const noexcept {
-        return static_cast<const protocol&>(lock_.commands_of(index));
-    }
+    [[nodiscard]] const protocol& commands_of(std::size_t index) const noexcept { return lock_.commands_of(index); }
 
     void keep(const token& owner, std::uint64_t fence, lease_time lease_start) noexcept {
         kept_.lease_start = kept_.keys.empty() ? lease_start : std::min(kept_.lease_start, lease_start);

@@ -5,21 +5,9 @@
 #include <tranca/detail/net/process.hpp>
 #include <tranca/detail/protocol/lease_times.hpp>
 #include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/system/host.hpp>
 
 namespace tranca::inline v1::detail {
-
-void require_positive(milliseconds value, std::string_view option) {
-    if (value <= milliseconds::zero()) refuse_argument("{} ({} ms) must be longer than 0 ms", option, value.count());
-    if (value > longest_duration)
-        refuse_argument("{} ({} ms) must not be longer than {} ms (100 years)", option, value.count(),
-                        longest_duration.count());
-}
-
-void require_not_negative(milliseconds value, std::string_view option) {
-    if (value < milliseconds::zero()) refuse_argument("{} ({} ms) must not be negative", option, value.count());
-}
-
-void refuse_not_a_number(std::string_view option) { refuse_argument("{} is not a number", option); }
 
 const std::string& checked_label(const std::string& label) {
     if (label_in(label) != label) throw error(errc::invalid_argument, "label: it must not have a line feed");

@@ -105,7 +105,7 @@ struct quorum_settings {
 std::int64_t read_vote(const lock_context& lock, call& answered) {
     const auto attempt = std::span{answered.replies()}.first(1);
     if (attempt.front().is_error()) throw *answered.failure();
-    return std::holds_alternative<grant>(static_cast<const protocol&>(lock.commands_of()).read(attempt)) ? 1 : 0;
+    return std::holds_alternative<grant>(lock.commands_of().read(attempt)) ? 1 : 0;
 }
 
 bool has_stored_fence(call& attempt) { return !attempt.failure() && !attempt.replies().back().is_nil(); }
@@ -178,9 +178,7 @@ private:
         bool acquire_may_arrive_late = false;           // see repeat_release()
     };
 
-    [[nodiscard]] const protocol& commands() const noexcept {
-        return static_cast<const protocol&>(lock_.commands_of());
-    }
+    [[nodiscard]] const protocol& commands() const noexcept { return lock_.commands_of(); }
     [[nodiscard]] joined_text<5> key_for(std::string_view role) const {
         return joined_helper_key(lock_.name().bytes(), role);
     }

@@ -4,6 +4,7 @@
 
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/system/host.hpp>
 
 namespace tranca::testing::inline v1 {
 

@@ -24,8 +24,9 @@ struct url_scheme {
     deployment servers;
 };
 
-constexpr std::array<url_scheme, 7> schemes{{
+constexpr std::array<url_scheme, 8> schemes{{
     {"redis", transport::tcp, deployment::single},
+    {"tcp", transport::tcp, deployment::single},
     {"rediss", transport::tls, deployment::single},
     {"unix", transport::unix_socket, deployment::single},
     {"redis-sentinel", transport::tcp, deployment::sentinel},
@@ -214,13 +215,23 @@ void require_seeds(const endpoint& where) {
     detail::require_not_negative(where.check_every, "check_every");
 }
 
+// Anything more than "host:port" needs a scheme, so that a mistyped "rediss:" never sends a password without TLS.
+bool is_host_and_port(std::string_view text) {
+    const auto colon = text.rfind(':');
+    return colon != std::string_view::npos && text.find_first_of("/@?") == std::string_view::npos &&
+           parse_integer<unsigned>(text.substr(colon + 1)).has_value();
+}
+
 }  // namespace
 
 endpoint endpoint::parse(std::string_view url) {
+    if (is_host_and_port(url)) return parse(fmt::format("redis://{}", url));
     const auto colon = std::min(url.find("://"), url.size());
     const auto scheme = std::ranges::find(schemes, url.substr(0, colon), &url_scheme::name);
     if (colon == url.size() || scheme == schemes.end())
-        refuse_url("it must begin with redis://, rediss://, unix://, redis-sentinel:// or redis-cluster://");
+        refuse_url(
+            "it must be host:port, or begin with redis://, rediss://, unix://, tcp://, redis-sentinel:// or "
+            "redis-cluster://");
     endpoint target{.kind = scheme->kind, .servers = scheme->servers};
     auto rest = url.substr(colon + 3);
     auto authority = take_until(rest, "/?#");

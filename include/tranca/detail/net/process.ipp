@@ -4,6 +4,7 @@
 #include <mutex>
 #include <set>
 
+#include <tranca/detail/system/host.hpp>
 #include <tranca/error.hpp>
 
 namespace tranca::inline v1::detail {

@@ -1,27 +1,14 @@
 #pragma once
 
-// What an error means for the operation that got it, and when to retry. The table is in error.ipp.
+// What an error means for the operation that got it, and when to retry. The table is in common/error_table.hpp.
 // No I/O, no clock.
 
 #include <tranca/command.hpp>
+#include <tranca/detail/common/error_reply.hpp>
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
 namespace tranca::inline v1::detail {
-
-/// What can help after an error.
-enum class remedy {
-    ask_again,    ///< The server is in a temporary state.
-    reconnect,    ///< The connection or its server is gone.
-    redirect,     ///< Another Cluster node has the key.
-    send_script,  ///< The server does not know the script by its hash.
-    give_up,      ///< A retry cannot help.
-};
-
-[[nodiscard]] remedy remedy_for(errc reason) noexcept;
-
-/// Is it an error reply about a state of the server that will pass?
-[[nodiscard]] bool is_server_state(errc reason) noexcept;
 
 /// The same error, also in doubt if `is_unconfirmed`: an earlier try of the same command got no reply.
 [[nodiscard]] inline error in_doubt_if(const error& failure, bool is_unconfirmed) {
@@ -34,20 +21,9 @@ inline constexpr unsigned max_redirects = 5;
 /// The pause before a retry. It doubles with each earlier failure in a row, up to 640 ms.
 [[nodiscard]] milliseconds retry_delay(errc reason, unsigned earlier_failures = 0) noexcept;
 
-/// While a hash slot moves, a Cluster node aborts a script with this text if it uses a key that it has just deleted.
-inline constexpr std::string_view script_aborted_by_migration = "attempted to access a non local key";
-
-/// The kind of a Redis error reply, by its first word ("NOPERM this user ..." is no_permission).
-[[nodiscard]] errc classify_error_reply(std::string_view reply_text) noexcept;
-
-/// The same for any reply. errc{}: it is no error.
+/// Classifies an error reply, and returns errc{} for any other reply.
 [[nodiscard]] inline errc reason_in(const reply_view& received) {
     return received.is_error() ? classify_error_reply(received.text()) : errc{};
-}
-
-/// Is there nothing more to try? NOSCRIPT counts as final: callers have already retried with the script's text.
-[[nodiscard]] inline bool is_final(errc reason) noexcept {
-    return remedy_for(reason) == remedy::send_script || remedy_for(reason) == remedy::give_up;
 }
 
 [[nodiscard]] inline bool is_redirect(errc reason) noexcept { return remedy_for(reason) == remedy::redirect; }

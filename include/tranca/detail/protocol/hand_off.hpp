@@ -14,15 +14,15 @@ struct hand_off_offer {
     std::int64_t weight;
 };
 
-[[nodiscard]] inline std::string hand_off_text(const lease_commands& commands, const hand_off_offer& offer) {
-    using kind = lease_commands::kind;
+[[nodiscard]] inline std::string hand_off_text(const protocol& commands, const hand_off_offer& offer) {
+    using kind = protocol::kind;
     const char letter = commands.type() == kind::mutex ? 'm' : commands.type() == kind::semaphore ? 's' : 'n';
     const auto text = fmt::format("tranca1-{}-{}-", offer.owner.text(), offer.weight);
     return text + std::string{sha1_of(fmt::format("{}{}{}", text, letter, commands.name().bytes())).data(), 8};
 }
 
 /// Throws errc::invalid_argument. The error does not quote the text.
-[[nodiscard]] inline hand_off_offer parse_hand_off(const lease_commands& commands, std::string_view text) {
+[[nodiscard]] inline hand_off_offer parse_hand_off(const protocol& commands, std::string_view text) {
     auto rest = text;
     static_cast<void>(take_item(rest, "-"));
     const auto owner = take_item(rest, "-");

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include <tranca/detail/protocol/token.hpp>
-#include <tranca/detail/system/system.hpp>
+#include <tranca/detail/system/host.hpp>
 
 namespace tranca::inline v1 {
 
@@ -71,25 +71,12 @@ bool is_helper_key(std::string_view key_bytes) {
     });
 }
 
-std::string printable(std::string_view bytes, std::size_t limit) {
-    constexpr std::string_view more = "...";
-    std::string text;
-    std::size_t cut = 0;  // where the text ends if something has to be left out
-    for (const char byte : bytes) {
-        if (text.size() + more.size() <= limit) cut = text.size();
-        if (byte >= ' ' && byte <= '~' && byte != '\\') text += byte;
-        else text += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
-        if (text.size() > limit) return text.substr(0, cut).append(more.substr(0, limit));
-    }
-    return text;
-}
-
 token token::generate() {
     const auto seconds = std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
     std::array<unsigned char, size / 2> bytes{};
     for (std::size_t i = 0; i < 4; ++i)
         bytes[i] = static_cast<unsigned char>(seconds >> (24 - 8 * i));
-    if (const auto failure = os::fill_random(std::span{bytes}.subspan(4)))
+    if (const auto failure = os::fill_random(&bytes[4], bytes.size() - 4))
         throw error(errc::no_resources, "cannot get random bits for a token: " + failure.message());
     constexpr auto digit = [](int value) { return static_cast<char>(value + (value < 10 ? '0' : 'a' - 10)); };
     token fresh;

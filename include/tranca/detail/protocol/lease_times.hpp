@@ -41,7 +41,7 @@ public:
         return max_hold_ == milliseconds::zero() || std::chrono::ceil<milliseconds>(held_for) <= max_hold_;
     }
 
-    /// A lease without an end, as of a lock without ttl.
+    /// A lease without an end, which only testing::fake_lock has.
     [[nodiscard]] static lease_times endless() noexcept { return lease_times{}; }
 
     /// The times of one extension by a longer ttl. The margin grows in proportion.
@@ -96,9 +96,6 @@ private:
 };
 
 // Checks of other options. Each throws errc::invalid_argument.
-
-/// Requires 0 < value <= longest_duration. `option` names it in the error text.
-void require_positive(milliseconds value, std::string_view option);
 
 /// Is there anything to wait for?
 [[nodiscard]] inline bool is_wanted(const replicas& option) noexcept { return option.count > 0 || option.on_disk; }

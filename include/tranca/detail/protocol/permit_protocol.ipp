@@ -267,9 +267,9 @@ end
 return current_fence(ARGV[5])
 )lua";
 
-lease_commands::kind kind_of(const permit_rules& rules) {
-    if (rules.role != permit_role::weighted) return lease_commands::kind::shared_mutex;
-    return rules.is_numbered ? lease_commands::kind::numbered_semaphore : lease_commands::kind::semaphore;
+protocol::kind kind_of(const permit_rules& rules) {
+    if (rules.role != permit_role::weighted) return protocol::kind::shared_mutex;
+    return rules.is_numbered ? protocol::kind::numbered_semaphore : protocol::kind::semaphore;
 }
 
 }  // namespace
@@ -393,7 +393,7 @@ request permit_protocol::renew_helper_keys(const token& owner, std::span<const s
                                           owner, numbers);
 }
 
-lease_commands::permit_demand permit_protocol::demand() const noexcept {
+protocol::permit_demand permit_protocol::demand() const noexcept {
     return is_semaphore() ? permit_demand{rules_.weight, rules_.limit} : permit_demand{};
 }
 

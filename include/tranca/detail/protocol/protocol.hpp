@@ -68,15 +68,29 @@ enum class transfer_kind {
 
 inline constexpr std::string_view awaits_adoption = "awaits adoption";
 
-/// How a held lock or permit is renewed and released. Each request is one command, and may be repeated.
-class lease_commands {
+/// Builds the requests that acquire, renew and release a lock. A renewal or release is one command, and is idempotent.
+class protocol {
 public:
     /// Each kind needs its own ACL rights.
-    enum class kind { mutex, semaphore, numbered_semaphore, shared_mutex, ladder_lock, ladder_semaphore };
+    enum class kind { mutex, semaphore, numbered_semaphore, shared_mutex };
 
-    lease_commands(kind type, key name)
+    protocol(kind type, key name)
         : type_(type), has_hash_tag_(hash_tag(name.bytes()) != name.bytes()), name_(std::move(name)) {}
-    virtual ~lease_commands() = default;
+    virtual ~protocol() = default;
+
+    /// Asks for the lock by a script. With a ticket, a refusal keeps a place in the queue.
+    /// Idempotent: for the same owner it keeps the place, renews the ticket, or returns the grant.
+    [[nodiscard]] virtual request acquire(const token& owner, const std::optional<ticket>& waiting) const = 0;
+
+    /// A first attempt by plain commands, which cost the server less. It is not idempotent, and overtakes the queue
+    /// if a lease has just expired.
+    [[nodiscard]] virtual request acquire_plainly(const token& owner) const { return acquire(owner, std::nullopt); }
+
+    /// Reads the replies to either, none of them an error. Throws errc::protocol for unexpected ones.
+    [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;
+
+    /// Reads the fence of a notice. Empty: the notice lacks a part of the grant, so the waiter must ask.
+    [[nodiscard]] virtual std::optional<grant> read_notice(std::string_view fence) const = 0;
 
     /// Releases what `owner` holds, and withdraws its ticket. See result_of().
     [[nodiscard]] virtual request release(const token& owner) const = 0;
@@ -86,7 +100,7 @@ public:
     [[nodiscard]] virtual request extend(const token& owner, milliseconds ttl) const = 0;
 
     /// Gives what `owner` holds to `successor`, for exactly `ttl`. So no late request of `owner` can change it again.
-    /// A repeated request changes nothing, except on the ladder, which keeps its token.
+    /// A repeated request changes nothing.
     /// See result_of(); but an adoption that succeeds replies as an acquire does.
     [[nodiscard]] virtual request transfer(transfer_kind purpose, const token& owner, const token& successor,
                                            milliseconds ttl) const = 0;
@@ -107,12 +121,8 @@ public:
     };
     [[nodiscard]] virtual permit_demand demand() const noexcept { return {}; }
 
-    [[nodiscard]] virtual bool has_ttl() const noexcept { return true; }
-
     /// May the key exist for other holders when this one's lease has ended?
-    [[nodiscard]] bool has_shared_key() const noexcept {
-        return type_ == kind::semaphore || type_ == kind::numbered_semaphore || type_ == kind::shared_mutex;
-    }
+    [[nodiscard]] bool has_shared_key() const noexcept { return type_ != kind::mutex; }
 
     /// The key. Errors and events show it, and it determines the Cluster node.
     [[nodiscard]] const key& name() const noexcept { return name_; }
@@ -128,26 +138,6 @@ private:
     kind type_;
     bool has_hash_tag_;
     key name_;
-};
-
-/// Adds the commands that acquire the lock and wait for it.
-class protocol : public lease_commands {
-public:
-    using lease_commands::lease_commands;
-
-    /// Asks for the lock by a script. With a ticket, a refusal keeps a place in the queue.
-    /// Idempotent: for the same owner it keeps the place, renews the ticket, or returns the grant.
-    [[nodiscard]] virtual request acquire(const token& owner, const std::optional<ticket>& waiting) const = 0;
-
-    /// A first attempt by plain commands, which cost the server less. It is not idempotent, and overtakes the queue
-    /// if a lease has just expired.
-    [[nodiscard]] virtual request acquire_plainly(const token& owner) const { return acquire(owner, std::nullopt); }
-
-    /// Reads the replies to either, none of them an error. Throws errc::protocol for unexpected ones.
-    [[nodiscard]] virtual acquire_result read(std::span<const reply> replies) const = 0;
-
-    /// Reads the fence of a notice. Empty: the notice lacks a part of the grant, so the waiter must ask.
-    [[nodiscard]] virtual std::optional<grant> read_notice(std::string_view fence) const = 0;
 };
 
 }  // namespace tranca::inline v1::detail

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <tranca/command.hpp>
+#include <tranca/detail/common/strings.hpp>
 #include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 
@@ -31,15 +32,6 @@ template <class... Values>
     const auto taken = take_until(text, ends);
     text.remove_prefix(std::min<std::size_t>(1, text.size()));
     return taken;
-}
-
-/// Ignores the case of ASCII letters. `phrase` must be in lower case.
-[[nodiscard]] inline bool contains_in_any_case(std::string_view text, std::string_view phrase) noexcept {
-    const auto same_letter = [](char in_text, char in_phrase) {
-        const bool upper_case = in_text >= 'A' && in_text <= 'Z';
-        return (upper_case ? in_text - 'A' + 'a' : in_text) == in_phrase;
-    };
-    return std::search(text.begin(), text.end(), phrase.begin(), phrase.end(), same_letter) != text.end();
 }
 
 /// Parses an integer. Empty unless the whole text is one.
@@ -77,10 +69,6 @@ void require_proper_hash_tag(std::string_view name);
 
 /// Does it have the form of a helper_key()? main_key_for() refuses such a name. Pure.
 [[nodiscard]] bool is_helper_key(std::string_view key_bytes);
-
-/// Bytes made fit for a terminal: printable ASCII stays, everything else becomes \xNN; at most `limit` characters.
-/// Pure.
-[[nodiscard]] std::string printable(std::string_view bytes, std::size_t limit = 100);
 
 /// For people: "n1:6379", "[::1]:6379". Pure.
 [[nodiscard]] std::string printable(const endpoint::address& server);

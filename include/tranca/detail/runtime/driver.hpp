@@ -79,7 +79,7 @@ private:
     bool has_reported_outage_ = false;
 };
 
-/// The retry_policy of a wait that consists of several attempts: of a multi_mutex, a quorum_mutex or the ladder.
+/// The retry_policy of a wait that consists of several attempts: of a multi_mutex or a quorum_mutex.
 class wait_retries {
 public:
     wait_retries(const lock_context& lock, clock::time_point deadline)

@@ -34,8 +34,7 @@ driver::driver(caller& requester, const lock_context& lock, std::size_t index, c
       index_(index),
       limit_(limit),
       before_ask_(options.before_ask),
-      machine_(static_cast<const protocol&>(lock.commands_of(index)), lock.times, owner, options.starts_plainly,
-               options.deadline, clock::now()),
+      machine_(lock.commands_of(index), lock.times, owner, options.starts_plainly, options.deadline, clock::now()),
       use_(options.use) {
     if (use_ != token_use::own) machine_.keep_token();
 }

@@ -164,7 +164,7 @@ void lease::renew_helper_keys_if_due(lease_time now) noexcept {
 
 void lease::restore_key(std::size_t index) {
     if (!held()) return;
-    const auto& commands = static_cast<const protocol&>(context_->commands_of(index));
+    const auto& commands = context_->commands_of(index);
     // With a ticket, since waiters may pass that master on among themselves.
     // By EVAL, since a resend after NOSCRIPT could follow the release.
     context_->client(index).transport().send_in_background(
@@ -193,15 +193,11 @@ lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::r
 // `times` are the lock's own, or those of a longer ttl.
 bool lease::extend(const lease_times& times) {
     const bool is_longer = times.ttl() > context_->times.ttl();
-    const bool is_ladder_permit = context_->commands_of().type() == lease_commands::kind::ladder_semaphore;
-    if (is_longer && is_ladder_permit)
-        refuse_argument("all holders of \"{}\" must have the same ttl", context_->name().printable());
     if (made_in_.is_inherited()) return false;
     const auto self = shared_from_this();
     bool is_lost = lose_if_over();
     if (held()) {
         const lease_clock_offset offset;
-        const auto before_request = lease_now();
         const auto note_expiry = [&](lease_time now) { state_.may_last_until(times.expired_by(now)); };
         change_state(note_expiry);
         const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
@@ -209,8 +205,7 @@ bool lease::extend(const lease_times& times) {
         });
         change_state(note_expiry);  // again, since the server may have executed it only now
         if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
-        // A permit of the ladder lasts for one ttl after its score, which was read when the request was built.
-        const auto lease_start = is_ladder_permit ? before_request : offset.lease_time_of(outcome.sent);
+        const auto lease_start = offset.lease_time_of(outcome.sent);
         is_lost = apply_extension(outcome.value, lease_start);
         if (is_longer && outcome.value == 1) prolong(times, lease_start);
     }
@@ -437,8 +432,6 @@ lock_result lease::transfer(transfer_kind purpose, const token& successor, milli
 }
 
 release_result lease::release_after(milliseconds time) {
-    if (!context_->commands_of().has_ttl())
-        refuse_argument("\"{}\" has no ttl that could end it", context_->name().printable());
     const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
     if (left <= milliseconds::zero() || !held()) return release();
     const auto successor = token::generate();

@@ -17,7 +17,7 @@
 namespace tranca::inline v1::detail {
 
 class lease;
-class lease_commands;
+class protocol;
 
 /// See the top of this file. Thread-safe.
 class local_queue {
@@ -89,7 +89,7 @@ private:
 class queue_registry {
 public:
     /// Threads share a queue if their locks have the same name and the same hash of their options.
-    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const std::shared_ptr<const lease_commands>& commands,
+    [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const std::shared_ptr<const protocol>& commands,
                                                                  std::size_t options);
 
     /// The leases that threads of this process have on a name.
@@ -97,7 +97,7 @@ public:
 
 private:
     struct registration {
-        std::shared_ptr<const lease_commands> commands;  // the map's string_view points into it
+        std::shared_ptr<const protocol> commands;  // the map's string_view points into it
         std::weak_ptr<per_process<local_queue>> queue{};
     };
 

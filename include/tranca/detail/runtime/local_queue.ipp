@@ -4,7 +4,7 @@
 
 namespace tranca::inline v1::detail {
 
-std::shared_ptr<per_process<local_queue>> queue_registry::find(const std::shared_ptr<const lease_commands>& commands,
+std::shared_ptr<per_process<local_queue>> queue_registry::find(const std::shared_ptr<const protocol>& commands,
                                                                std::size_t options) {
     const std::lock_guard lock{mutex_};
     auto& known = queues_.try_emplace({commands->name().bytes(), options}, registration{commands}).first->second.queue;

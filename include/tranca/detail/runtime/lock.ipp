@@ -163,7 +163,7 @@ guard adopt(const lock& primitive, const token& offered) {
 
 // The request is repeated with the same new token, so a lost reply costs only time. The lease counts from the first.
 acquired_lease remote_lock::adopt(caller& requester, token offered) const {
-    const auto& commands = static_cast<const protocol&>(context().commands_of());
+    const auto& commands = context().commands_of();
     auto check_limit = wait_limit::with_connecting(context().client().where());
     if (!is_server_checked(context(), 0)) co_await check_server(requester, context(), 0, check_limit);
     holding acquired{.keys{{token::generate()}}, .lease_start = lease_now()};

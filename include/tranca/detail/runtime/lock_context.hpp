@@ -15,8 +15,8 @@ namespace tranca::inline v1::detail {
 class lease_backend;
 
 struct lock_context {
-    small_vector<std::shared_ptr<client_state>, 1> clients;           ///< One, or one for each master of a quorum.
-    small_vector<std::shared_ptr<const lease_commands>, 1> commands;  ///< One, or one for each name.
+    small_vector<std::shared_ptr<client_state>, 1> clients;     ///< One, or one for each master of a quorum.
+    small_vector<std::shared_ptr<const protocol>, 1> commands;  ///< One, or one for each name.
     lease_times times;
     tranca::replicas replicas{};
     std::size_t prefix_size = 0;                         ///< A key is a prefix of this size and a name.
@@ -36,7 +36,7 @@ struct lock_context {
     [[nodiscard]] client_list clients_of(std::size_t index) const noexcept {
         return {&clients[is_quorum() ? index : 0], 1};
     }
-    [[nodiscard]] const lease_commands& commands_of(std::size_t index = 0) const noexcept {
+    [[nodiscard]] const protocol& commands_of(std::size_t index = 0) const noexcept {
         return *commands[is_quorum() ? 0 : index];
     }
     [[nodiscard]] const key& name(std::size_t index = 0) const noexcept { return commands_of(index).name(); }

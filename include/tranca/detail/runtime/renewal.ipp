@@ -137,7 +137,7 @@ void start_renewal(batch keys) {
 // In a Cluster one command cannot have keys of several hash slots.
 bool can_batch(const key_renewal& renewed) {
     const auto& lock = renewed.lock();
-    return lock.commands_of(renewed.index).type() == lease_commands::kind::mutex && !lock.client().is_cluster();
+    return lock.commands_of(renewed.index).type() == protocol::kind::mutex && !lock.client().is_cluster();
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 //     if (!is_server_checked(lock, 0)) co_await check_server(requester, lock, 0, limit);
 //     if (allows_plain_fences(lock, 0)) ...
 //
+// - Is it Redis 6.2 or later?
 // - May the account release and renew? Otherwise its lock would block others for a ttl. Once for each kind of lock.
 // - May a fence be drawn by a plain XADD, outside the script? A proxy sends a script to the server of its first key.
 //   If it ignores hash tags, it sends a plain XADD to another server, and the two would count their fences apart.
@@ -35,7 +36,7 @@ private:
     [[nodiscard]] probe& plain_fences();
 
     std::mutex mutex_;
-    std::map<std::pair<lease_commands::kind, endpoint::address>, probe> rights_;
+    std::map<std::pair<protocol::kind, endpoint::address>, probe> rights_;
     probe plain_fences_;
 
     // Results that can be read without the mutex.
@@ -52,8 +53,8 @@ private:
 [[nodiscard]] task<void> check_server(caller& requester, const lock_context& lock, std::size_t index,
                                       wait_limit& limit);
 
-/// A call_reader for the call of server_checks::start(). Throws errc::no_permission and temporary errors. It ignores
-/// other errors, since the acquisition will get and report them.
+/// A call_reader for the call of server_checks::start(). Throws for missing permissions, an unsupported server and
+/// temporary errors. It ignores other errors, since the acquisition will get and report them.
 std::int64_t read_rights(const lock_context& lock, call& probe);
 
 /// False also before the check. No I/O.

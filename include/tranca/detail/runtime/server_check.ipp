@@ -19,6 +19,13 @@ end
 // Needs no other right than the script above.
 constexpr script delete_streams{"for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], '0') end"};
 
+// Redis 6.0 would work until a lock is first contended. INFO may be forbidden, so this looks for a command that was
+// added in 6.2. Only Redis 7 and later define REDIS_VERSION. The key is there for proxies, which route by it.
+constexpr script require_redis_6_2{R"lua(
+if redis.REDIS_VERSION or not string.find(redis.pcall('HRANDFIELD').err or '', 'Unknown') then return 1 end
+return redis.error_reply('UNSUPPORTED server version')
+)lua"};
+
 // A script creates streams. A plain XADD must find each of them.
 request fence_test(std::string_view key_prefix) {
     std::vector keys{fmt::format("{}probe-{}", key_prefix, token::generate().text())};
@@ -55,9 +62,10 @@ unsigned check_bit(const lock_context& lock, std::size_t index) {
 
 // An extension and a release for a token that holds nothing. The release is sent as text, which needs the right to
 // EVAL. Afterwards the server knows the scripts by their hashes.
-request rights_test(const lease_commands& commands) {
+request rights_test(const protocol& commands) {
     const auto nobody = token::generate();
     auto probe = commands.extend(nobody, milliseconds{1'000});
+    probe.add_request(script::with_text(require_redis_6_2.call({commands.name().bytes()})));
     return std::move(probe.add_request(script::with_text(commands.probe(nobody))));
 }
 
@@ -117,6 +125,8 @@ std::int64_t read_rights(const lock_context& lock, call& probe) {
     if (probe.replies().empty()) throw *probe.failure();
     for (const auto& received : probe.replies()) {
         const auto reason = reason_in(received);
+        if (received.is_error() && received.text().starts_with("UNSUPPORTED server version"))
+            throw error(errc::server, "the client tier needs Redis 6.2 or later; tranca::basic also works with 6.0");
         if (reason == errc::no_permission) throw lack_of_rights(lock, received.text());
         if (is_server_state(reason)) throw error(reason, printable(received.text(), 500));
     }

@@ -7,7 +7,6 @@
 #include <linux/futex.h>
 #include <sched.h>
 #include <sys/eventfd.h>
-#include <sys/random.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
@@ -17,15 +16,6 @@ namespace tranca::inline v1::detail::os {
 
 static timespec timespec_of(std::chrono::nanoseconds time) noexcept {
     return {static_cast<time_t>(time.count() / std::nano::den), static_cast<long>(time.count() % std::nano::den)};
-}
-
-std::error_code fill_random(std::span<unsigned char> bytes) noexcept {
-    while (!bytes.empty()) {
-        const auto count = ::getrandom(bytes.data(), bytes.size(), 0);
-        if (count >= 0) bytes = bytes.subspan(static_cast<std::size_t>(count));
-        else if (errno != EINTR) return last_error();
-    }
-    return {};
 }
 
 // A thread inherits these from its creator, which may be any thread of the program. Failures leave them as they are.

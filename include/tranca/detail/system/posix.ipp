@@ -7,7 +7,6 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #ifdef TRANCA_SYSTEM_LINUX
@@ -22,22 +21,10 @@
 
 namespace tranca::inline v1::detail::os {
 
-std::chrono::nanoseconds time_with_suspensions() noexcept {
-    timespec now{};
-#ifdef __APPLE__
-    ::clock_gettime(CLOCK_MONOTONIC_RAW, &now);  // there it counts sleep, and is the steady clock of libc++
-#else
-    ::clock_gettime(CLOCK_BOOTTIME, &now);
-#endif
-    return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
-}
-
 std::string host_name() {
     std::array<char, 256> name{};
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
-
-int process_id() noexcept { return ::getpid(); }
 
 std::string file_version(const std::string& path) {
     struct stat file {};
@@ -175,13 +162,6 @@ static int with_flags(int descriptor) noexcept {
     ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
     ::fcntl(descriptor, F_SETFL, O_NONBLOCK);
     return above_standard_streams(descriptor);
-}
-
-std::error_code fill_random(std::span<unsigned char> bytes) noexcept {
-    constexpr std::size_t most_at_once = 256;
-    for (std::size_t done = 0; done < bytes.size(); done += most_at_once)
-        if (::getentropy(&bytes[done], std::min(most_at_once, bytes.size() - done)) != 0) return last_error();
-    return {};
 }
 
 int poll(std::span<poll_entry> entries, std::chrono::nanoseconds limit) noexcept {

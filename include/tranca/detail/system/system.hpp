@@ -8,6 +8,8 @@
 // - linux.ipp for what Linux does better; with TRANCA_PLAIN_POSIX defined, Linux does without it;
 // - common.ipp for what is the same on several of them.
 //
+// host.hpp and blocking_socket.hpp are separate because the basic tier needs them as header-only C++17.
+//
 // A descriptor is an int, also on Windows, where a handle has 32 significant bits. No descriptor blocks, takes the
 // number of a standard stream, or is inherited by another program; but see with_flags() in posix.ipp.
 // A function that returns -1 sets last_error().
@@ -34,16 +36,8 @@ namespace tranca::inline v1::detail::os {
 
 // The machine and the process.
 
-/// A monotonic clock that goes on while the machine is suspended, as far as the system offers one.
-/// Otherwise it has the rate of the steady clock.
-[[nodiscard]] std::chrono::nanoseconds time_with_suspensions() noexcept;
-
-/// Fills `bytes` with random bits of the system. Returns the failure, if any.
-[[nodiscard]] std::error_code fill_random(std::span<unsigned char> bytes) noexcept;
-
 /// Empty if it is not known.
 [[nodiscard]] std::string host_name();
-[[nodiscard]] int process_id() noexcept;
 
 /// A text that changes when the file is written or replaced.
 [[nodiscard]] std::string file_version(const std::string& path);

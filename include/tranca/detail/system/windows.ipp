@@ -4,14 +4,11 @@
 
 #ifdef _WIN32
 
-#include <bcrypt.h>
-
 #include <algorithm>
 #include <memory>
 #include <new>
 
 #ifdef _MSC_VER  // for programs that use src.hpp
-#pragma comment(lib, "bcrypt")
 #pragma comment(lib, "ws2_32")
 #endif
 
@@ -49,24 +46,11 @@ int open_socket_of_type(int family, int type) noexcept {
 
 }  // namespace
 
-// The steady clock is the performance counter, which counts standby and hibernation.
-std::chrono::nanoseconds time_with_suspensions() noexcept {
-    return std::chrono::steady_clock::now().time_since_epoch();
-}
-
-std::error_code fill_random(std::span<unsigned char> bytes) noexcept {
-    const auto size = static_cast<ULONG>(bytes.size());
-    if (::BCryptGenRandom(nullptr, bytes.data(), size, BCRYPT_USE_SYSTEM_PREFERRED_RNG) >= 0) return {};
-    return std::make_error_code(std::errc::io_error);
-}
-
 std::string host_name() {
     start_sockets();
     std::array<char, 256> name{};
     return ::gethostname(name.data(), size_for_winsock(name.size() - 1)) == 0 ? name.data() : "";
 }
-
-int process_id() noexcept { return static_cast<int>(::GetCurrentProcessId()); }
 
 std::string file_version(const std::string& path) {
     WIN32_FILE_ATTRIBUTE_DATA file{};

@@ -1,5 +1,5 @@
 # A user's project that compiles the library as a part of itself.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
 enable_testing()

@@ -1,5 +1,5 @@
 # A user's project that finds the installed library, for a program and for a plug-in.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
 find_package(tranca 1.0 REQUIRED)

@@ -1,6 +1,6 @@
 # A user's project that brings its own hiredis 1.x, as FetchContent does: as a target, and with headers that stand in no folder
-# named hiredis.
-cmake_minimum_required(VERSION 3.25)
+# named hiredis. It also brings its own fmt, and makes an error of a warning that almost any code triggers.
+cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
 add_library(hiredis INTERFACE)
@@ -8,6 +8,12 @@ add_library(hiredis::hiredis ALIAS hiredis)
 target_include_directories(hiredis INTERFACE "$<BUILD_INTERFACE:${OWN_HIREDIS}>")
 target_link_libraries(hiredis INTERFACE "${OWN_HIREDIS}/libhiredis.a")
 
+set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)
+add_library(fmt INTERFACE)
+add_library(fmt::fmt ALIAS fmt)
+target_compile_definitions(fmt INTERFACE FMT_HEADER_ONLY) # Linking fails unless tranca uses this target.
+
+add_compile_options(-Werror=padded)
 add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
 
 add_executable(consumer ../find_package/main.cpp)

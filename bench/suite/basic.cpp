@@ -1,0 +1,142 @@
+// One thread acquires and releases each basic primitive. Its baseline sends the same commands through raw hiredis,
+// except that it releases with the slightly cheaper EVALSHA.
+
+#include <fmt/format.h>
+
+#include <tranca/basic.hpp>
+
+#include "support/suite.hpp"
+
+namespace tranca::bench {
+namespace {
+
+class naive_baseline final : public set_nx_lock {
+public:
+    using set_nx_lock::set_nx_lock;
+
+private:
+    bool try_acquire() override { return redis_.call({"SETNX", key_, token_}).integer() == 1; }
+};
+
+class timeout_baseline final : public set_nx_lock {
+public:
+    using set_nx_lock::set_nx_lock;
+
+private:
+    bool try_acquire() override {
+        return redis_.call({"SETNX", key_, token_}).integer() == 1 &&
+               redis_.call({"PEXPIRE", key_, ttl_}).integer() == 1;
+    }
+};
+
+// What the baselines of the three semaphores share. They have no contenders, so they need not handle a refusal.
+class semaphore_baseline : public lock {
+public:
+    semaphore_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : redis_(redis),
+          holders_(name),
+          lease_(settings.lease),
+          release_script_(redis.load("if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end "
+                                     "return redis.call('ZREM', KEYS[1], ARGV[1])")) {}
+
+protected:
+    // The book's scores are seconds of the client's wall clock.
+    static std::string seconds_ago(milliseconds time) {
+        const auto time_point = std::chrono::system_clock::now() - time;
+        return fmt::format("{:.6f}", std::chrono::duration<double>(time_point.time_since_epoch()).count());
+    }
+
+    raw_connection& redis_;
+    std::string holders_;
+    milliseconds lease_;
+    std::string release_script_;
+    std::string token_;
+};
+
+class clock_baseline final : public semaphore_baseline {
+public:
+    using semaphore_baseline::semaphore_baseline;
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.send({"MULTI"});
+        redis_.send({"ZREMRANGEBYSCORE", holders_, "-inf", seconds_ago(lease_)});
+        redis_.send({"ZADD", holders_, seconds_ago({}), token_});
+        redis_.send({"ZRANK", holders_, token_});
+        redis_.call({"EXEC"});
+    }
+
+    bool release() override { return redis_.call({"EVALSHA", release_script_, "1", holders_, token_}).integer() == 1; }
+};
+
+class fair_baseline : public semaphore_baseline {
+public:
+    using semaphore_baseline::semaphore_baseline;
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.send({"MULTI"});
+        redis_.send({"ZREMRANGEBYSCORE", holders_, "-inf", seconds_ago(lease_)});
+        redis_.send({"ZINTERSTORE", owners_, "2", owners_, holders_, "WEIGHTS", "1", "0"});
+        redis_.send({"INCR", counter_});
+        const auto number = redis_.call({"EXEC"})[2].integer();
+        redis_.send({"MULTI"});
+        redis_.send({"ZADD", holders_, seconds_ago({}), token_});
+        redis_.send({"ZADD", owners_, std::to_string(number), token_});
+        redis_.send({"ZRANK", owners_, token_});
+        redis_.call({"EXEC"});
+    }
+
+    bool release() override {
+        return redis_.call({"EVALSHA", release_script_, "2", holders_, owners_, token_}).integer() == 1;
+    }
+
+private:
+    std::string owners_ = holders_ + ":owner";
+    std::string counter_ = holders_ + ":counter";
+};
+
+class guarded_baseline final : public fair_baseline {
+public:
+    guarded_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : fair_baseline(redis, name, settings), helper_lock_(redis, name, settings) {}
+
+    void acquire() override {
+        helper_lock_.acquire();
+        fair_baseline::acquire();
+        helper_lock_.release();
+    }
+
+private:
+    set_nx_lock helper_lock_;
+};
+
+template <class Primitive>
+Primitive make_basic(basic::connection& redis, const std::string& name, const client_settings& settings) {
+    if constexpr (std::is_same_v<Primitive, basic::naive_lock>) return {redis, name};
+    else if constexpr (std::is_constructible_v<Primitive, basic::connection&, std::string>)
+        return {redis, name, {.ttl = settings.lease}};
+    else return {redis, name, settings.limit, {.ttl = settings.lease}};
+}
+
+template <class Primitive, class Baseline>
+bool add_stage(const std::string& title) {
+    const auto make_client = [](const client_settings& settings) -> lock_factory {
+        const auto redis = std::make_shared<basic::connection>(basic_options(settings.servers.front()));
+        return [=](const std::string& name) {
+            return std::make_unique<tranca_lock<Primitive>>(make_basic<Primitive>(*redis, name, settings));
+        };
+    };
+    return add("basic_" + title, {},
+               {by_hand<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
+}
+
+const bool stages = add_stage<basic::naive_lock, naive_baseline>("naive_lock") &&
+                    add_stage<basic::timeout_lock, timeout_baseline>("timeout_lock") &&
+                    add_stage<basic::px_lock, set_nx_lock>("px_lock") &&
+                    add_stage<basic::clock_semaphore, clock_baseline>("clock_semaphore") &&
+                    add_stage<basic::fair_semaphore, fair_baseline>("fair_semaphore") &&
+                    add_stage<basic::guarded_semaphore, guarded_baseline>("guarded_semaphore");
+
+}  // namespace
+}  // namespace tranca::bench

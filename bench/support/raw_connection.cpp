@@ -1,0 +1,64 @@
+#include "support/raw_connection.hpp"
+
+#include <array>
+#include <new>
+#include <stdexcept>
+
+#include <fmt/format.h>
+
+#include <tranca/detail/protocol/internals.hpp>
+
+namespace tranca::bench {
+
+raw_connection::raw_connection(const endpoint& where)
+    : url_(where.printable()),
+      context_(where.kind == endpoint::transport::unix_socket ? redisConnectUnix(where.path.c_str())
+                                                              : redisConnect(where.host.c_str(), where.port),
+               redisFree) {
+    if (!context_) throw std::bad_alloc();
+    if (context_->err != 0) throw_failure();
+    if (!where.password.empty()) call({"AUTH", where.user.empty() ? "default" : where.user, where.password});
+    if (where.database != 0) call({"SELECT", std::to_string(where.database)});
+}
+
+void raw_connection::send(command words) {
+    constexpr std::size_t most_words = 16;
+    std::array<const char*, most_words> starts{};
+    std::array<std::size_t, most_words> sizes{};
+    std::size_t count = 0;
+    for (const auto word : words) {
+        starts.at(count) = word.data();
+        sizes.at(count++) = word.size();
+    }
+    redisAppendCommandArgv(context_.get(), static_cast<int>(count), starts.data(), sizes.data());
+    ++outstanding_;
+}
+
+void raw_connection::flush() {
+    for (int done = 0; done == 0;)
+        if (redisBufferWrite(context_.get(), &done) != REDIS_OK) throw_failure();
+}
+
+reply raw_connection::receive() {
+    void* raw = nullptr;
+    if (redisGetReply(context_.get(), &raw) != REDIS_OK) throw_failure();
+    --outstanding_;
+    auto result = detail::internals::make_reply(static_cast<redisReply*>(raw));
+    if (result.is_error()) throw std::runtime_error(fmt::format("{}: {}", url_, result.text()));
+    return result;
+}
+
+reply raw_connection::call(command words) {
+    send(words);
+    while (outstanding_ > 1)
+        receive();
+    return receive();
+}
+
+std::string raw_connection::load(std::string_view script) {
+    return std::string(call({"SCRIPT", "LOAD", script}).text());
+}
+
+void raw_connection::throw_failure() const { throw std::runtime_error(fmt::format("{}: {}", url_, context_->errstr)); }
+
+}  // namespace tranca::bench

@@ -1,0 +1,53 @@
+#pragma once
+
+// Raw hiredis for the baselines, without the timeouts and SIGPIPE protection of basic::connection.
+//
+//     raw_connection redis{where};
+//     redis.send({"SET", "a", "1"});                  // pipelined with the next command
+//     const auto value = redis.call({"GET", "a"});    // returns the last reply
+//
+// Every failure throws std::runtime_error, and so does an error reply. Not thread-safe. No TLS.
+
+#include <hiredis/hiredis.h>
+
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/command.hpp>
+#include <tranca/endpoint.hpp>
+
+namespace tranca::bench {
+
+class raw_connection {
+public:
+    using command = std::initializer_list<std::string_view>;
+
+    /// Connects, logs in and selects the database.
+    explicit raw_connection(const endpoint& where);
+
+    /// Appends a command to the output buffer.
+    void send(command words);
+
+    /// Writes the output buffer to the socket.
+    void flush();
+
+    /// Returns the oldest reply that was not read yet.
+    reply receive();
+
+    /// Sends a command, reads all outstanding replies, and returns the last one. One round trip.
+    reply call(command words);
+
+    /// Loads a Lua script, and returns its hash for EVALSHA.
+    [[nodiscard]] std::string load(std::string_view script);
+
+private:
+    [[noreturn]] void throw_failure() const;
+
+    std::string url_;  // without the password
+    std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
+    int outstanding_ = 0;
+};
+
+}  // namespace tranca::bench

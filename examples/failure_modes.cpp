@@ -1,0 +1,222 @@
+// Demonstrates the failure mode of each basic primitive, and that the next stage survives the same scenario.
+//
+//     examples/show-failure-modes        builds and runs this program
+//
+// Client A is a child process that is really stopped or killed. Client B is this process. The program pauses its
+// server, so it always starts one of its own.
+
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <csignal>
+#include <cstdlib>
+#include <functional>
+#include <iomanip>
+#include <iostream>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+#include <tranca/basic.hpp>
+#include <tranca/testing.hpp>
+#include <tranca/tranca.hpp>
+
+using namespace std::chrono_literals;
+using namespace tranca::basic;
+using std::chrono::system_clock;
+
+namespace {
+
+constexpr std::chrono::milliseconds short_ttl = 500ms, long_ttl = 10min;
+
+// Stops this process with all its threads, as a suspended virtual machine or a full swap would.
+void stop_here() { ::kill(::getpid(), SIGSTOP); }
+
+// Stops this process after it has sent its next write, before it reads the reply. Redis holds that write back until
+// the process has stopped.
+void stop_after_next_write(tranca::client& redis) {
+    redis.command("CLIENT", "PAUSE", 600'000, "WRITE");
+    std::thread{[&redis] {
+        while (std::string{redis.command("INFO", "clients").text()}.find("blocked_clients:1") == std::string::npos)
+            std::this_thread::sleep_for(1ms);
+        stop_here();
+    }}.detach();
+}
+
+// A clock that stops this process. A fair_semaphore reads it after it has drawn a number, before it asks for its rank.
+wall_clock stop_before_ranking(tranca::client& redis) {
+    return [&redis] {
+        if (redis.command("EXISTS", "demo:counter").integer() == 1) stop_here();
+        return system_clock::now();
+    };
+}
+
+// Client A. The constructor returns when `work` has stopped the process.
+class stopped_process {
+public:
+    stopped_process(tranca::client& redis, const std::function<bool()>& work) : pid_(::fork()) {
+        if (pid_ == 0) run(work);
+        if (pid_ < 0 || !WIFSTOPPED(wait())) throw std::runtime_error{"client A did not stop"};
+        redis.command("CLIENT", "UNPAUSE");
+    }
+
+    void crash() const {
+        ::kill(pid_, SIGKILL);
+        wait();
+    }
+
+    // Returns the result of `work`.
+    bool resume() const {
+        ::kill(pid_, SIGCONT);
+        const int status = wait();
+        if (!WIFEXITED(status)) throw std::runtime_error{"client A failed"};
+        return WEXITSTATUS(status) == 1;
+    }
+
+private:
+    [[noreturn]] static void run(const std::function<bool()>& work) noexcept {
+        ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+        ::_exit(work() ? 1 : 0);
+    }
+
+    int wait() const {
+        int status = 0;
+        ::waitpid(pid_, &status, WUNTRACED);
+        return status;
+    }
+
+    pid_t pid_;
+};
+
+// Scenario 1.
+std::string crash_while_holding(tranca::client& redis, const acquirable& a, const acquirable& b) {
+    const auto work = [&] {
+        const auto held = a.acquire();
+        stop_here();
+        return true;
+    };
+    stopped_process{redis, work}.crash();
+    std::this_thread::sleep_for(1s);
+    return b.try_acquire().empty() ? "FAILS the lock is still taken" : "ok    B gets the lock";
+}
+
+// Scenario 2.
+std::string crash_after_first_command(tranca::client& redis, const acquirable& a) {
+    const auto work = [&] {
+        a.acquire().release();  // the first acquire also checks the user's permissions
+        stop_after_next_write(redis);
+        return !a.acquire().empty();
+    };
+    stopped_process{redis, work}.crash();
+    const auto ttl = redis.command("PTTL", "lock:demo").integer();
+    if (ttl == -2) throw std::runtime_error{"client A did not get the lock"};
+    return ttl == -1 ? "FAILS the key has no TTL" : "ok    the key has a TTL";
+}
+
+// A basic lock has no fencing token, so all its holders look the same to the resource.
+std::uint64_t fencing_token(const guard&) { return 1; }
+std::uint64_t fencing_token(const tranca::guard& held) { return held.fence().value(); }
+
+// Scenario 3.
+std::string pause_before_writing(tranca::client& redis, const auto& a, const auto& b) {
+    const auto write = [&](const auto& held, const char* value) {
+        return tranca::fenced_write(redis, "ledger", fencing_token(held), value);
+    };
+    const auto work = [&] {
+        const auto held = a.acquire();
+        stop_here();
+        return write(held, "A");
+    };
+    const stopped_process process{redis, work};
+    const auto held = b.acquire();
+    write(held, "B");
+    process.resume();
+    return redis.command("HGET", "ledger", "value").text() == "A" ? "FAILS A overwrites the value of B"
+                                                                  : "ok    the fencing token of A is rejected";
+}
+
+std::string count_holders(bool a, bool b) {
+    if (!a && !b) throw std::runtime_error{"no client got the permit"};
+    return a && b ? "FAILS 2 holders of 1 permit" : "ok    1 holder";
+}
+
+// Scenario 4. Both clocks stand still, so a busy machine cannot change their difference.
+template <class Semaphore>
+std::string slow_clock(connection& redis) {
+    const auto now = system_clock::now();
+    const auto a = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now; }}}.try_acquire();
+    const auto b = Semaphore{redis, "demo", 1, {.ttl = long_ttl, .now = [=] { return now - 10ms; }}}.try_acquire();
+    return count_holders(!!a, !!b);
+}
+
+// Scenarios 5 and 6. `enter_a` stops half way.
+std::string pause_while_entering(tranca::client& redis, std::chrono::seconds pause, const auto& enter_a,
+                                 const auto& b) {
+    const stopped_process process{redis, [&] { return !enter_a().empty(); }};
+    std::this_thread::sleep_for(pause);
+    const auto held = b.try_acquire();
+    const bool a_got_in = process.resume();
+    return count_holders(a_got_in, !!held);
+}
+
+}  // namespace
+
+int main() try {
+    const tranca::testing::temporary_redis server;
+    tranca::client redis{server.url() + "?command_timeout=60s"};
+    connection basic{{.unix_socket = redis.where().path, .command_timeout = 60s}};
+    const auto show = [&](const char* name, const std::string& result) {
+        std::cout << "   " << std::left << std::setw(19) << name << result << std::endl;
+        redis.command("FLUSHALL");
+    };
+
+    std::cout << "1. A is killed while it holds the lock. B tries one second later.\n";
+    const naive_lock naive{basic, "demo"};
+    const timeout_lock short_timeout{basic, "demo", {.ttl = short_ttl}};
+    const timeout_lock long_timeout{basic, "demo", {.ttl = long_ttl}};
+    show("naive_lock", crash_while_holding(redis, naive, naive));
+    show("timeout_lock", crash_while_holding(redis, short_timeout, long_timeout));
+
+    std::cout << "2. A is killed after the first command of its acquire.\n";
+    const px_lock long_px{basic, "demo", {.ttl = long_ttl}};
+    show("timeout_lock", crash_after_first_command(redis, long_timeout));
+    show("px_lock", crash_after_first_command(redis, long_px));
+
+    std::cout << "3. A is paused beyond its lease. B gets the lock and writes. Then A writes.\n";
+    show("px_lock", pause_before_writing(redis, px_lock{basic, "demo", {.ttl = short_ttl}}, long_px));
+    show("tranca::mutex", pause_before_writing(redis, tranca::mutex{redis, "demo", {.lease = {.ttl = short_ttl}}},
+                                               tranca::mutex{redis, "demo", {.lease = {.ttl = long_ttl}}}));
+
+    std::cout << "4. A holds the only permit. B tries with a clock that is 10 ms slow.\n";
+    show("clock_semaphore", slow_clock<clock_semaphore>(basic));
+    show("fair_semaphore", slow_clock<fair_semaphore>(basic));
+
+    std::cout << "5. A and B race for the last permit. B overtakes A between two commands.\n";
+    const auto enter_fair = [&] {
+        return fair_semaphore{basic, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
+    };
+    const auto enter_guarded = [&](tranca::timespan helper_ttl) {
+        const semaphore_options options{.ttl = long_ttl, .now = stop_before_ranking(redis)};
+        return guarded_semaphore{basic, "demo", 1, options, {.ttl = helper_ttl}}.acquire();
+    };
+    const fair_semaphore fair{basic, "demo", 1, {.ttl = long_ttl}};
+    const guarded_semaphore guarded{basic, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl}};
+    show("fair_semaphore", pause_while_entering(redis, 0s, enter_fair, fair));
+    show("guarded_semaphore", pause_while_entering(redis, 0s, std::bind_front(enter_guarded, long_ttl), guarded));
+
+    std::cout << "6. A is paused for one second while it acquires. Then B tries.\n";
+    const tranca::semaphore semaphore{redis, "demo", 1, {.lease = {.ttl = long_ttl}}};
+    const auto enter_semaphore = [&] {
+        semaphore.acquire().release();  // the first acquire also checks the user's permissions
+        stop_after_next_write(redis);
+        return semaphore.acquire();
+    };
+    show("guarded_semaphore", pause_while_entering(redis, 1s, std::bind_front(enter_guarded, short_ttl), guarded));
+    show("tranca::semaphore", pause_while_entering(redis, 1s, enter_semaphore, semaphore));
+    return EXIT_SUCCESS;
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return EXIT_FAILURE;
+}

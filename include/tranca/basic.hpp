@@ -1,0 +1,20 @@
+#pragma once
+
+// The basic tier: a thin hiredis connection and the six locks and semaphores of "Redis in Action", chapter 6.
+// It is header-only C++17, needs only hiredis, and starts no threads. See docs/basic.md.
+
+#include <tranca/detail/common/require_cxx17.hpp>
+
+#include <tranca/basic/connection.hpp>
+#include <tranca/basic/guard.hpp>
+
+// Best read in this order, because each stage fixes a failure mode of the one before it.
+// clang-format off
+#include <tranca/basic/naive_lock.hpp>
+#include <tranca/basic/timeout_lock.hpp>
+#include <tranca/basic/px_lock.hpp>
+
+#include <tranca/basic/clock_semaphore.hpp>
+#include <tranca/basic/fair_semaphore.hpp>
+#include <tranca/basic/guarded_semaphore.hpp>
+// clang-format on

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/basic/acquirable.hpp>
+#include <tranca/detail/basic/permit_store.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace basic {
+
+/// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
+/// clock, and has a permit if it ranks among the first `limit`.
+///
+/// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and
+/// exceeds the limit. fair_semaphore fixes this.
+///
+/// The key is the name itself. Each attempt runs EXEC, which cancels any WATCH on the same connection.
+///
+/// Source: *Redis in Action*, section 6.3.1, listing 6.12.
+class clock_semaphore final : public acquirable {
+public:
+    /// Refers to the semaphore called `name` on `server`, which has `limit` permits, without sending anything.
+    /// @throws error with errc::invalid_argument for a bad name, limit or option.
+    clock_semaphore(connection& server, std::string_view name, std::int64_t limit,
+                    const semaphore_options& options = {})
+        : acquirable(std::make_shared<detail::permit_store>(server, name, options), options.poll),
+          limit_(detail::checked_permit_limit(limit)),
+          clock_(options) {}
+
+private:
+    bool try_claim(const std::string& owner) const override {
+        const auto results = redis().transaction({
+            {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},
+            {"ZADD", main_key(), clock_.now(), owner},
+            {"ZRANK", main_key(), owner},
+        });
+        const auto rank = results[2].integer();
+        if (rank < limit_) return true;
+
+        redis().command({"ZREM", main_key(), owner});
+        return false;
+    }
+
+    std::int64_t limit_;
+    detail::permit_clock clock_;
+};
+
+}  // namespace basic
+}  // namespace v1
+}  // namespace tranca

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/basic/acquirable.hpp>
+#include <tranca/detail/basic/permit_store.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace basic {
+
+/// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
+/// they need to agree only to within semaphore_options::margin.
+///
+/// **Failure mode:** a client increments the counter in one round trip and is ranked in the next. If another client
+/// overtakes it in between, both get the last permit. guarded_semaphore fixes this.
+///
+/// The keys are NAME, NAME:owner and NAME:counter, of which the last is never deleted. Each attempt runs EXEC, which
+/// cancels any WATCH on the same connection.
+///
+/// Source: *Redis in Action*, section 6.3.2, listing 6.14.
+class fair_semaphore final : public acquirable {
+public:
+    /// Refers to the semaphore called `name` on `server`, which has `limit` permits, without sending anything.
+    /// @throws error with errc::invalid_argument for a bad name, limit or option.
+    fair_semaphore(connection& server, std::string_view name, std::int64_t limit, const semaphore_options& options = {})
+        : acquirable(std::make_shared<detail::permit_store>(server, name, options, order_key_of(name)), options.poll),
+          order_key_(order_key_of(name)),
+          counter_key_(main_key() + ":counter"),
+          limit_(detail::checked_permit_limit(limit)),
+          clock_(options) {}
+
+private:
+    friend class guarded_semaphore;
+
+    bool try_claim(const std::string& owner) const override {
+        // Remove the expired permits from both sets, and take the next number.
+        const auto counted = redis().transaction({
+            {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},
+            {"ZINTERSTORE", order_key_, "2", order_key_, main_key(), "WEIGHTS", "1", "0"},
+            {"INCR", counter_key_},
+        });
+        const auto number = counted[2].integer();
+        if (number > largest_exact_score) throw error(errc::server, "the semaphore's counter has overflowed");
+
+        const auto ranked = redis().transaction({
+            {"ZADD", main_key(), clock_.now(), owner},
+            {"ZADD", order_key_, std::to_string(number), owner},
+            {"ZRANK", order_key_, owner},
+        });
+        const auto rank = ranked[2].integer();
+        if (rank < limit_) return true;
+
+        redis().transaction({{"ZREM", main_key(), owner}, {"ZREM", order_key_, owner}});
+        return false;
+    }
+
+    static std::string order_key_of(std::string_view name) { return std::string{name} + ":owner"; }
+
+    static constexpr std::int64_t largest_exact_score = std::int64_t{1} << 53;  // Scores are doubles.
+
+    std::string order_key_;
+    std::string counter_key_;
+    std::int64_t limit_;
+    detail::permit_clock clock_;
+};
+
+}  // namespace basic
+}  // namespace v1
+}  // namespace tranca

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <tranca/basic/fair_semaphore.hpp>
+#include <tranca/basic/px_lock.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace basic {
+
+/// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. This is the
+/// basic semaphore to use in production. An attempt takes four round trips, and also reports the semaphore as busy if
+/// it cannot get the lock in time.
+///
+/// **Failure mode:** if a client is paused during an attempt until that lock expires, the race of fair_semaphore is
+/// possible again. tranca::semaphore fixes this by acquiring in one script.
+///
+/// The keys are those of fair_semaphore and lock:NAME. Each attempt cancels any WATCH on the same connection.
+///
+/// Source: *Redis in Action*, section 6.3.4, listing 6.17.
+class guarded_semaphore final : public acquirable {
+public:
+    /// Refers to the semaphore called `name` on `server`, which has `limit` permits, without sending anything.
+    /// @throws error with errc::invalid_argument for a bad name, limit or option.
+    guarded_semaphore(connection& server, std::string_view name, std::int64_t limit,
+                      const semaphore_options& options = {}, const helper_lock_options& helper = {})
+        : guarded_semaphore(fair_semaphore{server, name, limit, options}, helper) {
+        detail::require_not_negative(helper.wait, "wait");
+        if (helper.wait >= options.ttl)
+            detail::reject_duration(helper.wait, "wait", "must be less than the permit's TTL");
+    }
+
+private:
+    // Permits are released and extended exactly as those of the fair semaphore, so the base class is copied from it.
+    guarded_semaphore(const fair_semaphore& permits, const helper_lock_options& helper)
+        : acquirable(permits), permits_(permits), lock_(redis(), main_key(), {helper.ttl}), lock_wait_(helper.wait) {}
+
+    bool try_claim(const std::string& owner) const override {
+        const guard locked = lock_.try_acquire_for(lock_wait_);
+        return locked && permits_.try_claim(owner);
+    }
+
+    fair_semaphore permits_;
+    px_lock lock_;
+    milliseconds lock_wait_;
+};
+
+}  // namespace basic
+}  // namespace v1
+}  // namespace tranca

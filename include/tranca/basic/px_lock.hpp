@@ -1,0 +1,42 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/basic/acquirable.hpp>
+#include <tranca/detail/basic/lock_store.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace basic {
+
+/// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
+/// it can share a key with any other client that follows the same pattern.
+///
+///     tranca::basic::px_lock invoices{redis, "invoices", {30s}};
+///     if (auto held = invoices.try_acquire_for(5s)) write_invoices();
+///
+/// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
+/// tranca::mutex fixes this with a fencing token, by which the resource can reject that write.
+///
+/// Source: the Redis documentation of SET, section "Patterns".
+class px_lock final : public acquirable {
+public:
+    /// Refers to the lock called `name` on `server`, without sending anything.
+    /// @throws error with errc::invalid_argument for an empty name or a bad option.
+    px_lock(connection& server, std::string_view name, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+private:
+    bool try_claim(const std::string& owner) const override {
+        return redis().command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
+    }
+
+    std::string ttl_ms_;
+};
+
+}  // namespace basic
+}  // namespace v1
+}  // namespace tranca

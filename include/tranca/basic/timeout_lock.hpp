@@ -1,0 +1,44 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <tranca/basic/acquirable.hpp>
+#include <tranca/detail/basic/lock_store.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace basic {
+
+/// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
+///
+/// **Failure mode:** the two commands are not atomic. A crash between them leaves a key without a TTL until another
+/// client repairs it, and a delayed PEXPIRE can shorten the lease of the next holder. px_lock fixes this.
+///
+/// Source: *Redis in Action*, section 6.2.5, listing 6.11 and its errata.
+class timeout_lock final : public acquirable {
+public:
+    /// Refers to the lock called `name` on `server`, without sending anything.
+    /// @throws error with errc::invalid_argument for an empty name or a bad option.
+    timeout_lock(connection& server, std::string_view name, const lock_options& options = {})
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+private:
+    bool try_claim(const std::string& owner) const override {
+        if (redis().command({"SETNX", main_key(), owner}).succeeded())
+            return redis().command({"PEXPIRE", main_key(), ttl_ms_}).succeeded();
+
+        // The holder may have crashed before it could set the TTL.
+        constexpr int no_ttl = -1;
+        if (redis().command({"TTL", main_key()}).integer() == no_ttl) redis().command({"PEXPIRE", main_key(), ttl_ms_});
+        return false;
+    }
+
+    std::string ttl_ms_;
+};
+
+}  // namespace basic
+}  // namespace v1
+}  // namespace tranca

@@ -1,0 +1,86 @@
+#pragma once
+
+// Creates and checks the redisContext of a basic::connection.
+
+#include <memory>
+#include <string>
+
+#include <tranca/basic/options.hpp>
+#include <tranca/detail/basic/round_trip.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace detail::hiredis {
+
+struct context_deleter {
+    void operator()(redisContext* context) const noexcept { ::redisFree(context); }
+};
+using context_ptr = std::unique_ptr<redisContext, context_deleter>;
+
+/// Throws errc::invalid_argument for bad options. The message never quotes a host, which might be a URL with a password.
+inline void validate(const basic::connection_options& options) {
+    const auto require = [](bool is_valid, const char* rule) {
+        if (!is_valid) throw error(errc::invalid_argument, rule);
+    };
+    require((options.host + options.unix_socket).find('\0') == std::string::npos,
+            "host and unix_socket must not contain a NUL byte");
+    require(options.unix_socket.size() <= os::max_unix_socket_path, "unix_socket is too long");
+    if (options.unix_socket.empty()) {
+        require(!options.host.empty() && options.host.find_first_of("/@ ") == std::string::npos,
+                "host must be a host name or an IP address");
+        require(options.port >= 1 && options.port <= 65'535, "port must be from 1 to 65535");
+    }
+    require(options.user.empty() || !options.password.empty(), "a user needs a password");
+    require(options.database >= 0, "database must not be negative");
+    require_positive(options.connect_timeout, "connect_timeout");
+    require_positive(options.command_timeout, "command_timeout");
+}
+
+/// Throws unless a request can be sent through the context. `description` names it in the message.
+inline void require_usable(const redisContext* context, const std::string& description = "redisContext") {
+    if (context == nullptr) throw error(errc::connect_failed, description + ": no context was created");
+    if (context->err != 0) throw error(errc::connect_failed, description + ": " + context->errstr);
+    if ((context->flags & REDIS_BLOCK) == 0) throw error(errc::invalid_argument, "the redisContext must be blocking");
+    if (context->obuf[0] != '\0') throw error(errc::invalid_argument, "the redisContext has unsent commands");
+}
+
+/// Returns the timeout that was set with redisSetTimeout(), or our default if there is none.
+[[nodiscard]] inline milliseconds timeout_of(const redisContext& context) {
+    const auto timeout = os::receive_timeout(context.fd);
+    if (timeout > milliseconds::zero()) return timeout;
+    return basic::connection_options{}.command_timeout;
+}
+
+inline void authenticate(redisContext& context, const basic::connection_options& options) {
+    const auto auth =
+        options.user.empty() ? command{"AUTH", options.password} : command{"AUTH", options.user, options.password};
+    const auto result = round_trip(context, {auth}, options.command_timeout).front();
+    if (!result.is_error()) return;
+    // Only the first word is reported, because a server that does not know AUTH quotes its arguments.
+    const auto message = result.text();
+    throw error(classify_error_reply(message), "AUTH failed with " + printable(message.substr(0, message.find(' '))));
+}
+
+inline void select_database(redisContext& context, const basic::connection_options& options) {
+    const auto result =
+        round_trip(context, {{"SELECT", std::to_string(options.database)}}, options.command_timeout).front();
+    if (result.is_error()) throw to_error(result);
+}
+
+/// Connects, authenticates and selects the database.
+[[nodiscard]] inline context_ptr open_context(const basic::connection_options& options) {
+    const bool is_tcp = options.unix_socket.empty();
+    const auto timeout = os::to_timeval(options.connect_timeout);
+    context_ptr context{is_tcp ? ::redisConnectWithTimeout(options.host.c_str(), options.port, timeout)
+                               : ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), timeout)};
+    require_usable(context.get(),
+                   printable(is_tcp ? options.host + ':' + std::to_string(options.port) : options.unix_socket));
+    check(*context, ::redisSetTimeout(context.get(), os::to_timeval(options.command_timeout)));
+    if (!options.password.empty()) authenticate(*context, options);
+    if (options.database != 0) select_database(*context, options);
+    return context;
+}
+
+}  // namespace detail::hiredis
+}  // namespace v1
+}  // namespace tranca

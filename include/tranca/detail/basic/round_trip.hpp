@@ -1,0 +1,139 @@
+#pragma once
+
+// Sends commands through a blocking redisContext and reads their replies.
+//
+// This does the work of redisGetReply(), which cannot be used directly because it raises SIGPIPE on a closed
+// connection, and restarts its timeout after every signal.
+
+#include <algorithm>
+#include <cstdio>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <tranca/basic/reply.hpp>
+#include <tranca/detail/basic/random_token.hpp>
+#include <tranca/detail/common/durations.hpp>
+#include <tranca/detail/common/error_reply.hpp>
+#include <tranca/detail/system/blocking_socket.hpp>
+
+namespace tranca {
+inline namespace v1 {
+namespace detail::hiredis {
+
+using command = std::vector<std::string_view>;
+
+/// Puts the context into its error state, so that nobody can mistake an outstanding reply for that of a later command.
+inline void invalidate(redisContext& context) noexcept {
+    constexpr const char* message = "tranca gave up on a request, so this context must be reconnected";
+    if (context.err != 0) return;
+    // The reader has to fail too, because hiredis returns buffered replies before it checks the context.
+    context.err = context.reader->err = REDIS_ERR_IO;
+    std::snprintf(context.errstr, sizeof context.errstr, "%s", message);
+    std::snprintf(context.reader->errstr, sizeof context.reader->errstr, "%s", message);
+}
+
+/// Throws the context's error unless `status`, the result of a hiredis function, is REDIS_OK.
+inline void check(const redisContext& context, int status) {
+    if (status == REDIS_OK) return;
+    auto reason = errc::connection_lost;
+    if (context.err == REDIS_ERR_PROTOCOL) reason = errc::protocol;
+    else if (context.err == REDIS_ERR_OOM) reason = errc::no_resources;
+    else if (context.err != REDIS_ERR_EOF && os::has_socket_timed_out()) reason = errc::timeout;
+    throw error(reason, context.errstr, effect::in_doubt);
+}
+
+[[nodiscard]] inline error to_error(const basic::reply& error_reply, effect outcome = effect::none) {
+    const auto message = error_reply.text();
+    return {classify_error_reply(message), printable(message, 500), outcome};
+}
+
+inline void append(redisContext& context, const command& arguments) {
+    std::vector<const char*> data(arguments.size());
+    std::vector<std::size_t> sizes(arguments.size());
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+        data[i] = arguments[i].empty() ? "" : arguments[i].data();
+        sizes[i] = arguments[i].size();
+    }
+    check(context, ::redisAppendCommandArgv(&context, static_cast<int>(data.size()), data.data(), sizes.data()));
+}
+
+inline void flush(redisContext& context, clock::time_point deadline) {
+    for (int is_done = 0;;) {
+        check(context, ::redisBufferWrite(&context, &is_done));
+        if (is_done != 0) return;
+        if (clock::now() >= deadline) throw error(errc::timeout, "sending a request", effect::in_doubt);
+    }
+}
+
+/// Returns the next reply if it has been received completely, and null otherwise.
+[[nodiscard]] inline redisReply* take_buffered_reply(redisContext& context) {
+    for (;;) {
+        void* next = nullptr;
+        check(context, ::redisGetReplyFromReader(&context, &next));
+#if HIREDIS_MAJOR >= 1
+        if (next != nullptr && static_cast<redisReply*>(next)->type == REDIS_REPLY_PUSH) {
+            // A RESP3 push message answers no command, and belongs to the application.
+            if (context.push_cb != nullptr) context.push_cb(context.privdata, next);
+            else ::freeReplyObject(next);
+            continue;
+        }
+#endif
+        return static_cast<redisReply*>(next);
+    }
+}
+
+/// Waits for the next reply. It reads once more after the deadline, in case this process was paused.
+[[nodiscard]] inline basic::reply receive(redisContext& context, clock::time_point deadline) {
+    constexpr milliseconds longest_poll = std::chrono::hours{24};
+    for (bool is_overdue = false;;) {
+        if (auto* const next = take_buffered_reply(context)) return basic::reply{next};
+        if (is_overdue) throw error(errc::timeout, "waiting for Redis", effect::in_doubt);
+        const auto time_left = std::chrono::ceil<milliseconds>(deadline - clock::now());
+        is_overdue = time_left <= milliseconds::zero();
+        if (os::wait_until_readable(context.fd, std::clamp(time_left, milliseconds::zero(), longest_poll)))
+            check(context, ::redisBufferRead(&context));
+    }
+}
+
+/// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
+[[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context, const std::vector<command>& commands,
+                                                          milliseconds timeout) try {
+    const os::sigpipe_guard no_sigpipe{context.fd};  // With TLS, reading may also write.
+    const auto deadline = deadline_after(timeout);
+    for (const auto& arguments : commands)
+        append(context, arguments);
+    flush(context, deadline);
+
+    std::vector<basic::reply> replies;
+    replies.reserve(commands.size());
+    while (replies.size() < commands.size())
+        replies.push_back(receive(context, deadline));
+    return replies;
+} catch (...) {
+    invalidate(context);
+    throw;
+}
+
+/// Performs a round trip on a context that the application also uses. An unread "OK" to one of the application's
+/// commands would look like a granted lock, so a leading ECHO proves that the replies after it are ours.
+[[nodiscard]] inline std::vector<basic::reply> verified_round_trip(redisContext& context, std::vector<command> commands,
+                                                                   milliseconds timeout) {
+    const auto marker = random_token();
+    commands.insert(commands.begin(), command{"ECHO", marker});
+    auto replies = round_trip(context, commands, timeout);
+
+    const auto& echo = replies.front();
+    if (echo.is_error()) throw to_error(echo, effect::in_doubt);
+    if (echo.native_handle().type != REDIS_REPLY_STRING || echo.text() != marker) {
+        invalidate(context);
+        throw error(errc::invalid_argument, "the redisContext had unread replies or an open transaction",
+                    effect::in_doubt);
+    }
+    replies.erase(replies.begin());
+    return replies;
+}
+
+}  // namespace detail::hiredis
+}  // namespace v1
+}  // namespace tranca

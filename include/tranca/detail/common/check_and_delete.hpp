@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string_view>
+
+namespace tranca {
+inline namespace v1 {
+namespace detail {
+
+/// Deletes the lock KEYS[1], unless it holds another owner token than ARGV[1]. This replaces the WATCH loop of
+/// *Redis in Action*, listing 6.10. Returns 1 if it was deleted, 0 if it did not exist, and -1 if it has another owner.
+inline constexpr std::string_view check_and_delete = R"lua(
+local owner = redis.call('GET', KEYS[1])
+if owner and owner ~= ARGV[1] then return -1 end
+return redis.call('DEL', KEYS[1])
+)lua";
+
+}  // namespace detail
+}  // namespace v1
+}  // namespace tranca

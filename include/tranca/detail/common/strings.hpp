@@ -1,0 +1,52 @@
+#pragma once
+
+// String helpers that need neither fmt nor C++20.
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+namespace tranca {
+inline namespace v1 {
+namespace detail {
+
+[[nodiscard]] inline bool starts_with(std::string_view text, std::string_view prefix) noexcept {
+    return text.substr(0, prefix.size()) == prefix;
+}
+
+[[nodiscard]] inline bool ends_with(std::string_view text, std::string_view suffix) noexcept {
+    return text.size() >= suffix.size() && text.substr(text.size() - suffix.size()) == suffix;
+}
+
+/// Ignores the case of ASCII letters. `phrase` must be in lower case.
+[[nodiscard]] inline bool contains_in_any_case(std::string_view text, std::string_view phrase) noexcept {
+    const auto same_letter = [](char in_text, char in_phrase) {
+        const bool upper_case = in_text >= 'A' && in_text <= 'Z';
+        return (upper_case ? in_text - 'A' + 'a' : in_text) == in_phrase;
+    };
+    return std::search(text.begin(), text.end(), phrase.begin(), phrase.end(), same_letter) != text.end();
+}
+
+inline void append_hex(std::string& text, unsigned char byte) {
+    constexpr std::string_view digits = "0123456789abcdef";
+    text += digits[byte / 16U];
+    text += digits[byte % 16U];
+}
+
+/// Prepares bytes for a message by escaping everything but printable ASCII, and truncating to `limit` characters.
+[[nodiscard]] inline std::string printable(std::string_view bytes, std::size_t limit = 100) {
+    constexpr std::string_view more = "...";
+    std::string text;
+    std::size_t cut = 0;  // where the text ends if something has to be left out
+    for (const char byte : bytes) {
+        if (text.size() + more.size() <= limit) cut = text.size();
+        if (byte >= ' ' && byte <= '~' && byte != '\\') text += byte;
+        else append_hex(text.append("\\x"), static_cast<unsigned char>(byte));
+        if (text.size() > limit) return text.substr(0, cut).append(more.substr(0, limit));
+    }
+    return text;
+}
+
+}  // namespace detail
+}  // namespace v1
+}  // namespace tranca

@@ -1,0 +1,15 @@
+# The basic tier.
+tranca_add_tests(basic_test *_test.cpp SHARDS 2)
+
+if(TRANCA_BUILD_EXAMPLES)
+  add_dependencies(basic_test tranca_example_basic_lock tranca_example_basic_borrowed_context)
+  target_compile_definitions(basic_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_basic_lock>")
+endif()
+
+# hiredis has had TLS since version 1.0, in an optional library.
+get_filename_component(hiredis_directory "${HIREDIS_LIBRARY}" DIRECTORY)
+find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${hiredis_directory}" NO_DEFAULT_PATH)
+if(HIREDIS_SSL_LIBRARY AND TRANCA_WITH_TLS)
+  target_link_libraries(basic_test PRIVATE "${HIREDIS_SSL_LIBRARY}" OpenSSL::SSL)
+  target_compile_definitions(basic_test PRIVATE TRANCA_TEST_HIREDIS_SSL=1)
+endif()

@@ -1,0 +1,196 @@
+// basic::connection, with owned and borrowed contexts.
+#include <fcntl.h>
+
+#include "basic/basic_fixture.hpp"
+#include "support/signals.hpp"
+
+#ifdef TRANCA_TEST_HIREDIS_SSL
+#include <hiredis/hiredis_ssl.h>
+#endif
+
+namespace tranca::testing {
+namespace {
+
+using BasicConnection = basic_fixture;
+
+TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
+    const acl_user user{server, "app", {"~*", "+@all"}};
+    basic::connection own{
+        {.unix_socket = server.unix_socket().path, .user = "app", .password = user.password(), .database = 3}};
+    own.command({"SET", "a", "1"});
+    EXPECT_EQ(raw.exists("a"), 0);
+    kill_connections(server);
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return own.command({"INCR", "a"}); }));
+    EXPECT_EQ(own.command({"GET", "a"}).text(), "1");
+    EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
+}
+
+TEST_F(BasicConnection, NeverPrintsThePassword) {
+    const fake_server quoting{always_error("ERR unknown command 'AUTH', with args beginning with: 's3cret'")};
+    basic::connection own{{.port = quoting.where().port, .password = "s3cret"}};
+    EXPECT_THAT(error_of([&] { own.connect(); }).what(), AllOf(HasSubstr("AUTH"), Not(HasSubstr("s3cret"))));
+    EXPECT_THAT(error_of([] { basic::connection{"redis://:s3cret@cache", 6379}; }).what(), Not(HasSubstr("s3cret")));
+}
+
+TEST_F(BasicConnection, RejectsBadOptions) {
+    const std::vector<basic::connection_options> bad{{.host = ""},
+                                                     {.host = "a\0b"s},
+                                                     {.port = 0},
+                                                     {.port = 65'536},
+                                                     {.unix_socket = std::string(200, 'x')},
+                                                     {.user = "app"},
+                                                     {.database = -1},
+                                                     {.connect_timeout = 0ms},
+                                                     {.command_timeout = -1ms}};
+    for (const auto& options : bad)
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { basic::connection{options}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({}); }));
+}
+
+TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
+    EXPECT_TRUE(fails_with(errc::server, "unknown command", [&] {
+        return redis.transaction({{"NONSENSE"}, {"PING"}});
+    }));
+    EXPECT_TRUE(error_of([&] { return redis.transaction({{"SET", "a", "x"}, {"INCR", "a"}}); }).in_doubt());
+    const auto element = redis.transaction({{"GET", "a"}})[0];
+    EXPECT_EQ(element.text(), "x");
+}
+
+TEST_F(BasicConnection, ReconnectsAfterItsServerWasDemoted) {
+    const auto replica = demoted(server);
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return proxied.command({"SET", "a", "1"}); }));
+    proxy.redirect(fresh(1).tcp());
+    EXPECT_TRUE(proxied.command({"SET", "a", "1"}).succeeded());
+}
+
+// On a Unix socket, the very first write after the peer has closed raises the signal.
+TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
+    child_process child{[&] {
+        std::signal(SIGPIPE, SIG_DFL);
+        basic::connection own{options_for(server.unix_socket())};
+        redis.command({"CLIENT", "KILL", "ID", std::to_string(own.command({"CLIENT", "ID"}).integer())});
+        EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return own.command({"PING"}); }));
+        sigset_t blocked;
+        ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+        EXPECT_EQ(::sigismember(&blocked, SIGPIPE), 0);
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
+TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
+    basic::connection own{options_for(proxy.where(), 300ms)};
+    own.connect();
+    proxy.black_hole(direction::to_client);
+    const signal_storm storm;
+    EXPECT_TRUE(takes_between(300ms, 1s,
+                              [&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { return own.command({"PING"}); })); }));
+    EXPECT_GT(storm.count(), 0U);
+}
+
+TEST_F(BasicConnection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(redis.connect().fd, F_GETFD), FD_CLOEXEC); }
+
+TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
+    int calls = 0;
+    basic::connection own{[&] { return ++calls == 1 ? nullptr : plain_context(server.tcp()).release(); }};
+    const basic::px_lock lock{own, "thing"};
+    EXPECT_TRUE(fails_with(errc::connect_failed, "lock:thing", [&] { return lock.acquire(); }));
+    EXPECT_EQ(lock.acquire().release(), release_result::released);
+    EXPECT_EQ(calls, 2);
+}
+
+#ifdef TRANCA_TEST_HIREDIS_SSL
+TEST_F(BasicConnection, UsesTlsThroughAFactory) {
+    redis_server secure{{.tls = &certificates()}};
+    const std::shared_ptr<redisSSLContext> tls{
+        ::redisCreateSSLContext(certificates().ca().c_str(), nullptr, nullptr, nullptr, nullptr, nullptr),
+        ::redisFreeSSLContext};
+    basic::connection own{[&] {
+        auto context = plain_context(secure.tls());
+        if (::redisInitiateSSLWithContext(context.get(), tls.get()) != REDIS_OK) context.reset();
+        return context.release();
+    }};
+    auto held = basic::px_lock{own, "thing"}.acquire();
+    const std::string several_records(100'000, 'x');
+    EXPECT_EQ(own.command({"ECHO", several_records}).text(), several_records);
+    kill_connections(secure);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+#endif
+
+class BorrowedContext : public basic_fixture {
+protected:
+    [[nodiscard]] basic::reply run(const char* command) {
+        return basic::reply{static_cast<redisReply*>(::redisCommand(context.get(), command))};
+    }
+
+    const hiredis::context_ptr context = plain_context(proxy.where());
+    basic::connection borrowed{*context};
+    const basic::px_lock lock{borrowed, "thing"};
+};
+
+TEST_F(BorrowedContext, RejectsUnsentCommandsAndLeavesThemIntact) {
+    ::redisAppendCommand(context.get(), "ECHO mine");
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(run("PING").text(), "mine");
+}
+
+TEST_F(BorrowedContext, NeverMistakesAnUnreadReplyForAGrant) {
+    lock.acquire().abandon();
+    ::redisAppendCommand(context.get(), "SET a 1");
+    ::redisAppendCommand(context.get(), "SET b 2");
+    ::redisBufferWrite(context.get(), nullptr);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "unread replies", [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr) << "the application must not get our replies either";
+}
+
+TEST_F(BorrowedContext, UsesItsOwnTimeoutOrOtherwiseTheDefault) {
+    proxy.delay_replies(3s, "PING");
+    ::redisSetTimeout(context.get(), {.tv_sec = 10, .tv_usec = 0});
+    EXPECT_EQ(borrowed.command({"PING"}).text(), "PONG");
+    ::redisSetTimeout(context.get(), {});
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return borrowed.command({"PING"}); }));
+    EXPECT_NE(context->err, 0);
+}
+
+TEST_F(BorrowedContext, SurvivesAServerThatRejectsEveryCommand) {
+    auto busy = busy_script(server);
+    EXPECT_TRUE(fails_with(errc::busy_script, [&] { return lock.try_acquire(); }));
+    busy.end();
+    EXPECT_TRUE(lock.try_acquire());
+}
+
+TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
+    auto held = lock.acquire();
+    proxy.cut();
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return held.extend(); }));
+    const auto replacement = plain_context(server.tcp());
+    borrowed.reset(*replacement);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TEST_F(BorrowedContext, IsRejectedAfterForkOrIfItDoesNotBlock) {
+    child_process child{[&] { EXPECT_TRUE(fails_with(errc::forked, [&] { return lock.try_acquire(); })); }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    const hiredis::context_ptr nonblocking{::redisConnectNonBlock("127.0.0.1", server.port())};
+    borrowed.reset(*nonblocking);
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "blocking", [&] { return lock.try_acquire(); }));
+}
+
+#if HIREDIS_MAJOR >= 1
+TEST_F(BorrowedContext, PassesResp3PushMessagesToTheApplication) {
+    int pushes = 0;
+    context->privdata = &pushes;
+    ::redisSetPushCallback(context.get(), [](void* count, void* message) {
+        ++*static_cast<int*>(count);
+        ::freeReplyObject(message);
+    });
+    for (const char* const command : {"HELLO 3", "CLIENT TRACKING ON", "GET cached"})
+        ASSERT_FALSE(run(command).is_error());
+    raw.set("cached", "changed");
+    EXPECT_TRUE(lock.try_acquire());
+    EXPECT_GE(pushes, 1);
+}
+#endif
+
+}  // namespace
+}  // namespace tranca::testing

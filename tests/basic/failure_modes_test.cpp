@@ -1,0 +1,145 @@
+// The failure mode of each basic primitive, and that the next stage does not have it. verify/interleave searches for
+// the same failures in every order of the clients' commands.
+#include "basic/basic_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using basic::clock_semaphore;
+using basic::fair_semaphore;
+using basic::guarded_semaphore;
+using basic::naive_lock;
+using basic::px_lock;
+using basic::timeout_lock;
+
+class FailureMode : public basic_fixture {
+protected:
+    /// Starts an attempt through the proxy. Returns when the proxy holds one of its commands, or when it is over.
+    template <class Lock>
+    [[nodiscard]] auto begin_attempt(const Lock& lock) {
+        auto attempt = std::async(std::launch::async, [lock] { return lock.try_acquire(); });
+        EXPECT_TRUE(eventually(generous_timeout, [&] {
+            return attempt.wait_for(0s) == std::future_status::ready || proxy.wait_until_held(1ms);
+        }));
+        return attempt;
+    }
+};
+
+TEST_F(FailureMode, NaiveLockStaysHeldAfterACrash) {
+    const auto is_free_after_a_crash = [&](const basic::acquirable& lock) {
+        lock.acquire().abandon();
+        let_expire();
+        return !lock.try_acquire().empty();
+    };
+    EXPECT_FALSE(is_free_after_a_crash(naive_lock{redis, "first"}));
+    EXPECT_TRUE(is_free_after_a_crash(timeout_lock{redis, "second"}));
+}
+
+// The first client sends its PEXPIRE late. By then the lock has another owner, whose lease it shortens.
+TEST_F(FailureMode, TimeoutLockSetsItsTtlInASecondCommand) {
+    const auto holders = [&]<class Lock>(const Lock& late, const Lock& next) {
+        proxy.hold("PEXPIRE");
+        auto attempt = begin_attempt(late);
+        raw.del("lock:thing");  // a waiter had given it a TTL, which is over
+        const auto second = next.try_acquire();
+        proxy.let_go();
+        attempt.wait();
+        let_expire(1s);
+        const auto third = next.try_acquire();
+        return int{!!second} + int{!!third};
+    };
+    const basic::lock_options brief{.ttl = 1s}, lasting{.ttl = 60s};
+    EXPECT_EQ(holders(timeout_lock{proxied, "thing", brief}, timeout_lock{redis, "thing", lasting}), 2);
+    raw.flush();
+    EXPECT_EQ(holders(px_lock{proxied, "thing", brief}, px_lock{redis, "thing", lasting}), 1);
+}
+
+TEST_F(FailureMode, PxLockLetsAPausedHolderOverwriteItsSuccessor) {
+    const px_lock lock{redis, "thing"};
+    const auto paused = lock.acquire();
+    ASSERT_TRUE(paused);
+    let_expire();  // The pause falls between that check and the write.
+    const auto next = lock.try_acquire();
+    ASSERT_TRUE(next);
+    redis.command({"SET", "ledger", "next"});
+    redis.command({"SET", "ledger", "paused"});
+    EXPECT_EQ(raw.get("ledger"), "paused");
+}
+
+TEST_F(FailureMode, ClockSemaphoreGivesAHeldPermitToASlowClock) {
+    const auto holders = [&]<class Semaphore>(std::in_place_type_t<Semaphore>, std::chrono::milliseconds skew) {
+        raw.flush();
+        const auto first = Semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();
+        const auto second = Semaphore{redis, "thing", 1, {.now = clock_at(skew)}}.try_acquire();
+        return int{!!first} + int{!!second};
+    };
+    constexpr std::in_place_type_t<clock_semaphore> clocked;
+    constexpr std::in_place_type_t<fair_semaphore> fair;
+    EXPECT_EQ(holders(clocked, -10ms), 2);
+    EXPECT_EQ(holders(fair, -10ms), 1);
+    EXPECT_EQ(holders(fair, -1h), 1);
+    EXPECT_EQ(holders(fair, 9s), 1);
+    EXPECT_EQ(holders(fair, 11s), 2) << "a clock that is fast by the TTL still expires others";
+}
+
+class Overtaking : public FailureMode {
+protected:
+    /// Returns how many clients get the only permit if one of them is overtaken before its second transaction.
+    [[nodiscard]] int holders(const auto& overtaken, const auto& other, bool helper_lock_expires = false) {
+        raw.flush();
+        proxy.hold(nth(2, "MULTI"));
+        auto attempt = begin_attempt(overtaken);
+        if (helper_lock_expires) raw.del("lock:thing");
+        const auto second = other.try_acquire();
+        proxy.let_go();
+        const auto first = attempt.get();
+        return int{!!first} + int{!!second};
+    }
+
+    [[nodiscard]] static guarded_semaphore guarded(basic::connection& through) {
+        return {through, "thing", 1, {}, {.ttl = 60s}};
+    }
+};
+
+TEST_F(Overtaking, ExceedsTheLimitOfAFairSemaphore) {
+    EXPECT_EQ(holders(fair_semaphore{proxied, "thing", 1}, fair_semaphore{redis, "thing", 1}), 2);
+    EXPECT_EQ(holders(guarded(proxied), guarded(redis)), 1);
+}
+
+TEST_F(Overtaking, ExceedsTheLimitOfAGuardedSemaphoreIfItsLockExpires) {
+    EXPECT_EQ(holders(guarded(proxied), guarded(redis), true), 2);
+}
+
+// The client tier fixes the failure modes of the last lock and the last semaphore.
+class ClientTier : public Overtaking {
+protected:
+    void SetUp() override {
+        if (raw.info("redis_version").starts_with("6.0.")) GTEST_SKIP() << "the client tier needs Redis 6.2";
+    }
+
+    const client first{proxy.url()}, second{server.url()};
+};
+
+TEST_F(ClientTier, RejectsTheWriteOfAPausedHolder) {
+    const auto paused = mutex{first, "thing"}.acquire();
+    raw.del("lock:thing");
+    const auto next = mutex{second, "thing"}.acquire();
+    EXPECT_TRUE(fenced_write(second, "ledger", *next.fence(), "next"));
+    EXPECT_FALSE(fenced_write(first, "ledger", *paused.fence(), "paused"));
+}
+
+TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
+    EXPECT_EQ(holders(semaphore{first, "thing", 1}, semaphore{second, "thing", 1}, true), 1);
+}
+
+TEST_F(ClientTier, MutexSharesItsKeyWithPxLock) {
+    auto basic_holder = px_lock{redis, "thing"}.acquire();
+    EXPECT_TRUE(mutex(second, "thing").try_acquire().empty());
+    basic_holder.release();
+    const auto held = mutex{second, "thing"}.try_acquire();
+    EXPECT_TRUE(held);
+    EXPECT_TRUE(px_lock(redis, "thing").try_acquire().empty());
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,262 @@
+// The behavior that all six basic primitives share.
+#include "basic/basic_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+static_assert(!std::is_copy_constructible_v<basic::guard> && !std::is_copy_assignable_v<basic::guard>);
+static_assert(std::is_nothrow_move_constructible_v<basic::guard> && std::is_nothrow_move_assignable_v<basic::guard>);
+static_assert(!std::is_constructible_v<bool, basic::guard>, "a temporary guard would release before the body of an if");
+
+template <class Lock>
+class Primitive : public basic_fixture {
+protected:
+    [[nodiscard]] static Lock make_on(basic::connection& through, const basic::lock_options& options = {},
+                                      const std::string& name = "thing") {
+        if constexpr (std::is_same_v<Lock, basic::naive_lock>) return {through, name, {.poll = options.poll}};
+        else if constexpr (is_lock) return {through, name, options};
+        else return {through, name, 1, {.ttl = options.ttl, .margin = options.margin, .poll = options.poll}};
+    }
+
+    /// Matches the command whose reply tells the next attempt that it has succeeded.
+    [[nodiscard]] static command_match grant() {
+        return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, basic::clock_semaphore> ? 1 : 2, "EXEC");
+    }
+
+    [[nodiscard]] bool is_free() { return raw.exists(lock.main_key()) + raw.exists("thing:owner") == 0; }
+
+    static constexpr bool is_lock = std::is_constructible_v<Lock, basic::connection&, std::string>;
+    const Lock lock = make_on(proxied), rival = make_on(redis);
+    const std::string quoted_key = '"' + lock.main_key() + '"';
+};
+using all_six = ::testing::Types<basic::naive_lock, basic::timeout_lock, basic::px_lock, basic::clock_semaphore,
+                                 basic::fair_semaphore, basic::guarded_semaphore>;
+TYPED_TEST_SUITE(Primitive, all_six);
+
+TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
+    const auto context = plain_context(this->server.tcp());
+    basic::connection borrowed{*context};
+    for (auto* const through : {&this->proxied, &borrowed}) {
+        {
+            auto held = this->make_on(*through).try_acquire();
+            EXPECT_TRUE(held.extend());
+            EXPECT_TRUE(this->rival.try_acquire().empty());
+        }
+        EXPECT_TRUE(this->is_free());
+    }
+}
+
+TYPED_TEST(Primitive, WaitsUntilItsDeadlineOrARelease) {
+    auto held = this->rival.acquire();
+    const auto rarely_polling = this->make_on(this->proxied, {.poll = 1h});
+    EXPECT_TRUE(rarely_polling.try_acquire_for(std::chrono::hours::min()).empty());
+    EXPECT_TRUE(takes_between(200ms, 1s, [&] { EXPECT_TRUE(rarely_polling.try_acquire_for(200ms).empty()); }));
+    const auto releaser = call_after(10ms, [&] { held.release(); });
+    EXPECT_TRUE(this->lock.try_acquire_for(std::chrono::hours::max()));
+}
+
+TYPED_TEST(Primitive, NeverReleasesOrExtendsTheLockOfItsSuccessor) {
+    auto stale = this->lock.acquire();
+    this->raw.del(this->lock.main_key());
+    auto next = this->rival.acquire();
+    EXPECT_FALSE(stale.extend());
+    EXPECT_FALSE(stale);
+    EXPECT_EQ(stale.release(), this->is_lock ? release_result::taken : release_result::expired);
+    EXPECT_EQ(next.release(), release_result::released);
+    EXPECT_EQ(next.release(), release_result::not_held);
+}
+
+TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
+    auto held = this->lock.acquire();
+    make_wrong_type(this->server, this->lock.main_key());
+    EXPECT_EQ(held.release(), release_result::taken);
+    EXPECT_EQ(this->raw.must({"LLEN", this->lock.main_key()}), 1);
+}
+
+TYPED_TEST(Primitive, AcceptsBinaryNames) {
+    const auto name = "a b\r\n\0%s{"s;
+    const auto held = this->make_on(this->redis, {}, name).acquire();
+    EXPECT_EQ(this->raw.exists((this->is_lock ? "lock:" : "") + name), 1);
+}
+
+TYPED_TEST(Primitive, RejectsBadInputBeforeConnecting) {
+    for (const auto& name : {""s, std::string(key::max_size + 1, 'x')})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->proxied, {}, name); }));
+    EXPECT_TRUE(
+        fails_with(errc::invalid_argument, "poll", [&] { return this->make_on(this->proxied, {.poll = 0ms}); }));
+    EXPECT_EQ(this->proxy.connections_seen(), 0U);
+}
+
+TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
+    auto held = this->rival.acquire();
+    this->server.kill_hard();
+    EXPECT_TRUE(fails_with(errc::connect_failed, this->quoted_key, [&] { return held.extend(); }));
+    EXPECT_TRUE(held);
+    EXPECT_EQ(held.release(), release_result::unknown);
+    const auto failure = error_of([&] { return this->rival.acquire(); });
+    EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
+    EXPECT_FALSE(failure.in_doubt());
+}
+
+TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
+    basic::connection impatient{options_for(this->server.tcp(), 500ms)};
+    this->make_on(impatient).acquire().release();
+    const auto silence = frozen(this->server);
+    const auto failure = error_of([&] { return this->make_on(impatient).acquire(); });
+    EXPECT_EQ(failure.reason(), errc::timeout);
+    EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
+    EXPECT_TRUE(failure.in_doubt());
+}
+
+TYPED_TEST(Primitive, IsLostIfTheServerRestarts) {
+    auto held = this->rival.acquire();
+    this->server.restart();
+    EXPECT_FALSE(held.extend());
+    EXPECT_EQ(held.release(), release_result::expired);
+}
+
+TYPED_TEST(Primitive, ReconnectsIfAnIdleConnectionWasClosed) {
+    this->lock.acquire().release();
+    this->proxy.cut();
+    auto held = this->lock.try_acquire();
+    this->proxy.cut();
+    EXPECT_TRUE(held.extend());
+    this->proxy.cut();
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
+    this->proxy.swallow_reply(this->grant());
+    EXPECT_TRUE(this->lock.try_acquire());
+    EXPECT_EQ(this->proxy.connections_seen(), 2U);
+    EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
+    const auto context = plain_context(this->proxy.where());
+    this->proxied.reset(*context);
+    this->proxy.swallow_reply(this->grant());
+    EXPECT_TRUE(error_of([&] { return this->lock.try_acquire(); }).in_doubt());
+    EXPECT_FALSE(this->is_free());
+    EXPECT_EQ(this->proxy.connections_seen(), 1U);
+}
+
+TYPED_TEST(Primitive, IsNotAcquiredWithoutPermissionToRelease) {
+    const acl_user user{this->server, "no-eval", {"~*", "+@all", "-eval"}};
+    basic::connection limited{{.port = this->server.port(), .user = "no-eval", .password = user.password()}};
+    EXPECT_TRUE(fails_with(errc::no_permission, this->quoted_key, [&] { return this->make_on(limited).acquire(); }));
+    EXPECT_THAT(this->raw.keys(), IsEmpty());
+}
+
+TYPED_TEST(Primitive, IsExtendedAndReleasedWhileTheServerIsOutOfMemory) {
+    auto held = this->lock.acquire();
+    const auto full = out_of_memory(this->server);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(fails_with(errc::out_of_memory, this->quoted_key, [&] { return this->lock.acquire(); }));
+}
+
+TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
+    for (const std::string bytes :
+         {"$2\r\nOK\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n", "?"}) {
+        const fake_server fake{
+            [&](const seen_command& seen) { return fake_reply{seen.arguments[0] == "EVAL" ? ":0\r\n" : bytes}; }};
+        basic::connection confused{options_for(fake.where())};
+        EXPECT_TRUE(fails_with(errc::protocol, [&] { return this->make_on(confused).try_acquire(); })) << bytes;
+    }
+}
+
+template <class Lock>
+class Lease : public Primitive<Lock> {};
+using with_ttl = ::testing::Types<basic::timeout_lock, basic::px_lock, basic::clock_semaphore, basic::fair_semaphore,
+                                  basic::guarded_semaphore>;
+TYPED_TEST_SUITE(Lease, with_ttl);
+
+TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
+    const auto brief = this->make_on(this->redis, {.ttl = 1s, .margin = 500ms, .poll = 100ms});
+    auto held = brief.acquire();
+    std::this_thread::sleep_for(500ms);
+    EXPECT_FALSE(held);
+    EXPECT_FALSE(held.extend());
+    EXPECT_TRUE(brief.try_acquire().empty());
+    EXPECT_TRUE(brief.try_acquire_for(1s));
+}
+
+TYPED_TEST(Lease, OutlastsItsTtlIfItIsExtended) {
+    const auto brief = this->make_on(this->redis, {1s});
+    auto held = brief.acquire();
+    for (int step = 0; step < 3; ++step) {
+        std::this_thread::sleep_for(500ms);
+        EXPECT_TRUE(held.extend());
+    }
+    EXPECT_TRUE(brief.try_acquire().empty());
+}
+
+TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
+    this->proxy.delay_replies(600ms, this->grant());
+    const auto brief = this->make_on(this->proxied, {.ttl = 10s, .margin = 9'500ms});
+    EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return brief.try_acquire(); }));
+    EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Lease, RejectsBadDurations) {
+    const std::vector<basic::lock_options> bad{
+        {0ms}, {1ms}, {milliseconds::max()}, {.margin = -1ms}, {.margin = 9'999ms}, {.margin = milliseconds::max()}};
+    for (const auto& options : bad)
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->redis, options); }));
+}
+
+using BasicGuard = Primitive<basic::px_lock>;
+
+TEST_F(BasicGuard, MovesItsLockAndReleasesTheOneItReplaces) {
+    auto first = lock.acquire();
+    auto second = std::move(first);
+    EXPECT_EQ(first.release(), release_result::not_held);
+    EXPECT_FALSE(is_free());
+    second = make_on(redis, {}, "other").acquire();
+    EXPECT_TRUE(is_free());
+    EXPECT_EQ(second.release(), release_result::released);
+}
+
+TEST_F(BasicGuard, ReportsAReleaseAfterItsLeaseEnded) {
+    auto held = make_on(redis, {.margin = 9'500ms}).acquire();
+    std::this_thread::sleep_for(500ms);
+    EXPECT_EQ(held.release(), release_result::expired);
+    EXPECT_TRUE(is_free());
+}
+
+TEST_F(BasicGuard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {
+    auto held = lock.acquire();
+    proxy.swallow_reply("EVAL");
+    EXPECT_EQ(held.release(), release_result::unknown);
+}
+
+TEST_F(BasicGuard, StaysWithTheParentAfterFork) {
+    auto held = lock.acquire();
+    child_process child{[&] {
+        EXPECT_FALSE(held);
+        EXPECT_EQ(held.release(), release_result::not_held);
+        EXPECT_TRUE(lock.try_acquire().empty());
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    EXPECT_EQ(proxy.connections_seen(), 2U);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+#ifdef TRANCA_EXAMPLES
+using BasicExamples = basic_fixture;
+
+TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
+    for (const std::string name : {"/basic_lock", "/basic_borrowed_context"}) {
+        auto held = basic::px_lock{redis, "invoices"}.acquire();
+        auto example = process::start({TRANCA_EXAMPLES + name, std::to_string(server.port())});
+        EXPECT_EQ(example.wait(50ms), std::nullopt);
+        held.release();
+        EXPECT_EQ(example.wait(generous_timeout), exited(0));
+        EXPECT_THAT(raw.keys(), IsEmpty());
+    }
+}
+#endif
+
+}  // namespace
+}  // namespace tranca::testing

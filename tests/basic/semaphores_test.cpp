@@ -1,0 +1,175 @@
+// The semaphores of the basic tier: their counter, crashes, and the helper lock of a guarded_semaphore.
+#include "basic/basic_fixture.hpp"
+#include "support/shared_memory.hpp"
+
+namespace tranca::testing {
+namespace {
+
+using basic::clock_semaphore;
+using basic::fair_semaphore;
+using basic::guarded_semaphore;
+
+constexpr milliseconds permit_ttl = 10s;
+
+template <class Semaphore>
+Semaphore make(basic::connection& redis, std::int64_t limit, basic::wall_clock now = {}) {
+    return Semaphore{redis, "thing", limit, {.ttl = permit_ttl, .now = std::move(now)}};
+}
+
+using Counter = basic_fixture;
+
+// Scores are doubles: beyond 2^53 two numbers can be one. The server refuses to count beyond 2^63, and what is no
+// number.
+TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
+    const auto is_held_by_one_at_most = [&](const std::string& start) {
+        raw.flush();
+        raw.set("thing:counter", start);
+        std::vector<basic::guard> held;
+        for (int i = 0; i < 2; ++i)
+            try {
+                held.push_back(fair_semaphore{redis, "thing", 1}.try_acquire());
+            } catch (const error& failure) {
+                EXPECT_EQ(failure.reason(), errc::server) << failure.what();
+                EXPECT_EQ(raw.exists("thing"), held.empty() ? 0 : 1) << start;
+            }
+        return std::ranges::count_if(held, [](const basic::guard& permit) { return bool{permit}; }) <= 1;
+    };
+    constexpr std::int64_t last = std::int64_t{1} << 53;
+    for (std::int64_t start = last - 3; start < last + 5; ++start)
+        for (int i = 0; i < 5; ++i)  // the random tokens decide who is first
+            ASSERT_TRUE(is_held_by_one_at_most(std::to_string(start))) << start;
+    for (const char* const text : {"9223372036854775807", "many", "1.5"})
+        EXPECT_TRUE(is_held_by_one_at_most(text)) << text;
+}
+
+template <class Semaphore>
+class Permit : public basic_fixture {
+protected:
+    [[nodiscard]] Semaphore of(std::int64_t limit) { return make<Semaphore>(redis, limit, clock_at(0ms)); }
+    [[nodiscard]] std::int64_t members() { return raw.must({"ZCARD", "thing"}).integer; }
+};
+using semaphores = ::testing::Types<clock_semaphore, fair_semaphore, guarded_semaphore>;
+TYPED_TEST_SUITE(Permit, semaphores);
+
+TYPED_TEST(Permit, IsGrantedUpToTheLimit) {
+    const auto permits = make<TypeParam>(this->redis, 3);
+    std::array held{permits.try_acquire(), permits.try_acquire(), permits.try_acquire()};
+    EXPECT_TRUE(held[0] && held[1] && held[2]);
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(this->members(), 3);
+    held[1].release();
+    EXPECT_TRUE(permits.try_acquire());
+}
+
+TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
+    for (const int limit : {0, -1})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, "limit", [&] { return this->of(limit); }));
+    for (const char* const name : {"a:owner", "a:counter"})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, name, [&] { return TypeParam{this->redis, name, 1}; }));
+}
+
+TYPED_TEST(Permit, ReportsAWatchThatAbortedItsTransaction) {
+    this->redis.command({"WATCH", "balance"});
+    this->raw.set("balance", "changed");
+    EXPECT_TRUE(fails_with(errc::try_again, "watching", [&] { return this->of(1).try_acquire(); }));
+    EXPECT_EQ(this->members(), 0);
+}
+
+TYPED_TEST(Permit, ThatIsExtendedIsNeverGivenToAnother) {
+    auto first = this->of(2).acquire();
+    auto second = this->of(2).acquire();
+    for (int step = 0; step < 10; ++step) {
+        this->wall += permit_ttl * 2 / 5;
+        ASSERT_TRUE(first.extend());
+        ASSERT_TRUE(second.extend());
+        this->wall += 1us;  // who comes next comes later
+        ASSERT_TRUE(this->of(2).try_acquire().empty());
+    }
+    EXPECT_EQ(this->members(), 2);
+}
+
+// To the server, a request from an earlier time looks like one that was delayed.
+TYPED_TEST(Permit, IsNotShortenedByALateExtension) {
+    const auto start = this->wall;
+    auto held = this->of(1).acquire();
+    for (const auto sent : {8s, 1s}) {
+        this->wall = start + sent;
+        ASSERT_TRUE(held.extend());
+    }
+    this->wall = start + 7s + permit_ttl;
+    EXPECT_TRUE(this->of(1).try_acquire().empty());
+}
+
+// Other clients expire a permit one ttl after its score, however late that reached the server.
+TYPED_TEST(Permit, CountsItsLeaseFromBeforeTheClockWasRead) {
+    clock::time_point read_at;
+    const auto read_and_pause = [&] {
+        read_at = clock::now();
+        std::this_thread::sleep_for(50ms);
+        return this->wall;
+    };
+    const TypeParam permits{this->redis, "thing", 1, {.ttl = permit_ttl, .margin = 0ms, .now = read_and_pause}};
+    auto held = permits.acquire();
+    EXPECT_LT(held.safe_until(), read_at + permit_ttl) << "acquire";
+    ASSERT_TRUE(held.extend());
+    EXPECT_LT(held.safe_until(), read_at + permit_ttl) << "extend";
+}
+
+// A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the
+// ttls.
+TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
+    make<TypeParam>(this->proxied, 1).acquire().release();
+    const auto steps = this->proxy.commands().size();
+    for (std::size_t step = 1; step <= steps + 1; ++step) {
+        tcp_proxy link{this->server.tcp()};
+        link.hold(nth(step, any_command()));
+        const shared_memory<std::atomic<bool>> over{false};
+        child_process doomed{[&] {
+            basic::connection own{options_for(link.where())};
+            const auto held = make<TypeParam>(own, 1).acquire();
+            over->store(true);
+            ::pause();
+        }};
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return over->load() || link.wait_until_held(1ms); }));
+        doomed.kill_hard();
+        link.cut_held();
+        link.pass();
+        for (const auto& key : this->raw.keys("lock:*"))
+            EXPECT_GE(this->raw.pttl(key), 0) << key << " has no ttl, after command " << step;
+        this->let_expire();
+        const auto ahead = [] { return std::chrono::system_clock::now() + permit_ttl; };
+        const auto later = make<TypeParam>(this->redis, 1, ahead);
+        const auto held = later.try_acquire();
+        EXPECT_TRUE(held) << "after command " << step;
+        EXPECT_TRUE(later.try_acquire().empty());
+        this->raw.flush();
+    }
+}
+
+using HelperLock = basic_fixture;
+
+TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
+    const guarded_semaphore permits{proxied, "thing", 1};
+    const auto held = permits.acquire();
+    EXPECT_EQ(proxy.commands(text_like("^SET .* NX PX 1000$")), 1u);
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+    raw.set("thing:owner", "not a sorted set");
+    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return permits.try_acquire(); }));
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
+}
+
+TEST_F(HelperLock, MakesTheSemaphoreBusyAfterItsWait) {
+    raw.set("lock:thing", "another", 60s);
+    const guarded_semaphore permits{redis, "thing", 1, {}, {.wait = 50ms}};
+    EXPECT_TRUE(takes_between(50ms, 1s, [&] { EXPECT_TRUE(permits.try_acquire().empty()); }));
+}
+
+TEST_F(HelperLock, RejectsBadOptions) {
+    for (const auto& bad : std::vector<basic::helper_lock_options>{{.ttl = 0ms}, {.wait = -1ms}, {.wait = 10s}})
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return guarded_semaphore{redis, "thing", 1, {}, bad}; }));
+}
+
+}  // namespace
+}  // namespace tranca::testing

@@ -1,0 +1,17 @@
+# A strict C++17 project without fmt, which uses the basic tier as a subproject or as an installed package.
+cmake_minimum_required(VERSION 3.22)
+project(consumer LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)
+add_compile_options(-pedantic-errors -Werror -Wpadded) # The last one fires for almost any header.
+
+if(TRANCA_SOURCE_DIR)
+  set(TRANCA_BUILD_CLIENT OFF)
+  add_subdirectory("${TRANCA_SOURCE_DIR}" tranca)
+else()
+  find_package(tranca REQUIRED)
+endif()
+
+add_executable(consumer main.cpp)
+target_link_libraries(consumer PRIVATE tranca::basic)
