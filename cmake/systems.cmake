@@ -1,9 +1,11 @@
 # What differs between operating systems and compilers.
 
-if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+if(TRANCA_BUILD_TOOL AND NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+  message(STATUS "tranca: the CLI is not built, because it needs Linux")
   set(TRANCA_BUILD_TOOL OFF)
 endif()
-if(WIN32)
+if(TRANCA_BUILD_BENCH AND WIN32)
+  message(STATUS "tranca: the benchmarks are not built, because they need POSIX")
   set(TRANCA_BUILD_BENCH OFF)
 endif()
 

@@ -3,7 +3,8 @@
 #include <tranca/tranca.hpp>
 
 int main(int argc, char** argv) try {
-    tranca::client redis{argc > 1 ? argv[1] : "redis://localhost"};
+    const char* const url = argc > 1 ? argv[1] : "redis://localhost";
+    tranca::client redis{url};
     const tranca::mutex invoices{redis, "invoices"};
     const tranca::guard held = invoices.acquire();  // Renewed in the background until the end of the scope.
     std::cout << "nobody else writes invoices now\n";

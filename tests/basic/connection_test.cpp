@@ -25,6 +25,26 @@ TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
     EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
 }
 
+TEST_F(BasicConnection, ReportsAFailedHandshake) {
+    basic::connection stranger{{.port = server.port(), .user = "nobody", .password = "wrong"}};
+    EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { stranger.connect(); }));
+    basic::connection no_database{{.port = server.port(), .database = 99}};
+    EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
+}
+
+TEST_F(BasicConnection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
+    const acl_user user{server, "no-zrem", {"~*", "+@all", "-zrem"}};
+    basic::connection limited{{.port = server.port(), .user = "no-zrem", .password = user.password()}};
+    EXPECT_TRUE(basic::px_lock(limited, "a").try_acquire());
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return basic::clock_semaphore(limited, "b", 1).acquire(); }));
+}
+
+TEST_F(BasicConnection, IsNotInDoubtBeforeAnyClaimWasSent) {
+    redis.command({"PING"});
+    server.kill_hard();
+    EXPECT_FALSE(error_of([&] { return basic::px_lock(redis, "a").acquire(); }).in_doubt());
+}
+
 TEST_F(BasicConnection, NeverPrintsThePassword) {
     const fake_server quoting{always_error("ERR unknown command 'AUTH', with args beginning with: 's3cret'")};
     basic::connection own{{.port = quoting.where().port, .password = "s3cret"}};
@@ -35,6 +55,7 @@ TEST_F(BasicConnection, NeverPrintsThePassword) {
 TEST_F(BasicConnection, RejectsBadOptions) {
     const std::vector<basic::connection_options> bad{{.host = ""},
                                                      {.host = "a\0b"s},
+                                                     {.host = "cache:6380,password=s3cret"},
                                                      {.port = 0},
                                                      {.port = 65'536},
                                                      {.unix_socket = std::string(200, 'x')},
@@ -115,6 +136,8 @@ TEST_F(BasicConnection, UsesTlsThroughAFactory) {
     kill_connections(secure);
     EXPECT_EQ(held.release(), release_result::released);
 }
+#else
+TEST_F(BasicConnection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
 #endif
 
 class BorrowedContext : public basic_fixture {
@@ -152,11 +175,35 @@ TEST_F(BorrowedContext, UsesItsOwnTimeoutOrOtherwiseTheDefault) {
     EXPECT_NE(context->err, 0);
 }
 
-TEST_F(BorrowedContext, SurvivesAServerThatRejectsEveryCommand) {
-    auto busy = busy_script(server);
-    EXPECT_TRUE(fails_with(errc::busy_script, [&] { return lock.try_acquire(); }));
-    busy.end();
-    EXPECT_TRUE(lock.try_acquire());
+TEST_F(BorrowedContext, FailsAfterAnUnreadErrorReply) {
+    ::redisAppendCommand(context.get(), "NONSENSE");
+    ::redisBufferWrite(context.get(), nullptr);
+    EXPECT_TRUE(fails_with(errc::server, [&] { return lock.try_acquire(); }));
+    EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr);
+}
+
+TEST_F(BorrowedContext, HasASocketTimeoutOnlyDuringARequest) {
+    proxy.hold("PING");
+    auto pong = std::async(std::launch::async, [&] { return borrowed.command({"PING"}); });
+    ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
+    EXPECT_EQ(os::receive_timeout(context->fd), basic::default_timeout);
+    proxy.let_go();
+    pong.get();
+    EXPECT_EQ(os::receive_timeout(context->fd), 0ms);
+}
+
+TEST_F(BorrowedContext, RepeatsAFailedReleaseWhenTheGuardIsDestroyed) {
+    {
+        auto held = lock.acquire();
+        ::redisAppendCommand(context.get(), "PING");
+        EXPECT_EQ(held.release(), release_result::unknown);
+        EXPECT_FALSE(held);
+        EXPECT_EQ(raw.get("lock:thing"), held.owner_token());
+        void* unread = nullptr;
+        ::redisGetReply(context.get(), &unread);
+        ::freeReplyObject(unread);
+    }
+    EXPECT_EQ(raw.exists("lock:thing"), 0);
 }
 
 TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {

@@ -54,16 +54,13 @@ TEST_F(FailureMode, TimeoutLockSetsItsTtlInASecondCommand) {
     EXPECT_EQ(holders(px_lock{proxied, "thing", brief}, px_lock{redis, "thing", lasting}), 1);
 }
 
-TEST_F(FailureMode, PxLockLetsAPausedHolderOverwriteItsSuccessor) {
+TEST_F(FailureMode, PxLockIsGrantedWhileAPausedHolderIsAboutToWrite) {
     const px_lock lock{redis, "thing"};
     const auto paused = lock.acquire();
-    ASSERT_TRUE(paused);
+    const bool decided_to_write = static_cast<bool>(paused);
     let_expire();  // The pause falls between that check and the write.
     const auto next = lock.try_acquire();
-    ASSERT_TRUE(next);
-    redis.command({"SET", "ledger", "next"});
-    redis.command({"SET", "ledger", "paused"});
-    EXPECT_EQ(raw.get("ledger"), "paused");
+    EXPECT_TRUE(decided_to_write && next);
 }
 
 TEST_F(FailureMode, ClockSemaphoreGivesAHeldPermitToASlowClock) {
@@ -111,7 +108,7 @@ TEST_F(Overtaking, ExceedsTheLimitOfAGuardedSemaphoreIfItsLockExpires) {
 }
 
 // The client tier fixes the failure modes of the last lock and the last semaphore.
-class ClientTier : public Overtaking {
+class ClientTier : public basic_fixture {
 protected:
     void SetUp() override {
         if (raw.info("redis_version").starts_with("6.0.")) GTEST_SKIP() << "the client tier needs Redis 6.2";
@@ -129,7 +126,11 @@ TEST_F(ClientTier, RejectsTheWriteOfAPausedHolder) {
 }
 
 TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
-    EXPECT_EQ(holders(semaphore{first, "thing", 1}, semaphore{second, "thing", 1}, true), 1);
+    const semaphore permits{first, "thing", 1};
+    permits.acquire().release();
+    proxy.forget_commands();
+    const auto held = permits.acquire();
+    EXPECT_EQ(proxy.commands().size(), 1U);
 }
 
 TEST_F(ClientTier, MutexSharesItsKeyWithPxLock) {

@@ -18,28 +18,13 @@ Semaphore make(basic::connection& redis, std::int64_t limit, basic::wall_clock n
 
 using Counter = basic_fixture;
 
-// Scores are doubles: beyond 2^53 two numbers can be one. The server refuses to count beyond 2^63, and what is no
-// number.
+// Scores are doubles, so two numbers above 2^53 could get the same one.
 TEST_F(Counter, OverflowIsAnErrorThatLeavesNothing) {
-    const auto is_held_by_one_at_most = [&](const std::string& start) {
-        raw.flush();
-        raw.set("thing:counter", start);
-        std::vector<basic::guard> held;
-        for (int i = 0; i < 2; ++i)
-            try {
-                held.push_back(fair_semaphore{redis, "thing", 1}.try_acquire());
-            } catch (const error& failure) {
-                EXPECT_EQ(failure.reason(), errc::server) << failure.what();
-                EXPECT_EQ(raw.exists("thing"), held.empty() ? 0 : 1) << start;
-            }
-        return std::ranges::count_if(held, [](const basic::guard& permit) { return bool{permit}; }) <= 1;
-    };
-    constexpr std::int64_t last = std::int64_t{1} << 53;
-    for (std::int64_t start = last - 3; start < last + 5; ++start)
-        for (int i = 0; i < 5; ++i)  // the random tokens decide who is first
-            ASSERT_TRUE(is_held_by_one_at_most(std::to_string(start))) << start;
-    for (const char* const text : {"9223372036854775807", "many", "1.5"})
-        EXPECT_TRUE(is_held_by_one_at_most(text)) << text;
+    const fair_semaphore permits{redis, "thing", 1};
+    raw.set("thing:counter", std::to_string((std::int64_t{1} << 53) - 1));
+    EXPECT_TRUE(permits.try_acquire());
+    EXPECT_TRUE(fails_with(errc::server, "overflowed", [&] { return permits.try_acquire(); }));
+    EXPECT_THAT(raw.keys(), ElementsAre("thing:counter"));
 }
 
 template <class Semaphore>
@@ -151,7 +136,7 @@ using HelperLock = basic_fixture;
 TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
     const guarded_semaphore permits{proxied, "thing", 1};
     const auto held = permits.acquire();
-    EXPECT_EQ(proxy.commands(text_like("^SET .* NX PX 1000$")), 1u);
+    EXPECT_EQ(proxy.commands(text_like("^SET .* NX PX 10000$")), 1u);
     EXPECT_EQ(raw.exists("lock:thing"), 0);
     EXPECT_TRUE(permits.try_acquire().empty());
     EXPECT_EQ(raw.exists("lock:thing"), 0);

@@ -39,22 +39,10 @@ public:
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
     guard try_acquire() const {
-        for (bool is_retry = false;; is_retry = true) {
-            // Each attempt has its own owner token, so that a delayed cleanup cannot release a later grant.
-            const auto owner = detail::random_token();
-            bool has_sent_claim = false;
-            try {
-                prepare_connection(owner);
-                has_sent_claim = true;
-                return attempt(owner);
-            } catch (const error& failure) {
-                const bool is_cleaned_up = !has_sent_claim || try_release(owner);
-                if (is_cleaned_up && !is_retry && store_->should_retry(failure)) continue;
-                // A request without a reply may still reach the server after the cleanup.
-                throw store_->cannot("acquire", failure,
-                                     !is_cleaned_up || is_retry || (has_sent_claim && failure.in_doubt()));
-            }
-        }
+        return store_->with_one_retry("acquire", [this] {
+            prepare_connection();
+            return attempt(detail::random_token());
+        });
     }
 
     /// Calls try_acquire() at least once, and repeats it until it succeeds or `wait` has passed.
@@ -96,19 +84,27 @@ private:
 
     // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
     // connection starts by releasing an owner token that holds nothing.
-    void prepare_connection(const std::string& unused_owner) const {
+    void prepare_connection() const try {
         redis().connect();
-        if (redis().may_run_scripts_) return;
-        store_->release(unused_owner);
-        redis().may_run_scripts_ = true;
+        if (redis().releasable_key_types_.count(store_->key_type()) > 0) return;
+        store_->release(detail::random_token());
+        redis().releasable_key_types_.insert(store_->key_type());
+    } catch (const error& failure) {
+        throw error(failure.reason(), failure.text(), effect::none);  // Nothing has been claimed yet.
     }
 
-    guard attempt(const std::string& owner) const {
+    // Each attempt has its own owner token, so that a delayed cleanup cannot release a later grant.
+    guard attempt(const std::string& owner) const try {
         const auto lease_end = store_->new_lease_end();  // Counted from before the request, so it ends before the TTL.
         if (!try_claim(owner)) return {};
         if (detail::os::time_with_suspensions() >= lease_end)
             throw error(errc::timeout, "the lease had expired by the time it was granted");
         return guard{store_, owner, lease_end};
+    } catch (const error& failure) {
+        if (try_release(owner)) throw;
+        // Reconnecting has not helped, and a retry might wait for the lock that this attempt has left behind.
+        const auto reason = store_->should_retry(failure) ? errc::connect_failed : failure.reason();
+        throw error(reason, failure.text(), effect::in_doubt);
     }
 
     bool try_release(const std::string& owner) const noexcept try {

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <functional>
+#include <initializer_list>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -63,10 +65,10 @@ public:
 
     /// Borrows `context` from now on, for example to replace a broken one. Existing locks and guards use it too.
     void reset(redisContext& context) noexcept {
+        if (&context == owned_.get()) return;
         owned_.reset();
         borrowed_ = &context;
         process_ = detail::os::process_id();
-        may_run_scripts_ = false;
     }
 
     /// Returns whether the context belongs to the application.
@@ -87,7 +89,7 @@ public:
         return *owned_;
     }
 
-    /// Runs one command, which is never retried.
+    /// Runs one command, which is never retried. It must have exactly one reply, which rules out Pub/Sub commands.
     ///
     /// @return the reply.
     /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
@@ -124,20 +126,26 @@ public:
         for (const auto& each : commands)
             if (each.empty()) throw error(errc::invalid_argument, "a command must not be empty");
         auto& context = connect();
-        if (!is_borrowed()) return detail::hiredis::round_trip(context, commands, owned_timeout_);
-        return detail::hiredis::verified_round_trip(context, commands, detail::hiredis::timeout_of(context));
+        const detail::hiredis::scoped_timeout timeout{context};
+        if (is_borrowed()) return detail::hiredis::verified_round_trip(context, commands, timeout.value());
+        return detail::hiredis::round_trip(context, commands, timeout.value());
     }
+
+    // Each command needs its own braces. Otherwise two string literals would be taken for a pair of iterators.
+    template <class Char>
+    void transaction(std::initializer_list<const Char*>) = delete;
+    template <class Char>
+    void pipeline(std::initializer_list<const Char*>) = delete;
 
 private:
     friend class acquirable;
 
     void reconnect() {
         owned_.reset();
+        const detail::os::sigpipe_guard no_sigpipe{detail::os::no_socket};  // The factory may send a handshake.
         detail::hiredis::context_ptr context{factory_()};
         detail::hiredis::require_usable(context.get());
         detail::os::close_on_exec(context->fd);
-        owned_timeout_ = detail::hiredis::timeout_of(*context);
-        ::redisSetTimeout(context.get(), detail::os::to_timeval(owned_timeout_));  // Also limits a blocked write.
         owned_ = std::move(context);
         process_ = detail::os::process_id();
     }
@@ -152,10 +160,9 @@ private:
 
     context_factory factory_;
     detail::hiredis::context_ptr owned_;
-    milliseconds owned_timeout_{0};
     redisContext* borrowed_ = nullptr;
-    int process_ = detail::os::process_id();  // The process in which the context was opened or borrowed.
-    bool may_run_scripts_ = false;            // Set once acquirable has verified it.
+    int process_ = detail::os::process_id();      // The process in which the context was opened or borrowed.
+    std::set<std::string> releasable_key_types_;  // Those for which acquirable has checked the permissions.
 };
 
 }  // namespace basic

@@ -57,6 +57,9 @@ public:
         return empty() || lease_.is_released || lease_.process != detail::os::process_id();
     }
 
+    /// Returns the random string that identifies this holder in Redis. The guard must not be empty.
+    [[nodiscard]] const std::string& owner_token() const noexcept { return lease_.owner; }
+
     /// Returns the time at which the guard turns false unless it is extended, or a past time if it is false.
     [[nodiscard]] clock::time_point safe_until() const noexcept {
         if (is_released()) return (clock::time_point::min)();
@@ -72,24 +75,31 @@ public:
     bool extend() {
         if (!*this) return false;
         const auto new_end = store_->new_lease_end();
-        const bool is_ours = request_extension() == detail::ownership::ours;
-        lease_.end = is_ours ? new_end : detail::os::time_with_suspensions();
+        const auto found = store_->with_one_retry("extend", [this] { return store_->extend(lease_.owner); });
+        lease_.end = found == detail::ownership::ours ? new_end : detail::os::time_with_suspensions();
         return static_cast<bool>(*this);
     }
 
     /// Releases the lock in one round trip. The guard is false afterwards, whatever the outcome.
     ///
-    /// @return the outcome. After release_result::unknown, the lock may remain until its TTL ends.
-    release_result release() noexcept {
+    /// @return the outcome. If the request fails, that is release_result::unknown, and the next call or the destructor
+    ///     tries again. Otherwise the lock would remain until its TTL ends.
+    release_result release() noexcept try {
         if (is_released()) return release_result::not_held;
-        const bool was_valid = static_cast<bool>(*this);
+        const auto now = detail::os::time_with_suspensions();
+        const bool had_expired = std::exchange(lease_.end, now) <= now;
+        int requests = 0;
+        const auto found = store_->with_one_retry("release", [&] {
+            ++requests;
+            return store_->release(lease_.owner);
+        });
         lease_.is_released = true;
-        try {
-            const auto result = request_release();
-            return result == release_result::released && !was_valid ? release_result::expired : result;
-        } catch (...) {
-            return release_result::unknown;
-        }
+
+        if (found == detail::ownership::ours) return had_expired ? release_result::expired : release_result::released;
+        if (requests > 1) return release_result::unknown;  // The first request may have released it.
+        return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
+    } catch (...) {
+        return release_result::unknown;
     }
 
     /// Gives up the guard without releasing the lock, which then remains until its TTL ends.
@@ -107,30 +117,6 @@ private:
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end) noexcept
         : store_(std::move(store)), lease_{std::move(owner), end, detail::os::process_id(), false} {}
-
-    detail::ownership request_extension() const {
-        for (bool is_retry = false;; is_retry = true) {
-            try {
-                return store_->extend(lease_.owner);
-            } catch (const error& failure) {
-                if (is_retry || !store_->should_retry(failure))
-                    throw store_->cannot("extend", failure, is_retry || failure.in_doubt());
-            }
-        }
-    }
-
-    release_result request_release() const {
-        try {
-            const auto found = store_->release(lease_.owner);
-            if (found == detail::ownership::ours) return release_result::released;
-            return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
-        } catch (const error& failure) {
-            if (!store_->should_retry(failure)) throw;
-        }
-        // If the retry finds the lock gone, there is no telling whether the first request released it.
-        const bool was_ours = store_->release(lease_.owner) == detail::ownership::ours;
-        return was_ours ? release_result::released : release_result::unknown;
-    }
 
     std::shared_ptr<const detail::holder_store> store_;
     lease lease_{};

@@ -16,7 +16,8 @@ namespace basic {
 /// it cannot get the lock in time.
 ///
 /// **Failure mode:** if a client is paused during an attempt until that lock expires, the race of fair_semaphore is
-/// possible again. tranca::semaphore fixes this by acquiring in one script.
+/// possible again. A fast clock also still expires the permits of others. tranca::semaphore fixes both by acquiring in
+/// one script that uses the server's clock.
 ///
 /// The keys are those of fair_semaphore and lock:NAME. Each attempt cancels any WATCH on the same connection.
 ///

@@ -15,6 +15,9 @@ namespace tranca {
 inline namespace v1 {
 namespace basic {
 
+/// The timeout for connecting and for each round trip, unless another one is configured.
+inline constexpr milliseconds default_timeout{2'000};
+
 /// Tells a connection where the server is and how to log in.
 struct connection_options {
     std::string host = "127.0.0.1";  ///< A host name or an IP address.
@@ -23,8 +26,8 @@ struct connection_options {
     std::string user{};              ///< An ACL user, or empty for the default user.
     std::string password{};          ///< The password, or empty to skip authentication.
     int database = 0;                ///< The database to select.
-    timespan connect_timeout{milliseconds{2'000}};  ///< Limits connecting, but not DNS resolution.
-    timespan command_timeout{milliseconds{2'000}};  ///< Limits each round trip.
+    timespan connect_timeout{default_timeout};  ///< Limits connecting, but not DNS resolution.
+    timespan command_timeout{default_timeout};  ///< Limits each round trip.
 };
 
 /// Configures a naive_lock, which has no TTL.
@@ -54,8 +57,8 @@ struct semaphore_options {
 
 /// Configures the lock that a guarded_semaphore holds during each attempt.
 struct helper_lock_options {
-    timespan ttl{milliseconds{1'000}};  ///< The TTL of the lock, which must be longer than any attempt.
-    timespan wait{milliseconds{10}};    ///< How long an attempt waits for the lock. This shortens the permit's lease.
+    timespan ttl{milliseconds{10'000}};  ///< Should exceed three command timeouts, the longest that an attempt takes.
+    timespan wait{milliseconds{10}};     ///< How long an attempt waits for the lock. This shortens the permit's lease.
 };
 
 }  // namespace basic

@@ -26,7 +26,7 @@ inline void validate(const basic::connection_options& options) {
             "host and unix_socket must not contain a NUL byte");
     require(options.unix_socket.size() <= os::max_unix_socket_path, "unix_socket is too long");
     if (options.unix_socket.empty()) {
-        require(!options.host.empty() && options.host.find_first_of("/@ ") == std::string::npos,
+        require(!options.host.empty() && options.host.find_first_of("/@ ,;=?") == std::string::npos,
                 "host must be a host name or an IP address");
         require(options.port >= 1 && options.port <= 65'535, "port must be from 1 to 65535");
     }
@@ -44,12 +44,27 @@ inline void require_usable(const redisContext* context, const std::string& descr
     if (context->obuf[0] != '\0') throw error(errc::invalid_argument, "the redisContext has unsent commands");
 }
 
-/// Returns the timeout that was set with redisSetTimeout(), or our default if there is none.
-[[nodiscard]] inline milliseconds timeout_of(const redisContext& context) {
-    const auto timeout = os::receive_timeout(context.fd);
-    if (timeout > milliseconds::zero()) return timeout;
-    return basic::connection_options{}.command_timeout;
-}
+/// Gives a context our default timeout until the end of the scope, unless it has one of its own. Polling with a
+/// deadline is not enough, because a write or a TLS read can still block.
+class scoped_timeout {
+public:
+    explicit scoped_timeout(redisContext& context) : context_(context), own_(os::receive_timeout(context.fd)) {
+        if (!has_own()) ::redisSetTimeout(&context_, os::to_timeval(value()));
+    }
+    ~scoped_timeout() {
+        if (!has_own()) ::redisSetTimeout(&context_, timeval{});
+    }
+    scoped_timeout(const scoped_timeout&) = delete;
+    scoped_timeout& operator=(const scoped_timeout&) = delete;
+
+    [[nodiscard]] milliseconds value() const noexcept { return has_own() ? own_ : basic::default_timeout; }
+
+private:
+    [[nodiscard]] bool has_own() const noexcept { return own_ > milliseconds::zero(); }
+
+    redisContext& context_;
+    milliseconds own_;
+};
 
 inline void authenticate(redisContext& context, const basic::connection_options& options) {
     const auto auth =

@@ -24,6 +24,9 @@ public:
     virtual ownership release(const std::string& owner) const = 0;
     virtual ownership extend(const std::string& owner) const = 0;
 
+    /// Returns the Redis type of the key, which determines the permissions that the scripts need.
+    [[nodiscard]] virtual const char* key_type() const noexcept = 0;
+
     /// Returns until when a holder may rely on a lease that it requests now, in terms of os::time_with_suspensions().
     [[nodiscard]] std::chrono::nanoseconds new_lease_end() const noexcept {
         return usable_ttl_ ? os::time_with_suspensions() + *usable_ttl_ : (std::chrono::nanoseconds::max)();
@@ -34,10 +37,20 @@ public:
         return failure.reason() == errc::connection_lost && !redis.is_borrowed();
     }
 
-    /// Returns `cause` with the operation and the key added to its message.
-    [[nodiscard]] error cannot(const std::string& operation, const error& cause, bool is_in_doubt) const {
-        return {cause.reason(), "cannot " + operation + " \"" + printable(key) + "\": " + cause.text(),
-                is_in_doubt ? effect::in_doubt : effect::none};
+    /// Calls `operation`, and calls it again if should_retry() allows. Adds `verb` and the key to the final error.
+    template <class Operation>
+    auto with_one_retry(const char* verb, const Operation& operation) const {
+        auto outcome = effect::none;
+        for (bool is_retry = false;; is_retry = true) {
+            try {
+                return operation();
+            } catch (const error& failure) {
+                if (failure.in_doubt()) outcome = effect::in_doubt;
+                if (!is_retry && should_retry(failure)) continue;
+                throw error(failure.reason(),
+                            std::string{"cannot "} + verb + " \"" + printable(key) + "\": " + failure.text(), outcome);
+            }
+        }
     }
 
     basic::connection& redis;

@@ -35,6 +35,8 @@ return 1
         return run_script({"EVAL", check_and_expire, "1", key, owner, ttl_ms_});
     }
 
+    const char* key_type() const noexcept override { return "string"; }
+
 private:
     std::string ttl_ms_;  // Empty for a naive_lock.
 };

@@ -76,6 +76,8 @@ return 1
         return run_script({"EVAL", refresh_permit, "1", key, owner, clock_.now()});
     }
 
+    const char* key_type() const noexcept override { return "zset"; }
+
 private:
     std::string order_key_;
     permit_clock clock_;

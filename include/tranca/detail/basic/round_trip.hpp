@@ -124,9 +124,9 @@ inline void flush(redisContext& context, clock::time_point deadline) {
     auto replies = round_trip(context, commands, timeout);
 
     const auto& echo = replies.front();
-    if (echo.is_error()) throw to_error(echo, effect::in_doubt);
     if (echo.native_handle().type != REDIS_REPLY_STRING || echo.text() != marker) {
-        invalidate(context);
+        invalidate(context);  // Even an error reply might belong to the application.
+        if (echo.is_error()) throw to_error(echo, effect::in_doubt);
         throw error(errc::invalid_argument, "the redisContext had unread replies or an open transaction",
                     effect::in_doubt);
     }

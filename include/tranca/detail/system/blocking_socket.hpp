@@ -32,6 +32,7 @@ namespace detail::os {
 #ifndef _WIN32
 
 inline constexpr std::size_t max_unix_socket_path = sizeof(sockaddr_un::sun_path) - 1;
+inline constexpr int no_socket = -1;
 
 /// Waits until a read would not block. Returns false after the timeout, or if a signal interrupts the wait.
 [[nodiscard]] inline bool wait_until_readable(int socket, std::chrono::duration<int, std::milli> timeout) noexcept {
@@ -53,6 +54,7 @@ inline void close_on_exec(int socket) noexcept { ::fcntl(socket, F_SETFD, FD_CLO
 #else
 
 inline constexpr std::size_t max_unix_socket_path = 107;
+inline constexpr SOCKET no_socket = INVALID_SOCKET;
 
 [[nodiscard]] inline bool wait_until_readable(SOCKET socket, std::chrono::duration<int, std::milli> timeout) noexcept {
     WSAPOLLFD entry{socket, POLLIN, 0};
