@@ -167,7 +167,7 @@ TEST_F(BorrowedContext, NeverMistakesAnUnreadReplyForAGrant) {
 }
 
 TEST_F(BorrowedContext, UsesItsOwnTimeoutOrOtherwiseTheDefault) {
-    proxy.delay_replies(3s, "PING");
+    proxy.delay_replies(3'000ms, "PING");
     ::redisSetTimeout(context.get(), {.tv_sec = 10, .tv_usec = 0});
     EXPECT_EQ(borrowed.command({"PING"}).text(), "PONG");
     ::redisSetTimeout(context.get(), {});

@@ -71,7 +71,7 @@ protected:
             {std::getenv("TRANCA_TEST_PYTHON"), "-c", redis_py_client, std::to_string(server.port()), "thing", what});
     }
 
-    basic::px_lock ours{redis, "thing", {.prefix = "", .ttl = 60s}};
+    basic::px_lock ours{redis, "thing", {.ttl = 60s, .prefix = ""}};
 };
 
 TEST_F(RedisPy, IsKeptOutByPxLock) {

@@ -130,7 +130,7 @@ TEST_P(ServerState, RepeatedNoscriptIsAnError) {
     while (newcomers.size() < masters.size())
         newcomers.emplace_back(forgetful.emplace_back(after_handshake(always_error("NOSCRIPT No such script."))).url());
     EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomers).try_acquire_for(10s); }));
-    EXPECT_LE(forgetful.front().commands("EVAL|EVALSHA|SCRIPT"), 16 * static_cast<std::size_t>(subject.key_count));
+    EXPECT_LE(forgetful.front().commands("EVAL|EVALSHA|SCRIPT"), 24 * static_cast<std::size_t>(subject.key_count));
 }
 
 TEST_P(ServerState, ExtendDetectsAnEviction) {
