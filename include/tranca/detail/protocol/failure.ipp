@@ -17,7 +17,8 @@ std::optional<clock::time_point> retry_policy::on_failure(errc reason, bool was_
     if (is_final(reason)) return std::nullopt;
     if (may_retry_at_once && (may_be_stale(reason) || is_redirect(reason))) return now;
     if (deadline == clock::time_point::max() ? !was_reached : now >= deadline) return std::nullopt;
-    return std::min(deadline, now + retry_delay(reason, failures - 1));
+    const auto earlier_failures = failures - std::min(failures, static_cast<unsigned>(servers));
+    return std::min(deadline, now + retry_delay(reason, earlier_failures));
 }
 
 }  // namespace tranca::inline v1::detail
