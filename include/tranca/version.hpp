@@ -1,6 +1,6 @@
 #pragma once
 
-// The version of the library. README.md says what all versions 1.x keep.
+// The version of the library. CHANGELOG.md lists the changes between versions.
 //
 //     #if TRANCA_VERSION >= 10200       // 1.2.0 or later
 //

@@ -76,9 +76,7 @@ TEST(LeaseTimes, KnowsWhenAKeyIsGoneForCertain) {
 
 TEST(LeaseTimes, IsEndlessWithoutATtl) {
     const auto rules = lease_times::endless();
-    EXPECT_TRUE(rules.is_endless());
     EXPECT_EQ(rules.safe_until(sent), clock::time_point::max());
-    EXPECT_FALSE(lease_times{lease_options{}}.is_endless());
 }
 
 struct bad_lease {

@@ -56,8 +56,6 @@ public:
     /// The ttl for the server; meaningless for an endless lease.
     [[nodiscard]] milliseconds ttl() const noexcept { return ttl_; }
 
-    [[nodiscard]] bool is_endless() const noexcept { return endless_; }
-
     /// Until when a holder may rely on a lease requested at `sent`.
     template <class Time>
     [[nodiscard]] Time safe_until(Time sent) const noexcept {
