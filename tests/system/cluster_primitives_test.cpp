@@ -26,7 +26,7 @@ TEST_F(ClusterPrimitives, WorkAtEveryNode) {
             EXPECT_TRUE(held.extend());
             guard next;
             std::jthread waiter{[&] { next = rival.try_acquire_for(60s); }};
-            EXPECT_TRUE(primitive.polls || eventually(10s, [&] { return has_a_waiter(owner_of(name)); }));
+            EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(owner_of(name)); }));
             EXPECT_EQ(held.release(), release_result::released);
             waiter.join();
             EXPECT_TRUE(next);
