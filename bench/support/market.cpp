@@ -13,18 +13,18 @@ namespace {
 
 // KEYS market, inventory   ARGV item, offer, price
 constexpr std::string_view list_in_one_script = R"lua(
-if redis.command('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
-return redis.command('ZADD', KEYS[1], ARGV[3], ARGV[2])
+if redis.call('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
+return redis.call('ZADD', KEYS[1], ARGV[3], ARGV[2])
 )lua";
 
 // KEYS market, buyer's account, seller's account, buyer's inventory   ARGV item, offer
 constexpr std::string_view purchase_in_one_script = R"lua(
-local price = redis.command('ZSCORE', KEYS[1], ARGV[2])
-if not price or tonumber(price) > tonumber(redis.command('HGET', KEYS[2], 'funds')) then return 0 end
-redis.command('HINCRBY', KEYS[3], 'funds', price)
-redis.command('HINCRBY', KEYS[2], 'funds', '-' .. price)
-redis.command('SADD', KEYS[4], ARGV[1])
-return redis.command('ZREM', KEYS[1], ARGV[2])
+local price = redis.call('ZSCORE', KEYS[1], ARGV[2])
+if not price or tonumber(price) > tonumber(redis.call('HGET', KEYS[2], 'funds')) then return 0 end
+redis.call('HINCRBY', KEYS[3], 'funds', price)
+redis.call('HINCRBY', KEYS[2], 'funds', '-' .. price)
+redis.call('SADD', KEYS[4], ARGV[1])
+return redis.call('ZREM', KEYS[1], ARGV[2])
 )lua";
 
 std::string item_name(const std::string& maker, std::int64_t serial) { return fmt::format("{}-{}", maker, serial); }

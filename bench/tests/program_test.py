@@ -107,7 +107,7 @@ class GivenServer(unittest.TestCase):
 
     def start_long_run(self, pattern, *options):
         suite = start_suite(pattern, *options, REDIS_URL=self.url, TRANCA_BENCH_MARKET_SECONDS="300")
-        self.enterContext(suite)
+        self.addCleanup(suite.communicate)
         self.addCleanup(suite.kill)
         while self.redis("DBSIZE") == "1":
             self.assertIsNone(suite.poll())
