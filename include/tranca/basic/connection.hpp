@@ -12,6 +12,7 @@
 #include <tranca/basic/reply.hpp>
 #include <tranca/detail/basic/context.hpp>
 #include <tranca/detail/basic/round_trip.hpp>
+#include <tranca/detail/system/cached_process_id.hpp>
 
 namespace tranca {
 inline namespace v1 {
@@ -68,7 +69,7 @@ public:
         if (&context == owned_.get()) return;
         owned_.reset();
         borrowed_ = &context;
-        process_ = detail::os::process_id();
+        process_ = detail::os::cached_process_id();
     }
 
     /// Returns whether the context belongs to the application.
@@ -79,7 +80,7 @@ public:
     /// @return the context, which stays valid until the next request.
     /// @throws error if no usable context is available.
     redisContext& connect() {
-        const bool is_inherited = process_ != detail::os::process_id();
+        const bool is_inherited = process_ != detail::os::cached_process_id();
         if (is_borrowed()) {
             if (is_inherited) throw error(errc::forked, "the borrowed redisContext");
             detail::hiredis::require_usable(borrowed_);
@@ -126,9 +127,9 @@ public:
         for (const auto& each : commands)
             if (each.empty()) throw error(errc::invalid_argument, "a command must not be empty");
         auto& context = connect();
+        if (!is_borrowed()) return detail::hiredis::round_trip(context, commands, owned_timeout_);
         const detail::hiredis::scoped_timeout timeout{context};
-        if (is_borrowed()) return detail::hiredis::verified_round_trip(context, commands, timeout.value());
-        return detail::hiredis::round_trip(context, commands, timeout.value());
+        return detail::hiredis::verified_round_trip(context, commands, timeout.value());
     }
 
     // Each command needs its own braces. Otherwise two string literals would be taken for a pair of iterators.
@@ -146,8 +147,10 @@ private:
         detail::hiredis::context_ptr context{factory_()};
         detail::hiredis::require_usable(context.get());
         detail::os::close_on_exec(context->fd);
+        owned_timeout_ = detail::hiredis::scoped_timeout{*context}.value();
+        ::redisSetTimeout(context.get(), detail::os::to_timeval(owned_timeout_));
         owned_ = std::move(context);
-        process_ = detail::os::process_id();
+        process_ = detail::os::cached_process_id();
     }
 
     void throw_if_error(const reply& result, effect outcome) {
@@ -160,9 +163,10 @@ private:
 
     context_factory factory_;
     detail::hiredis::context_ptr owned_;
+    milliseconds owned_timeout_{0};
     redisContext* borrowed_ = nullptr;
-    int process_ = detail::os::process_id();      // The process in which the context was opened or borrowed.
-    std::set<std::string> releasable_key_types_;  // Those for which acquirable has checked the permissions.
+    int process_ = detail::os::cached_process_id();  // The process in which the context was opened or borrowed.
+    std::set<std::string> releasable_key_types_;     // Those for which acquirable has checked the permissions.
 };
 
 }  // namespace basic

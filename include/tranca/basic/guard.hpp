@@ -54,7 +54,7 @@ public:
 
     /// Returns true if there is nothing left to release.
     [[nodiscard]] bool is_released() const noexcept {
-        return empty() || lease_.is_released || lease_.process != detail::os::process_id();
+        return empty() || lease_.is_released || lease_.process != detail::os::cached_process_id();
     }
 
     /// Returns the random string that identifies this holder in Redis. The guard must not be empty.
@@ -116,7 +116,7 @@ private:
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end) noexcept
-        : store_(std::move(store)), lease_{std::move(owner), end, detail::os::process_id(), false} {}
+        : store_(std::move(store)), lease_{std::move(owner), end, detail::os::cached_process_id(), false} {}
 
     std::shared_ptr<const detail::holder_store> store_;
     lease lease_{};

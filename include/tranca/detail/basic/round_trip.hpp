@@ -99,7 +99,7 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 /// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
 [[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context, const std::vector<command>& commands,
                                                           milliseconds timeout) try {
-    const os::sigpipe_guard no_sigpipe{context.fd};  // With TLS, reading may also write.
+    os::sigpipe_guard no_sigpipe{context.fd};  // With TLS, reading may also write.
     const auto deadline = deadline_after(timeout);
     for (const auto& arguments : commands)
         append(context, arguments);
@@ -109,6 +109,7 @@ inline void flush(redisContext& context, clock::time_point deadline) {
     replies.reserve(commands.size());
     while (replies.size() < commands.size())
         replies.push_back(receive(context, deadline));
+    no_sigpipe.note_success();
     return replies;
 } catch (...) {
     invalidate(context);

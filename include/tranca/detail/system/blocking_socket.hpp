@@ -75,10 +75,12 @@ inline void close_on_exec(SOCKET socket) noexcept {
 #endif
 
 // While a sigpipe_guard exists, this thread can write to the socket without being killed if the peer has closed it.
+// Calling note_success() after the last write saves a system call.
 #if defined(_WIN32)
 
 struct sigpipe_guard {
     explicit sigpipe_guard(SOCKET) noexcept {}
+    void note_success() noexcept {}
 };
 
 #elif defined(SO_NOSIGPIPE)
@@ -88,6 +90,7 @@ struct sigpipe_guard {
         const int on = 1;
         ::setsockopt(socket, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
     }
+    void note_success() noexcept {}
 };
 
 #else
@@ -106,16 +109,19 @@ public:
 
     ~sigpipe_guard() {
         const timespec no_wait{};
-        if (!was_pending_) ::sigtimedwait(&sigpipe_, nullptr, &no_wait);
+        if (!has_succeeded_ && !was_pending_) ::sigtimedwait(&sigpipe_, nullptr, &no_wait);
         ::pthread_sigmask(SIG_SETMASK, &previous_mask_, nullptr);
     }
 
     sigpipe_guard(const sigpipe_guard&) = delete;
     sigpipe_guard& operator=(const sigpipe_guard&) = delete;
 
+    void note_success() noexcept { has_succeeded_ = true; }
+
 private:
     sigset_t sigpipe_{};
     sigset_t previous_mask_{};
+    bool has_succeeded_ = false;
     bool was_pending_ = false;  // That signal belongs to the application.
 };
 
