@@ -74,10 +74,24 @@ redis_server::~redis_server() {
 }
 
 std::vector<std::string> redis_server::command_line(const std::vector<std::string>& more) const {
-    std::vector<std::string> words{
-        chosen_server(),    "--port", std::to_string(port_), "--bind", "127.0.0.1", "-::1",         "--unixsocket",
-        unix_socket().path, "--dir",  home_.path(),          "--save", "",          "--appendonly", "no",
-        "--daemonize",      "no",     "--loglevel",          "notice"};
+    std::vector<std::string> words{chosen_server(),
+                                   "--port",
+                                   std::to_string(port_),
+                                   "--unixsocket",
+                                   unix_socket().path,
+                                   "--dir",
+                                   home_.path(),
+                                   "--save",
+                                   "",
+                                   "--appendonly",
+                                   "no",
+                                   "--daemonize",
+                                   "no",
+                                   "--loglevel",
+                                   "notice",
+                                   "--bind",
+                                   "127.0.0.1"};
+    if (has_ipv6()) words.emplace_back("::1");  // Redis 6.0 has no syntax for an optional address.
     const auto add = [&words](const std::vector<std::string>& extra) {
         words.insert(words.end(), extra.begin(), extra.end());
     };
@@ -133,7 +147,11 @@ std::string redis_server::tls_url() const {
 
 std::string redis_server::ipv6_url() const { return "redis://" + authority() + "[::1]:" + std::to_string(port_); }
 
-bool redis_server::has_ipv6() const { return !greeting(address::tcp(port_, "::1")).empty(); }
+bool redis_server::has_ipv6() const try {
+    return static_cast<bool>(listen_on(address::tcp(0, "::1")));
+} catch (const std::exception&) {
+    return false;
+}
 
 address redis_server::unix_socket() const { return address::unix_socket(home_ / "redis.sock"); }
 
