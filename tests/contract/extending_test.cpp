@@ -96,7 +96,7 @@ TEST_P(ExtendingTtl, SetsAndNeverAdds) {
 TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
     const auto patient = connect("?command_timeout=5s");
     auto held = make_on(patient).acquire();
-    auto state = inject(no_replicas);
+    auto state = inject(disk_error);
     auto well_again = clock::time_point::max();
     auto other = call_after(1s, [&] {
         well_again = clock::now();

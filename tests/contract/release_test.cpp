@@ -188,7 +188,7 @@ TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseAwaitsItsRepeat) {
     auto held = primitive.acquire();
     drain(patient);
     {
-        const auto refuses_writes = inject(no_replicas);
+        const auto refuses_writes = inject(disk_error);
         for (auto& proxy : proxies)
             proxy.forget_commands();
         release_in_background(std::move(held));

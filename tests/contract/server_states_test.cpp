@@ -6,6 +6,8 @@ namespace {
 
 class ServerState : public contract {
 protected:
+    [[nodiscard]] bool is_redis_6() { return masters.front().raw.info("redis_version").starts_with("6."); }
+
     /// The state ends after a while, on a thread of its own.
     [[nodiscard]] static std::jthread ends_soon(fault& state) {
         return call_after(30ms, [&state] { state.end(); });
@@ -47,7 +49,10 @@ protected:
     }
 };
 
-TEST_P(ServerState, WaitSurvivesNoreplicas) { passes(no_replicas, errc::no_replicas); }
+TEST_P(ServerState, WaitSurvivesNoreplicas) {
+    if (is_redis_6()) GTEST_SKIP() << "Redis 6.2.6 lets scripts write despite min-replicas-to-write";
+    passes(no_replicas, errc::no_replicas);
+}
 TEST_P(ServerState, WaitSurvivesReadonly) { passes(demoted, errc::read_only); }
 TEST_P(ServerState, WaitSurvivesBusy) { passes(busy_script, errc::busy_script); }
 TEST_P(ServerState, WaitSurvivesLoading) {
@@ -68,7 +73,10 @@ TEST_P(ServerState, WaitWithoutADeadlineSurvivesAnOutage) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_P(ServerState, HolderSurvivesNoreplicas) { holder_outlives(no_replicas); }
+TEST_P(ServerState, HolderSurvivesNoreplicas) {
+    if (is_redis_6()) GTEST_SKIP() << "Redis 6.2.6 lets scripts write despite min-replicas-to-write";
+    holder_outlives(no_replicas);
+}
 TEST_P(ServerState, HolderSurvivesReadonly) { holder_outlives(demoted); }
 
 TEST_P(ServerState, HolderExtendsAndReleasesDuringOom) {
@@ -83,7 +91,7 @@ TEST_P(ServerState, ReleaseIsUnknownIfTheErrorLasts) {
     const auto hasty = connect(short_timeouts, events.options());
     auto held = make_on(hasty, {.ttl = 60s}).acquire();
     {
-        const auto state = inject(no_replicas);
+        const auto state = inject(disk_error);
         EXPECT_EQ(held.release(), release_result::unknown);
         EXPECT_EQ(holders(), 1);
     }

@@ -56,7 +56,7 @@ TEST_P(Stopping, MakesATimedWaitReturnBusy) {
 TEST_P(Stopping, EndsAWaitDuringATemporaryServerError) {
     const auto primitive = make();
     warm_up(primitive);
-    auto refusing = inject(no_replicas);
+    auto refusing = inject(disk_error);
     const std::jthread other{[&] {
         auto own = masters.front().server.raw();
         EXPECT_TRUE(eventually(10s, [&] { return std::stoll(own.info("total_error_replies")) >= 1; }));

@@ -50,7 +50,7 @@ TEST_F(QuorumHolder, LeavesNoTicketOnAMasterThatARenewalHasRestored) {
 TEST_F(QuorumHolder, ExtensionCountsFromTheRequestsThatSucceeded) {
     auto held = held_on_all(mine.lock(quorum_lasting(60s, 20s)), 3);
     node(0).must({"DEL", lock_key});  // it refuses at once
-    std::array states{no_replicas(node(1)), no_replicas(node(2))};
+    std::array states{disk_error(node(1)), disk_error(node(2))};
     auto well_again = clock::time_point::max();
     auto ending = call_after(1s, [&] {
         well_again = clock::now();

@@ -127,7 +127,7 @@ TEST_F(ClientConnections, NeverRepeatsACommandWhoseReplyIsLost) {
 TEST_F(ClientConnections, LeavesNoStateOfACommandBehind) {
     client redis{server.url() + "?client_name=mine"};
     for (const auto& command : {request{"SELECT", 5}, request{"select", 5}, request{"MULTI"}, request{"WATCH", "a"},
-                                request{"CLIENT", "SETNAME", "other"}, request{"CLIENT", "NO-EVICT", "ON"},
+                                request{"CLIENT", "SETNAME", "other"}, request{"CLIENT", "TRACKING", "ON"},
                                 request{"SUBSCRIBE", "news"}, request{"RESET"}}) {
         static_cast<void>(redis.run(command));
         EXPECT_EQ(redis.command("CLIENT", "GETNAME").text(), "mine") << command.describe();

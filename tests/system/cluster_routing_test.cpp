@@ -10,12 +10,14 @@ protected:
 };
 
 TEST_F(ClusterRouting, SendsToTheNodeOfTheKeyAndReusesConnections) {
-    const auto maps = set.calls("cluster|slots");
+    // Redis 6.2 does not count subcommands separately.
+    const auto map_requests = [&] { return set.calls("cluster|slots") + set.calls("cluster"); };
+    const auto maps = map_requests();
     std::vector<std::jthread> threads;
     for (int i = 0; i < 16; ++i)
         threads.emplace_back([&] { redis.command("SET", name, "1"); });
     threads.clear();
-    EXPECT_EQ(set.calls("cluster|slots") - maps, 1);  // by one thread for all
+    EXPECT_EQ(map_requests() - maps, 1);  // by one thread for all
     for (int i = 0; i < 10; ++i)
         for (std::size_t node = 0; node < cluster_set::masters; ++node) {
             const auto key = name_at(node, i);

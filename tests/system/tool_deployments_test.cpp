@@ -54,10 +54,18 @@ TEST_F(ToolInDeployments, ServerWithoutStreamsNeedsNoFence) {
     EXPECT_THAT(output(), AllOf(HasSubstr("fences: no"), HasSubstr("--no-fence"), HasSubstr("WAIT: no")));
 }
 
+// Redis 6.2 has neither ADDSLOTSRANGE nor DELSLOTSRANGE.
+command_text for_slots_from(int first, const std::string& subcommand) {
+    command_text command{"CLUSTER", subcommand};
+    for (int slot = first; slot < 16'384; ++slot)
+        command.push_back(std::to_string(slot));
+    return command;
+}
+
 TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
     auto node = cluster_node();
     auto other_node = cluster_node();
-    node.must({"CLUSTER", "ADDSLOTSRANGE", "0", "16383"});
+    node.must(for_slots_from(0, "ADDSLOTS"));
     const auto limited = user_without(node, {"cluster"});
     ASSERT_TRUE(has_slots(node, "16384"));
     node.must({"SET", "lock:old", "theirs"});
@@ -66,8 +74,8 @@ TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
         EXPECT_THAT(output(), HasSubstr("lock:old  (mutex)"));
     }
     node.must({"FLUSHALL"});
-    node.must({"CLUSTER", "DELSLOTSRANGE", "15000", "16383"});
-    other_node.must({"CLUSTER", "ADDSLOTSRANGE", "15000", "16383"});
+    node.must(for_slots_from(15000, "DELSLOTS"));
+    other_node.must(for_slots_from(15000, "ADDSLOTS"));
     node.must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(other_node.port())});
     ASSERT_TRUE(has_slots(node, "16384"));
     for (const auto& url : {node.url(), limited.url()}) {
