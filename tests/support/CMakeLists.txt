@@ -16,6 +16,7 @@ add_library(
   tcp_proxy.cpp
   test_main.cpp)
 target_compile_features(tranca_test_support PUBLIC cxx_std_20)
+target_compile_options(tranca_test_support PUBLIC ${TRANCA_SYSTEM_CFLAGS}) # for std::jthread in libc++
 target_compile_definitions(tranca_test_support PRIVATE "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/docs/reference.md\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads tranca::basic)
