@@ -15,6 +15,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <limits>
+#include <string_view>
 
 #include "shared_clock.hpp"
 
@@ -35,6 +36,7 @@ int virtual_clockwait(pthread_cond_t*, pthread_mutex_t*, clockid_t, const timesp
 int virtual_timedwait(pthread_cond_t*, pthread_mutex_t*, const timespec*) __asm__("pthread_cond_timedwait");
 long virtual_syscall(long, long, long, long, long, long, long) __asm__("syscall");
 int virtual_timerfd_create(int, int) __asm__("timerfd_create");
+FILE* virtual_fopen64(const char*, const char*) __asm__("fopen64");
 
 namespace {
 
@@ -239,6 +241,11 @@ long virtual_syscall(long number, long word, long flags, long value, long timeou
 int virtual_timerfd_create(int, int) {
     errno = ENOSYS;
     return -1;
+}
+
+// Valkey 9.1 reads the CPU's timestamp counter, which runs in real time, if this file says that it is reliable.
+FILE* virtual_fopen64(const char* path, const char* mode) {
+    return original<virtual_fopen64>("fopen64")(std::string_view{path} == "/proc/cpuinfo" ? "/dev/null" : path, mode);
 }
 
 }  // namespace tranca::virtual_time
