@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <initializer_list>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -43,7 +44,8 @@ public:
     /// Uses the server that `options` describes.
     /// @throws error with errc::invalid_argument for a bad option.
     explicit connection(const connection_options& options)
-        : factory_([options] { return detail::hiredis::open_context(options).release(); }) {
+        : factory_([options] { return detail::hiredis::open_context(options).release(); }),
+          configured_timeout_(options.command_timeout) {
         detail::hiredis::validate(options);
     }
 
@@ -147,7 +149,7 @@ private:
         detail::hiredis::context_ptr context{factory_()};
         detail::hiredis::require_usable(context.get());
         detail::os::close_on_exec(context->fd);
-        owned_timeout_ = detail::hiredis::scoped_timeout{*context}.value();
+        owned_timeout_ = configured_timeout_ ? *configured_timeout_ : detail::hiredis::scoped_timeout{*context}.value();
         ::redisSetTimeout(context.get(), detail::os::to_timeval(owned_timeout_));
         owned_ = std::move(context);
         process_ = detail::os::cached_process_id();
@@ -162,6 +164,7 @@ private:
     }
 
     context_factory factory_;
+    std::optional<milliseconds> configured_timeout_;  // Empty if the application's factory decides.
     detail::hiredis::context_ptr owned_;
     milliseconds owned_timeout_{0};
     redisContext* borrowed_ = nullptr;
