@@ -13,7 +13,7 @@ inline namespace v1 {
 ///
 ///     if (failure.code() == tranca::error_kind::temporary) retry_later();
 enum class error_kind {
-    temporary = 1,      ///< Retry later: time-outs, connections, passing states of the server, a lack of resources.
+    temporary = 1,      ///< Retry later: timeouts, connections, passing states of the server, a lack of resources.
     invalid_use = 2,    ///< Change the program: a bad argument or URL, or an object of the parent process.
     misconfigured = 3,  ///< Change the set-up: accounts, certificates, a key of another type, another limit.
     lease_lost = 4,     ///< Stop the work, and treat it as unprotected.
