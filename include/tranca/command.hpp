@@ -12,8 +12,6 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/detail/protocol/encoding.hpp>
-#include <tranca/detail/protocol/small_vector.hpp>
 #include <tranca/version.hpp>
 
 struct redisReply;
@@ -52,10 +50,9 @@ private:
 
 /// The types of a command's arguments: text, whole numbers, keys and milliseconds.
 template <class T>
-concept request_argument =
-    (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
-    (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> || std::same_as<T, detail::token> ||
-    detail::is_joined_text<T> || std::derived_from<T, std::chrono::milliseconds>;
+concept request_argument = (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
+                           (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> ||
+                           std::same_as<T, detail::token> || std::derived_from<T, std::chrono::milliseconds>;
 
 /// One command for Redis or a pipeline of several. Arguments may hold any bytes. Not thread-safe; no I/O.
 ///
@@ -64,7 +61,7 @@ concept request_argument =
 ///     two.add("PTTL", "a");                  // a pipeline: two commands, one write
 class TRANCA_API request {
 public:
-    request() noexcept {}
+    request() = default;
 
     /// One command, as `request{"GET", "a"}`.
     template <request_argument... Arguments>
@@ -75,7 +72,8 @@ public:
     template <request_argument... Arguments>
         requires(sizeof...(Arguments) > 0)
     request& add(const Arguments&... arguments) {
-        append_command(detail::plain_argument(arguments)...);
+        begin_command(sizeof...(arguments));
+        (append(arguments), ...);
         return *this;
     }
 
@@ -90,7 +88,7 @@ public:
     [[nodiscard]] std::size_t size() const noexcept { return size_; }
 
     /// What goes over the wire.
-    [[nodiscard]] std::string_view bytes() const noexcept { return {buffer_.begin(), buffer_.size()}; }
+    [[nodiscard]] std::string_view bytes() const noexcept { return buffer_; }
 
     /// For people: a command's name and its key, as in `SET "lock:a"`; never another argument, since those may be
     /// tokens or passwords. For MULTI it is the command that follows.
@@ -99,24 +97,14 @@ public:
 private:
     friend class detail::script;
 
-    void append_command(const auto&... arguments) {
-        buffer_.reserve(buffer_.size() + detail::framing_size(sizeof...(arguments)) +
-                        (detail::max_encoded_size(arguments) + ...));
-        auto* end = detail::write_header(buffer_.end(), '*', sizeof...(arguments));
-        ((end = detail::encode(end, arguments)), ...);
-        buffer_.set_end(end);
-        ++size_;
-    }
-
-    // For a command whose number of arguments is known only at run time.
     void begin_command(std::size_t arguments);
-    void append(const auto& argument) {
-        const auto plain = detail::plain_argument(argument);
-        buffer_.reserve(buffer_.size() + detail::max_encoded_size(plain));
-        buffer_.set_end(detail::encode(buffer_.end(), plain));
-    }
+    void append(std::string_view bytes);
+    void append(const detail::token& owner);
+    void append(const key& name) { append(name.bytes()); }
+    void append(std::integral auto number) { append(std::to_string(+number)); }
+    void append(std::chrono::milliseconds duration) { append(duration.count()); }
 
-    detail::small_vector<char, 400> buffer_;  // enough for the usual requests of all locks
+    std::string buffer_;  // The commands, encoded in RESP.
     std::size_t size_ = 0;
     const detail::script* script_ = nullptr;  // set if script::call() made the first command
 };

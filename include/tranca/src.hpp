@@ -65,7 +65,6 @@
 #include <tranca/detail/runtime/lock.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
 #include <tranca/detail/runtime/server_check.ipp>
-#include <tranca/detail/runtime/thread_cache.ipp>
 #include <tranca/detail/runtime/thread_leases.ipp>
 #include <tranca/detail/system/common.ipp>
 #include <tranca/detail/system/linux.ipp>

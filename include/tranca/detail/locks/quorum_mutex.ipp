@@ -179,9 +179,7 @@ private:
     };
 
     [[nodiscard]] const protocol& commands() const noexcept { return lock_.commands_of(); }
-    [[nodiscard]] joined_text<5> key_for(std::string_view role) const {
-        return joined_helper_key(lock_.name().bytes(), role);
-    }
+    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(lock_.name().bytes(), role); }
 
     // 1: granted, 0: refused. Empty: the master has failed, or not replied yet.
     [[nodiscard]] std::optional<std::int64_t> vote_of(const master& node) const noexcept try {

@@ -103,7 +103,7 @@ private:
     request commands_;
     call_options options_;
     const std::weak_ptr<waker> sender_;
-    small_vector<reply, 3> replies_;
+    std::vector<reply> replies_;
     const endpoint::address* server_ = nullptr;  // of a pipeline, which lasts as long as the transport
     std::optional<redirect> redirect_;           // where the next attempt goes
     clock::time_point sent_at_{};

@@ -14,34 +14,6 @@ namespace tranca::inline v1 {
 
 namespace {
 
-// Most replies are one of these three, so they are shared instead of allocated.
-// Another copy of the library may free them, so addresses cannot identify them. Their mark is a count of one element
-// without an array of elements.
-struct common_replies {
-    common_replies() noexcept {
-        zero.type = one.type = REDIS_REPLY_INTEGER;
-        one.integer = 1;
-        ok.type = REDIS_REPLY_STATUS;
-        ok.str = text.data();
-        ok.len = 2;
-        zero.elements = one.elements = ok.elements = 1;
-    }
-
-    std::array<char, 3> text{"OK"};
-    redisReply zero{}, one{}, ok{};
-};
-
-common_replies& common() noexcept {
-    static common_replies replies;
-    return replies;
-}
-
-void free_reply(void* raw) noexcept {
-    const auto* const received = static_cast<const redisReply*>(raw);
-    const bool is_common = received->elements == 1 && received->element == nullptr;
-    if (!is_common) ::freeReplyObject(raw);
-}
-
 [[noreturn]] void refuse_kind(const char* wanted) {
     throw error(errc::protocol, std::string{"a reply is not what was asked for: expected "} + wanted);
 }
@@ -90,7 +62,7 @@ reply_view reply_view::operator[](std::size_t index) const {
     return reply_view{raw_->element[index]};
 }
 
-void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { free_reply(raw); }
+void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
 
 reply detail::parse_reply(std::string_view bytes) {
     reply_parser parser;
@@ -112,17 +84,6 @@ constexpr int deepest_array = 32;
 
 // The constructors of hiredis.
 redisReplyObjectFunctions hiredis_functions{};
-
-// Only a whole reply is shared, since hiredis frees the elements of an array.
-void* make_integer(const redisReadTask* task, long long number) {
-    if (task->parent != nullptr || (number != 0 && number != 1)) return hiredis_functions.createInteger(task, number);
-    return number == 0 ? &common().zero : &common().one;
-}
-
-void* make_string(const redisReadTask* task, char* text, std::size_t size) {
-    const bool is_ok = task->type == REDIS_REPLY_STATUS && std::string_view{text, size} == "OK";
-    return is_ok && task->parent == nullptr ? &common().ok : hiredis_functions.createString(task, text, size);
-}
 
 // hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these
 // limits a faulty server could exhaust the memory or the stack. The type of the count depends on the version of
@@ -146,9 +107,6 @@ reply_parser::reply_parser() : reader_(::redisReaderCreate(), &::redisReaderFree
     static auto reader_functions = [functions = *reader_->fn]() mutable {
         hiredis_functions = functions;
         functions.createArray = &make_bounded_array;
-        functions.createInteger = &make_integer;
-        functions.createString = &make_string;
-        functions.freeObject = &free_reply;
         return functions;
     }();
     reader_->fn = &reader_functions;

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include <fmt/format.h>
+#include <fmt/compile.h>
 
 #include <tranca/detail/protocol/token.hpp>
 #include <tranca/detail/system/host.hpp>
@@ -51,12 +51,7 @@ key main_key_for(std::string_view prefix, std::string_view name) {
 }
 
 std::string helper_key(std::string_view main_key, std::string_view role) {
-    const auto joined = joined_helper_key(main_key, role);
-    std::string result;
-    result.reserve(size_of(joined));
-    for (const auto part : joined)
-        result += part;
-    return result;
+    return fmt::format(FMT_COMPILE("{}:{{{}}}:{}"), main_key, hash_tag(main_key), role);
 }
 
 bool is_helper_key(std::string_view key_bytes) {

@@ -60,7 +60,7 @@ public:
     request probe(const token& nobody) const override;
 
     /// What the key contains while `owner` holds it.
-    [[nodiscard]] joined_text<3> value_for(const token& owner) const;
+    [[nodiscard]] std::string value_for(const token& owner) const;
 
 private:
     [[nodiscard]] bool has_fences() const noexcept { return fence_life_ > milliseconds::zero(); }

@@ -127,12 +127,11 @@ const script& scripts::transfer_mutex() {
     return instance->get();
 }
 
-joined_text<3> mutex_protocol::value_for(const token& owner) const {
-    return {owner.text(), "-", label_or_default(label_)};
+std::string mutex_protocol::value_for(const token& owner) const {
+    return fmt::format("{}-{}", owner.text(), label_or_default(label_));
 }
 
-// `flatten` inlines the encoding, so that the compiler encodes the literals. That saves a tenth of a cycle.
-[[gnu::flatten]] request mutex_protocol::call_script(const script& which, const auto&... arguments) const {
+request mutex_protocol::call_script(const script& which, const auto&... arguments) const {
     return which.call_with("4", main_key(), key_for("queue"), key_for("tickets"), key_for("fences"), arguments...);
 }
 
@@ -142,7 +141,7 @@ request mutex_protocol::acquire(const token& owner, const std::optional<ticket>&
     return call_script(which, value_for(owner), ttl_, fence_life_, waiting->stamp, waiting->channel);
 }
 
-[[gnu::flatten]] request mutex_protocol::acquire_plainly(const token& owner) const {
+request mutex_protocol::acquire_plainly(const token& owner) const {
     request commands{"SET", name(), value_for(owner), "NX", "PX", ttl_};
     if (!has_fences()) return commands;
     const auto fences = key_for("fences");
@@ -180,7 +179,7 @@ request mutex_protocol::transfer(transfer_kind purpose, const token& owner, cons
                                  milliseconds ttl) const {
     const auto& which = scripts::transfer_mutex();
     auto value = value_for(successor);
-    if (purpose == transfer_kind::hand_off) value.back() = awaits_adoption;
+    if (purpose == transfer_kind::hand_off) value.replace(token::size + 1, value.npos, awaits_adoption);
     if (purpose == transfer_kind::adoption)
         return which.call_with("2", main_key(), key_for("fences"), owner, value, ttl, fence_life_);
     if (purpose == transfer_kind::quorum_retirement)

@@ -74,8 +74,7 @@ public:
     /// Each kind needs its own ACL rights.
     enum class kind { mutex, semaphore, numbered_semaphore, shared_mutex };
 
-    protocol(kind type, key name)
-        : type_(type), has_hash_tag_(hash_tag(name.bytes()) != name.bytes()), name_(std::move(name)) {}
+    protocol(kind type, key name) : type_(type), name_(std::move(name)) {}
     virtual ~protocol() = default;
 
     /// Asks for the lock by a script. With a ticket, a refusal keeps a place in the queue.
@@ -130,13 +129,10 @@ public:
 
 protected:
     [[nodiscard]] std::string_view main_key() const noexcept { return name_.bytes(); }
-    [[nodiscard]] joined_text<5> key_for(std::string_view role) const {
-        return {main_key(), ":{", has_hash_tag_ ? hash_tag(main_key()) : main_key(), "}:", role};
-    }
+    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(main_key(), role); }
 
 private:
     kind type_;
-    bool has_hash_tag_;
     key name_;
 };
 

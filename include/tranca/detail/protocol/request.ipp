@@ -5,10 +5,20 @@
 #include <fmt/format.h>
 
 #include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/token.hpp>
 
 namespace tranca::inline v1 {
 
 namespace {
+
+constexpr std::size_t typical_request_size = 320;
+
+// Appends a RESP header, in which '*' announces a command and '$' an argument.
+void append_header(std::string& bytes, char type, std::size_t count) {
+    const fmt::format_int digits{count};
+    bytes += type;
+    bytes.append(digits.data(), digits.size()).append("\r\n");
+}
 
 std::size_t take_number(std::string_view& bytes) {
     std::size_t number = 0;
@@ -58,10 +68,17 @@ bool changes_state(const std::vector<std::string_view>& arguments) {
 }  // namespace
 
 void request::begin_command(std::size_t arguments) {
-    buffer_.reserve(buffer_.size() + detail::framing_size(arguments));
-    buffer_.set_end(detail::write_header(buffer_.end(), '*', arguments));
+    if (buffer_.empty()) buffer_.reserve(typical_request_size);
+    append_header(buffer_, '*', arguments);
     ++size_;
 }
+
+void request::append(std::string_view bytes) {
+    append_header(buffer_, '$', bytes.size());
+    buffer_.append(bytes).append("\r\n");
+}
+
+void request::append(const detail::token& owner) { append(owner.text()); }
 
 request& request::add_all(std::span<const std::string_view> arguments) {
     if (arguments.empty()) throw error(errc::invalid_argument, "a command needs at least its name");
@@ -72,8 +89,7 @@ request& request::add_all(std::span<const std::string_view> arguments) {
 }
 
 request& request::add_request(const request& other) {
-    buffer_.reserve(buffer_.size() + other.buffer_.size());  // first, since `other` may be this request
-    buffer_.append(other.buffer_.begin(), other.buffer_.size());
+    buffer_ += other.buffer_;
     size_ += other.size_;
     return *this;
 }

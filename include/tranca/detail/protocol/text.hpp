@@ -62,11 +62,6 @@ void require_proper_hash_tag(std::string_view name);
 /// ACL pattern covers both, and it has the same hash slot. Two main keys never share one. Pure.
 [[nodiscard]] std::string helper_key(std::string_view main_key, std::string_view role);
 
-/// The same as an argument of a request.
-[[nodiscard]] inline joined_text<5> joined_helper_key(std::string_view main_key, std::string_view role) noexcept {
-    return {main_key, ":{", hash_tag(main_key), "}:", role};
-}
-
 /// Does it have the form of a helper_key()? main_key_for() refuses such a name. Pure.
 [[nodiscard]] bool is_helper_key(std::string_view key_bytes);
 

@@ -74,9 +74,6 @@ public:
     /// For a waiter: polls the transports that let it, and follows the others.
     void wait_until(clock::time_point when, client_list clients);
 
-    /// True in a child after fork(), where its mutex may be locked for ever.
-    [[nodiscard]] bool is_inherited() const noexcept { return made_in_.is_inherited(); }
-
 private:
     void poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept;
     void poll(interrupt& on_wake, clock::time_point when);
@@ -84,7 +81,6 @@ private:
     wake_flag flag_;
     std::vector<transport*> transports_;
     std::vector<os::poll_entry> entries_;
-    const process_mark made_in_;
     std::atomic<interrupt*> interrupt_ = nullptr;  // while it is in poll()
     std::mutex mutex_;                             // poll() does not return while wake() uses the interrupt
 };
@@ -93,10 +89,9 @@ private:
 class thread_caller final : public caller {
 public:
     using caller::caller;
-    ~thread_caller() override;
 
     bool is_thread() const noexcept override { return true; }
-    std::shared_ptr<waker> get_waker() override { return sleeper_ ? sleeper_ : sleeper_ = borrow_sleeper(); }
+    std::shared_ptr<waker> get_waker() override { return sleeper_; }
 
 private:
     struct wake_function {
@@ -106,7 +101,7 @@ private:
 
     void begin_wait(clock::time_point when, client_list clients) override;
 
-    std::shared_ptr<sleeper> sleeper_;  // borrowed when it is first needed
+    const std::shared_ptr<sleeper> sleeper_ = std::make_shared<sleeper>();
     std::optional<stop_listener<wake_function>> listener_;
 };
 

@@ -67,13 +67,7 @@ task<void> sleep_until(caller& requester, clock::time_point when) {
         co_await requester.wait_until(when);
 }
 
-thread_caller::~thread_caller() {
-    listener_.reset();
-    if (sleeper_) return_sleeper(std::move(sleeper_));
-}
-
 void thread_caller::begin_wait(clock::time_point when, client_list clients) {
-    if (!sleeper_) sleeper_ = borrow_sleeper();
     if (!listener_ && (stop_.stop_possible() || closing_.stop_possible()))
         listener_.emplace(stop_, closing_, wake_function{sleeper_.get()});
     sleeper_->wait_until(when, clients);

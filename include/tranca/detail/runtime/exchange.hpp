@@ -129,7 +129,7 @@ using call_reader = std::int64_t (*)(const lock_context& lock, call& answered);
 [[nodiscard]] std::int64_t read_result(const lock_context& lock, call& answered);
 
 /// One call for each key of a lock. A null call counts as a success.
-using broadcast = small_vector<std::shared_ptr<call>, 1>;
+using broadcast = std::vector<std::shared_ptr<call>>;
 
 /// Sends `make_request(index)` for each key. The requester must wait for the calls next.
 [[nodiscard]] broadcast start_broadcast(caller& requester, const lock_context& lock, const call_options& options,

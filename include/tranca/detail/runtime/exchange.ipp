@@ -41,7 +41,7 @@ clock::time_point wait_limit::connect_by() const noexcept {
 std::shared_ptr<call> start_call(caller& requester, const lock_context& lock, std::size_t index, request&& commands,
                                  const call_options& options) {
     auto& client = lock.client(index);
-    auto outgoing = make_recycled<call>(std::move(commands), options, requester.get_waker());
+    auto outgoing = std::make_shared<call>(std::move(commands), options, requester.get_waker());
     outgoing->set_slot(client.slot_of(lock.name(index).bytes()));
     client.transport().send(outgoing);
     return outgoing;

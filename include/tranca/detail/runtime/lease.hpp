@@ -21,7 +21,7 @@ struct holding {
         std::uint64_t fence = 0;  ///< 0: none.
     };
 
-    small_vector<held_key, 1> keys;       ///< One for each key of the lock.
+    std::vector<held_key> keys;           ///< One for each key of the lock.
     std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
     lease_time lease_start{};             ///< The servers keep the lock for at least one ttl from this time.
     std::int64_t replicas = 0;            ///< See guard::replicas().

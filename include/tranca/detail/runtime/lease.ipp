@@ -393,7 +393,7 @@ std::shared_ptr<lease> lease::create_successor() {
     const bool has_no_fence_left =
         times_passed_on_ + 1U == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0);
     if (has_no_fence_left) return nullptr;
-    auto next = make_recycled<lease>(context_, holding{acquired_});
+    auto next = std::make_shared<lease>(context_, holding{acquired_});
     next->granted_at_ = granted_at_;
     next->times_passed_on_ = static_cast<std::uint8_t>(times_passed_on_ + 1);
     next->fence_ = fence == 0 ? 0 : fence + 1;

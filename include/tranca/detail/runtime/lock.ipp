@@ -232,7 +232,7 @@ acquired_lease remote_lock::start_replicated_lease_of(caller& requester, driver&
 std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     std::shared_ptr<lease> held;
     try {
-        held = make_recycled<lease>(context_, std::move(acquired));
+        held = std::make_shared<lease>(context_, std::move(acquired));
         held->start_renewals();
         return held;
     } catch (const std::exception& failure) {

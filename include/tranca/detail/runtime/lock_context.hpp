@@ -15,8 +15,8 @@ namespace tranca::inline v1::detail {
 class lease_backend;
 
 struct lock_context {
-    small_vector<std::shared_ptr<client_state>, 1> clients;     ///< One, or one for each master of a quorum.
-    small_vector<std::shared_ptr<const protocol>, 1> commands;  ///< One, or one for each name.
+    std::vector<std::shared_ptr<client_state>> clients;     ///< One, or one for each master of a quorum.
+    std::vector<std::shared_ptr<const protocol>> commands;  ///< One, or one for each name.
     lease_times times;
     tranca::replicas replicas{};
     std::size_t prefix_size = 0;                         ///< A key is a prefix of this size and a name.

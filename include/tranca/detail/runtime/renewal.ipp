@@ -73,8 +73,7 @@ request request_for(const batch& keys) {
         const auto& commands = static_cast<const mutex_protocol&>(renewed.lock().commands_of(renewed.index));
         if (!names.empty()) values += '\n';
         names.push_back(commands.name().bytes());
-        for (const auto part : commands.value_for(renewed.owner()))
-            values += part;
+        values += commands.value_for(renewed.owner());
     }
     return scripts::extend_mutex.call(names, ttl, values);
 }

@@ -8,8 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include <tranca/detail/runtime/thread_cache.hpp>
-
 namespace tranca::inline v1::detail {
 
 /// Where a coroutine stores what it returns.
@@ -57,9 +55,6 @@ public:
     struct promise_type : task_result<T> {
         std::coroutine_handle<> caller{};  // suspended until this one ends
         std::exception_ptr failure{};
-
-        [[nodiscard]] static void* operator new(std::size_t size) { return allocate_block(size); }
-        static void operator delete(void* memory, std::size_t size) noexcept { free_block(memory, size); }
 
         struct end : std::suspend_always {
             void await_suspend(frame ended) const noexcept {

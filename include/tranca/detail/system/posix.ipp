@@ -92,16 +92,6 @@ std::thread start_thread(std::function<void()> work) {
     }};
 }
 
-thread_exit_hook::thread_exit_hook(void (*function)(void*)) noexcept : function_(function) {
-    pthread_key_t key{};
-    has_key_ = ::pthread_key_create(&key, function_) == 0;
-    key_ = static_cast<std::uintptr_t>(key);
-}
-
-bool thread_exit_hook::set(void* value) const noexcept {
-    return has_key_ && ::pthread_setspecific(static_cast<pthread_key_t>(key_), value) == 0;
-}
-
 std::string make_private_directory(const std::string& prefix) {
     auto name = prefix + "XXXXXX";
     return ::mkdtemp(name.data()) != nullptr ? name : std::string{};

@@ -63,20 +63,6 @@ void watch_for_exit() noexcept;
 /// On Linux, gives the calling thread at least the priority and the processors of the main thread, if that is allowed.
 void use_scheduling_of_main_thread() noexcept;
 
-/// Calls a function at the end of each thread that has set a value. Lasts as long as the process.
-class thread_exit_hook {
-public:
-    explicit thread_exit_hook(void (*function)(void* value)) noexcept;
-
-    /// Once for each thread. False: the function will not be called.
-    [[nodiscard]] bool set(void* value) const noexcept;
-
-private:
-    void (*function_)(void*);
-    std::uintptr_t key_ = 0;
-    bool has_key_ = false;
-};
-
 /// A flag that one thread waits for, and any thread may set.
 class wake_flag {
 public:

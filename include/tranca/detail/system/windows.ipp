@@ -16,16 +16,6 @@ namespace tranca::inline v1::detail::os {
 
 namespace {
 
-struct exit_call {
-    void (*function)(void*);
-    void* value;
-};
-
-void WINAPI run_exit_call(void* stored) {
-    const std::unique_ptr<exit_call> call{static_cast<exit_call*>(stored)};
-    if (call) call->function(call->value);
-}
-
 // Winsock counts bytes by int.
 int size_for_winsock(std::size_t size) noexcept { return static_cast<int>((std::min)(size, std::size_t{1} << 30)); }
 
@@ -78,18 +68,6 @@ bool may_be_destroyed_by_exit(const void* object) noexcept {
 }
 
 std::thread start_thread(std::function<void()> work) { return std::thread{std::move(work)}; }
-
-thread_exit_hook::thread_exit_hook(void (*function)(void*)) noexcept
-    : function_(function), key_(::FlsAlloc(run_exit_call)), has_key_(key_ != FLS_OUT_OF_INDEXES) {}
-
-// The value belongs to a fiber, if there is one, and that may end before its thread.
-bool thread_exit_hook::set(void* value) const noexcept {
-    if (!has_key_ || ::IsThreadAFiber() != 0) return false;
-    auto* const call = new (std::nothrow) exit_call{function_, value};
-    if (call != nullptr && ::FlsSetValue(static_cast<DWORD>(key_), call) != 0) return true;
-    delete call;
-    return false;
-}
 
 std::string make_private_directory(const std::string&) { return {}; }
 int start_child(const std::vector<std::string>&) { return -1; }
