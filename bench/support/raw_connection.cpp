@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/protocol/internals.hpp>
+#include <tranca/detail/util/internals.hpp>
 
 namespace tranca::bench {
 

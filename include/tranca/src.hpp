@@ -39,7 +39,6 @@
 #include <tranca/detail/net/endpoint.ipp>
 #include <tranca/detail/net/notices.ipp>
 #include <tranca/detail/net/pipeline.ipp>
-#include <tranca/detail/net/process.ipp>
 #include <tranca/detail/net/reply.ipp>
 #include <tranca/detail/net/router.ipp>
 #include <tranca/detail/net/slot_map.ipp>
@@ -54,18 +53,26 @@
 #include <tranca/detail/protocol/permit_protocol.ipp>
 #include <tranca/detail/protocol/protocol.ipp>
 #include <tranca/detail/protocol/request.ipp>
-#include <tranca/detail/runtime/callback_queue.ipp>
-#include <tranca/detail/runtime/caller.ipp>
+#include <tranca/detail/protocol/tally.ipp>
+#include <tranca/detail/runtime/background_requests.ipp>
+#include <tranca/detail/runtime/broadcast.ipp>
 #include <tranca/detail/runtime/client_state.ipp>
 #include <tranca/detail/runtime/driver.ipp>
-#include <tranca/detail/runtime/exchange.ipp>
 #include <tranca/detail/runtime/io_loop.ipp>
 #include <tranca/detail/runtime/lease.ipp>
 #include <tranca/detail/runtime/local_queue.ipp>
 #include <tranca/detail/runtime/lock.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
+#include <tranca/detail/runtime/round_trip.ipp>
 #include <tranca/detail/runtime/server_check.ipp>
 #include <tranca/detail/runtime/thread_leases.ipp>
+#include <tranca/detail/runtime/wait_context.ipp>
+#include <tranca/detail/util/callback_queue.ipp>
+#include <tranca/detail/util/fork_safety.ipp>
+#include <tranca/detail/util/lease_clock.ipp>
+#include <tranca/detail/util/threads.ipp>
+
+// These come last, so that the macros of system headers affect nothing above.
 #include <tranca/detail/system/common.ipp>
 #include <tranca/detail/system/linux.ipp>
 #include <tranca/detail/system/posix.ipp>

@@ -20,7 +20,7 @@ namespace tranca {
 inline namespace v1 {
 namespace detail {
 
-// The one friend of the public classes; see detail/protocol/internals.hpp.
+// The one friend of the public classes; see detail/util/internals.hpp.
 struct internals;
 
 }  // namespace detail

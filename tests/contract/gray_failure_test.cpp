@@ -1,5 +1,5 @@
 // A participant that is slow or stalled harms only itself. The promises have the numbers of detail/README.md.
-#include <tranca/detail/runtime/task.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 
 #include "contract/contract.hpp"
 #include "support/sleeping_thread.hpp"

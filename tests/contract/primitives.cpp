@@ -1,7 +1,7 @@
 #include "contract/primitives.hpp"
 
-#include <tranca/detail/runtime/caller.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/wait_context.hpp>
 
 #include "support/real_proxy.hpp"
 
@@ -17,7 +17,7 @@ lock_context context_without_events(const acquirable& behind) {
 }
 
 // Waits for an acquire that runs elsewhere, and passes a stop request on to it.
-acquired_lease await_result(caller& requester, const lock_context& context, std::future<guard>& result,
+acquired_lease await_result(wait_context& requester, const lock_context& context, std::future<guard>& result,
                             std::stop_source& stop) {
     while (result.wait_for(0s) != std::future_status::ready && !requester.is_stopped())
         co_await requester.wait_until(clock::time_point::max());
@@ -36,7 +36,8 @@ class async_lock final : public detail::lock {
 public:
     explicit async_lock(const acquirable& behind) : lock(context_without_events(behind)), behind_(behind) {}
 
-    [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
+    [[nodiscard]] detail::acquired_lease acquire(detail::wait_context& requester,
+                                                 clock::time_point deadline) const override {
         auto wait = milliseconds::max();
         if (deadline != clock::time_point::max())
             wait = std::max(0ms, deadline > clock::now() ? ceil_milliseconds(deadline - clock::now()) : 0ms);
@@ -86,7 +87,8 @@ public:
     on_new_threads(const acquirable& behind, attempt try_acquire_until)
         : lock(context_without_events(behind)), try_acquire_until_(std::move(try_acquire_until)) {}
 
-    [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
+    [[nodiscard]] detail::acquired_lease acquire(detail::wait_context& requester,
+                                                 clock::time_point deadline) const override {
         std::stop_source stop;
         std::promise<guard> outcome;
         auto result = outcome.get_future();

@@ -155,7 +155,7 @@ TEST_F(ClientConnections, SaysThatTheServerHasTooManyClientsAndRecovers) {
         // The reason lies in the socket although nothing can be sent on it any more.
         connection redis{endpoint::parse(server.unix_url())};
         ASSERT_TRUE(eventually(5s, [&] { return redis.is_stale(); }));
-        EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::max_clients);
+        EXPECT_EQ(error_of([&] { return redis.round_trip(request{"PING"}); }).code(), errc::max_clients);
     }
     EXPECT_EQ(open_sockets(), before);
     EXPECT_EQ(client{server.url()}.command("PING").text(), "PONG");

@@ -39,7 +39,7 @@ TEST_F(ClientFork, LetsNobodyUseAnInheritedConnection) {
     connection redis{endpoint::parse(server.url())};
     in_child([&] {
         EXPECT_TRUE(redis.is_stale());
-        EXPECT_EQ(error_of([&] { return redis.exchange(request{"PING"}); }).code(), errc::forked);
+        EXPECT_EQ(error_of([&] { return redis.round_trip(request{"PING"}); }).code(), errc::forked);
     });
     EXPECT_EQ(redis.command(request{"ECHO", "of the parent"}).text(), "of the parent");
 }

@@ -20,7 +20,7 @@ void expect_error(const responder& respond, errc reason) {
     client redis{server.url() + "?command_timeout=" + limit};
     connection direct{redis.where()};
     for (const auto& failure : {error_of([&] {
-                                    return direct.exchange(request{"GET", "lock:a"});
+                                    return direct.round_trip(request{"GET", "lock:a"});
                                 }),
                                 error_of([&] { return redis.command("GET", "lock:a"); })}) {
         EXPECT_EQ(failure.code(), make_error_code(reason)) << failure.what();

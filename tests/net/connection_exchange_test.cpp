@@ -43,11 +43,11 @@ TEST_F(ConnectionExchange, WorksInPiecesOverEveryKindOfSocket) {
             const auto nested = through.command(request{"EVAL", "return {1, {'two\\r\\n', {}}, false}", 0});
             EXPECT_EQ(nested[1][0].text(), "two\r\n");
             EXPECT_TRUE(nested[2].is_nil());
-            EXPECT_TRUE(through.exchange(request{"LPUSH", "large", "x"}).at(0).is_error());
+            EXPECT_TRUE(through.round_trip(request{"LPUSH", "large", "x"}).at(0).is_error());
             request many;
             for (int i = 0; i < 50; ++i)
                 many.add("ECHO", i);
-            const auto replies = through.exchange(many);
+            const auto replies = through.round_trip(many);
             for (std::size_t i = 0; i < 50; ++i)
                 ASSERT_EQ(replies.at(i).text(), std::to_string(i));
         }
@@ -63,7 +63,7 @@ TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
                 connection through{endpoint::parse(proxy.url())};
                 static_cast<void>(through.command(request{"PING"}));
                 proxy.cut_after(count, flow, how);
-                const auto failure = error_of([&] { return through.exchange(request{"ECHO", "hello"}); });
+                const auto failure = error_of([&] { return through.round_trip(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());
                 EXPECT_TRUE(through.is_stale());
@@ -72,12 +72,12 @@ TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
 
 TEST_F(ConnectionExchange, PipelineReturnsErrorsAtTheirPositions) {
     raw.set("text", "x");
-    const auto replies = redis.exchange(request{"GET", "text"}.add("LPUSH", "text", "y").add("NONSENSE").add("PING"));
+    const auto replies = redis.round_trip(request{"GET", "text"}.add("LPUSH", "text", "y").add("NONSENSE").add("PING"));
     ASSERT_EQ(replies.size(), 4U);
     EXPECT_EQ(replies[0].text(), "x");
     EXPECT_TRUE(replies[1].is_error() && replies[2].is_error());
     EXPECT_EQ(replies[3].text(), "PONG");
-    EXPECT_TRUE(redis.exchange(request{}).empty());
+    EXPECT_TRUE(redis.round_trip(request{}).empty());
 }
 
 // The second reply would be taken for that of the next command.
@@ -149,7 +149,7 @@ TEST_F(ConnectionExchange, Resp3WorksAndPushMessagesAreNotReplies) {
     EXPECT_EQ(redis.command(request{"HGETALL", "hash"})[1].text(), "v");
     const fake_server chatty{always(">2\r\n+invalidate\r\n_\r\n+mine\r\n")};
     connection other{endpoint::parse(chatty.url())};
-    EXPECT_EQ(other.exchange(request{"PING"}.add("PING"))[1].text(), "mine");
+    EXPECT_EQ(other.round_trip(request{"PING"}.add("PING"))[1].text(), "mine");
 }
 
 #else

@@ -132,7 +132,7 @@ TEST_F(Tls, CarriesLargeArgumentsAndRepliesInPiecesAlsoUnderSignals) {
     EXPECT_TRUE(redis.command(request{"SET", "large", large}).is_ok());
     EXPECT_TRUE(redis.command(request{"GET", "large"}).text() == large);
     proxy.fragment_replies(3, 10us);
-    EXPECT_EQ(redis.exchange(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
+    EXPECT_EQ(redis.round_trip(request{"PING"}.add("ECHO", "x\0y"s).add("STRLEN", "large")).size(), 3U);
     proxy.pass();
     client pipelined{redis.where()};
     EXPECT_TRUE(pipelined.command("SET", "large", large).is_ok());
@@ -152,7 +152,7 @@ TEST_F(Tls, ConnectionsAreReusedReplacedAndClosed) {
         }
         connection victim{endpoint::parse(server.tls_url() + trusting)};
         kill_connections(server);
-        const auto failure = error_of([&] { return victim.exchange(request{"GET", "a"}); });
+        const auto failure = error_of([&] { return victim.round_trip(request{"GET", "a"}); });
         EXPECT_EQ(failure.code(), errc::connection_lost);
         EXPECT_THAT(failure.text(), ::testing::MatchesRegex("GET \"a\" on rediss://[0-9.:]+: .+"));
         static_cast<void>(refusal(server.tls_url() + system_authorities));

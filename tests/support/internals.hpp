@@ -40,9 +40,9 @@
 #include <variant>
 #include <vector>
 
-#include <tranca/detail/protocol/internals.hpp>
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
+#include <tranca/detail/util/internals.hpp>
 
 #include "support/deadline.hpp"
 #include "support/errors.hpp"

@@ -27,14 +27,15 @@ TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
     const fault ice = frozen(server);
     const signal_storm storm;
     expect_in_time(errc::timeout, 500ms, [&] {
-        const auto failure = error_of([&] { return redis.exchange(request{"SET", "lock:a", "v"}); });
+        const auto failure = error_of([&] { return redis.round_trip(request{"SET", "lock:a", "v"}); });
         EXPECT_TRUE(failure.in_doubt());
         EXPECT_THAT(failure.text(), HasSubstr("SET \"lock:a\" on redis://" + server.tcp().text()));
         return failure;
     });
-    expect_in_time(errc::timeout, 500ms, [&] { return error_of([&] { return sender.exchange(large); }); });
-    expect_in_time(errc::timeout, 500ms,
-                   [&] { return error_of([&] { return patient.exchange(request{"PING"}, deadline_after(500ms)); }); });
+    expect_in_time(errc::timeout, 500ms, [&] { return error_of([&] { return sender.round_trip(large); }); });
+    expect_in_time(errc::timeout, 500ms, [&] {
+        return error_of([&] { return patient.round_trip(request{"PING"}, deadline_after(500ms)); });
+    });
     const auto handshake = endpoint::parse(server.url(3) + "?connect_timeout=500ms");
     expect_in_time(errc::timeout, 500ms, [&] { return error_of([&] { return connection{handshake}; }); });
     const auto unresponsive = endpoint::parse(nobody.url() + "?connect_timeout=500ms");
@@ -61,7 +62,7 @@ TEST_F(ConnectionTimeout, DeadlineMayBePastOrInfinite) {
     for (const auto past : {clock::now() - 1h, clock::time_point{}}) {
         connection patient{endpoint::parse(server.url() + "?command_timeout=20s")};
         const fault ice = frozen(server);
-        EXPECT_EQ(error_of([&] { return patient.exchange(request{"PING"}, past); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return patient.round_trip(request{"PING"}, past); }).code(), errc::timeout);
     }
 }
 
@@ -72,7 +73,7 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
     proxy.fragment_replies(1, 20ms);
     expect_in_time(errc::timeout, 500ms, [&] {
         connection redis{endpoint::parse(proxy.url() + "?command_timeout=500ms")};
-        return error_of([&] { return redis.exchange(request{"GET", "text"}); });
+        return error_of([&] { return redis.round_trip(request{"GET", "text"}); });
     });
     const fake_server slow{[](const seen_command& command) {
         return fake_reply{.bytes = "+OK\r\n", .after = 200ms * std::stoi(command.arguments.at(1))};
@@ -82,14 +83,14 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
         many.add("PING", i);
     expect_in_time(errc::timeout, 500ms, [&] {
         connection redis{endpoint::parse(slow.url() + "?command_timeout=500ms")};
-        return error_of([&] { return redis.exchange(many); });
+        return error_of([&] { return redis.round_trip(many); });
     });
     proxy.pass();
     proxy.throttle_requests(4U << 20U, 20ms);  // the request takes some 320 ms to leave
     expect_in_time(errc::timeout, 800ms, [&] {
         connection redis{endpoint::parse(proxy.url() + "?command_timeout=800ms")};
         proxy.hold_reply("SET");
-        return error_of([&] { return redis.exchange(large); });
+        return error_of([&] { return redis.round_trip(large); });
     });
 }
 
@@ -97,11 +98,11 @@ TEST_F(ConnectionTimeout, EndsTheConnectionForGood) {
     connection redis{endpoint::parse(server.url() + "?command_timeout=100ms")};
     {
         const fault ice = frozen(server);
-        EXPECT_EQ(error_of([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return redis.round_trip(request{"ECHO", "late"}); }).code(), errc::timeout);
     }
     EXPECT_TRUE(eventually(5s, [&] { return raw.calls("echo") == 1; }));  // the late reply is under way now
     EXPECT_TRUE(redis.is_stale());
-    const auto failure = error_of([&] { return redis.exchange(request{"ECHO", "next"}); });
+    const auto failure = error_of([&] { return redis.round_trip(request{"ECHO", "next"}); });
     EXPECT_EQ(failure.code(), errc::connection_lost);
     EXPECT_FALSE(failure.in_doubt()) << "nothing was sent";
     EXPECT_EQ(raw.calls("echo"), 1);
@@ -166,7 +167,7 @@ TEST(TlsTimeout, IsForAllStepsTogether) {
     connection redis{endpoint::parse(server.tls_url() + trusting + "&command_timeout=500ms")};
     const fault ice = frozen(server);
     EXPECT_TRUE(takes_between(500ms, 800ms, [&] {
-        EXPECT_EQ(error_of([&] { return redis.exchange(request{"ECHO", "late"}); }).code(), errc::timeout);
+        EXPECT_EQ(error_of([&] { return redis.round_trip(request{"ECHO", "late"}); }).code(), errc::timeout);
     }));
     EXPECT_TRUE(redis.is_stale());
 }

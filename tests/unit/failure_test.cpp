@@ -1,5 +1,5 @@
 // Which errors are retried, and how a stream id becomes a fencing number.
-#include <tranca/detail/runtime/exchange.hpp>
+#include <tranca/detail/runtime/broadcast.hpp>
 
 namespace tranca::detail {
 namespace {

@@ -1,4 +1,4 @@
-#include <tranca/detail/runtime/timer_queue.hpp>
+#include <tranca/detail/util/timer_queue.hpp>
 
 #include <map>
 #include <random>

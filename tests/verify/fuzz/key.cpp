@@ -5,7 +5,7 @@
 
 #include <tranca/command.hpp>
 #include <tranca/detail/net/slot_map.hpp>
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 
 #include "fuzz.hpp"
 

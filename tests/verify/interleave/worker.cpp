@@ -18,7 +18,7 @@ const char* name_of(release_result result) {
     }
 }
 
-detached occupy([[maybe_unused]] std::shared_ptr<io_caller> requester, std::promise<void> begun,
+detached occupy([[maybe_unused]] std::shared_ptr<async_context> requester, std::promise<void> begun,
                 std::future<void> end) {
     begun.set_value();
     end.wait();
@@ -32,7 +32,7 @@ worker::worker(shared_state& shared, std::size_t number, const testing::address&
       number_(number),
       gate_(server),
       redis_(gate_.url() + "?command_timeout=3600s", {.max_idle_time = 24h}) {
-    const auto requester = std::make_shared<io_caller>(*state_of(redis_));
+    const auto requester = std::make_shared<async_context>(*state_of(redis_));
     std::promise<void> begun;
     const auto is_occupied = begun.get_future();
     requester->start(occupy(requester, std::move(begun), frees_io_thread_.get_future()));
@@ -86,7 +86,7 @@ void worker::run(const body& work) {
 
 void worker::poll_once(clock::duration limit) {
     const auto& state = state_of(redis_);
-    thread_caller this_thread;
+    blocking_context this_thread;
     static_cast<void>(this_thread.wait_until(clock::now() + limit, {&state, 1}));
 }
 

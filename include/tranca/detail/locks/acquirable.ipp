@@ -49,7 +49,7 @@ guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token 
     const auto primitive = impl_;  // *this may be destroyed during the wait
     if (primitive->context().is_recursive)
         if (auto held = enter_again(primitive->context()); !held.empty()) return held;
-    detail::thread_caller this_thread{std::move(stop), primitive->context().client().closing()};
+    detail::blocking_context this_thread{std::move(stop), primitive->context().client().closing()};
     return detail::acquire(this_thread, *primitive, deadline).get();
 }
 

@@ -63,7 +63,7 @@ struct release_report final : detail::callback, detail::release_listener, std::e
 };
 
 // A lock that was granted together with a stop request is released before the completion runs.
-void finish(detail::io_caller& requester, std::shared_ptr<operation>&& ended, tranca::guard&& held) noexcept {
+void finish(detail::async_context& requester, std::shared_ptr<operation>&& ended, tranca::guard&& held) noexcept {
     requester.ignore_stop();
     if (!held.empty() && requester.is_cancelled()) return detail::lease_of(held)->release_in_background(ended);
     ended->held = guard{std::move(held)};
@@ -71,13 +71,13 @@ void finish(detail::io_caller& requester, std::shared_ptr<operation>&& ended, tr
     callbacks.post(std::move(ended));
 }
 
-void finish_without_guard(detail::io_caller& requester, std::shared_ptr<operation>&& ended) noexcept {
+void finish_without_guard(detail::async_context& requester, std::shared_ptr<operation>&& ended) noexcept {
     finish(requester, std::move(ended), {});
 }
 
 // The frame lives for the whole wait. Local variables and temporaries would make it larger.
-detail::detached acquire_and_report(std::shared_ptr<detail::io_caller> requester, std::shared_ptr<operation> running,
-                                    clock::time_point deadline) {
+detail::detached acquire_and_report(std::shared_ptr<detail::async_context> requester,
+                                    std::shared_ptr<operation> running, clock::time_point deadline) {
     try {
         finish(*requester, std::move(running), co_await detail::acquire(*requester, *running->primitive, deadline));
         co_return;
@@ -114,7 +114,7 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
         detail::refuse_argument("\"{}\" is a recursive_mutex, which needs a thread", lock.name().printable());
     const auto deadline = wait > milliseconds::zero() ? detail::deadline_after(wait) : clock::time_point::min();
     const auto& client = lock.client();
-    const auto requester = std::make_shared<detail::io_caller>(client, std::move(stop), client.closing());
+    const auto requester = std::make_shared<detail::async_context>(client, std::move(stop), client.closing());
     client.io().callbacks().start();
     auto running = std::make_shared<operation>(detail::lock_of(primitive), std::move(where), std::move(done));
     requester->listen_for_stop();

@@ -1,6 +1,6 @@
 #include <tranca/client.hpp>
 
-#include <tranca/detail/runtime/exchange.hpp>
+#include <tranca/detail/runtime/round_trip.hpp>
 
 namespace tranca::inline v1 {
 

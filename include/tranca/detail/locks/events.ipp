@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 
 namespace tranca::inline v1 {
 

@@ -106,7 +106,7 @@ request query_for(std::string_view name) {
 void add_locks(const shared_client& client, std::span<const std::string_view> names,
                std::map<std::string, lock_state>& locks) {
     const auto begun = clock::now();
-    thread_caller this_thread;
+    blocking_context this_thread;
     std::vector<std::shared_ptr<call>> calls;
     for (const auto name : names) {
         const call_options options{.slot = client->slot_of(name),

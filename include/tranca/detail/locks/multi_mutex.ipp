@@ -24,7 +24,7 @@ constexpr milliseconds first_keep_time{250};
 // One pass over the names, with fresh tokens.
 class multi_attempt {
 public:
-    multi_attempt(caller& requester, const lock_context& lock, clock::time_point deadline, wait_limit& limit)
+    multi_attempt(wait_context& requester, const lock_context& lock, clock::time_point deadline, wait_limit& limit)
         : requester_(requester), lock_(lock), deadline_(deadline), limit_(limit) {
         kept_.keys.reserve(lock.key_count());
         releases_.reserve(lock.key_count());
@@ -159,7 +159,7 @@ private:
         co_return outcome.value == 1;
     }
 
-    caller& requester_;
+    wait_context& requester_;
     const lock_context& lock_;
     const clock::time_point deadline_;
     wait_limit& limit_;
@@ -172,7 +172,7 @@ class multi_lock final : public lock {
 public:
     using lock::lock;
 
-    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
+    acquired_lease acquire(wait_context& requester, clock::time_point deadline) const override {
         auto limit = wait_limit::of_acquire(context(), deadline);
         wait_retries retries{context(), deadline};
         // Random, so that two callers who block each other do not give up at the same time.

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/net/process.hpp>
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/lease_times.hpp>
-#include <tranca/detail/protocol/text.hpp>
 #include <tranca/detail/system/host.hpp>
+#include <tranca/detail/util/threads.hpp>
 
 namespace tranca::inline v1::detail {
 

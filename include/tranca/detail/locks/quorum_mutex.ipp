@@ -119,7 +119,7 @@ std::int64_t read_stored(const lock_context&, call& answered) {
 // One acquisition. Unless it wins, it releases what the masters may hold for it when it is destroyed.
 class quorum_acquisition {
 public:
-    quorum_acquisition(caller& requester, const lock_context& lock, const quorum_settings& settings,
+    quorum_acquisition(wait_context& requester, const lock_context& lock, const quorum_settings& settings,
                        clock::time_point deadline)
         : requester_(requester), lock_(lock), settings_(settings), deadline_(deadline) {
         const auto owner = token::generate();
@@ -484,7 +484,7 @@ private:
         return lock_.client(index).transport().subscriptions();
     }
 
-    caller& requester_;
+    wait_context& requester_;
     const lock_context& lock_;
     const quorum_settings& settings_;
     const clock::time_point deadline_;
@@ -503,7 +503,7 @@ class quorum_lock final : public lock {
 public:
     quorum_lock(lock_context context, bool has_fences) : lock(std::move(context)), settings_{has_fences} {}
 
-    acquired_lease acquire(caller& requester, clock::time_point deadline) const override {
+    acquired_lease acquire(wait_context& requester, clock::time_point deadline) const override {
         quorum_acquisition acquisition{requester, context(), settings_, deadline};
         std::exception_ptr failure;
         try {

@@ -85,7 +85,7 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     // The wait ends with the reader's lease.
     std::stop_source end;
     const stop_listener<> on_stop_or_loss{stop, holder->lost(), [&] { end.request_stop(); }};
-    thread_caller this_thread{end.get_token(), lock.client().closing()};
+    blocking_context this_thread{end.get_token(), lock.client().closing()};
     auto limit = wait_limit::of_acquire(lock, deadline);
     driver upgrade{this_thread, lock, 0, holder->owner(), limit, {.deadline = deadline, .use = token_use::upgrade}};
     const scope_exit after_giving_up{[&] {

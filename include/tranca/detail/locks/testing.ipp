@@ -17,13 +17,13 @@ struct fake_lock::memory final : detail::lease_backend {
 
     static error silence() { return {errc::timeout, "no reply from the fake server", effect::in_doubt}; }
 
-    detail::broadcast send(detail::caller&, const detail::lock_context&, const detail::call_options&,
+    detail::broadcast send(detail::wait_context&, const detail::lock_context&, const detail::call_options&,
                            const request_maker&) const override {
         return {};
     }
 
-    detail::task<detail::lock_result> await(detail::caller&, const detail::lock_context&, const detail::broadcast&,
-                                            detail::wait_limit) const override {
+    detail::task<detail::lock_result> await(detail::wait_context&, const detail::lock_context&,
+                                            const detail::broadcast&, detail::wait_limit) const override {
         const std::lock_guard guard{mutex};
         if (now == state::silent) co_return detail::lock_result{.failure = silence(), .was_in_doubt = true};
         co_return detail::lock_result{.value = now == state::taken ? -1 : 1};
@@ -59,7 +59,8 @@ public:
                         .backend = shared}),
           memory_(shared) {}
 
-    [[nodiscard]] detail::acquired_lease acquire(detail::caller& requester, clock::time_point deadline) const override {
+    [[nodiscard]] detail::acquired_lease acquire(detail::wait_context& requester,
+                                                 clock::time_point deadline) const override {
         for (;;) {
             if (auto held = try_once()) co_return held;
             const auto now = clock::now();

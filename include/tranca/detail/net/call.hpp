@@ -11,10 +11,10 @@
 #include <mutex>
 #include <vector>
 
-#include <tranca/detail/net/process.hpp>
-#include <tranca/detail/net/shared_list.hpp>
 #include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/util/shared_list.hpp>
+#include <tranca/detail/util/threads.hpp>
 
 namespace tranca::inline v1::detail {
 

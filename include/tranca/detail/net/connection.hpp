@@ -4,13 +4,13 @@
 //
 //     connection redis{endpoint::parse("redis://localhost")};
 //     auto value = redis.command(request{"GET", "a"});
-//     auto both = redis.exchange(request{"GET", "a"}.add("GET", "b"));
+//     auto both = redis.round_trip(request{"GET", "a"}.add("GET", "b"));
 //
 // The sockets are ours, since hiredis 0.14 has no TLS and no time limit for a whole call.
 //
 // Every call ends within its time limit, even if signals arrive or the server hangs, closes, or sends garbage. After a
-// transport error or a time-out exchange() cannot be used again, so a late reply is never taken for the next one.
-// The process gets no SIGPIPE. In a child after fork() exchange() throws errc::forked, and nothing is sent.
+// transport error or a time-out round_trip() cannot be used again, so a late reply is never taken for the next one.
+// The process gets no SIGPIPE. In a child after fork() round_trip() throws errc::forked, and nothing is sent.
 // If a firewall or load balancer drops the connection, a request fails with connection_lost before its time is over,
 // and an idle connection within 15 seconds. It does not reconnect: `pipeline` does. Not thread-safe.
 
@@ -61,7 +61,8 @@ public:
 
     /// Sends commands in one write, and returns as many replies, also error replies. One round trip.
     /// Throws timeout, connection_lost or protocol.
-    [[nodiscard]] std::vector<reply> exchange(const request& commands, std::optional<clock::time_point> deadline = {});
+    [[nodiscard]] std::vector<reply> round_trip(const request& commands,
+                                                std::optional<clock::time_point> deadline = {});
 
     /// The same for one command. Throws an error reply, too.
     reply command(const request& command, std::optional<clock::time_point> deadline = {});

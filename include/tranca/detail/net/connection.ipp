@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/script.hpp>
-#include <tranca/detail/protocol/text.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -48,7 +48,7 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
     if (expected == server_role::master) commands.add("ROLE");
     std::vector<reply> replies;
     try {
-        replies = exchange(commands, deadline);
+        replies = round_trip(commands, deadline);
     } catch (const error& failure) {
         throw error(failure.reason(), failure.text() + std::string{cure_for_no_reply(where, failure.reason())});
     }
@@ -62,7 +62,7 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
                     fmt::format("{} is no master but a {}", where.printable(), printable(role, 20)));
 }
 
-std::vector<reply> connection::exchange(const request& commands, std::optional<clock::time_point> deadline) {
+std::vector<reply> connection::round_trip(const request& commands, std::optional<clock::time_point> deadline) {
     std::vector<reply> replies;
     if (commands.size() == 0) return replies;
     if (stream_->inherited())
@@ -89,7 +89,7 @@ std::vector<reply> connection::exchange(const request& commands, std::optional<c
 }
 
 reply connection::command(const request& command, std::optional<clock::time_point> deadline) {
-    auto replies = exchange(command, deadline);
+    auto replies = round_trip(command, deadline);
     if (const auto failure = first_error_in(replies, command, *where_)) throw *failure;
     return std::move(replies.at(0));
 }

@@ -2,7 +2,7 @@
 
 #include <fstream>
 
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 
 namespace tranca::inline v1::detail {
 

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/lease_times.hpp>
-#include <tranca/detail/protocol/text.hpp>
 #include <tranca/detail/system/system.hpp>
 
 namespace tranca::inline v1 {

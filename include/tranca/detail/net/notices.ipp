@@ -23,7 +23,7 @@ connection subscribed(connection redis, const std::string& channel) {
 std::string new_channel(connection& redis, endpoint::deployment servers) {
     auto channel = std::string{"tranca:"}.append(token::generate().text());
     if (servers != endpoint::deployment::cluster) return channel;
-    const auto node_id = std::move(redis.exchange(request{"CLUSTER", "MYID"}).front());
+    const auto node_id = std::move(redis.round_trip(request{"CLUSTER", "MYID"}).front());
     return node_id.is_error() ? channel : channel.append("@").append(node_id.text());
 }
 

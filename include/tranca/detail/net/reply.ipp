@@ -4,7 +4,7 @@
 
 #include <hiredis/hiredis.h>
 
-#include <tranca/detail/protocol/internals.hpp>
+#include <tranca/detail/util/internals.hpp>
 
 #if HIREDIS_MAJOR == 0 && (HIREDIS_MINOR < 14 || (HIREDIS_MINOR == 14 && HIREDIS_PATCH < 1))
 #error "tranca needs hiredis 0.14.1 or newer (Debian: libhiredis-dev)"

@@ -5,7 +5,7 @@
 // In replies, an empty or unknown host stands for the host of the node that replied.
 // Source: Redis Cluster specification, "MOVED Redirection" and "ASK redirection"; Redis documentation, CLUSTER SLOTS.
 
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 
 namespace tranca::inline v1::detail {
 

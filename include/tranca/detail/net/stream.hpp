@@ -4,7 +4,8 @@
 //
 // Interrupted system calls continue with the remaining time. Writing to a closed peer is an error, not a SIGPIPE.
 
-#include <tranca/detail/net/process.hpp>
+#include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/util/threads.hpp>
 #include <tranca/endpoint.hpp>
 
 namespace tranca::inline v1::detail {

@@ -4,7 +4,7 @@
 // Sentinel.
 //
 //     transport.send(some_call);
-//     if (!transport.begin_wait()) { sleep until woken; end_wait(); }                  // see runtime/caller.ipp
+//     if (!transport.begin_wait()) { sleep until woken; end_wait(); }                  // see runtime/wait_context.ipp
 //     else { prepare(); begin_sleep(); poll(); if (end_sleep()) { receive(); end_polling(); } }
 //
 // Each server has one pipeline for all calls, and one subscription for notices. Calls are executed in the order of

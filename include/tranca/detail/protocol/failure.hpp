@@ -68,10 +68,4 @@ struct retry_policy {
     void on_success() noexcept { failures = 0; }
 };
 
-/// A preallocated error, in doubt. Never destroyed: threads may still use it while the process exits.
-[[nodiscard]] inline const error& no_memory() {
-    static const auto* const failure = new error(errc::no_resources, "no memory is left", effect::in_doubt);
-    return *failure;
-}
-
 }  // namespace tranca::inline v1::detail

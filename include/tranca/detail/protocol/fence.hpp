@@ -5,8 +5,8 @@
 // A fence is made of the id of a Redis stream entry, "<milliseconds>-<sequence>". Ids always grow, by the server's
 // clock or by one.
 
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/script.hpp>
-#include <tranca/detail/protocol/text.hpp>
 
 namespace tranca::inline v1::detail {
 

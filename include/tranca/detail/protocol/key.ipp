@@ -1,4 +1,4 @@
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 
 #include <utility>
 

@@ -13,19 +13,12 @@
 
 #include <array>
 
+#include <tranca/detail/util/hash.hpp>
+#include <tranca/detail/util/lease_clock.hpp>
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
 namespace tranca::inline v1::detail {
-
-/// A time of the clock that also counts while the machine is suspended; see net/process.hpp.
-using lease_time = std::chrono::time_point<struct lease_clock, clock::duration>;
-
-/// One hash of several numbers.
-[[nodiscard]] std::size_t hash_of(std::integral auto... numbers) noexcept {
-    const std::array words{static_cast<std::uint64_t>(numbers)...};
-    return std::hash<std::string_view>{}({reinterpret_cast<const char*>(words.data()), sizeof words});
-}
 
 /// A value; thread-safe.
 class lease_times {

@@ -3,7 +3,7 @@
 // The message by which a script tells a waiter that it holds the lock: "<token> <stamp> <fence>".
 // Readers ignore further fields.
 
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
 namespace tranca::inline v1::detail {

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/protocol/text.hpp>
+#include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
 namespace tranca::inline v1 {

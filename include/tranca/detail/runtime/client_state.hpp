@@ -5,7 +5,7 @@
 
 #include <tranca/client.hpp>
 #include <tranca/detail/net/transport.hpp>
-#include <tranca/detail/protocol/internals.hpp>
+#include <tranca/detail/util/internals.hpp>
 
 namespace tranca::inline v1::detail {
 

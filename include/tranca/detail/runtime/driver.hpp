@@ -8,7 +8,7 @@
 // Unless it gets a grant, it releases the token, which also withdraws its ticket.
 
 #include <tranca/detail/protocol/acquisition.hpp>
-#include <tranca/detail/runtime/exchange.hpp>
+#include <tranca/detail/runtime/round_trip.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -29,7 +29,7 @@ struct driver_options {
 class driver {
 public:
     /// The commands of the key must be a `protocol`. `limit` may be shared by all steps of an acquire.
-    driver(caller& requester, const lock_context& lock, std::size_t index, const token& owner, wait_limit& limit,
+    driver(wait_context& requester, const lock_context& lock, std::size_t index, const token& owner, wait_limit& limit,
            driver_options options);
 
     /// Call it once. False: taken until the deadline, or stopped. Throws error.
@@ -53,7 +53,7 @@ public:
 private:
     [[nodiscard]] bool is_waiting() const noexcept { return std::holds_alternative<ask_again>(next_); }
     [[nodiscard]] bool is_ask_due();
-    [[nodiscard]] caller::wait sleep();
+    [[nodiscard]] wait_context::wait sleep();
     [[nodiscard]] task<void> ask();
     [[nodiscard]] task<void> withdraw();
     void read_notice();
@@ -63,7 +63,7 @@ private:
     [[nodiscard]] std::string listen_for_notices();
     [[noreturn]] void rethrow(const std::exception_ptr& failure) const;
 
-    caller& requester_;
+    wait_context& requester_;
     const lock_context& lock_;
     const std::size_t index_;
     wait_limit& limit_;
@@ -86,7 +86,7 @@ public:
         : lock_(lock), policy_{deadline, lock.clients.size()} {}
 
     /// Returns when it is time for the next attempt, or the requester is stopped. Throws the failure if there is none.
-    [[nodiscard]] task<void> pause_after(caller& requester, const error& failure);
+    [[nodiscard]] task<void> pause_after(wait_context& requester, const error& failure);
 
     void on_success() noexcept {
         policy_.on_success();

@@ -1,5 +1,6 @@
 #include <tranca/detail/runtime/driver.hpp>
 
+#include <tranca/detail/runtime/background_requests.hpp>
 #include <tranca/detail/runtime/server_check.hpp>
 
 namespace tranca::inline v1::detail {
@@ -27,8 +28,8 @@ static void subtract(std::atomic<int>* counter, int amount) noexcept {
     if (amount != 0) *counter -= amount;
 }
 
-driver::driver(caller& requester, const lock_context& lock, std::size_t index, const token& owner, wait_limit& limit,
-               driver_options options)
+driver::driver(wait_context& requester, const lock_context& lock, std::size_t index, const token& owner,
+               wait_limit& limit, driver_options options)
     : requester_(requester),
       lock_(lock),
       index_(index),
@@ -71,7 +72,7 @@ bool driver::is_ask_due() {
     return false;
 }
 
-caller::wait driver::sleep() {
+wait_context::wait driver::sleep() {
     return requester_.wait_until(std::get<ask_again>(next_).when, lock_.clients_of(index_));
 }
 
@@ -170,7 +171,7 @@ void driver::rethrow(const std::exception_ptr& failure) const try {
     throw in_doubt_if(thrown, machine_.is_in_doubt() || is_release_in_doubt_);
 }
 
-task<void> wait_retries::pause_after(caller& requester, const error& failure) {
+task<void> wait_retries::pause_after(wait_context& requester, const error& failure) {
     if (requester.is_stopped()) co_return;
     is_in_doubt_ = is_in_doubt_ || failure.in_doubt();
     const auto now = clock::now();

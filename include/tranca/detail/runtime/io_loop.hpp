@@ -3,16 +3,16 @@
 // The I/O thread of a client. It renews leases, runs coroutines, and polls the transport when no caller does.
 //
 //     client.io().watch(held);                           // renews it when due, and reports its loss in time
-//     auto requester = std::make_shared<io_caller>(client);
+//     auto requester = std::make_shared<async_context>(client);
 //     requester->start(some_coroutine(requester));
 //
 // It runs no code of the user, which may be slow. Three callback queues do that.
 
 #include <tranca/detail/net/transport.hpp>
 #include <tranca/detail/protocol/lease_state.hpp>
-#include <tranca/detail/runtime/callback_queue.hpp>
-#include <tranca/detail/runtime/caller.hpp>
-#include <tranca/detail/runtime/timer_queue.hpp>
+#include <tranca/detail/runtime/wait_context.hpp>
+#include <tranca/detail/util/callback_queue.hpp>
+#include <tranca/detail/util/timer_queue.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -20,14 +20,14 @@ class lease;
 class io_loop;
 
 /// A coroutine on the I/O thread. It never blocks the thread, so many can wait at the same time.
-class io_caller final : public caller,
-                        public waker,
-                        public timer<clock::time_point>,
-                        public std::enable_shared_from_this<io_caller> {
+class async_context final : public wait_context,
+                            public waker,
+                            public timer<clock::time_point>,
+                            public std::enable_shared_from_this<async_context> {
 public:
     /// Starts the I/O thread if necessary. Throws errc::no_resources.
-    explicit io_caller(const client_state& client, std::stop_token stop = {}, std::stop_token closing = {});
-    ~io_caller() override;
+    explicit async_context(const client_state& client, std::stop_token stop = {}, std::stop_token closing = {});
+    ~async_context() override;
 
     /// Schedules this caller's coroutine on the I/O thread. The coroutine must own the caller.
     void start(detached coroutine) noexcept;
@@ -43,7 +43,7 @@ public:
     std::shared_ptr<waker> get_waker() override { return shared_from_this(); }
     void wake() noexcept override;
 
-    std::shared_ptr<io_caller> next_in_list{};  ///< For the list of woken callers.
+    std::shared_ptr<async_context> next_in_list{};  ///< For the list of woken callers.
 
 private:
     friend class io_loop;
@@ -51,10 +51,10 @@ private:
     void begin_wait(clock::time_point when, client_list clients) override;
     void suspend(std::coroutine_handle<> coroutine) noexcept override;
     void resume();
-    void wake_in(shared_list<io_caller>& list) noexcept;
+    void wake_in(shared_list<async_context>& list) noexcept;
 
     struct stop_function {
-        io_caller* target;
+        async_context* target;
         void operator()() const noexcept;
     };
 
@@ -106,18 +106,18 @@ public:
     std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< How many with a key on this client's servers.
 
 private:
-    friend class io_caller;
+    friend class async_context;
     using time_point = clock::time_point;
 
     void start_thread_once(const endpoint& where, const client_options& options);
     void run();
     void schedule(std::unique_lock<std::mutex>& lock, lease& held) noexcept;
     void check_leases();
-    [[nodiscard]] std::shared_ptr<io_caller> next_to_resume(time_point now);
-    void resume_callers(time_point now);
+    [[nodiscard]] std::shared_ptr<async_context> next_to_resume(time_point now);
+    void resume_coroutines(time_point now);
     void wait_for_work();
     [[nodiscard]] time_point plan_wait(time_point poller_needed_at) noexcept;
-    [[nodiscard]] bool has_deferred_callers() const noexcept { return !stopped_.empty() || !not_started_.empty(); }
+    [[nodiscard]] bool has_deferred_coroutines() const noexcept { return !stopped_.empty() || !not_started_.empty(); }
     [[nodiscard]] bool may_end() noexcept;
     void wake_at(time_point when) noexcept;
     void unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept;
@@ -135,15 +135,15 @@ private:
         std::make_shared<callback_queue>(callback_queue::mode::independent);
 
     // Only the I/O thread uses these.
-    timer_queue<io_caller, time_point> suspended_;
+    timer_queue<async_context, time_point> suspended_;
     bool is_uncongested_ = true;
 
     std::mutex mutex_;  // guards all below
     std::optional<time_point> stopped_at_;
-    shared_list<io_caller> woken_;
+    shared_list<async_context> woken_;
     // These two wait while the transport is congested. So a mass of new or stopped waits delays no other request.
-    shared_list<io_caller> stopped_;
-    shared_list<io_caller> not_started_;
+    shared_list<async_context> stopped_;
+    shared_list<async_context> not_started_;
     bool must_wake_all_ = false;
     timer_queue<lease, lease_time> watched_;
     time_point sleeps_until_ = time_point::min();   // min(): awake, or already woken

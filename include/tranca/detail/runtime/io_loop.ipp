@@ -9,15 +9,15 @@ using namespace std::chrono_literals;
 constexpr milliseconds longest_sleep_with_leases{250};
 constexpr int max_resumed_in_a_row = 256;
 
-io_caller::io_caller(const client_state& client, std::stop_token stop, std::stop_token closing)
-    : caller(std::move(stop), std::move(closing)), loop_(client.io().shared_from_this()) {
+async_context::async_context(const client_state& client, std::stop_token stop, std::stop_token closing)
+    : wait_context(std::move(stop), std::move(closing)), loop_(client.io().shared_from_this()) {
     loop_->start(client.where(), client.options());
     ++loop_->coroutines_;
 }
 
-io_caller::~io_caller() { --loop_->coroutines_; }
+async_context::~async_context() { --loop_->coroutines_; }
 
-void io_caller::start(detached coroutine) noexcept {
+void async_context::start(detached coroutine) noexcept {
     const auto self = shared_from_this();  // owns the loop, which is used after the unlock
     std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
@@ -25,7 +25,7 @@ void io_caller::start(detached coroutine) noexcept {
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
-void io_caller::start_when_uncongested(detached coroutine) noexcept {
+void async_context::start_when_uncongested(detached coroutine) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
@@ -34,11 +34,11 @@ void io_caller::start_when_uncongested(detached coroutine) noexcept {
     if (is_first) loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
-void io_caller::wake() noexcept { wake_in(loop_->woken_); }
-void io_caller::stop_function::operator()() const noexcept { target->wake_in(target->loop_->stopped_); }
+void async_context::wake() noexcept { wake_in(loop_->woken_); }
+void async_context::stop_function::operator()() const noexcept { target->wake_in(target->loop_->stopped_); }
 
 // A call that was sent for the coroutine may be done before that is started.
-void io_caller::wake_in(shared_list<io_caller>& list) noexcept {
+void async_context::wake_in(shared_list<async_context>& list) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
     if (!std::exchange(is_wakeable_, false)) return;
@@ -46,23 +46,23 @@ void io_caller::wake_in(shared_list<io_caller>& list) noexcept {
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
-void io_caller::listen_for_stop() {
+void async_context::listen_for_stop() {
     if (stop_.stop_possible())
         listener_ = std::make_unique<stop_listener<stop_function>>(stop_, std::stop_token{}, stop_function{this});
 }
 
-void io_caller::begin_wait(clock::time_point when, client_list clients) {
+void async_context::begin_wait(clock::time_point when, client_list clients) {
     loop_->suspended_.set(*this, when);
     followed_ = clients;
 }
 
-void io_caller::suspend(std::coroutine_handle<> coroutine) noexcept {
+void async_context::suspend(std::coroutine_handle<> coroutine) noexcept {
     waiting_ = coroutine;
     for (const auto& client : followed_)
         client->transport().begin_following();
 }
 
-void io_caller::resume() {
+void async_context::resume() {
     if (!waiting_) return;
     loop_->suspended_.remove(*this);
     for (const auto& client : std::exchange(followed_, {}))
@@ -145,7 +145,7 @@ void io_loop::run() {
     while (!may_end()) {
         try {
             check_leases();
-            resume_callers(clock::now());
+            resume_coroutines(clock::now());
             wait_for_work();
         } catch (const std::exception&) {
             // No memory. An interrupted renewal is due again before its lease ends.
@@ -155,7 +155,7 @@ void io_loop::run() {
 }
 
 // Only so many at a time, so that renewals and replies do not wait for all of them.
-void io_loop::resume_callers(time_point now) {
+void io_loop::resume_coroutines(time_point now) {
     std::unique_lock lock{mutex_};
     const bool must_wake_all = std::exchange(must_wake_all_, false);
     lock.unlock();
@@ -173,15 +173,15 @@ void io_loop::resume_callers(time_point now) {
     }
 }
 
-std::shared_ptr<io_caller> io_loop::next_to_resume(time_point now) {
+std::shared_ptr<async_context> io_loop::next_to_resume(time_point now) {
     const std::lock_guard lock{mutex_};
-    const auto take_first = [](shared_list<io_caller>& list) {
+    const auto take_first = [](shared_list<async_context>& list) {
         list.front().is_wakeable_ = true;
         return list.pop();
     };
     if (!woken_.empty()) return take_first(woken_);
     if (!suspended_.empty() && suspended_.first_time() <= now) return suspended_.first().shared_from_this();
-    if (!is_uncongested_ || !has_deferred_callers()) return nullptr;
+    if (!is_uncongested_ || !has_deferred_coroutines()) return nullptr;
     return take_first(stopped_.empty() ? not_started_ : stopped_);
 }
 
@@ -232,12 +232,12 @@ void io_loop::wait_for_work() {
 // Decides when the next wait ends, and publishes that for other threads.
 clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     const std::lock_guard lock{mutex_};
-    if (!woken_.empty() || must_wake_all_ || (is_uncongested_ && has_deferred_callers())) return time_point::min();
+    if (!woken_.empty() || must_wake_all_ || (is_uncongested_ && has_deferred_coroutines())) return time_point::min();
     // It also wakes at `earliest_wake_` for a lease that has ended since, so that the next lease need not wake it.
     auto until = std::min(poller_needed_at, earliest_wake_);
     if (!suspended_.empty()) until = std::min(until, suspended_.first_time());
     if (!watched_.empty()) until = std::min(until, wake_time_for(watched_.first_time()));
-    if (stopped_at_ || has_deferred_callers()) until = std::min(until, deadline_after(1ms));
+    if (stopped_at_ || has_deferred_coroutines()) until = std::min(until, deadline_after(1ms));
     return sleeps_until_ = until;
 }
 

@@ -8,9 +8,10 @@
 //
 // Thread-safe. In a child after fork() it holds nothing and sends nothing.
 
-#include <tranca/detail/runtime/callback_queue.hpp>
-#include <tranca/detail/runtime/exchange.hpp>
-#include <tranca/detail/runtime/timer_queue.hpp>
+#include <tranca/detail/runtime/background_requests.hpp>
+#include <tranca/detail/runtime/broadcast.hpp>
+#include <tranca/detail/util/callback_queue.hpp>
+#include <tranca/detail/util/timer_queue.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -41,10 +42,10 @@ public:
     virtual ~lease_backend() = default;
 
     /// See start_broadcast() and await_broadcast().
-    [[nodiscard]] virtual broadcast send(caller& requester, const lock_context& lock, const call_options& options,
+    [[nodiscard]] virtual broadcast send(wait_context& requester, const lock_context& lock, const call_options& options,
                                          const request_maker& make_request) const;
-    [[nodiscard]] virtual task<lock_result> await(caller& requester, const lock_context& lock, const broadcast& calls,
-                                                  wait_limit limit) const;
+    [[nodiscard]] virtual task<lock_result> await(wait_context& requester, const lock_context& lock,
+                                                  const broadcast& calls, wait_limit limit) const;
 
     /// Empty: ask the servers.
     [[nodiscard]] virtual std::optional<lock_state> inspect() const { return std::nullopt; }
@@ -155,13 +156,13 @@ private:
     release_result release_within(milliseconds time) noexcept;
     [[nodiscard]] std::optional<lease_state> begin_release() noexcept;
     [[nodiscard]] bool pass_on(const lease_state& ended) noexcept;
-    [[nodiscard]] broadcast send_release(caller& requester, clock::time_point expired_by,
+    [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by,
                                          const lease_backend::request_maker& make_request);
-    [[nodiscard]] broadcast send_release(caller& requester, clock::time_point expired_by);
+    [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by);
     [[nodiscard]] lock_result transfer(transfer_kind purpose, const token& successor, milliseconds ttl,
                                        const lease_state& ended) noexcept;
     void undo_hand_off(const token& offered, milliseconds wait);
-    [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
+    [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<wait_context> requester,
                                          broadcast calls, wait_limit limit, std::shared_ptr<release_listener> listener);
     release_result end_release(const lock_result& outcome) noexcept;
     void leave_local_queue() noexcept;

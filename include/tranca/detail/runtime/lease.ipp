@@ -34,12 +34,12 @@ lock_result result_or_failure(const auto& work) noexcept try { return work(); } 
 
 }  // namespace
 
-broadcast lease_backend::send(caller& requester, const lock_context& lock, const call_options& options,
+broadcast lease_backend::send(wait_context& requester, const lock_context& lock, const call_options& options,
                               const request_maker& make_request) const {
     return start_broadcast(requester, lock, options, make_request);
 }
 
-task<lock_result> lease_backend::await(caller& requester, const lock_context& lock, const broadcast& calls,
+task<lock_result> lease_backend::await(wait_context& requester, const lock_context& lock, const broadcast& calls,
                                        wait_limit limit) const {
     return await_broadcast(requester, lock, calls, limit);
 }
@@ -178,7 +178,7 @@ void lease::restore_key(std::size_t index) {
 lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request) {
     const wait_limit limit{context_->reply_time_limit(), valid_until};
     return result_or_failure([&] {
-        thread_caller this_thread;
+        blocking_context this_thread;
         const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
         const auto calls = backend().send(this_thread, *context_, options, make_request);
         auto outcome = backend().await(this_thread, *context_, calls, limit).get();
@@ -287,7 +287,7 @@ release_result lease::release_within(milliseconds time) noexcept {
     const auto self = shared_from_this();
     if (pass_on(*ended)) return end_release({.value = 1});
     return end_release(result_or_failure([&] {
-        thread_caller this_thread;
+        blocking_context this_thread;
         const auto calls = send_release(this_thread, steady_time_of(ended->expired_by()));
         return backend().await(this_thread, *context_, calls, wait_limit{time}).get();
     }));
@@ -317,7 +317,7 @@ void lease::release_in_background(const std::shared_ptr<release_listener>& liste
     const bool needs_no_request = pass_on(*ended) || lease_now() >= ended->expired_by();
     if (needs_no_request) return done(end_release({.value = 1}));
     const auto start = result_or_failure([&] {
-        const auto requester = std::make_shared<io_caller>(context_->client());
+        const auto requester = std::make_shared<async_context>(context_->client());
         const auto expired_by = steady_time_of(ended->expired_by());
         const wait_limit limit{context_->command_timeout(), expired_by};
         requester->start(await_release(self, requester, send_release(*requester, expired_by), limit, listener));
@@ -326,7 +326,7 @@ void lease::release_in_background(const std::shared_ptr<release_listener>& liste
     if (start.failure) done(end_release(start));
 }
 
-detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<caller> requester,
+detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<wait_context> requester,
                               broadcast calls, wait_limit limit, std::shared_ptr<release_listener> listener) {
     lock_result outcome;
     try {
@@ -353,12 +353,12 @@ bool lease::pass_on(const lease_state& ended) noexcept {
 }
 
 // The transport repeats it until it is answered, or the lease has expired.
-broadcast lease::send_release(caller& requester, clock::time_point expired_by) {
+broadcast lease::send_release(wait_context& requester, clock::time_point expired_by) {
     return send_release(requester, expired_by,
                         [this](std::size_t index) { return context_->commands_of(index).release(owner(index)); });
 }
 
-broadcast lease::send_release(caller& requester, clock::time_point expired_by,
+broadcast lease::send_release(wait_context& requester, clock::time_point expired_by,
                               const lease_backend::request_maker& make_request) {
     std::ranges::for_each(acquired_.pending_acquires, &call::cancel);
     const call_options options{.is_idempotent = true, .repeat_until = expired_by, .is_release = true};
@@ -421,7 +421,7 @@ void lease::abandon() noexcept {
 lock_result lease::transfer(transfer_kind purpose, const token& successor, milliseconds ttl,
                             const lease_state& ended) noexcept {
     return result_or_failure([&] {
-        thread_caller this_thread;
+        blocking_context this_thread;
         const auto calls = send_release(this_thread, steady_time_of(ended.expired_by()), [&](std::size_t index) {
             return context_->commands_of(index).transfer(purpose, owner(index), successor, ttl);
         });

@@ -12,7 +12,7 @@
 #include <mutex>
 
 #include <tranca/command.hpp>
-#include <tranca/detail/runtime/caller.hpp>
+#include <tranca/detail/runtime/wait_context.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -37,7 +37,7 @@ public:
     void keep_turn() noexcept { turn_kept_at_ = clock::now(); }
 
     /// Waits in the queue. Throws the error of fail_endless_waits().
-    [[nodiscard]] task<entry> enter(caller& requester, clock::time_point deadline, milliseconds ttl,
+    [[nodiscard]] task<entry> enter(wait_context& requester, clock::time_point deadline, milliseconds ttl,
                                     std::shared_ptr<lease>& passed_lease);
 
     /// Ends a turn: with the lease that was acquired, or without.
@@ -70,7 +70,7 @@ private:
     };
 
     [[nodiscard]] bool is_held() const noexcept;
-    [[nodiscard]] task<entry> wait_in_queue(caller& requester, waiter& self, milliseconds turn_life);
+    [[nodiscard]] task<entry> wait_in_queue(wait_context& requester, waiter& self, milliseconds turn_life);
     [[nodiscard]] clock::time_point end_turn_if_stalled(milliseconds turn_life) noexcept;
     void assign_turn(std::unique_lock<std::mutex> lock) noexcept;
     void serve_first(std::unique_lock<std::mutex> lock, entry result) noexcept;

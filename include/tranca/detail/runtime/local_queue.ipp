@@ -44,7 +44,7 @@ bool local_queue::try_take_turn() noexcept {
     return is_turn_taken_ = true;
 }
 
-task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point deadline, milliseconds ttl,
+task<local_queue::entry> local_queue::enter(wait_context& requester, clock::time_point deadline, milliseconds ttl,
                                             std::shared_ptr<lease>& passed_lease) {
     const auto turn_life = std::clamp(ttl, milliseconds{250}, longest_ticket);
     for (;;) {
@@ -59,7 +59,7 @@ task<local_queue::entry> local_queue::enter(caller& requester, clock::time_point
     }
 }
 
-task<local_queue::entry> local_queue::wait_in_queue(caller& requester, waiter& self, milliseconds turn_life) {
+task<local_queue::entry> local_queue::wait_in_queue(wait_context& requester, waiter& self, milliseconds turn_life) {
     std::unique_lock lock{mutex_};
     const auto place = waiters_.insert(waiters_.end(), &self);
     has_had_waiters_ = true;

@@ -22,7 +22,7 @@ public:
     virtual ~lock() = default;
 
     /// Acquires it on its servers. A deadline in the past: one attempt. `requester` must outlive the task.
-    [[nodiscard]] virtual acquired_lease acquire(caller& requester, clock::time_point deadline) const = 0;
+    [[nodiscard]] virtual acquired_lease acquire(wait_context& requester, clock::time_point deadline) const = 0;
 
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
 
@@ -32,7 +32,7 @@ protected:
 
     /// The same, after the replicas that the options ask for have acknowledged all keys. If too few do, releases it and
     /// throws.
-    [[nodiscard]] acquired_lease start_replicated_lease(caller& requester, holding acquired) const;
+    [[nodiscard]] acquired_lease start_replicated_lease(wait_context& requester, holding acquired) const;
 
 private:
     std::shared_ptr<const lock_context> context_;
@@ -43,15 +43,15 @@ class remote_lock : public lock {
 public:
     using lock::lock;
 
-    acquired_lease acquire(caller& requester, clock::time_point deadline) const override;
+    acquired_lease acquire(wait_context& requester, clock::time_point deadline) const override;
 
     /// Takes over what guard::hand_off() has left under this token. Null: it is no longer there.
-    [[nodiscard]] acquired_lease adopt(caller& requester, token offered) const;
+    [[nodiscard]] acquired_lease adopt(wait_context& requester, token offered) const;
 
 private:
-    [[nodiscard]] driver make_driver(caller& requester, clock::time_point deadline, wait_limit& limit) const;
+    [[nodiscard]] driver make_driver(wait_context& requester, clock::time_point deadline, wait_limit& limit) const;
     [[nodiscard]] std::shared_ptr<lease> start_lease_of(driver& one_key) const;
-    [[nodiscard]] acquired_lease start_replicated_lease_of(caller& requester, driver& one_key) const;
+    [[nodiscard]] acquired_lease start_replicated_lease_of(wait_context& requester, driver& one_key) const;
 };
 
 /// Lets the threads of a process pass this lock on among themselves. `options` is a hash of what the context does not
@@ -60,7 +60,7 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 
 /// Acquires it, and reports by events how that went. An empty guard: taken, or stopped. Errors name the key.
 /// `primitive` must outlive the task.
-[[nodiscard]] task<guard> acquire(caller& requester, const lock& primitive, clock::time_point deadline);
+[[nodiscard]] task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline);
 
 /// The same for remote_lock::adopt(), on this thread.
 [[nodiscard]] guard adopt(const lock& primitive, const token& offered);

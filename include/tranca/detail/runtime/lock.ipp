@@ -32,7 +32,8 @@ std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
 }
 
 // WAIT blocks its connection, and counts only the writes of that connection. So a renewal goes before it.
-task<std::int64_t> await_replicas(caller& requester, const lock_context& lock, std::size_t index, const token& owner) {
+task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock, std::size_t index,
+                                  const token& owner) {
     const auto& wanted = lock.replicas;
     auto commands = script::with_text(lock.commands_of(index).extend(owner, lock.times.ttl()));
     if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
@@ -86,11 +87,11 @@ public:
     std::shared_ptr<lease> held{};
 
     // Keeps these arguments out of the frame of acquire().
-    [[nodiscard]] task<local_queue::entry> enter_queue(caller& requester, clock::time_point deadline) {
+    [[nodiscard]] task<local_queue::entry> enter_queue(wait_context& requester, clock::time_point deadline) {
         return lock_.queue().enter(requester, deadline, lock_.times.ttl(), held);
     }
 
-    [[nodiscard]] guard finish(const caller& requester) {
+    [[nodiscard]] guard finish(const wait_context& requester) {
         end_turn();
         if (!held && !requester.is_cancelled()) require_open(lock_);
         auto result = internals::make_guard(std::move(held));
@@ -133,7 +134,7 @@ private:
     clock::time_point start_ = has_handler() ? clock::now() : clock::time_point{};
 };
 
-task<guard> acquire(caller& requester, const lock& primitive, clock::time_point deadline) {
+task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline) {
     using entry = local_queue::entry;
     acquire_scope scope{primitive.context()};
     try {
@@ -153,7 +154,7 @@ guard adopt(const lock& primitive, const token& offered) {
     acquire_scope scope{primitive.context()};
     try {
         require_open(primitive.context());
-        thread_caller this_thread{{}, primitive.context().client().closing()};
+        blocking_context this_thread{{}, primitive.context().client().closing()};
         scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offered).get();
         return scope.finish(this_thread);
     } catch (...) {
@@ -162,7 +163,7 @@ guard adopt(const lock& primitive, const token& offered) {
 }
 
 // The request is repeated with the same new token, so a lost reply costs only time. The lease counts from the first.
-acquired_lease remote_lock::adopt(caller& requester, token offered) const {
+acquired_lease remote_lock::adopt(wait_context& requester, token offered) const {
     const auto& commands = context().commands_of();
     auto check_limit = wait_limit::with_connecting(context().client().where());
     if (!is_server_checked(context(), 0)) co_await check_server(requester, context(), 0, check_limit);
@@ -206,12 +207,12 @@ static holding holding_of(driver& one_key) {
 }
 
 // Under contention a plain attempt would only be refused. Without a local queue, fairness::strict forbids it.
-driver remote_lock::make_driver(caller& requester, clock::time_point deadline, wait_limit& limit) const {
+driver remote_lock::make_driver(wait_context& requester, clock::time_point deadline, wait_limit& limit) const {
     const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
     return {requester, context(), 0, token::generate(), limit, {deadline, starts_plainly}};
 }
 
-acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadline) const {
+acquired_lease remote_lock::acquire(wait_context& requester, clock::time_point deadline) const {
     auto limit = wait_limit::of_acquire(context(), deadline);
     auto one_key = make_driver(requester, deadline, limit);
     const bool is_granted = co_await one_key.run();
@@ -225,7 +226,7 @@ acquired_lease remote_lock::acquire(caller& requester, clock::time_point deadlin
 // Functions of their own, so that the frame of a wait has no room for a holding.
 std::shared_ptr<lease> remote_lock::start_lease_of(driver& one_key) const { return start_lease(holding_of(one_key)); }
 
-acquired_lease remote_lock::start_replicated_lease_of(caller& requester, driver& one_key) const {
+acquired_lease remote_lock::start_replicated_lease_of(wait_context& requester, driver& one_key) const {
     return start_replicated_lease(requester, holding_of(one_key));
 }
 
@@ -241,7 +242,7 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     }
 }
 
-acquired_lease lock::start_replicated_lease(caller& requester, holding acquired) const {
+acquired_lease lock::start_replicated_lease(wait_context& requester, holding acquired) const {
     if (!is_wanted(context().replicas)) co_return start_lease(std::move(acquired));
     std::optional<error> failure;
     try {

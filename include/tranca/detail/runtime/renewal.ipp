@@ -116,7 +116,7 @@ void apply_batch_results(const batch& keys, call& answered) {
 }
 
 // If it fails for lack of memory, the renewal is due again before the lease ends.
-detached send_renewal(std::shared_ptr<io_caller> requester, batch keys) {
+detached send_renewal(std::shared_ptr<async_context> requester, batch keys) {
     const auto& lock = keys.front().lock();
     const auto index = keys.front().index;
     const call_options options{.time_limit = time_limit_for(keys), .is_urgent = true};
@@ -129,7 +129,7 @@ detached send_renewal(std::shared_ptr<io_caller> requester, batch keys) {
 }
 
 void start_renewal(batch keys) {
-    const auto requester = std::make_shared<io_caller>(keys.front().lock().client());
+    const auto requester = std::make_shared<async_context>(keys.front().lock().client());
     requester->start(send_renewal(requester, std::move(keys)));
 }
 

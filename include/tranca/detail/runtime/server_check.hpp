@@ -13,7 +13,7 @@
 
 #include <map>
 
-#include <tranca/detail/runtime/exchange.hpp>
+#include <tranca/detail/runtime/round_trip.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -50,7 +50,7 @@ private:
 }
 
 /// Sends that check, and waits for it. Throws error, never in doubt.
-[[nodiscard]] task<void> check_server(caller& requester, const lock_context& lock, std::size_t index,
+[[nodiscard]] task<void> check_server(wait_context& requester, const lock_context& lock, std::size_t index,
                                       wait_limit& limit);
 
 /// A call_reader for the call of server_checks::start(). Throws for missing permissions, an unsupported server and

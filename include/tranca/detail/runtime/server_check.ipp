@@ -133,7 +133,7 @@ std::int64_t read_rights(const lock_context& lock, call& probe) {
     return 1;
 }
 
-task<void> check_server(caller& requester, const lock_context& lock, std::size_t index, wait_limit& limit) {
+task<void> check_server(wait_context& requester, const lock_context& lock, std::size_t index, wait_limit& limit) {
     auto& client = lock.client(index);
     const auto begun = clock::now();
     // With Sentinel or a Cluster, the first round may only discover the key's server. The second checks that server.

@@ -1,4 +1,4 @@
-#include <tranca/detail/runtime/callback_queue.hpp>
+#include <tranca/detail/util/callback_queue.hpp>
 
 #include <algorithm>
 #include <utility>

@@ -1,47 +1,17 @@
 #pragma once
 
-// Reads and prints text: URLs, replies, and the names of keys.
-
-#include <algorithm>
-#include <charconv>
+// Builds and validates the names of Redis keys.
 
 #include <fmt/format.h>
 
 #include <tranca/command.hpp>
 #include <tranca/detail/common/strings.hpp>
+#include <tranca/detail/util/exceptions.hpp>
+#include <tranca/detail/util/parsing.hpp>
 #include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 
 namespace tranca::inline v1::detail {
-
-/// Throws errc::invalid_argument with a formatted text.
-template <class... Values>
-[[noreturn]] void refuse_argument(fmt::format_string<Values...> text, Values&&... values) {
-    throw error(errc::invalid_argument, fmt::format(text, std::forward<Values>(values)...));
-}
-
-/// Removes and returns the text before the first character that is in `ends`; all of it if there is none.
-[[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
-    const auto taken = text.substr(0, ends.size() == 1 ? text.find(ends.front()) : text.find_first_of(ends));
-    text.remove_prefix(taken.size());
-    return taken;
-}
-
-/// The same, and drops the character that ended it.
-[[nodiscard]] inline std::string_view take_item(std::string_view& text, std::string_view ends) {
-    const auto taken = take_until(text, ends);
-    text.remove_prefix(std::min<std::size_t>(1, text.size()));
-    return taken;
-}
-
-/// Parses an integer. Empty unless the whole text is one.
-template <class Number>
-[[nodiscard]] std::optional<Number> parse_integer(std::string_view text) {
-    Number value{};
-    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return value;
-}
 
 /// `prefix` + `name` as a key. An empty name is refused even if the prefix is not. No I/O.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);

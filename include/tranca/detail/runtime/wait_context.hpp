@@ -1,14 +1,16 @@
 #pragma once
 
-// Who waits: a thread, which blocks, or a coroutine on the I/O thread, which is suspended.
+// A wait_context lets the blocking and the asynchronous API share their code. Waiting through a blocking_context
+// blocks the calling thread, while an async_context (io_loop.hpp) suspends a coroutine on the I/O thread.
 //
 //     while (!sent->is_done() && !requester.is_stopped()) co_await requester.wait_until(deadline, lock.clients);
 
 #include <mutex>
 #include <vector>
 
-#include <tranca/detail/net/process.hpp>
-#include <tranca/detail/runtime/task.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
+#include <tranca/detail/util/task.hpp>
+#include <tranca/detail/util/threads.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -17,12 +19,12 @@ class transport;
 
 using client_list = std::span<const std::shared_ptr<client_state>>;
 
-class caller {
+class wait_context {
 public:
     /// Either token ends its waits: the user's, and the client's.
-    explicit caller(std::stop_token stop = {}, std::stop_token closing = {}) noexcept
+    explicit wait_context(std::stop_token stop = {}, std::stop_token closing = {}) noexcept
         : stop_(std::move(stop)), closing_(std::move(closing)) {}
-    virtual ~caller() = default;
+    virtual ~wait_context() = default;
 
     /// Has the user given up?
     [[nodiscard]] bool is_cancelled() const noexcept { return stop_.stop_requested(); }
@@ -36,7 +38,7 @@ public:
     [[nodiscard]] virtual std::shared_ptr<waker> get_waker() = 0;
 
     struct wait {
-        caller& requester;
+        wait_context& requester;
         bool await_ready() const noexcept { return requester.is_thread(); }
         void await_suspend(std::coroutine_handle<> coroutine) const noexcept { requester.suspend(coroutine); }
         void await_resume() const noexcept {}
@@ -59,7 +61,7 @@ private:
 };
 
 /// Returns earlier if the requester is stopped.
-[[nodiscard]] task<void> sleep_until(caller& requester, clock::time_point when);
+[[nodiscard]] task<void> sleep_until(wait_context& requester, clock::time_point when);
 
 /// How a thread waits, and how it is woken: asleep, or in poll() as the poller of some transports.
 class sleeper final : public waker {
@@ -86,9 +88,9 @@ private:
 };
 
 /// A caller that blocks its thread while it waits.
-class thread_caller final : public caller {
+class blocking_context final : public wait_context {
 public:
-    using caller::caller;
+    using wait_context::wait_context;
 
     bool is_thread() const noexcept override { return true; }
     std::shared_ptr<waker> get_waker() override { return sleeper_; }

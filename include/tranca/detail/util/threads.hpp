@@ -1,9 +1,6 @@
 #pragma once
 
-// fork(), threads, and waits that can be interrupted, built on system/system.hpp.
-//
-// A child of fork() closes the sockets of its parent at once, without sending a byte. A direct clone() or vfork() is
-// not detected.
+// Threads, background tasks, and waits that can be interrupted.
 
 #include <atomic>
 #include <functional>
@@ -13,82 +10,12 @@
 #include <stop_token>
 #include <thread>
 
-#include <tranca/detail/protocol/failure.hpp>
-#include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/detail/common/durations.hpp>
 #include <tranca/detail/system/system.hpp>
+#include <tranca/detail/util/exceptions.hpp>
+#include <tranca/detail/util/fork_safety.hpp>
 
 namespace tranca::inline v1::detail {
-
-/// Remembers the process that made it. Each copy of the library in a process, as in a plug-in, counts the forks that it
-/// has seen. So a mark refers to the counter of the copy that made it.
-class process_mark {
-public:
-    process_mark() noexcept;
-
-    /// True in a child after fork(). One atomic load.
-    [[nodiscard]] bool is_inherited() const noexcept {
-        return forks_->load(std::memory_order_relaxed) != forks_before_;
-    }
-
-private:
-    const std::atomic<std::uint64_t>* forks_;
-    std::uint64_t forks_before_ = *forks_;
-};
-
-/// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked
-/// it.
-template <class T>
-class per_process {
-public:
-    ~per_process() {
-        if (is_current(slot_)) delete slot_.load();
-    }
-
-    /// The first call in a process constructs it from `arguments`. Thread-safe.
-    T& get(const auto&... arguments) const {
-        auto* const known = slot_.load();
-        return is_current(known) ? known->value : replace(known, arguments...);
-    }
-
-private:
-    struct slot {
-        T value;
-        process_mark made_in{};
-    };
-
-    static bool is_current(const slot* known) noexcept { return known != nullptr && !known->made_in.is_inherited(); }
-    [[gnu::noinline]] T& replace(slot* old, const auto&... arguments) const {
-        std::unique_ptr<slot> fresh{new slot{T{arguments...}}};
-        return slot_.compare_exchange_strong(old, fresh.get()) ? fresh.release()->value : old->value;
-    }
-
-    mutable std::atomic<slot*> slot_{nullptr};
-};
-
-/// The clock of leases. Unlike the steady clock, it goes on while the machine is suspended.
-[[nodiscard]] lease_time lease_now() noexcept;
-
-/// Converts times of the steady clock. Make it before the request whose time it converts. Then a suspension during that
-/// request counts against the lease.
-class lease_clock_offset {
-public:
-    lease_clock_offset() noexcept;
-    explicit lease_clock_offset(clock::duration offset) noexcept : offset_(offset) {}
-
-    [[nodiscard]] lease_time lease_time_of(clock::time_point time) const noexcept {
-        return lease_time{time.time_since_epoch() + offset_};
-    }
-
-private:
-    clock::duration offset_;
-};
-
-/// Converts a lease time to the steady clock. A later suspension makes the result too late.
-[[nodiscard]] clock::time_point steady_time_of(lease_time time) noexcept;
-
-/// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets os::last_error().
-[[nodiscard]] int open_socket(int family);
-void close_socket(int descriptor) noexcept;
 
 /// Starts a thread with every signal blocked. If the calling thread has a lower priority or fewer processors than the
 /// main thread, the new one gets those of the main thread, where the system allows that.

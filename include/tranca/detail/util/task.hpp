@@ -1,6 +1,6 @@
 #pragma once
 
-// Threads and coroutines run the same code. A function that may wait returns a task, and waits by caller::wait_until().
+// Threads and coroutines run the same code. A function that may wait returns a task, and waits by wait_context::wait_until().
 
 #include <coroutine>
 #include <exception>
@@ -27,7 +27,7 @@ struct task_result<void> {
 
 /// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended.
 ///
-///     task<int> answer(caller& requester) { co_await requester.wait_until(noon); co_return 42; }
+///     task<int> answer(wait_context& requester) { co_await requester.wait_until(noon); co_return 42; }
 ///     int result = answer(this_thread).get();
 ///
 /// It starts when it is called. Await it once, or call get() once if its caller is a thread.
@@ -46,19 +46,19 @@ public:
 
     // For co_await.
     [[nodiscard]] bool await_ready() const noexcept { return frame_.done(); }
-    void await_suspend(std::coroutine_handle<> caller) noexcept { frame_.promise().caller = caller; }
+    void await_suspend(std::coroutine_handle<> continuation) noexcept { frame_.promise().continuation = continuation; }
     T await_resume() {
         if (frame_.promise().failure) std::rethrow_exception(frame_.promise().failure);
         return frame_.promise().take();
     }
 
     struct promise_type : task_result<T> {
-        std::coroutine_handle<> caller{};  // suspended until this one ends
+        std::coroutine_handle<> continuation{};  // suspended until this one ends
         std::exception_ptr failure{};
 
         struct end : std::suspend_always {
             void await_suspend(frame ended) const noexcept {
-                if (const auto next = ended.promise().caller) next.resume();
+                if (const auto next = ended.promise().continuation) next.resume();
             }
         };
 
@@ -72,18 +72,6 @@ private:
     explicit task(frame started) noexcept : frame_(started) {}
 
     frame frame_;
-};
-
-/// Calls a function at the end of the scope.
-template <class Action>
-class scope_exit {
-public:
-    explicit scope_exit(Action action) noexcept : action_(std::move(action)) {}
-    scope_exit(const scope_exit&) = delete;
-    ~scope_exit() { action_(); }
-
-private:
-    Action action_;
 };
 
 /// A coroutine that nobody awaits. It starts when `frame` is resumed. An exception, as for lack of memory, ends it.

@@ -1,10 +1,7 @@
-#include <tranca/detail/net/process.hpp>
+#include <tranca/detail/util/threads.hpp>
 
 #include <algorithm>
-#include <mutex>
-#include <set>
 
-#include <tranca/detail/system/host.hpp>
 #include <tranca/error.hpp>
 
 namespace tranca::inline v1::detail {
@@ -16,74 +13,9 @@ namespace {
 // This runs when the module is loaded: later, another thread may hold the lock of the dynamic linker.
 [[maybe_unused]] const bool is_module_pinned = (os::pin_module(), true);
 
-struct process {
-    // Never destroyed: threads may still use it while the process exits.
-    static process& get() {
-        static auto* const instance = new process;
-        return *instance;
-    }
-
-    process() {
-        os::call_around_fork([] { get().mutex.lock(); }, [] { get().mutex.unlock(); }, [] { get().become_child(); });
-    }
-
-    void become_child() {
-        ++forks;
-        std::ranges::for_each(sockets, os::close);
-        sockets.clear();
-        mutex.unlock();
-    }
-
-    std::atomic<std::uint64_t> forks{0};
-    std::mutex mutex;  // held during fork()
-    std::set<int> sockets;
-};
-
 thread_local const std::stop_token* cancellation = nullptr;
 
 }  // namespace
-
-process_mark::process_mark() noexcept : forks_(&process::get().forks) {}
-
-lease_time lease_now() noexcept { return lease_time{os::time_with_suspensions()}; }
-
-// The clock of leases minus the steady clock. Readings err low, so it keeps the largest. It ignores changes below 1 ms,
-// so that conversions agree with one another.
-static clock::duration time_suspended() noexcept {
-    static std::atomic<clock::duration> known{clock::duration::min()};
-    const auto with_suspensions = lease_now().time_since_epoch();
-    const auto reading = with_suspensions - clock::now().time_since_epoch();
-    if (reading - milliseconds{1} > known.load()) known = reading;
-    return known;
-}
-
-lease_clock_offset::lease_clock_offset() noexcept : offset_(time_suspended()) {}
-
-clock::time_point steady_time_of(lease_time time) noexcept {
-    if (time == lease_time::max()) return clock::time_point::max();
-    return clock::time_point{time.time_since_epoch() - time_suspended()};
-}
-
-int open_socket(int family) {
-    auto& self = process::get();
-    const std::lock_guard lock{self.mutex};
-    const int descriptor = os::open_socket(family);
-    if (descriptor < 0) return descriptor;
-    try {
-        self.sockets.insert(descriptor);
-    } catch (...) {
-        os::close(descriptor);
-        throw;
-    }
-    return descriptor;
-}
-
-void close_socket(int descriptor) noexcept {
-    auto& self = process::get();
-    const std::lock_guard lock{self.mutex};
-    self.sockets.erase(descriptor);
-    os::close(descriptor);
-}
 
 std::thread start_thread(std::function<void()> work) try {
     return os::start_thread(std::move(work));

@@ -1,4 +1,4 @@
-#include <tranca/detail/runtime/caller.hpp>
+#include <tranca/detail/runtime/wait_context.hpp>
 
 #include <tranca/detail/runtime/client_state.hpp>
 
@@ -62,12 +62,12 @@ void sleeper::wait_until(clock::time_point when, client_list clients) {
     std::for_each(followed, transports_.end(), std::mem_fn(&transport::end_wait));
 }
 
-task<void> sleep_until(caller& requester, clock::time_point when) {
+task<void> sleep_until(wait_context& requester, clock::time_point when) {
     while (!requester.is_stopped() && clock::now() < when)
         co_await requester.wait_until(when);
 }
 
-void thread_caller::begin_wait(clock::time_point when, client_list clients) {
+void blocking_context::begin_wait(clock::time_point when, client_list clients) {
     if (!listener_ && (stop_.stop_possible() || closing_.stop_possible()))
         listener_.emplace(stop_, closing_, wake_function{sleeper_.get()});
     sleeper_->wait_until(when, clients);

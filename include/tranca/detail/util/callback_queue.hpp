@@ -11,8 +11,8 @@
 #include <condition_variable>
 #include <list>
 
-#include <tranca/detail/net/process.hpp>
-#include <tranca/detail/net/shared_list.hpp>
+#include <tranca/detail/util/shared_list.hpp>
+#include <tranca/detail/util/threads.hpp>
 
 namespace tranca::inline v1::detail {
 

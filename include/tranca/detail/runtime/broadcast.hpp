@@ -1,0 +1,35 @@
+#pragma once
+
+// Sends a request for every key of a lock, and combines the replies into one result.
+
+#include <tranca/detail/protocol/tally.hpp>
+#include <tranca/detail/runtime/round_trip.hpp>
+
+namespace tranca::inline v1::detail {
+
+/// Reads a call that is done, as result_of() does. Throws error.
+using call_reader = std::int64_t (*)(const lock_context& lock, call& answered);
+
+/// The call_reader for releases and extensions.
+[[nodiscard]] std::int64_t read_result(const lock_context& lock, call& answered);
+
+/// One call for each key of a lock. A null call counts as a success.
+using broadcast = std::vector<std::shared_ptr<call>>;
+
+/// Sends `make_request(index)` for each key. The requester must wait for the calls next.
+[[nodiscard]] broadcast start_broadcast(wait_context& requester, const lock_context& lock, const call_options& options,
+                                        const auto& make_request) {
+    broadcast calls;
+    calls.reserve(lock.key_count());
+    for (std::size_t index = 0; index < lock.key_count(); ++index)
+        calls.push_back(start_call(requester, lock, index, make_request(index), options));
+    return calls;
+}
+
+/// Waits for all replies, or in a quorum until a majority has decided. Also ends at the limit, and on a stop request.
+/// It cancels nothing.
+[[nodiscard]] task<lock_result> await_broadcast(wait_context& requester, const lock_context& lock,
+                                                const broadcast& calls, wait_limit limit,
+                                                call_reader read = read_result);
+
+}  // namespace tranca::inline v1::detail

@@ -1,0 +1,76 @@
+#include <tranca/detail/runtime/broadcast.hpp>
+
+namespace tranca::inline v1::detail {
+
+std::int64_t read_result(const lock_context&, call& answered) {
+    if (const auto failure = answered.failure()) throw *failure;
+    return result_of(answered.replies().front());
+}
+
+namespace {
+
+tally count_results(const lock_context& lock, const broadcast& calls, call_reader read) {
+    tally votes{.keys = calls.size(), .needed = lock.keys_needed()};
+    for (const auto& sent : calls) {
+        if (!sent) votes.add(1);
+        if (!sent || !sent->is_done()) continue;
+        try {
+            if (sent->replies().empty()) {
+                votes.add(*sent->failure());
+                continue;
+            }
+            const auto result = read(lock, *sent);
+            votes.add(result);
+            if (result == 1) votes.first_sent = std::min(votes.first_sent.value_or(sent->sent_at()), sent->sent_at());
+        } catch (const error& failure) {
+            votes.add(failure);
+        }
+    }
+    return votes;
+}
+
+bool is_decided(const lock_context& lock, const tally& votes) {
+    return votes.is_complete() || (lock.is_quorum() && (votes.result() || votes.is_hopeless()));
+}
+
+lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes, clock::time_point begun) {
+    lock_result result{.value = votes.result().value_or(0), .sent = votes.first_sent.value_or(begun)};
+    result.was_in_doubt = std::ranges::any_of(
+        calls, [&](const auto& sent) { return sent && (sent->is_done() || !votes.result()) && sent->is_in_doubt(); });
+    if (votes.result()) return result;
+    result.failure = in_doubt_if(*votes.failure, result.was_in_doubt);
+    if (lock.is_quorum()) {
+        const auto text =
+            fmt::format("{} of {} servers replied; {}", votes.done + votes.refused, votes.keys, votes.failure->text());
+        result.failure = in_doubt_if(error{votes.failure->reason(), text}, result.was_in_doubt);
+    }
+    result.was_in_doubt = result.was_in_doubt || votes.done > 0;
+    return result;
+}
+
+}  // namespace
+
+task<lock_result> await_broadcast(wait_context& requester, const lock_context& lock, const broadcast& calls,
+                                  wait_limit limit, call_reader read) {
+    const auto begun = clock::now();
+    const bool has_time = begun < limit.end();
+    // Looks at the calls first, since a shared one may have been done before the requester's waker was added.
+    auto votes = count_results(lock, calls, read);
+    // Waits at least once for a pending call, so that it is written.
+    for (bool is_over = votes.is_complete(); !is_over;) {
+        const bool must_not_wait = requester.is_stopped() || is_decided(lock, votes);
+        co_await requester.wait_until(must_not_wait ? clock::time_point::min() : limit.next_check(), lock.clients);
+        votes = count_results(lock, calls, read);
+        is_over = is_decided(lock, votes) || limit.is_over(clock::now()) || requester.is_stopped();
+    }
+    // A caller that has not waited for its whole time has learnt nothing about silence.
+    const auto silent_since = has_time && !requester.is_stopped() ? begun : clock::time_point::min();
+    if (!is_decided(lock, votes))
+        for (std::size_t index = 0; index < calls.size(); ++index)
+            if (calls[index] && !calls[index]->is_done())
+                votes.add(no_reply(lock.client(index), *calls[index], silent_since));
+    if (!votes.result() && !votes.failure) votes = count_results(lock, calls, read);  // the last reply has just come
+    co_return result_from(lock, calls, votes, begun);
+}
+
+}  // namespace tranca::inline v1::detail

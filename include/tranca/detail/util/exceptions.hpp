@@ -1,0 +1,23 @@
+#pragma once
+
+// Helpers for throwing errors, and for converting other exceptions to errors.
+
+#include <fmt/format.h>
+
+#include <tranca/error.hpp>
+
+namespace tranca::inline v1::detail {
+
+/// Throws errc::invalid_argument with a formatted text.
+template <class... Values>
+[[noreturn]] void refuse_argument(fmt::format_string<Values...> text, Values&&... values) {
+    throw error(errc::invalid_argument, fmt::format(text, std::forward<Values>(values)...));
+}
+
+/// A preallocated error, in doubt. Never destroyed: threads may still use it while the process exits.
+[[nodiscard]] inline const error& no_memory() {
+    static const auto* const failure = new error(errc::no_resources, "no memory is left", effect::in_doubt);
+    return *failure;
+}
+
+}  // namespace tranca::inline v1::detail

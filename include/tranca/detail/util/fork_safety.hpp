@@ -1,0 +1,62 @@
+#pragma once
+
+// Keeps a child process from using the state of its parent. The child closes the library's sockets right after fork(),
+// without sending anything. A direct clone() or vfork() is not detected.
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+namespace tranca::inline v1::detail {
+
+/// Remembers the process that made it. Each copy of the library in a process, as in a plug-in, counts the forks that it
+/// has seen. So a mark refers to the counter of the copy that made it.
+class process_mark {
+public:
+    process_mark() noexcept;
+
+    /// True in a child after fork(). One atomic load.
+    [[nodiscard]] bool is_inherited() const noexcept {
+        return forks_->load(std::memory_order_relaxed) != forks_before_;
+    }
+
+private:
+    const std::atomic<std::uint64_t>* forks_;
+    std::uint64_t forks_before_ = *forks_;
+};
+
+/// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked
+/// it.
+template <class T>
+class per_process {
+public:
+    ~per_process() {
+        if (is_current(slot_)) delete slot_.load();
+    }
+
+    /// The first call in a process constructs it from `arguments`. Thread-safe.
+    T& get(const auto&... arguments) const {
+        auto* const known = slot_.load();
+        return is_current(known) ? known->value : replace(known, arguments...);
+    }
+
+private:
+    struct slot {
+        T value;
+        process_mark made_in{};
+    };
+
+    static bool is_current(const slot* known) noexcept { return known != nullptr && !known->made_in.is_inherited(); }
+    [[gnu::noinline]] T& replace(slot* old, const auto&... arguments) const {
+        std::unique_ptr<slot> fresh{new slot{T{arguments...}}};
+        return slot_.compare_exchange_strong(old, fresh.get()) ? fresh.release()->value : old->value;
+    }
+
+    mutable std::atomic<slot*> slot_{nullptr};
+};
+
+/// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets os::last_error().
+[[nodiscard]] int open_socket(int family);
+void close_socket(int descriptor) noexcept;
+
+}  // namespace tranca::inline v1::detail

@@ -1,0 +1,61 @@
+#include <tranca/detail/util/fork_safety.hpp>
+
+#include <algorithm>
+#include <mutex>
+#include <set>
+
+#include <tranca/detail/system/system.hpp>
+
+namespace tranca::inline v1::detail {
+
+namespace {
+
+struct fork_registry {
+    // Never destroyed: threads may still use it while the process exits.
+    static fork_registry& get() {
+        static auto* const instance = new fork_registry;
+        return *instance;
+    }
+
+    fork_registry() {
+        os::call_around_fork([] { get().mutex.lock(); }, [] { get().mutex.unlock(); }, [] { get().become_child(); });
+    }
+
+    void become_child() {
+        ++forks;
+        std::ranges::for_each(sockets, os::close);
+        sockets.clear();
+        mutex.unlock();
+    }
+
+    std::atomic<std::uint64_t> forks{0};
+    std::mutex mutex;  // held during fork()
+    std::set<int> sockets;
+};
+
+}  // namespace
+
+process_mark::process_mark() noexcept : forks_(&fork_registry::get().forks) {}
+
+int open_socket(int family) {
+    auto& self = fork_registry::get();
+    const std::lock_guard lock{self.mutex};
+    const int descriptor = os::open_socket(family);
+    if (descriptor < 0) return descriptor;
+    try {
+        self.sockets.insert(descriptor);
+    } catch (...) {
+        os::close(descriptor);
+        throw;
+    }
+    return descriptor;
+}
+
+void close_socket(int descriptor) noexcept {
+    auto& self = fork_registry::get();
+    const std::lock_guard lock{self.mutex};
+    self.sockets.erase(descriptor);
+    os::close(descriptor);
+}
+
+}  // namespace tranca::inline v1::detail

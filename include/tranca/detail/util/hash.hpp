@@ -1,0 +1,17 @@
+#pragma once
+
+#include <array>
+#include <concepts>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+namespace tranca::inline v1::detail {
+
+/// One hash of several numbers.
+[[nodiscard]] std::size_t hash_of(std::integral auto... numbers) noexcept {
+    const std::array words{static_cast<std::uint64_t>(numbers)...};
+    return std::hash<std::string_view>{}({reinterpret_cast<const char*>(words.data()), sizeof words});
+}
+
+}  // namespace tranca::inline v1::detail

@@ -1,0 +1,31 @@
+#pragma once
+
+// The clock that leases are measured with. Unlike the steady clock, it keeps running while the machine is suspended.
+
+#include <tranca/time.hpp>
+
+namespace tranca::inline v1::detail {
+
+using lease_time = std::chrono::time_point<struct lease_clock, clock::duration>;
+
+[[nodiscard]] lease_time lease_now() noexcept;
+
+/// Converts times of the steady clock. Make it before the request whose time it converts. Then a suspension during that
+/// request counts against the lease.
+class lease_clock_offset {
+public:
+    lease_clock_offset() noexcept;
+    explicit lease_clock_offset(clock::duration offset) noexcept : offset_(offset) {}
+
+    [[nodiscard]] lease_time lease_time_of(clock::time_point time) const noexcept {
+        return lease_time{time.time_since_epoch() + offset_};
+    }
+
+private:
+    clock::duration offset_;
+};
+
+/// Converts a lease time to the steady clock. A later suspension makes the result too late.
+[[nodiscard]] clock::time_point steady_time_of(lease_time time) noexcept;
+
+}  // namespace tranca::inline v1::detail

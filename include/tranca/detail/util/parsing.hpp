@@ -1,0 +1,35 @@
+#pragma once
+
+// Helpers for splitting and parsing strings.
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <string_view>
+
+namespace tranca::inline v1::detail {
+
+/// Removes and returns the text before the first character that is in `ends`; all of it if there is none.
+[[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
+    const auto taken = text.substr(0, ends.size() == 1 ? text.find(ends.front()) : text.find_first_of(ends));
+    text.remove_prefix(taken.size());
+    return taken;
+}
+
+/// The same, and drops the character that ended it.
+[[nodiscard]] inline std::string_view take_item(std::string_view& text, std::string_view ends) {
+    const auto taken = take_until(text, ends);
+    text.remove_prefix(std::min<std::size_t>(1, text.size()));
+    return taken;
+}
+
+/// Parses an integer. Empty unless the whole text is one.
+template <class Number>
+[[nodiscard]] std::optional<Number> parse_integer(std::string_view text) {
+    Number value{};
+    const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (failure != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+    return value;
+}
+
+}  // namespace tranca::inline v1::detail
