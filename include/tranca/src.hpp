@@ -53,6 +53,7 @@
 #include <tranca/detail/protocol/permit_protocol.ipp>
 #include <tranca/detail/protocol/protocol.ipp>
 #include <tranca/detail/protocol/request.ipp>
+#include <tranca/detail/protocol/scripts.ipp>
 #include <tranca/detail/protocol/tally.ipp>
 #include <tranca/detail/runtime/background_requests.ipp>
 #include <tranca/detail/runtime/broadcast.ipp>

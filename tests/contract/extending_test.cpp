@@ -150,8 +150,8 @@ TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
             connected.run(script::with_text(command));
     };
     drain(redis);
-    send(commands.extend(lease_of(held)->owner(), 1h));
-    send(commands.extend(lease_of(held)->owner(), 10s));
+    send(commands.extend(lease_of(held)->holder(), 1h));
+    send(commands.extend(lease_of(held)->holder(), 10s));
     send(commands.acquire(lease_of(held)->owner(), std::nullopt));
     EXPECT_GT(milliseconds{milliseconds_left()}, 50min);
 }

@@ -15,7 +15,7 @@ static_assert(noexcept(std::declval<guard&>().release()) && noexcept(std::declva
 
 bool is_release(const std::vector<std::string>& arguments) {
     if (arguments.front() != "EVALSHA") return false;
-    return arguments[1] == scripts::release_mutex().sha1() || std::ranges::count(arguments, "release") == 1;
+    return is_release_script(arguments[1]);
 }
 
 class Guard : public contract {

@@ -174,7 +174,7 @@ TEST_F(Async, StoppedBeforeTheServerReadsItsRequestLeavesNothing) {
     static_cast<void>(mutex{slow, "other"}.acquire());  // its rights are known
     guard theirs = lock.acquire();
     proxy.forget_commands();
-    const auto requests = proxy.hold(calling(scripts::acquire_mutex()));
+    const auto requests = proxy.hold(calling(scripts::mutex_acquire));
     outcome one;
     std::stop_source stop;
     acquire(mutex{slow, "thing"}, 60s, one, stop.get_token());
@@ -183,7 +183,7 @@ TEST_F(Async, StoppedBeforeTheServerReadsItsRequestLeavesNothing) {
     ASSERT_TRUE(completes(one));
     theirs.release();
     proxy.let_go(requests);
-    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands(calling(scripts::release_mutex())) > 0; }));
+    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands(calling(scripts::mutex_release)) > 0; }));
     EXPECT_TRUE(mutex(slow, "thing").try_acquire());
 }
 

@@ -23,8 +23,8 @@ constexpr milliseconds woken = 1'500ms;
     return {.lease = {.ttl = ttl, .renew_every = renew_every}};
 }
 
-[[nodiscard]] inline command_match extension() { return calling(detail::scripts::extend_mutex); }
-[[nodiscard]] inline command_match release() { return calling(scripts::release_mutex()); }
+[[nodiscard]] inline command_match extension() { return calling(detail::scripts::mutex_extend); }
+[[nodiscard]] inline command_match release() { return calling(scripts::mutex_release); }
 
 /// One acquisition on a thread of its own; stopped at the end of its scope.
 class waiter {
@@ -86,7 +86,7 @@ protected:
     /// What the acquire and the release of another process do.
     void occupy(milliseconds ttl = 60s) { raw.set(lock_key, occupant, ttl); }
     void vacate() {
-        raw.must({"EVAL", std::string{scripts::release_mutex().text}, "4", lock_key, helper_key(lock_key, "queue"),
+        raw.must({"EVAL", std::string{scripts::mutex_release.text}, "4", lock_key, helper_key(lock_key, "queue"),
                   helper_key(lock_key, "tickets"), fence_key, occupant});
     }
 

@@ -141,9 +141,9 @@ TEST_F(ReleaseAfter, IsNotOverwrittenByAResentRenewal) {
     flush_scripts(server);
     proxy.hold_reply(extension());
     ASSERT_TRUE(proxy.wait_until_held(10s));
-    raw.must({"SCRIPT", "LOAD", std::string{scripts::transfer_mutex().text}});
+    raw.must({"SCRIPT", "LOAD", std::string{scripts::mutex_transfer.text}});
     std::jthread releasing{[&] { held.release_after(1h); }};
-    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(calling(scripts::transfer_mutex())) > 0; }));
+    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(calling(scripts::mutex_transfer)) > 0; }));
     proxy.let_go();
     releasing.join();
     state_of(through)->drain();

@@ -23,7 +23,7 @@ TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
     const auto owner = raw.get(lock_key);
     proxy.forget_commands();
     proxy.cut();
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.commands(calling(scripts::acquire_mutex())) >= 2; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.commands(calling(scripts::mutex_acquire)) >= 2; }));
     proxy.cut();
     proxy.pass();
     ASSERT_TRUE(next.granted_within(20s));

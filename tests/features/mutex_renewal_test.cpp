@@ -60,7 +60,7 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     workers.clear();
     std::map<std::string, int> releases;
     for (const auto& command : monitor.take())
-        if (std::ranges::count(command.arguments, scripts::release_mutex().sha1()) == 1)
+        if (std::ranges::count(command.arguments, scripts::mutex_release.sha1()) == 1)
             ++releases[command.arguments.back()];  // by their token
     EXPECT_EQ(releases.size(), 8u * 40);
     EXPECT_TRUE(std::ranges::all_of(releases, [](const auto& each) { return each.second == 1; }));
@@ -109,8 +109,8 @@ TEST_F(Renewal, OfABatchRenewsTheHealthyLocksAndShortensNone) {
     raw.set("taken", "c-other", 5s);
     raw.set("longer", "d-label", 1h);
     raw.set("endless", "e-label");
-    const auto results = redis.run(
-        script::with_text(scripts::extend_mutex.call(keys, 60'000ms, "a-label\nb-label\nc-label\nd-label\ne-label")));
+    const auto results = redis.run(script::with_text(
+        scripts::mutex_extend.call(keys, 60'000ms, "a-label", "b-label", "c-label", "d-label", "e-label")));
     std::vector<std::int64_t> numbers;
     for (std::size_t i = 0; i < results.size(); ++i)
         numbers.push_back(results[i].integer());
@@ -136,7 +136,7 @@ TEST_F(Renewal, OfAHealthyBatchIsNotRepeatedSingly) {
 TEST_F(Renewal, FailureInABatchIsConfirmedSingly) {
     const fake_server sharded{after_handshake([&](const seen_command& command) {
         if (command.arguments.front() == "SET") return fake_reply{"+OK\r\n"};
-        if (command.arguments.at(1) != scripts::extend_mutex.sha1()) return fake_reply{":1\r\n"};
+        if (command.arguments.at(1) != scripts::mutex_extend.sha1()) return fake_reply{":1\r\n"};
         std::string results = "*" + command.arguments.at(2) + "\r\n:1\r\n";
         for (int i = 1; i < std::stoi(command.arguments[2]); ++i)
             results += ":0\r\n";
@@ -147,7 +147,7 @@ TEST_F(Renewal, FailureInABatchIsConfirmedSingly) {
     std::vector<guard> held;
     for (int i = 0; i < 20; ++i)
         held.push_back(mutex{behind_proxy, std::to_string(i), options}.acquire());
-    const auto batch = text_like("^EVALSHA " + std::string{scripts::extend_mutex.sha1()} + " (?!1 )");
+    const auto batch = text_like("^EVALSHA " + std::string{scripts::mutex_extend.sha1()} + " (?!1 )");
     EXPECT_TRUE(eventually(generous_timeout, [&] { return sharded.commands(batch) >= 2; }));
     EXPECT_TRUE(renewed(2 * held.size()));
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);

@@ -165,11 +165,11 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     static_cast<void>(held_on_all(lock, 3).release());
     ASSERT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
     flush_scripts(node(2));
-    node(2).must({"SCRIPT", "LOAD", std::string{scripts::release_mutex().text}});
+    node(2).must({"SCRIPT", "LOAD", std::string{scripts::mutex_release.text}});
     // The first attempt is plain, and is refused. The later ones use the script.
     occupy(0);
     occupy(1);
-    link.hold_reply(calling(scripts::acquire_mutex()));
+    link.hold_reply(calling(scripts::mutex_acquire));
     auto released = std::async(std::launch::async, [&] { return lock.acquire().release(); });
     EXPECT_TRUE(link.wait_until_held(generous_timeout));
     node(0).must({"DEL", lock_key});

@@ -344,34 +344,18 @@ TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
     }
 }
 
-using SemaphorePermissions = redis_fixture;
-
-TEST_F(SemaphorePermissions, NumberedSemaphoreIsCheckedEvenAfterAPlainOne) {
-    const auto user = user_without(server, {"hmget"});  // only the release of numbers needs it
-    const client limited{user.url()};
-    EXPECT_TRUE(semaphore(limited, "plain", 1).acquire());
-    const semaphore numbered{limited, "numbered", 1, {.numbered = true}};
-    EXPECT_TRUE(fails_with(errc::no_permission, [&] { return numbered.try_acquire(); }));
-}
-
 using PermitNumbers = semaphore_fixture;
 
-TEST_F(PermitNumbers, OutliveTheKeyThatRecordsThem) {
-    const client forgetful{server.url(), {.max_clock_setback = 100ms}};
-    const semaphore permits{forgetful, "thing", 2, {.lease = {.ttl = 3s}, .numbered = true}};
-    const auto first = permits.acquire();
-    EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(state_key) == 1; }));
-    EXPECT_THAT(permits_of(permits.try_acquire()), ElementsAre(1));
-}
-
-TEST_F(PermitNumbers, AreNotGrantedUntilEveryHolderHasRestoredItsOwn) {
-    const client forgetful{server.url(), {.max_clock_setback = 1ms}};
-    const semaphore permits{forgetful, "thing", 2, {.lease = {.ttl = 60s}, .numbered = true}};
-    auto first = permits.acquire();
-    raw.del(state_key);
-    EXPECT_TRUE(permits.try_acquire().empty());
-    EXPECT_TRUE(first.extend());
-    EXPECT_THAT(permits_of(permits.try_acquire_for(generous_timeout)), ElementsAre(1));
+TEST_F(PermitNumbers, SurviveTheLossOfEveryHelperKey) {
+    const auto permits = numbered(5);
+    auto renewed = permits.acquire();
+    permits.acquire().release_after(1h);
+    const auto offer = permits.weighted(2).acquire().hand_off(1h);
+    for (const auto& helper : raw.keys("semaphore:thing:*"))
+        raw.del(helper);
+    EXPECT_THAT(permits_of(permits.try_acquire()), ElementsAre(4));
+    EXPECT_THAT(permits_of(permits.adopt(offer)), ElementsAre(2, 3));
+    EXPECT_TRUE(renewed.extend());
 }
 
 TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {
@@ -383,18 +367,34 @@ TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {
     EXPECT_THAT(permits_of(permits.acquire()), ElementsAre(1));
 }
 
-TEST_F(PermitNumbers, LastAsLongAsALongerTtl) {
+TEST_F(Limit, IsRecordedForAsLongAsALongerTtl) {
     auto held = numbered(3).acquire();
     ASSERT_TRUE(held.extend(72h));
     EXPECT_GT(milliseconds{raw.pttl(state_key)}, 71h);
 }
 
-TEST_F(PermitNumbers, OfALongReleaseAfterAreNotCutShortByAChangedLimit) {
+TEST_F(Limit, OfSetLimitOutlastsALongReleaseAfter) {
     const auto permits = numbered(3);
     permits.set_limit(2);
     permits.acquire().release_after(72h);
     static_cast<void>(permits.acquire());
     EXPECT_GT(milliseconds{raw.pttl(state_key)}, 71h);
+}
+
+TEST_F(Limit, StaysRecordedWhileAHolderRenews) {
+    const client forgetful{server.url(), {.max_clock_setback = 100ms}};
+    const auto held = semaphore{forgetful, "thing", 2, {.lease = {.ttl = 3s}}}.acquire();
+    EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(state_key) == 1; }));
+}
+
+TEST_F(Limit, IsForgottenSoonAfterALongLeaseEndsEarly) {
+    const auto permits = limited_to(2);
+    auto held = permits.acquire();
+    ASSERT_TRUE(held.extend(72h));
+    held.release();
+    EXPECT_LE(milliseconds{raw.pttl(state_key)}, 30s);
+    held = permits.adopt(permits.acquire().hand_off(72h));
+    EXPECT_LE(milliseconds{raw.pttl(state_key)}, 10s + 30s);
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ TEST_F(ErrorReplies, UnknownOneIsRetriedWithGrowingPausesUntilTheDeadline) {
     EXPECT_TRUE(failure.temporary());
     EXPECT_TRUE(failure.in_doubt()) << "the proxy may have passed the command on";
     // After pauses of 20, 40, 80, 160 and 320 ms, and at the deadline.
-    EXPECT_THAT(proxy.commands(calling(scripts::acquire_mutex())), AllOf(::testing::Ge(1U), ::testing::Le(6U)));
+    EXPECT_THAT(proxy.commands(calling(scripts::mutex_acquire)), AllOf(::testing::Ge(1U), ::testing::Le(6U)));
 }
 
 TEST_F(ErrorReplies, FinalOneEndsAWaitAtOnce) {
@@ -88,7 +88,7 @@ TEST_F(ErrorReplies, FinalOneEndsAWaitAtOnce) {
                                        {"ERR user_script:1: attempt to compare nil with number", errc::server}}) {
         proxy.refuse_with(text);
         EXPECT_TRUE(fails_with(reason, text, [&] { return lock.try_acquire_for(generous_timeout); }));
-        EXPECT_EQ(proxy.commands(calling(scripts::acquire_mutex())), 0U) << text;
+        EXPECT_EQ(proxy.commands(calling(scripts::mutex_acquire)), 0U) << text;
     }
 }
 

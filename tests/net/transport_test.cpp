@@ -1,4 +1,5 @@
 // All locks of a client share one pipelined connection. These tests use only the public API.
+#include <tranca/detail/protocol/scripts.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -102,8 +103,8 @@ TEST_F(Transport, OnlyTheReleaseIsResentForAnEndedToken) {
             return command.arguments[0] == "EVAL" && std::ranges::count(command.arguments, operation) == 1;
         });
     };
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return resent("release") == 1; }));
-    EXPECT_EQ(resent("acquire"), 0);
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return resent(scripts::semaphore_release.text) == 1; }));
+    EXPECT_EQ(resent(scripts::semaphore_acquire.text), 0);
     EXPECT_TRUE(permits.try_acquire());
 }
 

@@ -1,6 +1,6 @@
 // script_calls: recognizes the library's scripts among the commands that a proxy sees.
 //
-//     proxy.hold(calling(scripts::acquire_mutex()));
+//     proxy.hold(calling(scripts::mutex_acquire));
 #pragma once
 
 #include <tranca/detail/protocol/mutex_protocol.hpp>
@@ -9,6 +9,11 @@ namespace tranca::testing {
 
 [[nodiscard]] inline command_match calling(const detail::script& which) {
     return text_like("^EVALSHA " + std::string{which.sha1()} + " ");
+}
+
+[[nodiscard]] inline bool is_release_script(std::string_view sha1) {
+    using namespace detail::scripts;
+    return sha1 == mutex_release.sha1() || sha1 == semaphore_release.sha1() || sha1 == shared_release.sha1();
 }
 
 }  // namespace tranca::testing

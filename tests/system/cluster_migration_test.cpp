@@ -1,4 +1,5 @@
 // Slots that move while their locks are held, waited for, renewed and released.
+#include <tranca/detail/protocol/scripts.hpp>
 #include <tranca/detail/runtime/client_state.hpp>
 
 #include "support/cluster_fixture.hpp"
@@ -207,9 +208,9 @@ TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectForAnEndedToken) {
     EXPECT_TRUE(eventually(generous_timeout, [&] {
         for (const auto& command : monitor.take())
             arguments.insert(arguments.end(), command.arguments.begin(), command.arguments.end());
-        return std::ranges::count(arguments, "release") > 0;
+        return std::ranges::count(arguments, scripts::semaphore_release.sha1()) > 0;
     }));
-    EXPECT_EQ(std::ranges::count(arguments, "acquire"), 0);
+    EXPECT_EQ(std::ranges::count(arguments, scripts::semaphore_acquire.sha1()), 0);
     EXPECT_TRUE(permits.try_acquire());
 }
 

@@ -245,7 +245,7 @@ TEST_F(Acquisition, FinalErrorEndsItAtOnce) {
 
 // Rule 1. Each of those requests renews a grant that the client does not learn of.
 TEST_F(Acquisition, TokenIsReleasedAfterHalfATtlWithoutAReply) {
-    const auto is_release = [&] { return ask().at(1) == scripts::release_mutex().sha1(); };
+    const auto is_release = [&] { return ask().at(1) == scripts::mutex_release.sha1(); };
     for (int second = 0; second <= 3; ++second, now += 1s) {
         EXPECT_FALSE(is_release()) << second;
         static_cast<void>(fail(errc::timeout, effect::in_doubt));
@@ -264,7 +264,7 @@ TEST_F(Acquisition, TokenOfAGuardIsNeverReplaced) {
     machine->keep_token();
     for (int second = 0; second < 20; ++second, now += 1s)
         static_cast<void>(fail(errc::timeout, effect::in_doubt));
-    EXPECT_EQ(ask().at(1), scripts::acquire_mutex().sha1());
+    EXPECT_EQ(ask().at(1), scripts::mutex_acquire.sha1());
 }
 
 // Rule 9.

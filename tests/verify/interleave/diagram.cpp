@@ -10,7 +10,7 @@ namespace tranca::interleave {
 namespace {
 
 struct named_script {
-    const char* name;  // null: its first argument names the operation
+    const char* name;
     const detail::script& script;
 };
 
@@ -18,15 +18,24 @@ struct named_script {
     named_script { #name, detail::scripts::name }
 const named_script all_scripts[]{NAMED(fenced_read),
                                  NAMED(fenced_write),
-                                 NAMED(extend_mutex),
-                                 NAMED(extend_permits),
-                                 {"transfer", detail::scripts::transfer_mutex()},
-                                 NAMED(transfer_permits),
-                                 NAMED(renew_state),
-                                 {"acquire", detail::scripts::acquire_mutex()},
-                                 {"release", detail::scripts::release_mutex()},
-                                 {nullptr, detail::scripts::semaphore()},
-                                 {nullptr, detail::scripts::shared_mutex()}};
+                                 NAMED(mutex_acquire),
+                                 NAMED(mutex_adopt),
+                                 NAMED(mutex_confirm),
+                                 NAMED(mutex_extend),
+                                 NAMED(mutex_release),
+                                 NAMED(mutex_transfer),
+                                 NAMED(permits_extend),
+                                 NAMED(permits_renew_state),
+                                 NAMED(permits_transfer),
+                                 NAMED(semaphore_acquire),
+                                 NAMED(semaphore_acquire_numbered),
+                                 NAMED(semaphore_adopt),
+                                 NAMED(semaphore_release),
+                                 NAMED(semaphore_set_limit),
+                                 NAMED(shared_acquire),
+                                 NAMED(shared_downgrade),
+                                 NAMED(shared_release),
+                                 NAMED(shared_upgrade)};
 #undef NAMED
 
 constexpr std::size_t token_size = 32;
@@ -59,7 +68,7 @@ std::string diagram::describe(const std::vector<std::string>& command) const {
     if (command.size() > 3 && command[0].starts_with("EVAL"))
         for (const auto& entry : all_scripts)
             if (command[1] == entry.script.sha1() || command[1] == entry.script.text)
-                return (entry.name != nullptr ? entry.name : command.at(3 + std::stoul(command[2]))) + " " + command[3];
+                return std::string{entry.name} + " " + command[3];
     if (command.size() > 3 && command[0] == "EVAL") return "EVAL ... " + command[3];
     std::string result;
     for (const auto& word : command) {

@@ -2,7 +2,7 @@
 
 #include <sys/socket.h>
 
-#include <tranca/detail/protocol/mutex_protocol.hpp>
+#include "support/script_calls.hpp"
 
 #include "support/resp.hpp"
 #include "verify/interleave/diagram.hpp"
@@ -74,9 +74,7 @@ void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
             requests_.push_back({connection.get()});
         requests_.back().bytes += command;
         ++requests_.back().commands;
-        const bool is_release = std::ranges::count(words, "release") > 0 ||
-                                std::ranges::count(words, detail::scripts::release_mutex().sha1()) > 0;
-        if (is_release) released_tokens_.insert(tokens_in(command).at(0));
+        if (std::ranges::any_of(words, testing::is_release_script)) released_tokens_.insert(tokens_in(command).at(0));
     }
 }
 

@@ -12,25 +12,6 @@ using shared_client = std::shared_ptr<client_state>;
 constexpr milliseconds election_retry_delay{500};
 constexpr milliseconds watch_interval{500};
 
-// Where the leader of an elector is. A mutex decides who leads; see mutex_protocol.hpp.
-//
-//   announcements  a stream of one entry {address}. Its id is "<term>-0", and "<term>-1" after a resignation.
-//                  Ids only grow, so a leader that was replaced cannot overwrite the next one's entry.
-
-// KEYS lock (only so that a proxy picks its server), announcements
-// ARGV id, address, for how long to keep it in ms (0: for good)   Reply: 1, or 0 if there is a newer entry
-constexpr script announce_leader{R"lua(
-local result = redis.pcall('XADD', KEYS[2], 'MAXLEN', '1', ARGV[1], 'address', ARGV[2])
-if type(result) == 'table' then return string.find(result.err, 'smaller') and 0 or result end
-if ARGV[3] == '0' then redis.call('PERSIST', KEYS[2]) else redis.call('PEXPIRE', KEYS[2], ARGV[3]) end
-return 1
-)lua"};
-
-// KEYS lock, announcements   Reply: {the last announcement as XREVRANGE returns it, the value of the lock}
-constexpr script read_leader{R"lua(
-return {redis.call('XREVRANGE', KEYS[2], '+', '-', 'COUNT', '1'), redis.call('GET', KEYS[1])}
-)lua"};
-
 /// Makes the leader known until the end of its term.
 class announcement {
 public:
@@ -52,9 +33,10 @@ public:
 private:
     void send(std::string_view suffix, milliseconds life, clock::time_point until) const {
         const auto id = std::to_string(term_.number).append(suffix);
-        run_idempotent(client_,
-                       announce_leader.call({lease_of(held_)->context().name().bytes(), key_}, id, term_.address, life),
-                       until);
+        run_idempotent(
+            client_,
+            scripts::leader_announce.call({lease_of(held_)->context().name().bytes(), key_}, id, term_.address, life),
+            until);
     }
 
     const shared_client& client_;
@@ -105,7 +87,7 @@ void elector::run(const std::stop_token& stop,
 
 std::optional<term> elector::leader() const {
     const auto& client = lock_of(lock_)->context().clients.front();
-    const auto replies = run_idempotent(client, read_leader.call({lock_.main_key().bytes(), announcements_}));
+    const auto replies = run_idempotent(client, scripts::leader_read.call({lock_.main_key().bytes(), announcements_}));
     if (replies[0].size() == 0 || replies[1].is_nil()) return std::nullopt;
     const auto entry = replies[0][0];
     const auto id = entry[0].text();

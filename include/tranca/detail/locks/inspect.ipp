@@ -2,7 +2,6 @@
 
 #include <tranca/detail/common/check_and_delete.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>
-#include <tranca/detail/protocol/permit_protocol.hpp>
 #include <tranca/detail/runtime/lease.hpp>
 
 namespace tranca::inline v1 {
@@ -13,23 +12,6 @@ using namespace detail;
 using shared_client = std::shared_ptr<client_state>;
 
 constexpr std::size_t keys_per_request = 1'000;
-
-// Reads a lock in one step, also behind a proxy that knows no TIME. The formats are those of mutex_protocol.hpp and
-// permit_protocol.hpp.
-// KEYS the lock, queue, permit-queue, state
-// Reply: {type}, {'string', waiters, value, ms left}, or {'zset', waiters, holders, now, limit, state}.
-//        A semaphore without holders has no key, but may have a limit: its type is 'none', with the fields of a zset.
-constexpr script read_lock{R"lua(
-local key_type = redis.call('TYPE', KEYS[1]).ok
-if key_type ~= 'string' and key_type ~= 'zset' and key_type ~= 'none' then return {key_type} end
-local waiters = KEYS[2] == KEYS[1] and 0 or redis.call('ZCARD', KEYS[2]) + redis.call('ZCARD', KEYS[3])
-if key_type == 'string' then return {key_type, waiters, redis.call('GET', KEYS[1]), redis.call('PTTL', KEYS[1])} end
-if KEYS[4] == KEYS[1] then return {key_type, 0, {}, 0, false, {}} end  -- without helper keys it is no semaphore of ours
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-return {key_type, waiters, redis.call('ZRANGE', KEYS[1], '0', '-1', 'WITHSCORES'), now,
-        redis.call('HGET', KEYS[4], 'limit'), redis.call('HGETALL', KEYS[4])}
-)lua"};
 
 std::int64_t number_in(std::string_view digits) {
     std::int64_t value = 0;
@@ -48,20 +30,18 @@ lock_holder holder_of_string(std::string_view value, std::int64_t time_left) {
     return holder;
 }
 
-// `fields`: those of the state, each with its value.
-std::map<std::string_view, std::vector<std::int64_t>> numbers_by_owner(const reply_view& fields) {
-    std::map<std::string_view, std::vector<std::int64_t>> numbers;
-    for (std::size_t i = 0; i + 1 < fields.size(); i += 2)
-        for (auto text = fields[i + 1].text(); !text.empty();)
-            if (const auto number = parse_integer<std::int64_t>(take_item(text, " ")))
-                numbers[fields[i].text()].push_back(*number);
+// The permit numbers follow the label, after a line feed.
+std::vector<std::int64_t> numbers_after(std::string_view label) {
+    static_cast<void>(take_item(label, "\n"));
+    std::vector<std::int64_t> numbers;
+    for (auto text = take_item(label, "\n"); !text.empty();)
+        if (const auto number = parse_integer<std::int64_t>(take_item(text, " "))) numbers.push_back(*number);
     return numbers;
 }
 
 // Only the member for the first permit of a holder has the form "<token>|<role>|<label>".
 void read_permits(const reply_view& received, lock_state& state) {
     const auto members = received[2];
-    auto numbers = numbers_by_owner(received[5]);
     if (!received[4].is_nil()) state.limit = number_in(received[4].text());
     for (std::size_t i = 0; i + 1 < members.size(); i += 2) {
         auto label = members[i].text();
@@ -76,7 +56,7 @@ void read_permits(const reply_view& received, lock_state& state) {
                                  .since = token::of_text(owner).made_at(),
                                  .mode = role == "r" ? lock_mode::shared : lock_mode::exclusive,
                                  .permits = is_shared_mutex ? 1 : number_in(role),
-                                 .numbers = std::move(numbers[owner]),
+                                 .numbers = role.ends_with('n') ? numbers_after(label) : std::vector<std::int64_t>{},
                                  .token = std::string{owner},
                                  .entry = std::string{members[i].text()}});
     }
@@ -97,8 +77,8 @@ std::optional<lock_state> state_in(std::string_view name, const reply_view& rece
 // A name with braces that form no hash tag has no helper keys. Only the basic tier and other programs use such names.
 request query_for(std::string_view name) {
     const bool has_helper_keys = hash_slot(helper_key(name, "queue")) == hash_slot(name);
-    if (!has_helper_keys) return read_lock.call({name, name, name, name});
-    return read_lock.call(
+    if (!has_helper_keys) return scripts::inspect.call({name});
+    return scripts::inspect.call(
         {name, helper_key(name, "queue"), helper_key(name, "permit-queue"), helper_key(name, "state")});
 }
 
@@ -150,23 +130,17 @@ void scan(const shared_client& client, const std::optional<endpoint::address>& n
     } while (cursor != "0");
 }
 
-request release_for(const lock_state& lock, const lock_holder& holder) {
-    const key name{holder.key};
-    static constexpr script release_foreign_lock{check_and_delete};
-    if (!holder.since) return release_foreign_lock.call({holder.key}, holder.entry);
-    const auto owner = token::of_text(holder.token);
-    // With the fields that a later version may have added.
-    const auto label_at = lock.type == lock_state::kind::mutex ? token::size : holder.entry.find('|', token::size + 1);
-    const auto label = holder.entry.substr(label_at + 1);
-    if (lock.type == lock_state::kind::mutex) return mutex_protocol{name, {}, label, {}}.release(owner);
-    const bool is_semaphore = lock.type == lock_state::kind::semaphore;
-    return permit_protocol{name,
-                           {.role = is_semaphore ? permit_role::weighted : permit_role::writer,
-                            .limit = is_semaphore ? lock.limit.value_or(holder.permits) : 0,
-                            .weight = holder.permits,
-                            .is_numbered = !holder.numbers.empty(),
-                            .label = label}}
-        .release(owner);
+// Names the holder exactly as it is stored, because another version of the library may have written it.
+request release_for(const lock_state& lock, const lock_holder& holder, milliseconds grace) {
+    const auto& name = holder.key;
+    if (!holder.since) return request{"EVAL", check_and_delete, 1, name, holder.entry};
+    if (lock.type == lock_state::kind::mutex)
+        return scripts::mutex_release.call(
+            {name, helper_key(name, "queue"), helper_key(name, "tickets"), helper_key(name, "fences")}, holder.entry);
+    const std::array keys{name, helper_key(name, "permit-queue"), helper_key(name, "permit-tickets"),
+                          helper_key(name, "state")};
+    if (lock.type == lock_state::kind::shared_mutex) return scripts::shared_release.call(keys, holder.entry, grace);
+    return scripts::semaphore_release.call(keys, holder.entry, grace, lock.limit.value_or(holder.permits));
 }
 
 lock_state read_key(const shared_client& client, std::string_view key) {
@@ -212,7 +186,8 @@ lock_state detail::read_state(const lock_context& lock) {
 }
 
 bool detail::release_holder(const shared_client& client, const lock_state& lock, const lock_holder& holder) {
-    const bool was_held = result_of(run_idempotent(client, release_for(lock, holder))) == 1;
+    const bool was_held =
+        result_of(run_idempotent(client, release_for(lock, holder, client->options().max_clock_setback))) == 1;
     for (const auto& held : client->queues().holders(holder.key)) {
         const bool is_quorum = held->context().is_quorum();  // its other servers still have the lock
         if (!is_quorum && held->owner().text() == holder.token) held->report_lost("an operator has released it");

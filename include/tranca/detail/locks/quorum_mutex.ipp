@@ -33,25 +33,6 @@ constexpr milliseconds quorum_fence_life = 15min;
 // Waiters renew the rank of a master every few seconds.
 constexpr milliseconds rank_life = 30s;
 
-// These two name the lock first, so that a proxy sends them to its server.
-
-// Only the holder of a master stores a fence there. So a refused attempt changes nothing that the winner depends on.
-// KEYS lock, fences   ARGV token, a stream id or '*', life of the key
-// Reply: the id; nil: it is not the holder; an error: the stream has a larger id
-constexpr script store_fence{R"lua(
-if string.sub(redis.call('GET', KEYS[1]) or '', 1, 32) ~= ARGV[1] then return false end
-local id = redis.call('XADD', KEYS[2], 'MAXLEN', '0', ARGV[2], 'f', '1')
-redis.call('PEXPIRE', KEYS[2], ARGV[3])
-return id
-)lua"};
-
-// KEYS lock, rank   ARGV a random rank, life of the key   Reply: the rank that was stored first
-constexpr script read_rank{R"lua(
-local rank = redis.call('GET', KEYS[2]) or ARGV[1]
-redis.call('SET', KEYS[2], rank, 'PX', ARGV[2])
-return rank
-)lua"};
-
 // A fence whose id is larger than `id`.
 std::uint64_t fence_after(std::string_view id) {
     if (const auto fence = fence_of(id); fence != 0) return fence + fences_per_grant;
@@ -336,8 +317,8 @@ private:
     }
 
     [[nodiscard]] request fence_script(std::size_t index, std::string_view id) const {
-        return store_fence.call_with("2", lock_.name(), key_for("fences"), masters_[index].owner, id,
-                                     quorum_fence_life);
+        return scripts::quorum_store_fence.call({lock_.name().bytes(), key_for("fences")}, masters_[index].owner, id,
+                                                quorum_fence_life);
     }
 
     // Throws unless a majority has stored it.
@@ -380,7 +361,7 @@ private:
     task<void> rank_masters() {
         const auto rank = key_for("rank");
         const auto calls = start_broadcast(requester_, lock_, {}, [&](std::size_t) {
-            return read_rank.call_with("2", lock_.name(), rank, token::generate(), rank_life);
+            return scripts::quorum_rank.call({lock_.name().bytes(), rank}, token::generate(), rank_life);
         });
         co_await await_each(calls);
         std::map<std::string, std::size_t> by_rank;
@@ -563,7 +544,7 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
     require_positive(context.time_limit, "time_limit");
     // Without the fences of a mutex: a quorum proposes its own.
     context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),
-                                                                checked_label(options.label), 0ms));
+                                                                checked_label(options.label), 0ms, true));
     const bool has_fences = options.fencing == fencing::on;
     add_local_queue(context, options.label, std::hash<std::string>{}(fmt::format("{}|{}", identities, has_fences)));
     return std::make_shared<quorum_lock>(std::move(context), has_fences);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <tranca/detail/protocol/scripts.hpp>
+
 namespace tranca::inline v1::detail {
 
 using namespace std::chrono_literals;
@@ -125,7 +127,7 @@ void notices::take_connection(subscription& state, clock::time_point now) try {
 // A script publishes it, as scripts will publish the real ones.
 void notices::start_test(const endpoint::address& server, subscription& state, clock::time_point now,
                          call_list& to_send) {
-    request publish{"EVAL", "return redis.call('PUBLISH', ARGV[1], ARGV[2])", 0, state.channel, test_notice};
+    request publish{"EVAL", scripts::probe_publish.text, 0, state.channel, test_notice};
     to_send.push(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
     state.needs_test = false;
     state.test_ends_at = deadline_after(connector_->where().command_timeout, now);

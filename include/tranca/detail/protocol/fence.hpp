@@ -1,12 +1,11 @@
 #pragma once
 
-// Fencing numbers, and the scripts of a resource that checks them.
+// Converts between fencing tokens and stream IDs.
 //
 // A fence is made of the id of a Redis stream entry, "<milliseconds>-<sequence>". Ids always grow, by the server's
 // clock or by one.
 
 #include <tranca/detail/protocol/key.hpp>
-#include <tranca/detail/protocol/script.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -41,28 +40,5 @@ inline constexpr std::uint64_t start_of_2012 = 1'325'376'000'000;  // in millise
     return std::to_string(start_of_2012 + grants / grants_per_millisecond) + '-' +
            std::to_string(grants % grants_per_millisecond);
 }
-
-namespace scripts {
-
-// A resource that refuses late holders: a hash of the largest fence that has touched it, and its value.
-
-// A read stores its fence, too, so that no older holder can change the value afterwards.
-// KEYS resource   ARGV fence   Reply: {value}, {} if there is none, or 0: refused
-inline constexpr script fenced_read{R"lua(
-local seen = tonumber(redis.call('HGET', KEYS[1], 'fence') or 0)
-if tonumber(ARGV[1]) < seen then return 0 end
-redis.call('HSET', KEYS[1], 'fence', ARGV[1])
-return {redis.call('HGET', KEYS[1], 'value') or nil}
-)lua"};
-
-// KEYS resource   ARGV fence, value   Reply: 1 written, 0 refused
-inline constexpr script fenced_write{R"lua(
-local seen = tonumber(redis.call('HGET', KEYS[1], 'fence') or 0)
-if tonumber(ARGV[1]) < seen then return 0 end
-redis.call('HSET', KEYS[1], 'fence', ARGV[1], 'value', ARGV[2])
-return 1
-)lua"};
-
-}  // namespace scripts
 
 }  // namespace tranca::inline v1::detail

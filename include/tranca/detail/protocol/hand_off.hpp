@@ -6,6 +6,7 @@
 // before anything is sent. It is no secret: any account that may read the key can make the text.
 
 #include <tranca/detail/protocol/protocol.hpp>
+#include <tranca/detail/util/sha1.hpp>
 
 namespace tranca::inline v1::detail {
 

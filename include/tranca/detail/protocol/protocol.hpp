@@ -13,6 +13,7 @@
 
 #include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/protocol/lease_times.hpp>
+#include <tranca/detail/protocol/scripts.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
 namespace tranca::inline v1::detail {
@@ -59,14 +60,27 @@ using acquire_result = std::variant<grant, refusal, missing_fence>;
 /// Has this release stopped in the middle of a hand-over? Then another request must continue that.
 [[nodiscard]] bool is_unfinished(const reply_view& received);
 
-enum class transfer_kind {
-    retirement,         ///< For release_after(): nobody holds the new token.
-    quorum_retirement,  ///< A retirement that also withdraws a ticket. Its further keys would fail on a moving slot.
-    hand_off,           ///< The new token has the label awaits_adoption.
-    adoption,           ///< The old token has that label.
-};
+/// Everything that the server's record of one holder depends on.
+struct holder_id {
+    holder_id(const token& owner_token, std::span<const std::int64_t> numbers = {}) noexcept  // NOLINT: implicit
+        : owner(owner_token), permits(numbers) {}
 
-inline constexpr std::string_view awaits_adoption = "awaits adoption";
+    /// Identifies a lock that was handed off and awaits its adoption.
+    [[nodiscard]] static holder_id of_offer(const token& offered, std::span<const std::int64_t> numbers = {}) noexcept {
+        holder_id offer{offered, numbers};
+        offer.is_offer = true;
+        return offer;
+    }
+
+    [[nodiscard]] std::string_view label(const std::string& configured) const {
+        return is_offer ? std::string_view{"awaits adoption"} : label_or_default(configured);
+    }
+
+    token owner;
+    std::span<const std::int64_t> permits;  ///< The permit numbers, if they are known.
+    bool is_offer = false;
+    bool is_upgraded = false;  ///< The server must know this holder as the writer of a shared_mutex.
+};
 
 /// Builds the requests that acquire, renew and release a lock. A renewal or release is one command, and is idempotent.
 class protocol {
@@ -91,28 +105,27 @@ public:
     /// Reads the fence of a notice. Empty: the notice lacks a part of the grant, so the waiter must ask.
     [[nodiscard]] virtual std::optional<grant> read_notice(std::string_view fence) const = 0;
 
-    /// Releases what `owner` holds, and withdraws its ticket. See result_of().
-    [[nodiscard]] virtual request release(const token& owner) const = 0;
+    /// Releases what `holder` has, and withdraws its ticket. See result_of().
+    [[nodiscard]] virtual request release(const holder_id& holder) const = 0;
 
     /// Makes the lease last for at least `ttl` from now. It never shortens it, and needs only the lock's own key.
     /// See result_of().
-    [[nodiscard]] virtual request extend(const token& owner, milliseconds ttl) const = 0;
+    [[nodiscard]] virtual request extend(const holder_id& holder, milliseconds ttl) const = 0;
 
-    /// Gives what `owner` holds to `successor`, for exactly `ttl`. So no late request of `owner` can change it again.
-    /// A repeated request changes nothing.
-    /// See result_of(); but an adoption that succeeds replies as an acquire does.
-    [[nodiscard]] virtual request transfer(transfer_kind purpose, const token& owner, const token& successor,
+    /// Gives the lock to `successor` for exactly `ttl`, so that no delayed request of `holder` can affect it.
+    /// See result_of().
+    [[nodiscard]] virtual request transfer(const holder_id& holder, const holder_id& successor,
                                            milliseconds ttl) const = 0;
+
+    /// Takes over an offer. The reply is that of an acquire, or an integer if the offer is gone.
+    [[nodiscard]] virtual request adopt(const token& offered, const token& adopter) const = 0;
 
     /// How often a holder must send renew_helper_keys(). Empty: it depends on no other key than that of the lock.
     [[nodiscard]] virtual std::optional<milliseconds> helper_renewal_interval() const noexcept { return std::nullopt; }
-    [[nodiscard]] virtual request renew_helper_keys(const token&, std::span<const std::int64_t> /* permits */,
-                                                    milliseconds /* ttl */) const {
-        return {};
-    }
+    [[nodiscard]] virtual request renew_helper_keys() const { return {}; }
 
     /// A release for an owner that holds nothing. It fails if the account may not release.
-    [[nodiscard]] virtual request probe(const token& nobody) const { return release(nobody); }
+    [[nodiscard]] virtual request probe(const token& nobody) const = 0;
 
     /// How many permits an acquisition takes, and how many there are. One of one for all but a semaphore.
     struct permit_demand {

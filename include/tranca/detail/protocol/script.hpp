@@ -7,35 +7,20 @@
 #include <array>
 
 #include <tranca/detail/protocol/key.hpp>
-#include <tranca/detail/util/sha1.hpp>
 
 namespace tranca::inline v1::detail {
 
-/// A Lua script for the server, which knows it by its SHA-1.
-///
-/// Scripts pass constants to redis.call() as strings ('2000'): converting a Lua number costs the server half a command.
+/// A Lua script and the SHA-1 by which the server knows it. The library's scripts are in src/lua.
 class script {
 public:
-    constexpr explicit script(std::string_view source) noexcept : text(source), digits_(sha1_of(source)) {}
+    constexpr script(std::string_view sha1, std::string_view source) noexcept : text(source), sha1_(sha1) {}
 
-    [[nodiscard]] constexpr std::string_view sha1() const noexcept { return {digits_.data(), digits_.size()}; }
+    [[nodiscard]] constexpr std::string_view sha1() const noexcept { return sha1_; }
 
-    /// Builds an EVALSHA. An argument may be a container of texts. Empty keys, and empty texts in a container, are left
-    /// out.
+    /// Builds an EVALSHA request. A container among the arguments stands for its elements.
     template <class Keys = std::initializer_list<std::string_view>>
     [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
-        return call_with(count(keys), keys, arguments...);
-    }
-
-    /// The same with the arguments as Redis wants them: the number of keys, the keys, and the others.
-    [[nodiscard]] request call_with(const auto&... arguments) const {
-        request command;
-        command.script_ = this;
-        command.begin_command(2 + (count(arguments) + ...));
-        append(command, "EVALSHA");
-        append(command, sha1());
-        (append(command, arguments), ...);
-        return command;
+        return build("EVALSHA", sha1_, keys.size(), keys, arguments...);
     }
 
     /// Is the first command one that call() has made?
@@ -47,17 +32,23 @@ public:
     std::string_view text;
 
 private:
-    static std::size_t count(const request_argument auto&) { return 1; }
-    static std::size_t count(const auto& texts) {
-        return static_cast<std::size_t>(std::ranges::count_if(texts, [](const auto& item) { return !item.empty(); }));
-    }
-    static void append(request& to, const request_argument auto& argument) { to.append(argument); }
-    static void append(request& to, const auto& texts) {
-        for (const auto& item : texts)
-            if (!item.empty()) to.append(item);
+    [[nodiscard]] request build(const auto&... arguments) const {
+        request command;
+        command.script_ = this;
+        command.begin_command((count(arguments) + ...));
+        (append(command, arguments), ...);
+        return command;
     }
 
-    std::array<char, 40> digits_;
+    static std::size_t count(const request_argument auto&) { return 1; }
+    static std::size_t count(const auto& strings) { return strings.size(); }
+    static void append(request& to, const request_argument auto& argument) { to.append(argument); }
+    static void append(request& to, const auto& strings) {
+        for (const auto& item : strings)
+            to.append(item);
+    }
+
+    std::string_view sha1_;
 };
 
 /// Does it begin with MULTI?

@@ -69,6 +69,7 @@ public:
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
     [[nodiscard]] const holding& acquired() const noexcept { return acquired_; }
     [[nodiscard]] const token& owner(std::size_t index = 0) const noexcept { return acquired_.keys[index].owner; }
+    [[nodiscard]] holder_id holder(std::size_t index = 0) const noexcept { return {owner(index), acquired_.permits}; }
     [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
     [[nodiscard]] std::uint64_t fence() const noexcept { return fence_; }
 
@@ -159,8 +160,7 @@ private:
     [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by,
                                          const lease_backend::request_maker& make_request);
     [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by);
-    [[nodiscard]] lock_result transfer(transfer_kind purpose, const token& successor, milliseconds ttl,
-                                       const lease_state& ended) noexcept;
+    [[nodiscard]] lock_result transfer(const holder_id& successor, milliseconds ttl, const lease_state& ended) noexcept;
     void undo_hand_off(const token& offered, milliseconds wait);
     [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<wait_context> requester,
                                          broadcast calls, wait_limit limit, std::shared_ptr<release_listener> listener);

@@ -157,9 +157,7 @@ void lease::renew_helper_keys_if_due(lease_time now) noexcept {
                             return true;
                         });
     if (!is_due) return;
-    send_in_background(*context_, 0, [&] {
-        return context_->commands_of().renew_helper_keys(owner(), acquired_.permits, context_->times.ttl());
-    });
+    send_in_background(*context_, 0, [&] { return context_->commands_of().renew_helper_keys(); });
 }
 
 void lease::restore_key(std::size_t index) {
@@ -201,7 +199,7 @@ bool lease::extend(const lease_times& times) {
         const auto note_expiry = [&](lease_time now) { state_.may_last_until(times.expired_by(now)); };
         change_state(note_expiry);
         const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
-            return context_->commands_of(index).extend(owner(index), times.ttl());
+            return context_->commands_of(index).extend(holder(index), times.ttl());
         });
         change_state(note_expiry);  // again, since the server may have executed it only now
         if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
@@ -220,9 +218,7 @@ void lease::prolong(const lease_times& longer, lease_time sent) {
     const auto& commands = context_->commands_of();
     if (!commands.helper_renewal_interval()) return;
     // After a failure the renewals restore them.
-    static_cast<void>(set_ttl(safe_until(), [&](std::size_t) {
-        return commands.renew_helper_keys(owner(), acquired_.permits, longer.ttl());
-    }));
+    static_cast<void>(set_ttl(safe_until(), [&](std::size_t) { return commands.renew_helper_keys(); }));
 }
 
 // Loss.
@@ -355,7 +351,7 @@ bool lease::pass_on(const lease_state& ended) noexcept {
 // The transport repeats it until it is answered, or the lease has expired.
 broadcast lease::send_release(wait_context& requester, clock::time_point expired_by) {
     return send_release(requester, expired_by,
-                        [this](std::size_t index) { return context_->commands_of(index).release(owner(index)); });
+                        [this](std::size_t index) { return context_->commands_of(index).release(holder(index)); });
 }
 
 broadcast lease::send_release(wait_context& requester, clock::time_point expired_by,
@@ -418,15 +414,14 @@ void lease::abandon() noexcept {
 
 // The two releases that leave the lock taken under a new token.
 
-lock_result lease::transfer(transfer_kind purpose, const token& successor, milliseconds ttl,
-                            const lease_state& ended) noexcept {
+lock_result lease::transfer(const holder_id& successor, milliseconds ttl, const lease_state& ended) noexcept {
     return result_or_failure([&] {
         blocking_context this_thread;
         const auto calls = send_release(this_thread, steady_time_of(ended.expired_by()), [&](std::size_t index) {
-            return context_->commands_of(index).transfer(purpose, owner(index), successor, ttl);
+            return context_->commands_of(index).transfer(holder(index), successor, ttl);
         });
         // A hand-off that fails is lost, so it waits long enough for a second attempt.
-        const auto time_limit = (purpose == transfer_kind::hand_off ? 3 : 1) * context_->command_timeout();
+        const auto time_limit = (successor.is_offer ? 3 : 1) * context_->command_timeout();
         return backend().await(this_thread, *context_, calls, wait_limit{time_limit}).get();
     });
 }
@@ -438,8 +433,7 @@ release_result lease::release_after(milliseconds time) {
     const auto ended = begin_release();
     if (!ended) return release_result::not_held;
     const auto self = shared_from_this();
-    const auto purpose = context_->is_quorum() ? transfer_kind::quorum_retirement : transfer_kind::retirement;
-    return end_release(transfer(purpose, successor, left, *ended));
+    return end_release(transfer({successor, acquired_.permits}, left, *ended));
 }
 
 std::string lease::hand_off(milliseconds wait) {
@@ -450,7 +444,7 @@ std::string lease::hand_off(milliseconds wait) {
     const auto ended = held() ? begin_release() : std::nullopt;
     if (!ended) throw lease_lost("cannot hand off \"" + name + "\"");
     const auto self = shared_from_this();
-    const auto outcome = transfer(transfer_kind::hand_off, offer.owner, wait, *ended);
+    const auto outcome = transfer(holder_id::of_offer(offer.owner, acquired_.permits), wait, *ended);
     end_release(outcome);
     if (outcome.failure) undo_hand_off(offer.owner, wait);
     if (outcome.failure) throw context_->cannot("hand off", *outcome.failure);
@@ -464,9 +458,7 @@ void lease::undo_hand_off(const token& offered, milliseconds wait) {
     lock.times = lock.times.with_ttl(wait);  // for so long the requests are repeated
     const auto adopter = token::generate();
     detail::release_in_background(lock, 0, owner());
-    send_in_background(lock, 0, [&] {
-        return lock.commands_of().transfer(transfer_kind::adoption, offered, adopter, context_->times.ttl());
-    });
+    send_in_background(lock, 0, [&] { return lock.commands_of().adopt(offered, adopter); });
     detail::release_in_background(lock, 0, adopter);
 }
 

@@ -33,7 +33,7 @@ std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
 
 // WAIT blocks its connection, and counts only the writes of that connection. So a renewal goes before it.
 task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock, std::size_t index,
-                                  const token& owner) {
+                                  holder_id owner) {
     const auto& wanted = lock.replicas;
     auto commands = script::with_text(lock.commands_of(index).extend(owner, lock.times.ttl()));
     if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
@@ -172,9 +172,7 @@ acquired_lease remote_lock::adopt(wait_context& requester, token offered) const 
     const auto begun = clock::now();
     wait_limit limit{longest_adoption, context().times.safe_until(begun)};
     const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
-    const auto sent =
-        start_call(requester, context(), 0,
-                   commands.transfer(transfer_kind::adoption, offered, owner, context().times.ttl()), options);
+    const auto sent = start_call(requester, context(), 0, commands.adopt(offered, owner), options);
     const bool is_done = co_await await_call(requester, context().clients, *sent, limit);
     try {
         if (!is_done) {
@@ -251,7 +249,8 @@ acquired_lease lock::start_replicated_lease(wait_context& requester, holding acq
         acquired.replicas = std::numeric_limits<std::int64_t>::max();
         for (std::size_t index = 0; index < acquired.keys.size(); ++index) {
             if (!servers.insert(context().client().address_for(context().name(index).bytes())).second) continue;
-            const auto count = co_await await_replicas(requester, context(), index, acquired.keys[index].owner);
+            const auto count =
+                co_await await_replicas(requester, context(), index, {acquired.keys[index].owner, acquired.permits});
             acquired.replicas = std::min(acquired.replicas, count);
         }
         const auto now = lease_now();

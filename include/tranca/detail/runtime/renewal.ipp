@@ -49,7 +49,7 @@ struct key_renewal {
     std::size_t index;
 
     [[nodiscard]] const lock_context& lock() const noexcept { return whole->held->context(); }
-    [[nodiscard]] const token& owner() const noexcept { return whole->held->owner(index); }
+    [[nodiscard]] holder_id holder() const noexcept { return whole->held->holder(index); }
     [[nodiscard]] clock::duration time_left() const noexcept { return whole->time_left; }
 
     void add_result(const auto& result_or_error) const {
@@ -65,17 +65,16 @@ using batch = std::vector<key_renewal>;
 request request_for(const batch& keys) {
     const auto& first = keys.front();
     const auto ttl = first.lock().times.ttl();
-    if (keys.size() == 1) return first.lock().commands_of(first.index).extend(first.owner(), ttl);
+    if (keys.size() == 1) return first.lock().commands_of(first.index).extend(first.holder(), ttl);
     std::vector<std::string_view> names;
-    std::string values;
+    std::vector<std::string> values;
     for (const auto& renewed : keys) {
-        // can_batch() admits only mutexes. A label has no line feed.
+        // can_batch() admits only mutexes.
         const auto& commands = static_cast<const mutex_protocol&>(renewed.lock().commands_of(renewed.index));
-        if (!names.empty()) values += '\n';
         names.push_back(commands.name().bytes());
-        values += commands.value_for(renewed.owner());
+        values.push_back(commands.value_for(renewed.holder()));
     }
-    return scripts::extend_mutex.call(names, ttl, values);
+    return scripts::mutex_extend.call(names, ttl, values);
 }
 
 // Half of the remaining time, to leave room for a second attempt.
@@ -105,8 +104,7 @@ void apply_batch_results(const batch& keys, call& answered) {
     const auto has_succeeded = [&](std::size_t i) {
         const auto& results = answered.replies().front();
         const bool is_per_key = results.type() == reply_view::kind::array && results.size() == keys.size();
-        const auto result = is_per_key ? results[i] : reply_view{results};  // a single 1: all were renewed
-        return result.type() == reply_view::kind::integer && result.integer() == 1;
+        return is_per_key && results[i].type() == reply_view::kind::integer && results[i].integer() == 1;
     };
     for (std::size_t i = 0; i < keys.size(); ++i) {
         if (concerns_all_keys) keys[i].add_result(*failure);

@@ -7,34 +7,15 @@ namespace {
 // With two servers, a proxy that ignores hash tags passes the check once in a million times.
 constexpr std::size_t test_keys = 20;
 
-// KEYS a lock that does not exist, and helper keys of it
-constexpr script create_streams{R"lua(
-for i = 2, #KEYS do
-  redis.call('PEXPIRE', KEYS[i], '1000')  -- fails first for an account without this right
-  redis.call('XADD', KEYS[i], 'MAXLEN', '0', '*', 'f', '1')
-  redis.call('PEXPIRE', KEYS[i], '1000')
-end
-)lua"};
-
-// Needs no other right than the script above.
-constexpr script delete_streams{"for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], '0') end"};
-
-// Redis 6.0 would work until a lock is first contended. INFO may be forbidden, so this looks for a command that was
-// added in 6.2. Only Redis 7 and later define REDIS_VERSION. The key is there for proxies, which route by it.
-constexpr script require_redis_6_2{R"lua(
-if redis.REDIS_VERSION or not string.find(redis.pcall('HRANDFIELD').err or '', 'Unknown') then return 1 end
-return redis.error_reply('UNSUPPORTED server version')
-)lua"};
-
 // A script creates streams. A plain XADD must find each of them.
 request fence_test(std::string_view key_prefix) {
     std::vector keys{fmt::format("{}probe-{}", key_prefix, token::generate().text())};
     while (keys.size() <= test_keys)
         keys.push_back(helper_key(keys.front(), "probe") + std::to_string(keys.size()));
-    auto commands = script::with_text(create_streams.call(keys));
+    auto commands = script::with_text(scripts::probe_create_streams.call(keys));
     for (const auto& stream : std::span{keys}.subspan(1))
         commands.add("XADD", stream, "NOMKSTREAM", "MAXLEN", 0, "*", "f", 1);
-    return std::move(commands.add_request(script::with_text(delete_streams.call(keys))));
+    return std::move(commands.add_request(script::with_text(scripts::probe_delete_streams.call(keys))));
 }
 
 // Empty: the server was unavailable, so try again. A lost connection counts: twemproxy closes it at the first XADD.
@@ -65,7 +46,7 @@ unsigned check_bit(const lock_context& lock, std::size_t index) {
 request rights_test(const protocol& commands) {
     const auto nobody = token::generate();
     auto probe = commands.extend(nobody, milliseconds{1'000});
-    probe.add_request(script::with_text(require_redis_6_2.call({commands.name().bytes()})));
+    probe.add_request(script::with_text(scripts::probe_version.call({commands.name().bytes()})));
     return std::move(probe.add_request(script::with_text(commands.probe(nobody))));
 }
 

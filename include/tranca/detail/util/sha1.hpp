@@ -1,6 +1,6 @@
 #pragma once
 
-// Redis identifies scripts by SHA-1. It is implemented here because OpenSSL is an optional dependency.
+// The checksum of a hand-off string is a SHA-1. It is implemented here because OpenSSL is an optional dependency.
 
 #include <array>
 #include <bit>

@@ -1,0 +1,31 @@
+--- @include time
+
+-- Removes the expired permits, and describes the others during one run of a script. `state_key` is a hash with the
+-- limit and the last fencing token, and should outlast the holders by `grace`.
+local function open_holders(holders_key, state_key, grace)
+  local now = server_time()
+  local first = redis.call('ZRANGE', holders_key, '0', '0', 'WITHSCORES')
+  if first[1] and tonumber(first[2]) < now then
+    redis.call('ZREMRANGEBYSCORE', holders_key, '-inf', string.format('(%.0f', now))
+    first = redis.call('ZRANGE', holders_key, '0', '0', 'WITHSCORES')
+  end
+  return {
+    key = holders_key, state = state_key, grace = grace, now = now, has_changed = false,
+    count = first[1] and redis.call('ZCARD', holders_key) or 0, first = first[1], first_expiry = first[2],
+  }
+end
+
+-- Makes both keys expire with the last holder. Every script that opens the holders must call this before it returns.
+local function close_holders(holders)
+  if not holders.has_changed then
+    return
+  end
+  local state_ttl = holders.grace
+  if holders.count > 0 then
+    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    local ttl = math.max(last_expiry - holders.now, 1)
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    state_ttl = string.format('%.0f', ttl + holders.grace)
+  end
+  redis.call('PEXPIRE', holders.state, state_ttl)
+end

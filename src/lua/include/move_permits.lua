@@ -1,0 +1,8 @@
+--- @include add_holder
+
+-- Replaces a holder with another one, whose permits last for `ttl`.
+local function move_permits(holders, owner, successor, ttl)
+  redis.call('ZREM', holders.key, successor)  -- The first write, because of maxmemory.
+  add_holder(holders, successor, holders.now + ttl)
+  holders.count = holders.count - redis.call('ZREM', holders.key, unpack(members_of(owner)))
+end

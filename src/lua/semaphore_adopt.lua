@@ -1,0 +1,29 @@
+-- Takes over permits that were offered by hand_off(), with their numbers. Repeating the request returns the grant.
+--
+-- Keys:       holders, state
+-- Arguments:  owner of the offer, new owner, grace period of the state, TTL
+-- Returns:    OK, "<fencing token> <number>..." for numbered permits, or 0 if the offer is gone
+--- @include holders
+--- @include holds
+--- @include limit
+--- @include move_permits
+--- @include find_owner
+--- @include numbers
+--- @include permit_fence
+
+local grace, ttl = ARGV[3], ARGV[4]
+local holders = open_holders(KEYS[1], KEYS[2], grace)
+local offer, adopter = find_owner(holders.key, ARGV[1]), find_owner(holders.key, ARGV[2])
+
+local is_repeated = holds(holders.key, adopter, holders.now)
+local numbers = numbers_of(holders, is_repeated and adopter or offer)
+if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
+  return 0
+end
+if not is_repeated then
+  move_permits(holders, offer, numbers == '' and adopter or with_numbers(adopter, numbers), ttl)
+end
+local reply = numbers == '' and 'OK' or next_fence(holders) .. numbers
+load_limit(holders)
+close_holders(holders)
+return reply
