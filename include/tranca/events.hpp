@@ -21,6 +21,7 @@ namespace tranca::inline v1 {
 ///     }}};
 ///
 /// Guarantees
+/// - A handler only observes: setting one changes no request and no result.
 /// - Each event is reported once at most, and never while the library holds a lock. No text has a password or a token.
 ///
 /// Not guaranteed
@@ -36,7 +37,7 @@ struct event {
         release_unknown = 2,   ///< A release was not confirmed; at the latest the key expires after its ttl.
         lease_lost = 3,        ///< A lease ended, or was found ended, while its guard still held it; `detail` says why.
         renewal_refused = 4,   ///< The server refuses to renew a lease. Reported once for each reason in a row.
-        waits_for_itself = 5,  ///< A thread waits for a lock that it holds itself. Another thread may release it.
+        waits_for_itself = 5,  ///< No longer reported since version 2.0.
         server_unavailable = 6,  ///< A wait without a deadline goes on in an outage. Once for each wait and outage.
         // Everything else.
         asked = 7,      ///< A caller asks for a lock. One of the next four follows, with the time it took in `elapsed`.

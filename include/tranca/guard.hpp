@@ -38,7 +38,7 @@ class lease;
 ///   let the resource refuse smaller numbers.
 ///
 /// To hold it longer, call extend(ttl). Do not acquire it again: `held = lock.acquire()` waits for `held` itself,
-/// unless it is a recursive_mutex. acquire() reports that as event::kind::waits_for_itself.
+/// unless it is a recursive_mutex.
 /// Thread-safe, except for moving and destroying. Any thread may release it.
 class TRANCA_API [[nodiscard("a guard that is dropped releases at once")]] guard {
 public:

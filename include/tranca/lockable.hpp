@@ -32,7 +32,7 @@ class shared_mutex;
 /// - Which of several holders an unlock() ends, once holders move between threads. It prefers a lease of the calling
 ///   thread, then one that has ended, then the latest. A coroutine should keep a tranca::guard instead.
 /// - Recursion, unless it wraps a recursive_mutex: a second lock() by the same thread waits for itself. So does
-///   std::scoped_lock over two lockables of one name. That is reported as event::kind::waits_for_itself.
+///   std::scoped_lock over two lockables of one name.
 /// - Speed with std::scoped_lock over several of them: it tries and backs off, and a try fails while anybody waits.
 ///   After repeated failures unlock() pauses, for up to 128 round trips. A multi_mutex queues for them instead.
 /// - A use with std::condition_variable_any: a wait would release and acquire over the network.

@@ -146,19 +146,5 @@ TEST_P(GrayFailure, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
     EXPECT_TRUE(eventually(30s, [&] { return holders() == 0; }));
 }
 
-// Its client reports the event, so it must not go through the asynchronous front.
-class WaitForItself : public contract {};
-OVER_PRIMITIVES_WHERE(subject.acquires_on_calling_thread, WaitForItself);
-
-TEST_P(WaitForItself, IsReported) {
-    std::stop_source stop;
-    const std::jthread stuck{[&] {
-        const auto held = make().acquire();
-        EXPECT_TRUE(fails_with(errc::stopped, [&] { return rival().acquire(stop.get_token()); }));
-    }};
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
-    stop.request_stop();
-}
-
 }  // namespace
 }  // namespace tranca::testing

@@ -200,8 +200,7 @@ using LockablesOfOneName = redis_fixture;
 
 // Each refuses the other for ever, so std::scoped_lock never ends. Without a pause it sent 50,000 commands a second.
 TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
-    const auto events = std::make_shared<counters>();
-    std::optional<client> redis{std::in_place, server.url(), client_options{.on_event = *events}};
+    std::optional<client> redis{std::in_place, server.url()};
     lockable one{mutex{*redis, "thing"}};
     lockable other{mutex{*redis, "thing"}};
     std::jthread stuck{[&] { EXPECT_THROW(static_cast<void>(std::scoped_lock{one, other}), error); }};
@@ -211,7 +210,6 @@ TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
         std::this_thread::sleep_for(500ms);
         return raw.calls() - before < 500;
     }));
-    EXPECT_EQ(events->count(event::kind::waits_for_itself), 1);
     redis.reset();  // which ends the wait
 }
 

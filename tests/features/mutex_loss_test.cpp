@@ -50,19 +50,6 @@ TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
     EXPECT_THAT(log.text(), HasSubstr("the lease ended"));
 }
 
-using MutexWait = MutexLoss;
-
-TEST_F(MutexWait, SelfDeadlockIsReported) {
-    const client own{server.url(), log.options()};
-    const mutex lock{own, "thing", lasting(60s)};
-    std::jthread stuck{[&] {
-        guard held = lock.acquire();
-        held = lock.acquire();
-    }};
-    EXPECT_THAT(events_until(event::kind::waits_for_itself, log), HasSubstr("this thread already holds it"));
-    EXPECT_TRUE(lock.force_release());
-}
-
 // The key may be there, with other holders.
 TEST_F(MutexLoss, LostPermitIsReportedAsNoLongerHeld) {
     const client own{server.url(), log.options()};

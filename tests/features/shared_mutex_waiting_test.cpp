@@ -194,28 +194,6 @@ TEST_F(SharedWaiting, FirstReaderGetsALargerFenceThanAWriterThatTheServerHasForg
     EXPECT_GT(readers.acquire().fence(), of_writer);
 }
 
-TEST_F(SharedWaiting, SecondReadOfAThreadIsReportedOnlyBehindAWriter) {
-    event_log events;
-    const client reporting{server.url(), events.options()};
-    const auto own = shared_mutex{reporting, "thing"}.shared();
-    std::promise<void> has_read;
-    pending<guard> reader{[&](const std::stop_token& stop) {
-        const auto first = own.acquire();
-        EXPECT_TRUE(own.acquire());
-        has_read.set_value();
-        auto direct = server.raw();
-        EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(direct) == 1; }));
-        EXPECT_EQ(events.size(), 0U);
-        EXPECT_TRUE(fails_with(errc::stopped, [&] { return own.acquire(stop); }));
-        return guard{};
-    }};
-    has_read.get_future().wait();
-    const auto writer = wait_for(another());
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::waits_for_itself) == 1; }));
-    reader.stop();
-    EXPECT_TRUE(reader.is_done(generous_timeout));  // before the writer gives up
-}
-
 TEST_F(SharedWaiting, ReaderSharesItsFenceHoweverLongItHolds) {
     const client forgetful{server.url(), {.max_clock_setback = 100ms}};
     const auto own = shared_mutex{forgetful, "thing", shared_lasting(3s)}.shared();

@@ -33,11 +33,6 @@ acquirable::~acquirable() {
 guard acquirable::acquire(std::stop_token stop) const {
     const auto primitive = impl_;  // *this may be destroyed during the wait
     const auto& lock = primitive->context();
-    // Tries once before it warns: a thread that already reads may get a second read lock at once.
-    if (may_wait_for_itself(lock)) {
-        if (auto held = try_acquire_until(clock::time_point::min(), stop); !held.empty()) return held;
-        report_if_held_here(lock);
-    }
     auto held = try_acquire_until(clock::time_point::max(), std::move(stop));
     if (held.empty()) throw error(errc::stopped, "cannot acquire \"" + lock.name().printable() + "\"");
     return held;

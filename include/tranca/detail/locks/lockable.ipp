@@ -40,7 +40,6 @@ bool lockable::try_lock() {
     refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1,
                .last_try_failed = !is_locked,
                .round_trip = clock::now() - begun};
-    if (refused.in_a_row == usual_refusals) report_if_held_here(detail::lock_of(exclusive_)->context());
     return is_locked;
 }
 

@@ -36,7 +36,7 @@ public:
     request probe(const token& nobody) const override;
     std::optional<milliseconds> helper_renewal_interval() const noexcept override;
     request renew_helper_keys() const override;
-    permit_demand demand() const noexcept override;
+    std::int64_t weight() const noexcept override { return rules_.weight; }
 
     /// Also admits the waiters that fit under the new limit. The reply is 1.
     [[nodiscard]] request set_limit(std::int64_t limit) const;

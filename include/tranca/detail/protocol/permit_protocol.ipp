@@ -129,10 +129,6 @@ request permit_protocol::renew_helper_keys() const {
     return scripts::permits_renew_state.call({main_key(), key_for("state")}, rules_.fence_life, rules_.limit);
 }
 
-protocol::permit_demand permit_protocol::demand() const noexcept {
-    return is_semaphore() ? permit_demand{rules_.weight, rules_.limit} : permit_demand{};
-}
-
 request permit_protocol::transfer(const holder_id& holder, const holder_id& successor, milliseconds ttl) const {
     std::vector<std::string> pairs;
     for (const auto role : possible_roles(holder))

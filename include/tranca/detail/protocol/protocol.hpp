@@ -127,11 +127,8 @@ public:
     /// A release for an owner that holds nothing. It fails if the account may not release.
     [[nodiscard]] virtual request probe(const token& nobody) const = 0;
 
-    /// How many permits an acquisition takes, and how many there are. One of one for all but a semaphore.
-    struct permit_demand {
-        std::int64_t weight = 1, limit = 1;
-    };
-    [[nodiscard]] virtual permit_demand demand() const noexcept { return {}; }
+    /// Returns how many permits one acquisition takes.
+    [[nodiscard]] virtual std::int64_t weight() const noexcept { return 1; }
 
     /// May the key exist for other holders when this one's lease has ended?
     [[nodiscard]] bool has_shared_key() const noexcept { return type_ != kind::mutex; }

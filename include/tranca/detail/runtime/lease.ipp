@@ -439,7 +439,7 @@ release_result lease::release_after(milliseconds time) {
 std::string lease::hand_off(milliseconds wait) {
     const auto name = context_->name().printable();
     if (!context_->allows_hand_off) refuse_argument("cannot hand off \"{}\": it is no mutex or semaphore", name);
-    const hand_off_offer offer{token::generate(), context_->commands_of().demand().weight};
+    const hand_off_offer offer{token::generate(), context_->commands_of().weight()};
     auto text = hand_off_text(context_->commands_of(), offer);
     const auto ended = held() ? begin_release() : std::nullopt;
     if (!ended) throw lease_lost("cannot hand off \"" + name + "\"");

@@ -65,12 +65,6 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 /// The same for remote_lock::adopt(), on this thread.
 [[nodiscard]] guard adopt(const lock& primitive, const token& offered);
 
-/// Does the calling thread hold something that may keep it from this lock? False if the client reports no events.
-[[nodiscard]] bool may_wait_for_itself(const lock_context& lock);
-
-/// Call it after a refusal. Reports event::kind::waits_for_itself if that is true.
-void report_if_held_here(const lock_context& lock);
-
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);
 

@@ -68,15 +68,6 @@ void require_open(const lock_context& lock) {
     if (lock.client().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
 }
 
-bool may_wait_for_itself(const lock_context& lock) {
-    return lock.client().has_event_handler() && lock.client().leases_by_thread().may_block(lock);
-}
-
-void report_if_held_here(const lock_context& lock) {
-    if (may_wait_for_itself(lock))
-        lock.client().report(event::kind::waits_for_itself, lock.name(), "this thread already holds it");
-}
-
 // The steps of acquire() that do not wait. Without an event handler it does not even read the clock.
 class acquire_scope {
 public:
@@ -99,9 +90,7 @@ public:
             report(event::kind::busy);
             return result;
         }
-        auto& client = lock_.client();
-        if (requester.is_thread() && (lock_.is_recursive || client.has_event_handler()))
-            client.leases_by_thread().add(lease_of(result));
+        if (lock_.is_recursive) lock_.client().leases_by_thread().add(lease_of(result));
         report(event::kind::acquired, {}, lease_of(result)->begun());
         return result;
     }

@@ -1,7 +1,6 @@
 #pragma once
 
-// Which thread has acquired which lease, for a recursive_mutex and for event::kind::waits_for_itself.
-// Other locks are recorded only if the client reports events.
+// Records which thread holds which recursive_mutex.
 
 #include <map>
 
@@ -17,9 +16,6 @@ class thread_leases {
 public:
     /// The calling thread has acquired it.
     void add(const std::shared_ptr<lease>& held);
-
-    /// Does the calling thread hold something that may keep it from getting this lock?
-    [[nodiscard]] bool may_block(const lock_context& wanted);
 
     /// Adds a guard to the lease that the calling thread has on this recursive_mutex. Null: it has none.
     /// Throws lease_lost if that lease was lost.

@@ -14,8 +14,7 @@ thread_leases::thread_and_key thread_leases::entry_for(const key& name) noexcept
 
 void thread_leases::add(const std::shared_ptr<lease>& held) {
     const std::lock_guard lock{mutex_};
-    for (const auto& commands : held->context().commands)
-        leases_.emplace(entry_for(commands->name()), held);
+    leases_.emplace(entry_for(held->context().name()), held);
     if (2 * ++added_since_cleanup_ < leases_.size()) return;
     std::erase_if(leases_, [](const auto& entry) { return entry.second.expired(); });
     added_since_cleanup_ = 0;
@@ -31,21 +30,11 @@ std::vector<std::shared_ptr<lease>> thread_leases::acquired_by_this_thread(const
 
 std::shared_ptr<lease> thread_leases::enter_again(const lock_context& wanted) {
     for (auto& held : acquired_by_this_thread(wanted.name())) {
-        if (!held->context().is_recursive || held->context().name() != wanted.name()) continue;
+        if (held->context().name() != wanted.name()) continue;
         if (!held->held() && !held->is_released()) throw lease_lost("this thread's lease of it has ended");
         if (held->add_guard()) return held;
     }
     return nullptr;
-}
-
-// A semaphore blocks its holder only if the limit is too small for both.
-bool thread_leases::may_block(const lock_context& wanted) {
-    return std::ranges::any_of(wanted.commands, [&](const auto& commands) {
-        auto [weight, limit] = commands->demand();
-        for (const auto& held : acquired_by_this_thread(commands->name()))
-            if (held->held()) weight += held->context().commands_of().demand().weight;
-        return weight > limit;
-    });
 }
 
 }  // namespace tranca::inline v1::detail
