@@ -45,7 +45,6 @@ int main(int argc, char** argv) try {
     } catch (const tranca::lease_lost&) {
         std::cout << "too slow, still " << redis.command("GET", "example:stock").text() << " left\n";
     }
-    if (till.last_release() == tranca::release_result::expired) std::cout << "its locks had expired before\n";
 
     redis.command("DEL", "example:stock");
     return EXIT_SUCCESS;

@@ -24,13 +24,15 @@ class shared_mutex;
 ///     stock.require();                 // throws lease_lost if the lease has ended: before the step that matters
 ///
 /// Guarantees
-/// - After lock() the calling thread holds it. unlock() never throws; last_release() returns its result.
+/// - After lock() the calling thread holds it. unlock() never throws, and reports a failure as an event.
+/// - Each thread's locks form a stack: unlock(), lost() and require() refer to its most recent one.
+/// - As with std::mutex, the next owner may destroy the object before the previous unlock() has returned.
 /// - Any thread may unlock, as a resumed coroutine does. lost() and require() know only the thread that locked.
 ///
 /// Not guaranteed
 /// - That std::unique_lock::owns_lock() notices a loss: it stays true. Ask lost() or require().
-/// - Which of several holders an unlock() ends, once holders move between threads. It prefers a lease of the calling
-///   thread, then one that has ended, then the latest. A coroutine should keep a tranca::guard instead.
+/// - That unlock() ends the right lease if coroutines or fibers share the object; they should keep a tranca::guard.
+///   A thread without a lock of its own ends an expired lease if there is one, and otherwise the most recent one.
 /// - Recursion, unless it wraps a recursive_mutex: a second lock() by the same thread waits for itself. So does
 ///   std::scoped_lock over two lockables of one name.
 /// - Speed with std::scoped_lock over several of them: it tries and backs off, and a try fails while anybody waits.
@@ -67,22 +69,23 @@ public:
     /// Releases what this thread has locked, or else what another thread has locked. Up to one round trip.
     void unlock() noexcept { release(mode::exclusive); }
 
-    /// The same for readers. Only for a shared_mutex.
-    void lock_shared() { keep(shared_.value().acquire(), mode::shared); }
+    /// Waits until it is held for reading. All shared forms throw errc::invalid_argument unless the lockable was
+    /// constructed from a shared_mutex.
+    void lock_shared() { keep(readers().acquire(), mode::shared); }
 
     /// See try_lock().
-    [[nodiscard]] bool try_lock_shared() { return keep(shared_.value().try_acquire(), mode::shared); }
+    [[nodiscard]] bool try_lock_shared() { return keep(readers().try_acquire(), mode::shared); }
 
     /// See try_lock_for().
     template <class Rep, class Period>
     [[nodiscard]] bool try_lock_shared_for(std::chrono::duration<Rep, Period> wait) {
-        return keep(shared_.value().try_acquire_for(wait), mode::shared);
+        return keep(readers().try_acquire_for(wait), mode::shared);
     }
 
     /// See try_lock_until().
     template <class Clock, class Duration>
     [[nodiscard]] bool try_lock_shared_until(std::chrono::time_point<Clock, Duration> deadline) {
-        return keep(shared_.value().try_acquire_until(deadline), mode::shared);
+        return keep(readers().try_acquire_until(deadline), mode::shared);
     }
 
     /// See unlock().
@@ -94,9 +97,6 @@ public:
     /// Throws lease_lost unless this thread holds it and the lease lasts. No I/O.
     void require() const;
 
-    /// How the last unlock() of any thread went; empty before the first. No I/O.
-    [[nodiscard]] std::optional<release_result> last_release() const noexcept;
-
 private:
     enum class mode { exclusive, shared };
     struct holder {
@@ -105,14 +105,15 @@ private:
         guard held;
     };
 
+    [[nodiscard]] const acquirable& readers() const;
+    [[nodiscard]] guard take(mode how) noexcept;
     bool keep(guard held, mode how);
     void release(mode how) noexcept;
 
     acquirable exclusive_;
     std::optional<acquirable> shared_;
-    mutable std::mutex mutex_;     // guards the next two
+    mutable std::mutex mutex_;     // guards holders_
     std::vector<holder> holders_;  // the latest first
-    std::optional<release_result> last_release_;
 };
 
 }  // namespace tranca::inline v1

@@ -28,7 +28,6 @@ TEST_P(Lockable, IsHeldByAScopedLock) {
         EXPECT_TRUE(rival().try_acquire().empty());
     }
     EXPECT_THAT(keys_left(), IsEmpty());
-    EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
 TEST_P(Lockable, IsHeldByAUniqueLock) {
@@ -53,7 +52,6 @@ TEST_P(Lockable, IsBusyWhenAnotherHolds) {
     EXPECT_FALSE(lock.try_lock_until(clock::now() + 10ms));
     EXPECT_FALSE(lock.try_lock_until(std::chrono::system_clock::now() + 10ms));
     EXPECT_TRUE(is_foreign());
-    EXPECT_FALSE(lock.last_release());
 }
 
 TEST_P(Lockable, AcceptsAnyDurationOrTimePoint) {
@@ -94,18 +92,12 @@ TEST_P(Lockable, WaitsByTheClockOfItsDeadline) {
     EXPECT_GE(slow_clock::now(), deadline);
 }
 
-TEST_P(Lockable, ReportsEveryReleaseResult) {
-    const auto result_after = [&](auto&& meanwhile) {
-        lock.lock();
-        meanwhile();
-        lock.unlock();
-        return lock.last_release();
-    };
-    EXPECT_EQ(result_after([] {}), release_result::released);
-    EXPECT_EQ(result_after([&] { flush(); }), release_result::expired);
-    EXPECT_EQ(result_after([&] { occupy(); }),
-              subject.recognizes_others() ? release_result::taken : release_result::expired);
-    EXPECT_TRUE(is_foreign());
+TEST_P(Lockable, ReportsAFailedUnlockAsAnEvent) {
+    lock.lock();
+    drain(redis);
+    flush();
+    lock.unlock();
+    EXPECT_EQ(events.count(event::kind::release_expired), 1) << events.text();
 }
 
 TEST_P(Lockable, RequireThrowsUnlessLocked) {
@@ -117,14 +109,12 @@ TEST_P(Lockable, RequireThrowsUnlessLocked) {
     lock.unlock();
     EXPECT_THROW(lock.require(), lease_lost);
     lock.unlock();  // not locked: nothing
-    EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
 TEST_P(Lockable, IsReleasedByAnUnlockOnAnotherThread) {
     lock.lock();
     std::thread{[&] { lock.unlock(); }}.join();
     EXPECT_EQ(holders(), 0);
-    EXPECT_EQ(lock.last_release(), release_result::released);
 }
 
 // A new thread usually gets the std::thread::id of the one that has just ended.
@@ -191,8 +181,8 @@ TEST(LockableWithTwoHolders, UnlockOfAnExpiredHolderLeavesTheNextHolderAlone) {
     lockable lock{fake};
     lock.lock();
     fake.expire();
-    lock.lock();  // another coroutine on this thread
-    lock.unlock();
+    lock.lock();
+    std::thread{[&] { lock.unlock(); }}.join();
     EXPECT_NO_THROW(lock.require());
 }
 

@@ -73,7 +73,6 @@ TEST_P(ManyThreads, HoldALockableOneAtATime) {
             section.enter_and_leave();
         }
     });
-    EXPECT_EQ(locks[0].last_release(), release_result::released);
 }
 
 TEST_P(ManyThreads, NeverExceedTheLimit) {

@@ -187,7 +187,6 @@ TEST_F(SharedLockable, IsSharedByThreadsAndKeepsWritersOut) {
     });
     EXPECT_NO_THROW(both.require());
     EXPECT_EQ(holders().size(), 1u);
-    EXPECT_EQ(both.last_release(), release_result::released);
 }
 
 TEST_F(SharedLockable, IsKeptOutByAWriter) {

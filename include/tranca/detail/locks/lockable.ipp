@@ -43,49 +43,57 @@ bool lockable::try_lock() {
     return is_locked;
 }
 
+const acquirable& lockable::readers() const {
+    if (!shared_)
+        detail::refuse_argument("cannot lock \"{}\" for reading: the lockable was not made from a shared_mutex",
+                                exclusive_.main_key().printable());
+    return *shared_;
+}
+
 bool lockable::keep(guard held, mode how) {
     if (held.empty()) return false;
-    const std::lock_guard lock{mutex_};
-    holders_.insert(holders_.begin(), {this_thread_number(), how, std::move(held)});
+    const detail::fork_safe_lock lock{mutex_};
+    // The guard is moved last, so that a failed allocation does not release it with the mutex locked.
+    holders_.insert(holders_.begin(), {this_thread_number(), how, {}})->held = std::move(held);
     return true;
 }
 
-void lockable::release(mode how) noexcept {
-    std::unique_lock lock{mutex_};
-    // An ended lease goes before a live one: the holder of the live one may still rely on it.
-    const auto rank = [&](const holder& entry) {
-        return std::tuple{entry.how != how, entry.thread != this_thread_number(), static_cast<bool>(entry.held)};
+guard lockable::take(mode how) noexcept {
+    const detail::fork_safe_lock lock{mutex_};
+    enum class preference { own, expired, live, of_parent_process, other_mode };
+    const auto preference_for = [how](const holder& entry) {
+        if (entry.how != how) return preference::other_mode;
+        if (entry.thread == this_thread_number()) return preference::own;
+        if (detail::lease_of(entry.held)->is_inherited()) return preference::of_parent_process;
+        return entry.held ? preference::live : preference::expired;
     };
-    const auto chosen = std::ranges::min_element(holders_, {}, rank);
-    if (chosen == holders_.end() || chosen->how != how) return;
+    const auto chosen = std::ranges::min_element(holders_, {}, preference_for);
+    if (chosen == holders_.end() || chosen->how != how) return {};
     guard held = std::move(chosen->held);
     holders_.erase(chosen);
-    lock.unlock();
-    auto [must_end_lease, result] = detail::internals::drop_share(held);
-    if (must_end_lease) result = detail::lease_of(held)->release_if_held();
-    lock.lock();
-    last_release_ = result;
-    lock.unlock();
+    return held;
+}
+
+void lockable::release(mode how) noexcept {
+    static_cast<void>(take(how));  // The guard releases here, after which the next owner may destroy *this.
     pause_after_refusals();
 }
 
 std::stop_token lockable::lost() const noexcept {
-    std::unique_lock lock{mutex_};
-    const auto this_holder = std::ranges::find(holders_, this_thread_number(), &holder::thread);
-    const auto held = this_holder == holders_.end() ? nullptr : detail::lease_of(this_holder->held);
-    lock.unlock();  // lost() may run listeners that use this object
-    return held ? held->lost() : std::stop_token{};
+    std::shared_ptr<detail::lease> held;
+    {
+        const detail::fork_safe_lock lock{mutex_};
+        const auto latest = std::ranges::find(holders_, this_thread_number(), &holder::thread);
+        if (latest != holders_.end()) held = detail::lease_of(latest->held);
+    }
+    return held ? held->lost() : std::stop_token{};  // This may run callbacks that use *this.
 }
 
 void lockable::require() const {
-    const std::lock_guard lock{mutex_};
-    const auto this_holder = std::ranges::find(holders_, this_thread_number(), &holder::thread);
-    if (this_holder == holders_.end() || !this_holder->held) throw lease_lost("a lock that was required is not held");
-}
-
-std::optional<release_result> lockable::last_release() const noexcept {
-    const std::lock_guard lock{mutex_};
-    return last_release_;
+    const detail::fork_safe_lock lock{mutex_};
+    const auto latest = std::ranges::find(holders_, this_thread_number(), &holder::thread);
+    if (latest == holders_.end() || !latest->held)
+        throw lease_lost("\"" + exclusive_.main_key().printable() + "\" was required but is not held");
 }
 
 }  // namespace tranca::inline v1

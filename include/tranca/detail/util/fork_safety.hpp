@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 
 namespace tranca::inline v1::detail {
 
@@ -53,6 +54,16 @@ private:
     }
 
     mutable std::atomic<slot*> slot_{nullptr};
+};
+
+/// Locks a mutex that a child process must be able to use, and makes fork() wait meanwhile. All instances exclude each
+/// other, so keep the critical section short and do not nest them.
+class fork_safe_lock {
+public:
+    explicit fork_safe_lock(std::mutex& mutex);
+
+private:
+    std::lock_guard<std::mutex> no_fork_, lock_;
 };
 
 /// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets os::last_error().

@@ -37,6 +37,8 @@ struct fork_registry {
 
 process_mark::process_mark() noexcept : forks_(&fork_registry::get().forks) {}
 
+fork_safe_lock::fork_safe_lock(std::mutex& mutex) : no_fork_(fork_registry::get().mutex), lock_(mutex) {}
+
 int open_socket(int family) {
     auto& self = fork_registry::get();
     const std::lock_guard lock{self.mutex};
