@@ -89,11 +89,12 @@ public:
     client& operator=(client&& other) noexcept;
     ~client();
 
-    /// Runs one command of yours. Throws error replies. One round trip; not sent again if its
-    /// reply is lost (`in_doubt()` then says so). SELECT, MULTI and WATCH end with the call:
-    /// the next command has the endpoint's database, account and name. In a Cluster the first argument selects the
-    /// node; for EVAL, EVALSHA and FCALL the first key does. Commands without a key, such as PING, go to the node of
-    /// hash slot 0. Follows at most five redirects (MOVED, ASK), at one more round trip each.
+    /// Runs one command on a pooled connection, in one round trip. It is not repeated if its reply is lost.
+    ///
+    /// In a Cluster, the first key selects the node, and a command without a key goes to the node of hash slot 0.
+    /// @throws error for an error reply or a failed connection; `in_doubt()` tells whether the command may have run.
+    ///         Commands that change the state of a connection, such as SELECT, MULTI, WATCH and SUBSCRIBE, are rejected
+    ///         with errc::invalid_argument before anything is sent.
     template <request_argument... Arguments>
     reply command(const Arguments&... arguments) {
         return run(request{arguments...});

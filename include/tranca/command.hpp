@@ -156,6 +156,23 @@ private:
 /// arrays, doubles and big numbers text, booleans integers, null is nil. Pushes are skipped. A reply_view must not
 /// outlive its reply.
 class TRANCA_API reply : public reply_view {
+public:
+    /// Returns the bytes of a string, status or error reply, which stay valid for as long as this object.
+    [[nodiscard]] std::string_view text() const& { return reply_view::text(); }
+
+    /// Returns a copy for a temporary reply, so that `auto value = redis.command("GET", key).text();` is safe.
+    [[nodiscard]] std::string text() const&& { return std::string{reply_view::text()}; }
+
+    /// Returns an element of an array, which stays valid for as long as this object.
+    [[nodiscard]] reply_view operator[](std::size_t index) const& { return reply_view::operator[](index); }
+
+    /// Returns an element of a temporary array. The element takes over the array's memory.
+    [[nodiscard]] reply operator[](std::size_t index) && {
+        reply_view::operator=(reply_view::operator[](index));
+        return std::move(*this);
+    }
+    reply operator[](std::size_t index) const&& = delete;
+
 private:
     friend struct detail::internals;
 

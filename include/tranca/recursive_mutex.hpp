@@ -27,6 +27,8 @@ class client;
 ///
 /// Not guaranteed
 /// - Recursion through another client, a tranca::mutex, or another copy of the library, as in a plug-in.
+/// - Exclusion between fibers, such as those of Boost.Fiber. The library sees only their common thread, so a second
+///   fiber enters the first one's lock. Use a tranca::mutex with fibers.
 /// - A use by coroutines, which share and change threads. tranca::async and Asio refuse it when they are compiled.
 ///   Through a reference to acquirable they throw errc::invalid_argument.
 class TRANCA_API recursive_mutex : public acquirable {

@@ -145,6 +145,10 @@ TEST(ErrorReply, OfAProxyIsRetriedUnlessItConcernsTheCommand) {
         {"unsupported command 'WAIT'", errc::server},
         {"invalid request", errc::server},
         {"ERR Connection refused", errc::unavailable},  // twemproxy
+        {"ERR Bad file descriptor", errc::unavailable},
+        {"ERR subscription to the backend was lost", errc::unavailable},
+        {"upstream queue overflow", errc::unavailable},
+        {"LOADING scripts are not allowed yet", errc::loading},
         {"ERR Connection timed out", errc::unavailable},
         {"ERR Invalid argument", errc::unavailable},
         {"ERR server connection close", errc::unavailable},              // predixy

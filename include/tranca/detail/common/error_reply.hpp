@@ -30,25 +30,31 @@ inline constexpr std::pair<std::string_view, errc> error_phrases[]{
     {"ERR ACL failure in script: ", errc::no_permission},
 };
 
-// Error replies that a retry cannot change: about commands, arguments, settings, and a script's own errors.
-// Any other text may be a proxy's way to say that its server is away.
-inline constexpr std::string_view final_phrases[]{
-    "unknown command",  "unknown subcommand", "unsupported",    "not supported",
-    "not allowed",      "disabled",           "syntax",         "wrong number of",
-    "not an integer",   "not a valid",        "out of range",   "err invalid",
-    "invalid request",  "protocol error",     "script",         "crossslot",
-    "equal or smaller", "must be greater",    "cannot be used", "overflow",
-    "execabort",        "exhausted the last"};
+// These error codes have no errc of their own, and a retry cannot change them.
+inline constexpr std::string_view final_codes[]{"CROSSSLOT", "NOTBUSY", "NOPROTO", "UNSUPPORTED"};
+
+// An error without a known code may be a proxy's way to say that its server is down. It therefore counts as temporary,
+// unless it has one of these phrases about commands, arguments, settings or a script's own errors.
+inline constexpr std::string_view final_phrases[]{"unknown command", "unknown subcommand", "unsupported",
+                                                  "not supported",   "not allowed",        "disabled",
+                                                  "syntax",          "wrong number of",    "not an integer",
+                                                  "not a valid",     "out of range",       "err invalid",
+                                                  "invalid request", "protocol error",     "user_script",
+                                                  "from script",     "from scripts",       "lua",
+                                                  "crossslot",       "equal or smaller",   "must be greater",
+                                                  "cannot be used",  "would overflow",     "exhausted the last"};
 
 [[nodiscard]] inline errc final_or_unavailable(std::string_view text) noexcept {
     for (const auto phrase : final_phrases)
-        if (contains_in_any_case(text, phrase)) return errc::server;
+        if (contains_words(text, phrase)) return errc::server;
     return errc::unavailable;
 }
 
 [[nodiscard]] inline std::optional<errc> code_of_first_word(std::string_view text) noexcept {
     const auto first_word = text.substr(0, text.find(' '));
     if (first_word == "WRONGPASS" || first_word == "DENIED") return errc::authentication;
+    for (const auto code : final_codes)
+        if (first_word == code) return errc::server;
     for (const auto& entry : error_table)
         if (!first_word.empty() && entry.first_word == first_word) return entry.code;
     return std::nullopt;
@@ -61,21 +67,27 @@ inline constexpr std::string_view final_phrases[]{
            starts_with(text, "EXECABORT");
 }
 
-/// Returns the error code for an error reply of Redis or a proxy, such as no_permission for "NOPERM this user ...".
+[[nodiscard]] inline std::optional<errc> code_of_wrapped_reply(std::string_view text) noexcept {
+    constexpr std::string_view separator = ": ";
+    if (!wraps_another_reply(text)) return std::nullopt;
+    for (auto at = text.find(separator); at != std::string_view::npos; at = text.find(separator, at + 1)) {
+        auto inner = text.substr(at + separator.size());
+        if (starts_with(inner, "-")) inner.remove_prefix(1);
+        if (const auto code = code_of_first_word(inner)) return code;
+    }
+    return std::nullopt;
+}
+
+/// Classifies an error reply of Redis or a proxy, such as no_permission for "NOPERM this user ...". The wording matters
+/// only if the reply has no known error code.
 [[nodiscard]] inline errc classify_error_reply(std::string_view reply_text) noexcept {
     if (const auto code = code_of_first_word(reply_text)) return *code;
+    if (const auto code = code_of_wrapped_reply(reply_text)) return *code;
     if (reply_text == "ERR Invalid argument") return errc::unavailable;  // twemproxy, for LOADING, BUSY and OOM
     if (starts_with(reply_text, "ERR unknown")) return errc::server;     // the rest quotes the caller's command
     for (const auto& [phrase, code] : error_phrases)
         if (reply_text.find(phrase) != std::string_view::npos) return code;
-    if (!wraps_another_reply(reply_text)) return final_or_unavailable(reply_text);
-    constexpr std::string_view separator = ": ";
-    for (auto at = reply_text.find(separator); at != std::string_view::npos; at = reply_text.find(separator, at + 1)) {
-        auto inner = reply_text.substr(at + separator.size());
-        if (starts_with(inner, "-")) inner.remove_prefix(1);
-        if (const auto code = code_of_first_word(inner)) return *code;
-    }
-    return errc::server;
+    return wraps_another_reply(reply_text) ? errc::server : final_or_unavailable(reply_text);
 }
 
 }  // namespace detail

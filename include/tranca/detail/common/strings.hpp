@@ -18,13 +18,17 @@ namespace detail {
     return text.size() >= suffix.size() && text.substr(text.size() - suffix.size()) == suffix;
 }
 
-/// Ignores the case of ASCII letters. `phrase` must be in lower case.
-[[nodiscard]] inline bool contains_in_any_case(std::string_view text, std::string_view phrase) noexcept {
-    const auto same_letter = [](char in_text, char in_phrase) {
-        const bool upper_case = in_text >= 'A' && in_text <= 'Z';
-        return (upper_case ? in_text - 'A' + 'a' : in_text) == in_phrase;
-    };
-    return std::search(text.begin(), text.end(), phrase.begin(), phrase.end(), same_letter) != text.end();
+/// Returns whether `text` contains `phrase` as whole words, ignoring ASCII case. `phrase` must be in lowercase.
+[[nodiscard]] inline bool contains_words(std::string_view text, std::string_view phrase) noexcept {
+    const auto lowercase = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+    const auto is_letter = [&](char c) { return lowercase(c) >= 'a' && lowercase(c) <= 'z'; };
+    const auto matches = [&](char in_phrase, char in_text) { return in_phrase == lowercase(in_text); };
+    for (std::size_t begin = 0, end = phrase.size(); end <= text.size(); ++begin, ++end) {
+        const bool splits_a_word =
+            (begin > 0 && is_letter(text[begin - 1])) || (end < text.size() && is_letter(text[end]));
+        if (!splits_a_word && std::equal(phrase.begin(), phrase.end(), text.data() + begin, matches)) return true;
+    }
+    return false;
 }
 
 inline void append_hex(std::string& text, unsigned char byte) {

@@ -20,7 +20,16 @@ client::~client() {
     if (state_) state_->close();
 }
 
-// A user's command may block, or change the state of its connection. So it never shares one with the locks.
+// The next command may use another connection, so state such as WATCH would silently have no effect.
+static void require_stateless(const request& commands) {
+    if (detail::changes_connection(commands))
+        detail::refuse_argument(
+            "{}: commands that change the state of a connection are not supported; use transaction(), a script, or the "
+            "options of the URL",
+            commands.describe());
+}
+
+// A user's command may block, so it never shares a connection with the locks.
 static reply run_for_user(const std::shared_ptr<detail::client_state>& state, const request& commands) {
     const auto& where = state->where();
     const detail::call_options options{.slot = state->slot_of(detail::first_key(commands)),
@@ -38,10 +47,14 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
 reply client::run(const request& command) {
     if (command.size() != 1)
         detail::refuse_argument("{}: one command is expected here, not {}", command.describe(), command.size());
+    require_stateless(command);
     return run_for_user(state_, command);
 }
 
-reply client::transaction(const request& commands) { return run_for_user(state_, detail::as_transaction(commands)); }
+reply client::transaction(const request& commands) {
+    require_stateless(commands);
+    return run_for_user(state_, detail::as_transaction(commands));
+}
 
 const endpoint& client::where() const noexcept { return state_->where(); }
 

@@ -38,7 +38,7 @@ struct call_options {
 
     bool is_urgent = false;             ///< It goes before the requests that are not yet written.
     bool is_retry = false;              ///< It may wait for the next regular attempt to connect.
-    bool needs_own_connection = false;  ///< It may block its connection, or change its state.
+    bool needs_own_connection = false;  ///< It may block its connection.
     bool allows_long_replies = false;   ///< Up to 1 GB instead of 4 MB, which no reply to a lock's command reaches.
 };
 

@@ -39,7 +39,8 @@ void call::set_failure(const std::optional<error>& failure) noexcept {
 // Has the server refused EVALSHA itself, for a lack of the command or of the right?
 bool call::lacks_evalsha() const {
     const auto& first = replies_.front();
-    return script::starts_with_evalsha(commands_) && first.is_error() && contains_in_any_case(first.text(), "evalsha");
+    return script::starts_with_evalsha(commands_) && first.is_error() && is_final(reason_in(first)) &&
+           contains_words(first.text(), "evalsha");
 }
 
 // Looks at replies of which some are errors. True: send it again, with the text of its script or to another node.

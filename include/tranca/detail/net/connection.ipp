@@ -20,7 +20,7 @@ request handshake(const endpoint& where) {
 
 // Redis does not say which command of a script it lacks. The streams of the fences are the only unusual ones.
 std::string_view cure_for(std::string_view error_text) {
-    const bool lacks_command = contains_in_any_case(error_text, "command called from");
+    const bool lacks_command = contains_words(error_text, "command called from");
     return lacks_command ? "; if the server has no streams, fencing::off avoids them" : "";
 }
 

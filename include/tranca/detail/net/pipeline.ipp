@@ -98,7 +98,6 @@ void pipeline::write_queued(clock::time_point now) {
         const bool is_asking = next.redirect_ && next.redirect_->kind == redirect::kinds::ask;
         if (is_asking) connection_->queue(with_asking(next.commands_));
         else connection_->queue(next.commands_);
-        if (is_dedicated_ && changes_connection(next.commands_)) retire();
         const auto& limit = next.options_.time_limit;
         if (limit && *limit < pending_time_limit_.value_or(server_.command_timeout)) pending_time_limit_ = limit;
         size += next.commands_.bytes().size();

@@ -60,9 +60,11 @@ std::string_view key_of(const std::vector<std::string_view>& arguments) {
 bool changes_state(const std::vector<std::string_view>& arguments) {
     if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
         return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
-    return is_one_of(arguments.front(),
-                     {"SELECT", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE",
-                      "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"});
+    return is_one_of(
+        arguments.front(),
+        {"SELECT",     "AUTH",        "HELLO",        "RESET",        "MULTI",  "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
+         "SSUBSCRIBE", "MONITOR",     "READONLY",     "READWRITE",    "ASKING", "QUIT",  "EXEC",      "DISCARD",
+         "UNWATCH",    "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC",   "PSYNC"});
 }
 
 }  // namespace
@@ -137,7 +139,6 @@ std::string_view detail::first_key(const request& commands) {
 
 bool detail::changes_connection(const request& commands) {
     auto rest = commands.bytes();
-    if (is_transaction(commands) && commands.size() > 1) take_command(rest);  // its EXEC ends it
     while (!rest.empty())
         if (changes_state(take_command(rest))) return true;
     return false;

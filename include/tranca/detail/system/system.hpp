@@ -57,7 +57,7 @@ void watch_for_exit() noexcept;
 
 // Threads.
 
-/// Starts a thread that handles no signals. Throws std::system_error.
+/// Starts a thread that blocks all signals except those of a crash. Throws std::system_error.
 [[nodiscard]] std::thread start_thread(std::function<void()> work);
 
 /// On Linux, gives the calling thread at least the priority and the processors of the main thread, if that is allowed.

@@ -17,7 +17,7 @@
 
 namespace tranca::inline v1::detail {
 
-/// Starts a thread with every signal blocked. If the calling thread has a lower priority or fewer processors than the
+/// Starts a thread as os::start_thread() does. If the calling thread has a lower priority or fewer processors than the
 /// main thread, the new one gets those of the main thread, where the system allows that.
 /// Throws errc::no_resources if the system has no thread left.
 [[nodiscard]] std::thread start_thread(std::function<void()> work);
