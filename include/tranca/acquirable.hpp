@@ -91,6 +91,7 @@ private:
     friend struct detail::internals;
 
     std::shared_ptr<const detail::lock> impl_;
+    std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
 };
 
 }  // namespace tranca::inline v1

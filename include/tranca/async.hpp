@@ -29,7 +29,8 @@
 namespace tranca::inline v1::async {
 
 /// Runs a function on the event loop of the program. Called on a thread of the library. If it blocks, the later
-/// completions and events of its client wait, but no renewal does.
+/// completions and events of its client wait, but no renewal does. Whatever a custom executor refers to must outlive
+/// the client, whereas an event_queue or an Asio loop may also be destroyed first.
 using executor = std::function<void(std::function<void()>)>;
 
 /// As tranca::guard, but its destructor does not block: the I/O thread of the client sends the release.

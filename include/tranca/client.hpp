@@ -34,8 +34,9 @@ struct credentials {
 ///     const tranca::counters numbers;
 ///     tranca::client redis{"redis://localhost", {.on_event = numbers, .max_idle_connections = 4}};
 struct client_options {
-    /// Called for every event, such as a failure in a destructor; see event and is_failure(). It may be called until
-    /// the client and its guards are destroyed and the last callback has returned: what it refers to must live as long.
+    /// Called for every event, such as a failure in a destructor; see event and is_failure(). Once the client, its locks
+    /// and its guards are destroyed, no call is running or will start, and events that were still queued are dropped.
+    /// The last of those destructors waits for calls on other threads, so do not hold anything that the handler needs.
     std::function<void(const event&)> on_event{};
     /// How many connections for command(), fenced values and `replicas` stay open. Others are closed a second
     /// after their last use.
@@ -67,6 +68,8 @@ struct client_options {
 ///   Only command(), transaction(), find_locks(), fenced values and the `replicas` option open more.
 /// - Destroying it ends all waits with errc::stopped. Guards that are still held can be released afterwards.
 ///   For that reason, a lock that is made from a temporary client does not compile.
+/// - The destructor passes every pending completion to its executor before it returns, so it must not be called while
+///   holding anything that an executor or event handler needs. It may be called from within either.
 /// - Its threads have ended once it is destroyed, together with its locks and guards. Only a name look-up or a call of
 ///   client_options::credentials may go on. A plug-in that contains tranca stays mapped after dlclose().
 /// - A child made by fork() uses new connections, and leaves those of its parent alone.
@@ -118,6 +121,7 @@ private:
     friend struct detail::internals;
 
     std::shared_ptr<detail::client_state> state_;
+    std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
 };
 
 }  // namespace tranca::inline v1

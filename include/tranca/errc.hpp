@@ -56,6 +56,7 @@ enum class errc {
     too_few_replicas = 31,  ///< A grant was undone since fewer replicas (or disks) than asked for acknowledged it.
     no_resources = 32,      ///< This process has no thread, descriptor or memory left.
     unavailable = 33,       ///< Any other error reply, such as a proxy's "upstream failure".
+    internal = 34,          ///< An unexpected exception occurred inside the library; what() includes its message.
 };
 
 }  // namespace v1

@@ -47,6 +47,8 @@ struct event {
         in_doubt = 11,  ///< The acquire failed, and it is not known whether it took effect.
         released = 12,  ///< The holder released or abandoned it within its lease; `elapsed` is how long it was held.
         renewed = 13,   ///< A lease was renewed in the background.
+        /// A failure: background work or an executor threw the exception in `detail`. `key` may be empty.
+        background_error = 14,
     };
 
     kind type;                            ///< Says which of the other members count.

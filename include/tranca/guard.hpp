@@ -44,7 +44,7 @@ class TRANCA_API [[nodiscard("a guard that is dropped releases at once")]] guard
 public:
     /// Holds nothing.
     guard() noexcept = default;
-    guard(guard && other) noexcept : lease_(std::move(other.lease_)), share_(other.share_.load()) {}
+    guard(guard && other) noexcept;
     guard& operator=(guard&& other) noexcept;
     guard(const guard&) = delete;
     guard& operator=(const guard&) = delete;
@@ -133,12 +133,13 @@ private:
         release_result result = release_result::not_held;  // otherwise
     };
 
-    explicit guard(std::shared_ptr<detail::lease> held) noexcept : lease_(std::move(held)) {}
+    explicit guard(std::shared_ptr<detail::lease> held) noexcept;
     [[nodiscard]] bool has_share() const noexcept { return lease_ && share_ != share_state::dropped; }
 
     [[nodiscard]] drop_result drop_share() noexcept;
 
     std::shared_ptr<detail::lease> lease_;
+    std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
     std::atomic<share_state> share_ = share_state::held;
 };
 

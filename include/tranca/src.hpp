@@ -59,6 +59,7 @@
 #include <tranca/detail/runtime/broadcast.ipp>
 #include <tranca/detail/runtime/client_state.ipp>
 #include <tranca/detail/runtime/driver.ipp>
+#include <tranca/detail/runtime/event_dispatcher.ipp>
 #include <tranca/detail/runtime/io_loop.ipp>
 #include <tranca/detail/runtime/lease.ipp>
 #include <tranca/detail/runtime/local_queue.ipp>

@@ -48,7 +48,7 @@ private:
         std::vector<seen> events;
     };
 
-    // The last call may come when the client and its guards are gone; see client_options.
+    // Shared, so that the log may be destroyed before the client.
     std::shared_ptr<record> all_{std::make_shared<record>()};
 };
 

@@ -52,7 +52,7 @@ std::map<std::string, double> samples_of(const counters& numbers, std::string_vi
 
 TEST(Counters, CountEachEventKindSeparately) {
     const auto kinds = every_kind();
-    ASSERT_EQ(kinds.size(), 14U);
+    ASSERT_EQ(kinds.size(), 15U);
     counters numbers;
     for (std::size_t index = 0; index < kinds.size(); ++index)
         for (std::size_t times = 0; times <= index; ++times)

@@ -69,6 +69,7 @@ inline constexpr std::array error_table{
     error_traits{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again},
     error_traits{errc::too_few_replicas, "", "too few replicas acknowledged it"},
     error_traits{errc::unknown_master, "", "no sentinel knows the master"},
+    error_traits{errc::internal, "", "unexpected exception"},
 };
 
 [[nodiscard]] inline error_traits traits_of(errc code) noexcept {

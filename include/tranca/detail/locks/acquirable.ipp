@@ -18,7 +18,8 @@ guard enter_again(const detail::lock_context& lock) try {
 
 }  // namespace
 
-acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept : impl_(std::move(impl)) {
+acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept
+    : impl_(std::move(impl)), event_scope_(impl_->context().client().event_scope()) {
     detail::os::watch_for_exit();
 }
 

@@ -1,5 +1,7 @@
 #include <tranca/async.hpp>
 
+#include <list>
+
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
@@ -7,84 +9,80 @@ namespace tranca::inline v1::async {
 
 namespace {
 
-// One acquisition.
-struct operation final : detail::callback, detail::release_listener, std::enable_shared_from_this<operation> {
-    operation(std::shared_ptr<const detail::lock> lock, executor event_loop, completion on_end)
-        : primitive(std::move(lock)), where(std::move(event_loop)), done(std::move(on_end)) {}
-
-    // Made only now, so that a wait needs less memory. Without it the caller would wait for ever, so it tries again.
-    [[nodiscard]] std::function<void()> make_report() {
-        for (int attempts_left = 1'000;; --attempts_left) {
-            try {
-                return [self = shared_from_this()] { self->done(self->failure, std::move(self->held)); };
-            } catch (const std::bad_alloc&) {
-                if (attempts_left == 0) throw;
-                std::this_thread::sleep_for(milliseconds{1});
-            }
-        }
-    }
-
-    void run() noexcept override try { where(make_report()); } catch (const std::exception&) {
-        // The event loop is gone: the guard releases.
-    }
-
-    // The executor is the user's code, which must not run on the I/O thread.
-    [[nodiscard]] detail::callback_queue& callbacks() const { return primitive->context().client().io().callbacks(); }
-    void on_release(release_result) noexcept override { callbacks().post(shared_from_this()); }
-
-    std::shared_ptr<const detail::lock> primitive;
-    executor where;
-    completion done;
+struct operation_result {
     std::exception_ptr failure{};
     guard held{};
+    release_result released = release_result::not_held;
 };
 
-// Reports the result of a release.
-struct release_report final : detail::callback, detail::release_listener, std::enable_shared_from_this<release_report> {
-    release_report(detail::io_loop& loop, executor event_loop, std::function<void(release_result)> on_end)
-        : io(loop), where(std::move(event_loop)), done(std::move(on_end)) {}
+// The completion of an acquire or a release. All its memory is allocated up front, so that it cannot get lost.
+class pending_completion final : public detail::callback,
+                                 public detail::release_listener,
+                                 public std::enable_shared_from_this<pending_completion> {
+public:
+    // The client's destructor waits only for operations that began before it, because a completion may start another.
+    pending_completion(const detail::client_state& client, executor where, std::invocable<operation_result&> auto done)
+        : io_(client.io().shared_from_this()),
+          where_(std::move(where)),
+          is_counted_(!client.closing().stop_requested()) {
+        work_ = [result = result_, done = std::move(done)] { done(*result); };
+        io_->callbacks().start();
+        if (is_counted_) ++io_->pending_completions;
+    }
+    ~pending_completion() override { uncount(); }
+
+    [[nodiscard]] operation_result& result() noexcept { return *result_; }
+
+    // The executor is the application's code, which must not run on the I/O thread.
+    void post() noexcept { io_->callbacks().post(shared_from_this()); }
 
     void on_release(release_result outcome) noexcept override {
-        result = outcome;
-        if (io.is_this_thread()) io.callbacks().post(shared_from_this());
-        else run();
+        result_->released = outcome;
+        post();
     }
 
-    void run() noexcept override try {
-        std::exchange(where, nullptr)(std::bind_front(std::move(done), result));
-    } catch (const std::exception&) {
-        // The event loop is gone.
+private:
+    // Gives up everything that belongs to the application, because the I/O thread may be the last owner of this object.
+    void run() noexcept override {
+        if (is_counted_) ++io_->running_completions;
+        result_.reset();
+        try {
+            std::exchange(where_, nullptr)(std::exchange(work_, nullptr));
+        } catch (...) {
+            io_->report_exception();
+        }
+        if (is_counted_) --io_->running_completions;
+        uncount();
     }
 
-    detail::io_loop& io;
-    executor where;
-    std::function<void(release_result)> done;
-    release_result result = release_result::expired;
+    void uncount() noexcept {
+        if (std::exchange(is_counted_, false)) --io_->pending_completions;
+    }
+
+    std::shared_ptr<detail::io_loop> io_;
+    std::shared_ptr<operation_result> result_ = std::make_shared<operation_result>();
+    executor where_;
+    std::function<void()> work_;
+    bool is_counted_;
 };
 
-// A lock that was granted together with a stop request is released before the completion runs.
-void finish(detail::async_context& requester, std::shared_ptr<operation>&& ended, tranca::guard&& held) noexcept {
-    requester.ignore_stop();
-    if (!held.empty() && requester.is_cancelled()) return detail::lease_of(held)->release_in_background(ended);
-    ended->held = guard{std::move(held)};
-    auto& callbacks = ended->callbacks();
-    callbacks.post(std::move(ended));
-}
-
-void finish_without_guard(detail::async_context& requester, std::shared_ptr<operation>&& ended) noexcept {
-    finish(requester, std::move(ended), {});
-}
-
-// The frame lives for the whole wait. Local variables and temporaries would make it larger.
-detail::detached acquire_and_report(std::shared_ptr<detail::async_context> requester,
-                                    std::shared_ptr<operation> running, clock::time_point deadline) {
+detail::detached acquire_and_complete(std::shared_ptr<detail::async_context> requester,
+                                      std::shared_ptr<const detail::lock> primitive, clock::time_point deadline,
+                                      std::shared_ptr<pending_completion> pending) {
+    tranca::guard held;
     try {
-        finish(*requester, std::move(running), co_await detail::acquire(*requester, *running->primitive, deadline));
-        co_return;
-    } catch (const std::exception&) {
-        running->failure = std::current_exception();
+        held = co_await detail::acquire(*requester, *primitive, deadline);
+    } catch (...) {
+        pending->result().failure = std::current_exception();
     }
-    finish_without_guard(*requester, std::move(running));
+    requester->ignore_stop();
+    if (!held.empty() && requester->is_cancelled()) {
+        const auto unwanted = detail::internals::take_lease(std::move(held));
+        unwanted->release_in_background(pending);  // This posts the completion afterward.
+    } else {
+        pending->result().held = guard{std::move(held)};
+        pending->post();
+    }
 }
 
 }  // namespace
@@ -99,10 +97,10 @@ guard& guard::operator=(guard&& other) noexcept {
 void guard::release(executor where, std::function<void(release_result)> done) {
     tranca::guard& self = *this;
     if (empty()) return where(std::bind_front(std::move(done), release_result::not_held));
-    const auto& held = detail::lease_of(self);
-    auto& io = held->context().client().io();
-    io.callbacks().start();
-    const auto report = std::make_shared<release_report>(io, std::move(where), std::move(done));
+    const auto held = detail::lease_of(self);
+    const auto report = std::make_shared<pending_completion>(
+        held->context().client(), std::move(where),
+        [done = std::move(done)](operation_result& result) { done(result.released); });
     const auto [must_end_lease, result] = detail::internals::drop_share(self);
     if (must_end_lease) held->release_in_background(report);
     else report->on_release(result);
@@ -115,15 +113,26 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     const auto deadline = wait > milliseconds::zero() ? detail::deadline_after(wait) : clock::time_point::min();
     const auto& client = lock.client();
     const auto requester = std::make_shared<detail::async_context>(client, std::move(stop), client.closing());
-    client.io().callbacks().start();
-    auto running = std::make_shared<operation>(detail::lock_of(primitive), std::move(where), std::move(done));
+    auto pending = std::make_shared<pending_completion>(
+        client, std::move(where),
+        [done = std::move(done)](operation_result& result) { done(result.failure, std::move(result.held)); });
     requester->listen_for_stop();
-    requester->start_when_uncongested(acquire_and_report(requester, std::move(running), deadline));
+    requester->start_when_uncongested(
+        acquire_and_complete(requester, detail::lock_of(primitive), deadline, std::move(pending)));
 }
 
 struct event_queue::state {
+    [[nodiscard]] std::function<void()> take_first() {
+        const std::lock_guard lock{mutex};
+        if (waiting.empty()) return nullptr;
+        auto work = std::move(waiting.front());
+        waiting.pop_front();
+        if (waiting.empty()) ready.clear();
+        return work;
+    }
+
     std::mutex mutex;
-    std::vector<std::function<void()>> waiting;
+    std::list<std::function<void()>> waiting;
     bool is_open = true;
     detail::interrupt ready;
 };
@@ -133,7 +142,7 @@ event_queue::event_queue() : state_(std::make_shared<state>()) {
 }
 
 event_queue::~event_queue() {
-    std::vector<std::function<void()>> dropped;  // destroyed after the unlock, since their guards release
+    std::list<std::function<void()>> dropped;  // destroyed after the unlock, since their guards release
     const std::lock_guard lock{state_->mutex};
     state_->is_open = false;
     dropped.swap(state_->waiting);
@@ -142,25 +151,17 @@ event_queue::~event_queue() {
 int event_queue::descriptor() const noexcept { return state_->ready.descriptor(); }
 
 std::size_t event_queue::run() {
-    std::vector<std::function<void()>> completions;
-    {
-        const std::lock_guard lock{state_->mutex};
-        completions.reserve(state_->waiting.size());  // the next batch is often as large
-        state_->ready.clear();
-        completions.swap(state_->waiting);
+    std::unique_lock lock{state_->mutex};
+    const auto waiting = state_->waiting.size();  // Later completions are left for the next call.
+    lock.unlock();
+    const auto queue = state_;  // A completion may destroy *this.
+    std::size_t count = 0;
+    for (; count < waiting; ++count) {
+        const auto work = queue->take_first();
+        if (!work) break;  // A completion has called run().
+        work();
     }
-    for (auto next = completions.begin(); next != completions.end();) {
-        try {
-            (*next++)();
-        } catch (...) {  // the others wait for the next call
-            const std::lock_guard lock{state_->mutex};
-            state_->waiting.insert(state_->waiting.begin(), std::move_iterator{next},
-                                   std::move_iterator{completions.end()});
-            state_->ready.raise();
-            throw;
-        }
-    }
-    return completions.size();
+    return count;
 }
 
 executor event_queue::executor() const {

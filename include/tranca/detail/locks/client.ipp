@@ -7,12 +7,14 @@ namespace tranca::inline v1 {
 client::client(std::string_view url, client_options options) : client(endpoint::parse(url), std::move(options)) {}
 
 client::client(endpoint where, client_options options)
-    : state_(std::make_shared<detail::client_state>(std::move(where), std::move(options))) {}
+    : state_(std::make_shared<detail::client_state>(std::move(where), std::move(options))),
+      event_scope_(state_->open_event_scope()) {}
 
 client& client::operator=(client&& other) noexcept {
     if (this == &other) return *this;
     if (state_) state_->close();
     state_ = std::move(other.state_);
+    event_scope_ = std::move(other.event_scope_);
     return *this;
 }
 

@@ -22,6 +22,7 @@ bool is_failure(event::kind type) noexcept {
     case event::kind::lease_lost:
     case event::kind::renewal_refused:
     case event::kind::waits_for_itself:
+    case event::kind::background_error:
     case event::kind::server_unavailable: return true;
     default: return false;
     }
@@ -43,6 +44,7 @@ std::string_view to_string(event::kind type) noexcept {
     case event::kind::in_doubt: return "in_doubt";
     case event::kind::released: return "released";
     case event::kind::renewed: return "renewed";
+    case event::kind::background_error: return "background_error";
     }
     return "unknown";
 }
@@ -53,8 +55,8 @@ using namespace std::chrono_literals;
 using std::chrono::nanoseconds;
 using float_seconds = std::chrono::duration<double>;
 
-// renewed must be the last kind: a later one would not be counted.
-constexpr auto kind_count = static_cast<std::size_t>(event::kind::renewed) + 1;
+// background_error must be the last kind: a later one would not be counted.
+constexpr auto kind_count = static_cast<std::size_t>(event::kind::background_error) + 1;
 
 // The upper bounds of the histogram buckets. Dashboards depend on them: add bounds, but change none.
 constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5ms, 10ms, 25ms, 50ms,

@@ -4,11 +4,17 @@
 
 namespace tranca::inline v1 {
 
+guard::guard(std::shared_ptr<detail::lease> held) noexcept
+    : lease_(std::move(held)), event_scope_(lease_ ? lease_->context().client().event_scope() : nullptr) {}
+
+guard::guard(guard&& other) noexcept { *this = std::move(other); }
+
 guard& guard::operator=(guard&& other) noexcept {
     if (this == &other) return *this;
     if (drop_share().must_end_lease) lease_->release_if_held();
     lease_ = std::move(other.lease_);
     share_.store(other.share_, std::memory_order_relaxed);
+    event_scope_ = std::move(other.event_scope_);
     return *this;
 }
 

@@ -37,21 +37,23 @@ public:
     /// Requested when the client is destroyed: waits end.
     [[nodiscard]] const std::stop_token& closing() const;
 
-    /// Ends waits, closes idle connections, and drains: the process may end next. Guards can still release.
+    /// Ends waits, closes idle connections, drains, and posts all pending completions. Guards can still release.
     void close() noexcept;
+
+    /// Events are delivered for as long as any copy of the returned handle exists. The client creates it, and only
+    /// objects that the application owns may share it, because background work can keep the client_state alive.
+    [[nodiscard]] std::shared_ptr<void> open_event_scope();
+    [[nodiscard]] std::shared_ptr<void> event_scope() const noexcept { return event_scope_.lock(); }
 
     /// Waits until the releases in the background are answered and the callbacks have ended.
     /// It takes command_timeout at most.
     void drain() noexcept;
 
-    [[nodiscard]] bool has_event_handler() const noexcept { return options_.on_event != nullptr; }
+    [[nodiscard]] bool has_event_handler() const noexcept { return *on_event_ != nullptr; }
 
-    /// Reports an event to client_options::on_event. On the I/O thread it calls report_later().
+    /// Reports an event to client_options::on_event. On the I/O thread it calls io_loop::report_later().
     void report(event::kind what, const key& name, std::string_view detail = {}, std::chrono::nanoseconds elapsed = {},
                 clock::time_point since = {}) const noexcept;
-
-    /// The same on other threads, for a caller that must not wait for the user's code.
-    void report_later(const event& happening) const noexcept;
 
     /// See transport. Both are false before the first call.
     [[nodiscard]] bool was_reached() const noexcept;
@@ -73,10 +75,11 @@ private:
     struct of_process;
 
     [[nodiscard]] of_process& current() const;
-    void call_on_event(const event& happening) const noexcept;
 
     endpoint where_;
     client_options options_;
+    std::shared_ptr<const std::function<void(const event&)>> on_event_;  // moved out of options_
+    std::weak_ptr<void> event_scope_;
     per_process<of_process> state_;
 };
 

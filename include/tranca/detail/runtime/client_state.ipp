@@ -8,6 +8,8 @@
 namespace tranca::inline v1::detail {
 
 struct client_state::of_process {
+    explicit of_process(std::shared_ptr<const event_handler> handler)
+        : io(std::make_shared<io_loop>(std::move(handler))) {}
     ~of_process() { io->stop(); }
 
     std::stop_source closing{};
@@ -16,11 +18,13 @@ struct client_state::of_process {
     server_checks checks{};
     thread_leases leases_by_thread{};
     std::atomic<int> routine_asks{0};
-    const std::shared_ptr<io_loop> io = std::make_shared<io_loop>();
+    const std::shared_ptr<io_loop> io;
 };
 
 client_state::client_state(endpoint where, client_options options)
-    : where_(std::move(where)), options_(std::move(options)) {
+    : where_(std::move(where)),
+      options_(std::move(options)),
+      on_event_(std::make_shared<const event_handler>(std::move(options_.on_event))) {
     where_.validate();
     require_positive(options_.max_clock_setback, "max_clock_setback");
     // Both allocate on their first call: now, while there is memory.
@@ -30,7 +34,7 @@ client_state::client_state(endpoint where, client_options options)
 
 client_state::~client_state() = default;
 
-client_state::of_process& client_state::current() const { return state_.get(); }
+client_state::of_process& client_state::current() const { return state_.get(on_event_); }
 transport& client_state::transport() const { return io().start(where_, options_); }
 io_loop& client_state::io() const { return *current().io; }
 queue_registry& client_state::queues() const { return current().queues; }
@@ -50,10 +54,23 @@ endpoint::address client_state::address_for(std::string_view slot_key) const {
 
 void client_state::close() noexcept {
     current().closing.request_stop();
-    if (!io().is_running()) return;
-    io().wake_all();
-    transport().close();
+    if (io().is_running()) {
+        io().wake_all();
+        transport().close();
+    }
     drain();
+    io().await_completions();
+}
+
+std::shared_ptr<void> client_state::open_event_scope() {
+    struct scope {
+        ~scope() { client->io().events().close(); }
+        std::shared_ptr<client_state> client;
+    };
+    auto opened = std::make_shared<scope>();
+    opened->client = shared_from_this();
+    event_scope_ = opened;
+    return opened;
 }
 
 void client_state::drain() noexcept {
@@ -71,29 +88,8 @@ void client_state::report(event::kind what, const key& name, std::string_view de
                           clock::time_point since) const noexcept {
     if (!has_event_handler()) return;
     const event happening{what, name.bytes(), detail, elapsed, since};
-    if (io().is_this_thread()) return report_later(happening);
-    call_on_event(happening);
-}
-
-// `acquired` shares a queue with the completions, so it is reported before the caller gets its guard.
-// Failures have a queue of their own, since their handler often writes to a log.
-void client_state::report_later(const event& happening) const noexcept try {
-    if (!has_event_handler()) return;
-    auto& queue = is_failure(happening.type) ? io().failure_reports() : io().callbacks();
-    queue.post([self = shared_from_this(), copy = happening, name = std::string{happening.key},
-                detail = std::string{happening.detail}]() mutable {
-        copy.key = name;
-        copy.detail = detail;
-        self->call_on_event(copy);
-    });
-} catch (const std::exception&) {
-    // No memory for the copy.
-}
-
-void client_state::call_on_event(const event& happening) const noexcept try {
-    options_.on_event(happening);
-} catch (...) {
-    // Nobody else can be notified.
+    if (io().is_this_thread()) io().report_later(happening);
+    else io().events().deliver(happening);
 }
 
 }  // namespace tranca::inline v1::detail

@@ -10,6 +10,7 @@
 
 #include <tranca/detail/net/transport.hpp>
 #include <tranca/detail/protocol/lease_state.hpp>
+#include <tranca/detail/runtime/event_dispatcher.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
@@ -68,6 +69,9 @@ private:
 /// Thread-safe. Its thread shares ownership, since it may drop the last reference to the client.
 class io_loop : public std::enable_shared_from_this<io_loop> {
 public:
+    explicit io_loop(std::shared_ptr<const event_handler> handler)
+        : events_(std::make_shared<event_dispatcher>(std::move(handler))) {}
+
     /// Makes the transport and starts the thread, if that is not done yet. Throws errc::no_resources.
     transport& start(const endpoint& where, const client_options& options) {
         if (!is_running_) start_thread_once(where, options);
@@ -89,8 +93,16 @@ public:
     /// Runs client_options::on_event and the executors for the I/O thread, in their order.
     [[nodiscard]] callback_queue& callbacks() const noexcept { return *callbacks_; }
 
-    /// The same for the events that are failures.
-    [[nodiscard]] callback_queue& failure_reports() const noexcept { return *failure_reports_; }
+    [[nodiscard]] event_dispatcher& events() const noexcept { return *events_; }
+
+    /// Reports an event on another thread, for callers that must not wait for the application's code.
+    void report_later(const event& happening) const noexcept;
+
+    /// Reports the exception that is being handled as event::kind::background_error.
+    void report_exception(std::string_view key = {}) const noexcept;
+
+    /// Waits until every pending completion has been passed to its executor. It may be called from a callback.
+    void await_completions() noexcept;
 
     /// Runs the callbacks of lost().
     [[nodiscard]] callback_queue& notifiers() const noexcept { return *notifiers_; }
@@ -104,6 +116,9 @@ public:
     void forget(lease& ended) noexcept;
 
     std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< How many with a key on this client's servers.
+
+    /// The asynchronous operations whose executor has not returned yet, and those among them where it is running.
+    std::atomic<std::size_t> pending_completions = 0, running_completions = 0;
 
 private:
     friend class async_context;
@@ -122,6 +137,7 @@ private:
     void wake_at(time_point when) noexcept;
     void unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept;
 
+    const std::shared_ptr<event_dispatcher> events_;
     std::optional<transport> transport_;
     std::atomic<bool> is_running_ = false;
     std::atomic<std::size_t> coroutines_ = 0;

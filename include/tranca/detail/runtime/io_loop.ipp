@@ -93,6 +93,26 @@ bool io_loop::has_work() const noexcept {
     return coroutines_ > 0 || notifiers_->has_work() || callbacks_->has_work() || failure_reports_->has_work();
 }
 
+// `acquired` shares a queue with the completions, so that it is reported before the caller gets its guard.
+// Failures have a queue of their own, because their handler often writes to a log.
+void io_loop::report_later(const event& happening) const noexcept {
+    events_->post(is_failure(happening.type) ? *failure_reports_ : *callbacks_, happening);
+}
+
+void io_loop::report_exception(std::string_view key) const noexcept {
+    report_later({event::kind::background_error, key, current_error().what()});
+}
+
+// On the callback thread, the running completions are further up the stack, and no other thread can run the rest.
+void io_loop::await_completions() noexcept {
+    const bool is_nested = callbacks_->is_this_thread();
+    while (pending_completions > (is_nested ? running_completions.load() : 0)) {
+        events_->set_drops_posted_events(true);
+        if (!is_nested || !callbacks_->run_next()) std::this_thread::sleep_for(1ms);
+    }
+    events_->set_drops_posted_events(false);
+}
+
 // The timers of the steady clock stand still while the machine is suspended, but leases run on.
 static clock::time_point wake_time_for(lease_time event) noexcept {
     const auto now = lease_now();
@@ -147,8 +167,8 @@ void io_loop::run() {
             check_leases();
             resume_coroutines(clock::now());
             wait_for_work();
-        } catch (const std::exception&) {
-            // No memory. An interrupted renewal is due again before its lease ends.
+        } catch (...) {
+            report_exception();  // An interrupted renewal is due again before its lease ends.
             std::this_thread::sleep_for(1ms);
         }
     }

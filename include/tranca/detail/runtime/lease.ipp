@@ -257,8 +257,7 @@ void lease::report_lost(const char* reason) noexcept {
 // On a notifier. A slow event handler must not keep it from the next loss.
 void lease::run() noexcept {
     const auto reason = announce_loss();
-    context_->client().report_later(
-        {event::kind::lease_lost, context_->name().bytes(), reason, clock::now() - begun_, begun_});
+    io_.report_later({event::kind::lease_lost, context_->name().bytes(), reason, clock::now() - begun_, begun_});
 }
 
 // Requests lost(). Returns the reason, for the event.

@@ -39,14 +39,16 @@ public:
     /// The queue must have been started, and must not have this callback yet.
     void post(std::shared_ptr<callback> work) noexcept;
 
-    /// Includes start(). `work` must not throw. It is dropped if no memory or thread is left.
-    void post(auto&& work) noexcept requires std::invocable<decltype(work)>
-    try {
+    /// Starts the queue if necessary, and posts a function that must not throw. Throws as start() does.
+    void post(std::function<void()> work) {
         start();
-        post(std::make_shared<function_callback>(std::forward<decltype(work)>(work)));
-    } catch (const std::exception&) {
-        // Nobody can be notified.
+        post(std::make_shared<function_callback>(std::move(work)));
     }
+
+    [[nodiscard]] bool is_this_thread() noexcept;
+
+    /// Lets a callback that waits for later ones run the next of them. Returns false if there is none.
+    bool run_next() noexcept;
 
     /// Until end_batch(), post() wakes no thread, so one wake-up serves many callbacks. Batches do not nest.
     void begin_batch() noexcept { is_in_batch_ = true; }

@@ -1,6 +1,7 @@
 #include <tranca/detail/util/callback_queue.hpp>
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace tranca::inline v1::detail {
@@ -41,6 +42,19 @@ void callback_queue::end_batch() noexcept {
 bool callback_queue::has_work() noexcept {
     const std::lock_guard lock{mutex_};
     return (running_ > 0 || !waiting_.empty()) && find_this_thread() == threads_.end();
+}
+
+bool callback_queue::is_this_thread() noexcept {
+    const std::lock_guard lock{mutex_};
+    return find_this_thread() != threads_.end();
+}
+
+bool callback_queue::run_next() noexcept {
+    assert(is_this_thread());
+    std::unique_lock lock{mutex_};
+    if (waiting_.empty()) return false;
+    run_first(lock);
+    return true;
 }
 
 void callback_queue::stop() noexcept {

@@ -20,4 +20,21 @@ template <class... Values>
     return *failure;
 }
 
+/// Converts the exception that is being handled, for a thread or a noexcept function that cannot let it propagate.
+[[nodiscard]] inline error current_error() noexcept try {
+    try {
+        throw;
+    } catch (const error& failure) {
+        return failure;
+    } catch (const std::bad_alloc&) {
+        return no_memory();
+    } catch (const std::exception& failure) {
+        return {errc::internal, failure.what(), effect::in_doubt};
+    } catch (...) {
+        return {errc::internal, "its type is not derived from std::exception", effect::in_doubt};
+    }
+} catch (const std::bad_alloc&) {
+    return no_memory();
+}
+
 }  // namespace tranca::inline v1::detail
