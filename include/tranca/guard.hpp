@@ -62,7 +62,7 @@ public:
     /// True if it was released or abandoned, or never held anything. No I/O.
     [[nodiscard]] bool is_released() const noexcept;
 
-    /// When `if (held)` turns false, unless the lease is renewed. No I/O.
+    /// Returns when `if (held)` turns false unless the lease is renewed, or when it did turn false. No I/O.
     [[nodiscard]] clock::time_point safe_until() const noexcept;
 
     /// Requested when the lease is lost, but not by a release. Its callbacks run on a thread of the library, or in the
@@ -89,11 +89,15 @@ public:
     ///
     ///     if (held.extend(10min)) run_a_step_that_may_freeze_the_process();
     ///
-    /// A shorter one counts as the lock's own ttl. The margin grows in proportion. Throws errc::invalid_argument
-    /// unless it is positive. Two round trips for permits.
+    /// A shorter TTL counts as the lock's own, and the margin grows in proportion. Every later renewal covers the rest of
+    /// this TTL, but a failover can still lose the extension before the next renewal. The `replicas` option makes that
+    /// less likely, because the call then waits for them. That and permits each take one more round trip.
+    ///
+    /// @throws error as extend() does, errc::too_few_replicas, or errc::invalid_argument unless `ttl` is positive.
     bool extend(milliseconds ttl);
 
-    /// Up to one round trip, and at most as long as command_timeout.
+    /// Releases the lock in up to one round trip, and within command_timeout. After the result `unknown`, calling this
+    /// or release_after() again repeats the request of the first call.
     release_result release() noexcept;
 
     /// Releases without waiting for the reply, which saves the caller a round trip. A failure becomes an event.
@@ -117,9 +121,12 @@ public:
     ///     tranca::guard held = invoices.adopt(text);      // in the worker
     ///
     /// The guard is false before the request is sent. Nothing that it has sent can change the lock afterwards.
-    /// Without an adopter the lock is free after `wait`. The text has about 50 ASCII characters. One round trip.
-    /// Throws lease_lost if it was not held, and errc::invalid_argument for any other kind of lock.
-    /// Throws error if Redis is unavailable; the lock is then released in the background, once Redis is back.
+    /// Without an adopter the lock is free after `wait`. A wait longer than the TTL takes a second round trip, and if
+    /// that one fails, the offer may last for only one TTL.
+    ///
+    /// @return a string of about 50 ASCII characters.
+    /// @throws lease_lost if it was not held, errc::invalid_argument for any other kind of lock, or error if Redis is
+    ///         unavailable. The lock is then free at most one TTL after Redis has received the request.
     [[nodiscard]] std::string hand_off(milliseconds wait);
 
 private:
@@ -141,6 +148,7 @@ private:
     std::shared_ptr<detail::lease> lease_;
     std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
     std::atomic<share_state> share_ = share_state::held;
+    std::atomic<clock::time_point> dropped_at_{(clock::time_point::max)()};
 };
 
 }  // namespace tranca::inline v1

@@ -52,11 +52,15 @@ public:
     ///
     /// At most one adopter succeeds, except across a failover. One round trip. After a lost reply or a temporary
     /// failure it asks again, for up to 10 s and less than the ttl; then it throws error.
+    /// A failure never releases the lock. Unless the error is in_doubt(), the offer remains and can be adopted again.
     /// Throws errc::invalid_argument for a text that is garbled or of another lock, and sends nothing then.
     [[nodiscard]] guard adopt(std::string_view text) const;
 
     /// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
     /// False: it was not held. Two round trips.
+    ///
+    /// For 100 ms after a grant, the holder's process may still pass the mutex to another of its threads. That thread
+    /// finds out at its next renewal, and a resource rejects it once it has seen a newer fencing token.
     bool force_release() const;
 };
 

@@ -43,9 +43,10 @@ struct lease_options {
 ///     auto held = invoices.acquire();      // held.replicas() of them have acknowledged it
 ///
 /// Guarantees
-/// - After each grant a renewal and WAIT (WAITAOF for `on_disk`) are sent on a connection of their own. If too few
-///   replicas acknowledge in time, the grant is undone and errc::too_few_replicas thrown.
-/// - The lease counts from before the acquire was sent.
+/// - Each grant, adoption, upgrade and guard::extend(ttl) is followed by a renewal and WAIT (WAITAOF for `on_disk`).
+/// - A wait retries that step until its deadline, and then undoes the grant and throws errc::too_few_replicas.
+///   acquire() has no deadline, so it waits until the replicas are back.
+/// - A grant that stays unacknowledged for a whole lease is released, and the wait continues at the back of the queue.
 ///
 /// Not guaranteed
 /// - That the lock outlives a failover: another replica may be promoted, and renewals are not waited for. It makes two
@@ -55,7 +56,7 @@ struct lease_options {
 /// second. WAITAOF needs Redis 7.2 and append-only files.
 struct replicas {
     std::int64_t count = 0;              ///< 0: none.
-    timespan within{milliseconds{100}};  ///< For how long to wait for them; less than the ttl.
+    timespan within{milliseconds{100}};  ///< The timeout of one WAIT; less than the TTL.
     bool on_disk = false;                ///< They and the server itself must have synced it to their append-only files.
 };
 

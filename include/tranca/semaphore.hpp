@@ -56,6 +56,7 @@ public:
     ///
     /// At most one adopter succeeds, except across a failover. One round trip. After a lost reply or a temporary
     /// failure it asks again, for up to 10 s and less than the ttl; then it throws error.
+    /// A failure never releases the lock. Unless the error is in_doubt(), the offer remains and can be adopted again.
     /// Throws errc::invalid_argument for a text that is garbled or of another lock, and sends nothing then.
     [[nodiscard]] guard adopt(std::string_view text) const;
 

@@ -55,6 +55,7 @@
 #include <tranca/detail/protocol/request.ipp>
 #include <tranca/detail/protocol/scripts.ipp>
 #include <tranca/detail/protocol/tally.ipp>
+#include <tranca/detail/runtime/adoption.ipp>
 #include <tranca/detail/runtime/background_requests.ipp>
 #include <tranca/detail/runtime/broadcast.ipp>
 #include <tranca/detail/runtime/client_state.ipp>
@@ -65,6 +66,7 @@
 #include <tranca/detail/runtime/local_queue.ipp>
 #include <tranca/detail/runtime/lock.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
+#include <tranca/detail/runtime/replication.ipp>
 #include <tranca/detail/runtime/round_trip.ipp>
 #include <tranca/detail/runtime/server_check.ipp>
 #include <tranca/detail/runtime/thread_leases.ipp>

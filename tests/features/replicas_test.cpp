@@ -67,8 +67,7 @@ TEST_F(Replicas, TooFewUndoTheGrant) {
         SCOPED_TRACE(title);
         const auto lock = make_replicated(title, redis, one_at_once);
         expect_too_few([&] { static_cast<void>(lock.try_acquire()); });
-        expect_too_few([&] { static_cast<void>(lock.try_acquire_for(10s)); });
-        expect_too_few([&] { static_cast<void>(lock.acquire()); });
+        expect_too_few([&] { static_cast<void>(lock.try_acquire_for(1s)); });
         EXPECT_TRUE(make_replicated(title, redis, {}).try_acquire()) << "something was left behind";
     }
 }

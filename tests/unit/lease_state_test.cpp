@@ -103,17 +103,30 @@ TEST_F(LeaseState, ReleaseWithoutAReplyMayBeRepeated) {
 }
 
 TEST_F(LeaseState, RenewalDoesNotShortenALongerExtension) {
-    state.may_last_until(start + 2h);
-    state.prolong(start + 1h, start);
-    state.before_extension(start + 1s);
+    state.prolong(1h, start, start);
     EXPECT_FALSE(state.on_extension(nullptr, start + 1s, start + 2s));
-    EXPECT_EQ(state.held_until(), start + 1h);
-    EXPECT_EQ(state.expired_by(), start + 2h);
+    EXPECT_EQ(state.held_until(), times.with_ttl(1h).safe_until(start));
+    EXPECT_GT(state.expired_by(), start + 1h);
+}
+
+TEST_F(LeaseState, RenewalsCoverTheRestOfALongerExtension) {
+    EXPECT_EQ(state.renewal_ttl(start), 48s);
+    state.prolong(1h, start, start + 1s);
+    EXPECT_EQ(state.renewal_ttl(start + 10min), 50min);
+    EXPECT_EQ(state.renewal_ttl(start + 1h - 1s), 48s);
+}
+
+TEST_F(LeaseState, IgnoresAFailedRenewalThatADowngradeMayHaveOvertaken) {
+    state.on_upgrade();
+    state.before_downgrade(start + 2s);
+    EXPECT_FALSE(state.on_extension("gone", start + 1s, start + 3s));
+    EXPECT_EQ(state.held_until(), times.safe_until(start));
+    EXPECT_TRUE(state.on_extension("gone", start + 4s, start + 5s));
 }
 
 TEST_F(LeaseState, LongerExtensionDoesNotReviveIt) {
     const auto end = state.held_until();
-    state.prolong(start + 1h, end);
+    state.prolong(1h, start, end);
     EXPECT_EQ(state.held_until(), end);
 }
 

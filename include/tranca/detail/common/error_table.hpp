@@ -67,7 +67,7 @@ inline constexpr std::array error_table{
     error_traits{errc::limit_differs, "", "another limit is recorded"},
     error_traits{errc::forked, "", "belongs to the parent process"},
     error_traits{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again},
-    error_traits{errc::too_few_replicas, "", "too few replicas acknowledged it"},
+    error_traits{errc::too_few_replicas, "", "too few replicas acknowledged it", remedy::ask_again},
     error_traits{errc::unknown_master, "", "no sentinel knows the master"},
     error_traits{errc::internal, "", "unexpected exception"},
 };
@@ -101,7 +101,6 @@ inline constexpr std::array error_table{
     case errc::unknown_master: return error_kind::misconfigured;
     case errc::lease_lost: return error_kind::lease_lost;
     case errc::stopped: return error_kind::stopped;
-    case errc::too_few_replicas: return error_kind::temporary;  // the library leaves this retry to its caller
     default: return is_final(code) ? error_kind::unexpected : error_kind::temporary;
     }
 }

@@ -14,6 +14,7 @@ guard& guard::operator=(guard&& other) noexcept {
     if (drop_share().must_end_lease) lease_->release_if_held();
     lease_ = std::move(other.lease_);
     share_.store(other.share_, std::memory_order_relaxed);
+    dropped_at_.store(other.dropped_at_, std::memory_order_relaxed);
     event_scope_ = std::move(other.event_scope_);
     return *this;
 }
@@ -29,6 +30,7 @@ guard::drop_result guard::drop_share() noexcept {
     const bool is_first_call = share_.compare_exchange_strong(before, share_state::being_dropped);
     if (!is_first_call) return {before == share_state::last};  // the last guard may repeat a release that has failed
     const bool was_last = !lease_->is_inherited() && lease_->remove_guard();
+    if (!was_last) dropped_at_ = clock::now();
     share_ = was_last ? share_state::last : share_state::dropped;
     if (was_last || lease_->is_inherited()) return {was_last};
     return {false, lease_->held() ? release_result::released : release_result::expired};
@@ -39,7 +41,7 @@ guard::operator bool() const& noexcept { return has_share() && lease_->held(); }
 bool guard::is_released() const noexcept { return !has_share() || lease_->is_released(); }
 
 clock::time_point guard::safe_until() const noexcept {
-    return has_share() ? lease_->safe_until() : clock::time_point::min();
+    return lease_ ? std::min(lease_->safe_until(), dropped_at_.load()) : clock::time_point::min();
 }
 
 std::stop_token guard::lost() const noexcept { return lease_ ? lease_->lost() : std::stop_token{}; }
@@ -64,11 +66,11 @@ std::span<const std::int64_t> guard::permit_numbers() const noexcept {
 
 std::int64_t guard::replicas() const noexcept { return lease_ ? lease_->acquired().replicas : 0; }
 
-bool guard::extend() { return has_share() && lease_->extend(lease_->context().times); }
+bool guard::extend() { return has_share() && lease_->extend(lease_->context().times.ttl()); }
 
 bool guard::extend(milliseconds ttl) {
     detail::require_positive(ttl, "the ttl");
-    return has_share() && lease_->extend(lease_->context().times.with_ttl(ttl));
+    return has_share() && lease_->extend(ttl);
 }
 
 release_result guard::release() noexcept {

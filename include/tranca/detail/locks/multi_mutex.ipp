@@ -21,6 +21,12 @@ using namespace std::chrono_literals;
 constexpr std::size_t max_names = 100;
 constexpr milliseconds first_keep_time{250};
 
+// A call_reader for mutex_protocol::confirm().
+std::int64_t read_confirmation(const lock_context&, call& answered) {
+    if (const auto failure = answered.failure()) throw *failure;
+    return answered.replies().front().type() == reply_view::kind::text ? 1 : 0;
+}
+
 // One pass over the names, with fresh tokens.
 class multi_attempt {
 public:
@@ -61,7 +67,9 @@ private:
     // The index of the first name that is not kept.
     [[nodiscard]] std::size_t next() const noexcept { return kept_.keys.size(); }
 
-    [[nodiscard]] const protocol& commands_of(std::size_t index) const noexcept { return lock_.commands_of(index); }
+    [[nodiscard]] const mutex_protocol& commands_of(std::size_t index) const noexcept {
+        return static_cast<const mutex_protocol&>(lock_.commands_of(index));
+    }
 
     void keep(const token& owner, std::uint64_t fence, lease_time lease_start) noexcept {
         kept_.lease_start = kept_.keys.empty() ? lease_start : std::min(kept_.lease_start, lease_start);
@@ -145,18 +153,23 @@ private:
             static_cast<void>(start_call(requester_, lock_, index, extension_of(index)));
     }
 
-    // Starts all leases anew. False: a name was lost while it was kept.
+    // Restarts all leases, and returns false if a name was lost while it was kept. The fencing tokens are issued again,
+    // because a name may have had another holder after a force_release(), until a delayed request took it back.
     task<bool> check_leases() {
         const lease_clock_offset offset;
-        const auto calls = start_broadcast(requester_, lock_, {.is_idempotent = true},
-                                           [this](std::size_t index) { return extension_of(index); });
-        const auto outcome = co_await await_broadcast(requester_, lock_, calls, limit_);
+        const auto calls = start_broadcast(requester_, lock_, {.is_idempotent = true}, [this](std::size_t index) {
+            return commands_of(index).confirm(kept_.keys[index].owner);
+        });
+        const auto outcome = co_await await_broadcast(requester_, lock_, calls, limit_, read_confirmation);
         if (outcome.failure) throw *outcome.failure;
         const auto now = lease_now(), sent = offset.lease_time_of(outcome.sent);
-        if (now >= lock_.times.safe_until(sent)) throw lock_.times.late_grant(now - sent);
+        lock_.times.require_in_time(sent, now);
         if (outcome.value != 1 && clock::now() >= deadline_) throw lock_.times.late_grant(now - kept_.lease_start);
+        if (outcome.value != 1) co_return false;
         kept_.lease_start = sent;
-        co_return outcome.value == 1;
+        for (std::size_t index = 0; index < calls.size(); ++index)
+            kept_.keys[index].fence = required_fence_of(calls[index]->replies().front().text());
+        co_return true;
     }
 
     wait_context& requester_;
@@ -168,11 +181,12 @@ private:
     broadcast releases_;  // the latest ones
 };
 
-class multi_lock final : public lock {
+class multi_lock final : public replicated_lock {
 public:
-    using lock::lock;
+    using replicated_lock::replicated_lock;
 
-    acquired_lease acquire(wait_context& requester, clock::time_point deadline) const override {
+private:
+    task<std::optional<holding>> acquire_keys(wait_context& requester, clock::time_point deadline) const override {
         auto limit = wait_limit::of_acquire(context(), deadline);
         wait_retries retries{context(), deadline};
         // Random, so that two callers who block each other do not give up at the same time.
@@ -186,7 +200,7 @@ public:
             } catch (const error& thrown) {
                 failure = thrown;
             }
-            if (has_all) co_return co_await start_replicated_lease(requester, attempt.take_result());
+            if (has_all) co_return attempt.take_result();
             const bool is_undone = co_await attempt.give_up();
             if (failure) {
                 const auto reason = in_doubt_if(*failure, !is_undone);
@@ -197,7 +211,7 @@ public:
             retries.on_success();
             keep_time = std::min<clock::duration>(2 * keep_time, 24h);
         }
-        co_return nullptr;
+        co_return std::nullopt;
     }
 };
 

@@ -3,6 +3,7 @@
 #include <tranca/detail/protocol/permit_protocol.hpp>
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/replication.hpp>
 
 namespace tranca::inline v1 {
 
@@ -43,6 +44,20 @@ void require_guard_of(const lock_context& lock, const lease& held) {
         refuse_argument("the guard is not of the lock \"{}\", or has another ttl", lock.name().printable());
 }
 
+// If the replicas do not acknowledge the upgrade, this makes the holder a reader again and throws.
+void replicate_upgrade(blocking_context& this_thread, const shared_mutex& primitive, guard& held,
+                       clock::time_point deadline) {
+    auto upgraded = lease_of(held)->acquired();
+    upgraded.is_upgraded = true;
+    upgraded.lease_start = lease_now();
+    try {
+        replicate_grant(this_thread, sides_of(primitive).upgrades, upgraded, deadline).get();
+    } catch (const error&) {
+        if (!primitive.downgrade(held)) throw lease_lost("the lease had ended");
+        throw;
+    }
+}
+
 }  // namespace
 
 shared_mutex::shared_mutex(const client& redis, std::string_view name, const shared_options& options)
@@ -60,6 +75,7 @@ bool shared_mutex::downgrade(guard& held) const {
     const call_options options{
         .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .repeat_until = limit.end()};
     std::optional<std::uint64_t> fence;
+    holder->before_downgrade();
     try {
         const auto answered =
             run_call(lock.clients.front(), lock.commands_of().release(holder->owner()), options, limit);
@@ -97,7 +113,9 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
             return holder->held() ? upgrade_result::busy : upgrade_result::lost;
         }
         if (upgrade.result().fence == 0) return upgrade_result::refused;
+        if (is_wanted(lock.replicas)) replicate_upgrade(this_thread, *this, held, deadline);
         holder->set_fence(upgrade.result().fence);
+        holder->on_upgrade();
     } catch (const error& failure) {
         if (failure.reason() != errc::lease_lost) throw lock.cannot("upgrade", failure);
         holder->report_lost("the lease had ended on the server");

@@ -15,6 +15,8 @@
 //
 // It has no socket, thread or clock; runtime/lease.ipp does the I/O. For one thread at a time.
 
+#include <utility>
+
 #include <tranca/detail/protocol/lease_times.hpp>
 #include <tranca/guard.hpp>
 
@@ -69,13 +71,22 @@ public:
     [[nodiscard]] lease_time next_event() const noexcept;
     [[nodiscard]] work on_timer(lease_time now) noexcept;
 
-    /// An extension is about to be sent. The server may execute it without a reply.
-    void before_extension(lease_time now) noexcept { may_last_until(times_->expired_by(now)); }
+    /// Returns the TTL for a renewal. It covers the rest of a longer extension, which a server may have lost.
+    [[nodiscard]] milliseconds renewal_ttl(lease_time now) const noexcept;
 
-    // For an extension by a longer ttl.
-    void may_last_until(lease_time end) noexcept { expired_by_ = std::max(expired_by_, end); }
-    void prolong(lease_time valid_until, lease_time now) noexcept {
-        if (now < held_until()) valid_until_ = std::max(valid_until_, valid_until);
+    /// Records that the server may have set this TTL, whether or not a reply arrives.
+    void may_have_ttl(milliseconds ttl, lease_time now) noexcept {
+        expired_by_ = std::max(expired_by_, times_->with_ttl(ttl).expired_by(now));
+    }
+
+    /// Starts to rely on an extension by a longer TTL, which the server has confirmed.
+    void prolong(milliseconds ttl, lease_time sent, lease_time now) noexcept;
+
+    // After an upgrade, renewals succeed only if the server knows the writer, because a failover can undo the upgrade.
+    [[nodiscard]] bool is_upgraded() const noexcept { return is_upgraded_; }
+    void on_upgrade() noexcept { is_upgraded_ = true; }
+    void before_downgrade(lease_time now) noexcept {
+        if (std::exchange(is_upgraded_, false)) downgraded_at_ = now;
     }
 
     /// `refusal`: why the server has not extended it; null: it has.
@@ -107,8 +118,11 @@ private:
     lease_time valid_until_ = lease_time::min();
     lease_time renew_at_ = lease_time::max();
     lease_time expired_by_{};
+    lease_time extended_until_ = lease_time::min();  // The send time of a longer extension plus its full TTL.
+    lease_time downgraded_at_ = lease_time::min();
     const char* loss_reason_ = nullptr;
     phase phase_ = phase::held;
+    bool is_upgraded_ = false;
     bool has_started_renewals_ = false;
     bool has_ended_in_time_ = false;
     bool is_release_in_doubt_ = false;  // a release may have been executed without a reply

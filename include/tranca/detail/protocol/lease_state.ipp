@@ -27,7 +27,7 @@ lease_state lease_state::successor(lease_time now) const noexcept {
 // The server has executed a request that was sent at `sent`.
 void lease_state::restart(lease_time sent, lease_time now) noexcept {
     valid_until_ = std::max(valid_until_, times_->safe_until(sent));
-    may_last_until(times_->expired_by(now));
+    may_have_ttl(renewal_ttl(sent), now);
     const clock::duration interval = times_->renew_every();
     if (interval == clock::duration::zero()) return;
     const auto next = sent + interval;
@@ -45,12 +45,26 @@ lease_state::work lease_state::on_timer(lease_time now) noexcept {
     if (lose_if_over(now)) return work::report_loss;
     // In case there is no reply.
     renew_at_ = now + std::max<clock::duration>((valid_until_ - now) / 4 * 3, milliseconds{1});
-    before_extension(now);
+    may_have_ttl(renewal_ttl(now), now);
     return work::renew;
+}
+
+milliseconds lease_state::renewal_ttl(lease_time now) const noexcept {
+    return std::max(times_->ttl(), ceil_milliseconds(std::max(extended_until_, now) - now));
+}
+
+void lease_state::prolong(milliseconds ttl, lease_time sent, lease_time now) noexcept {
+    if (now >= held_until()) return;
+    valid_until_ = std::max(valid_until_, times_->with_ttl(ttl).safe_until(sent));
+    extended_until_ = std::max(extended_until_, sent + ttl);
 }
 
 bool lease_state::on_extension(const char* refusal, lease_time sent, lease_time now) noexcept {
     if (phase_ != phase::held) return false;
+    if (refusal != nullptr && sent <= downgraded_at_) {  // The downgrade may have overtaken the request.
+        renew_soon(now);
+        return false;
+    }
     if (refusal != nullptr) return lose(refusal);
     if (lose_if_over(now)) return true;  // a guard that was false stays false
     restart(sent, now);

@@ -69,6 +69,11 @@ public:
     /// The error for a grant whose reply came after safe_until().
     [[nodiscard]] error late_grant(clock::duration took) const;
 
+    /// Throws late_grant() if a lease that began at `start` can no longer be relied on.
+    void require_in_time(lease_time start, lease_time now) const {
+        if (now >= safe_until(start)) throw late_grant(now - start);
+    }
+
     /// By how much a key's life may differ from its ttl. The server counts from the start of the current millisecond.
     /// Since Redis 7.2, active expiry removes a key when its last millisecond starts.
     static constexpr milliseconds precision{1};

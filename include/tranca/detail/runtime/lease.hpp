@@ -32,6 +32,14 @@ struct holding {
 
     /// To the slower masters of a quorum. They must not be sent again after the release.
     std::vector<std::shared_ptr<call>> pending_acquires{};
+
+    bool is_upgraded = false;  ///< See holder_id.
+
+    [[nodiscard]] holder_id holder(std::size_t index) const noexcept {
+        holder_id result{keys[index].owner, permits};
+        result.is_upgraded = is_upgraded;
+        return result;
+    }
 };
 
 /// How the requests of a lease reach its servers. testing::fake_lock replaces it.
@@ -69,7 +77,7 @@ public:
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
     [[nodiscard]] const holding& acquired() const noexcept { return acquired_; }
     [[nodiscard]] const token& owner(std::size_t index = 0) const noexcept { return acquired_.keys[index].owner; }
-    [[nodiscard]] holder_id holder(std::size_t index = 0) const noexcept { return {owner(index), acquired_.permits}; }
+    [[nodiscard]] holder_id holder(std::size_t index = 0) const noexcept;
     [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
     [[nodiscard]] std::uint64_t fence() const noexcept { return fence_; }
 
@@ -77,6 +85,8 @@ public:
 
     // For a shared_mutex.
     void set_fence(std::uint64_t fence) noexcept { fence_ = fence; }
+    void on_upgrade() noexcept;
+    void before_downgrade() noexcept;
     [[nodiscard]] bool may_upgrade() const noexcept { return may_upgrade_; }
     void forbid_upgrade() noexcept { may_upgrade_ = false; }
 
@@ -89,9 +99,9 @@ public:
     // See guard.
     [[nodiscard]] bool held() const noexcept;
     [[nodiscard]] bool is_released() const noexcept { return has_ended_; }
-    [[nodiscard]] clock::time_point safe_until() const noexcept { return steady_time_of(state().valid_until()); }
+    [[nodiscard]] clock::time_point safe_until() const noexcept;
     [[nodiscard]] std::stop_token lost() noexcept;
-    bool extend(const lease_times& times);
+    bool extend(milliseconds ttl);
     release_result release() noexcept { return release_within(context_->command_timeout()); }
     release_result release_after(milliseconds time);
     [[nodiscard]] std::string hand_off(milliseconds wait);
@@ -127,6 +137,8 @@ public:
 
     [[nodiscard]] lease_state::work on_timer(lease_time now) noexcept;
 
+    [[nodiscard]] milliseconds renewal_ttl(lease_time now) const noexcept { return state().renewal_ttl(now); }
+
     /// `result`: see result_of().
     void on_renewal(std::int64_t result, lease_time sent) noexcept;
     void on_renewal_failed(const error& failure) noexcept;
@@ -136,6 +148,12 @@ public:
 
 private:
     friend class io_loop;
+
+    // What release_after() asks for: a transfer to an owner token that nobody uses.
+    struct retirement {
+        token successor;
+        clock::time_point ends_at;
+    };
 
     [[nodiscard]] lease_state state() const noexcept;
     [[nodiscard]] lease_time next_event() const noexcept { return state().next_event(); }
@@ -147,21 +165,21 @@ private:
     [[nodiscard]] lock_result set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request);
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
     void renew_helper_keys_if_due(lease_time now) noexcept;
-    void prolong(const lease_times& longer, lease_time sent);
+    void prolong(milliseconds ttl, lease_time sent);
 
     [[nodiscard]] bool lose_if_over() noexcept;
     void report_loss() noexcept { report(event::kind::lease_lost, announce_loss()); }
     void run() noexcept override;  // announces the loss, on a notifier
     [[nodiscard]] std::string announce_loss() noexcept;
 
-    release_result release_within(milliseconds time) noexcept;
-    [[nodiscard]] std::optional<lease_state> begin_release() noexcept;
+    release_result release_within(milliseconds time, const std::optional<retirement>& wanted = {}) noexcept;
+    [[nodiscard]] std::optional<lease_state> begin_release(const std::optional<retirement>& wanted = {}) noexcept;
     [[nodiscard]] bool pass_on(const lease_state& ended) noexcept;
     [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by,
                                          const lease_backend::request_maker& make_request);
     [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by);
-    [[nodiscard]] lock_result transfer(const holder_id& successor, milliseconds ttl, const lease_state& ended) noexcept;
-    void undo_hand_off(const token& offered, milliseconds wait);
+    [[nodiscard]] lock_result make_offer(const holder_id& offer, milliseconds wait, const lease_state& ended) noexcept;
+    [[nodiscard]] lock_result lengthen_offer(const holder_id& offer, milliseconds wait) noexcept;
     [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<wait_context> requester,
                                          broadcast calls, wait_limit limit, std::shared_ptr<release_listener> listener);
     release_result end_release(const lock_result& outcome) noexcept;
@@ -185,6 +203,7 @@ private:
     // Copies from state_, so that their readers need no mutex.
     std::atomic<bool> has_ended_ = false;
     std::atomic<lease_time> held_until_{};
+    std::atomic<clock::time_point> ended_at_{clock::time_point::max()};  // when it was lost or released
 
     // While the mutex is locked, the lease sends nothing, runs no callback, and locks no other mutex.
     mutable std::mutex mutex_;  // guards all below
@@ -194,6 +213,7 @@ private:
     lease_time helper_keys_renewed_at_ = acquired_.lease_start;
     bool is_counted_ = false;  // in client_state::renewed_leases()
 
+    std::optional<retirement> retirement_;  // Set by the first release, so that a retry ends the lease in the same way.
     std::atomic<std::uint32_t> guards_ = 1;
 };
 

@@ -2,6 +2,7 @@
 
 #include <tranca/detail/protocol/hand_off.hpp>
 #include <tranca/detail/runtime/io_loop.hpp>
+#include <tranca/detail/runtime/replication.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -79,6 +80,7 @@ auto lease::change_state(const auto& change) noexcept {
 
 // Copies to atomics what others read without the mutex.
 void lease::publish_state() noexcept {
+    if (state_.held_until() == lease_time::min()) ended_at_ = std::min(ended_at_.load(), clock::now());
     held_until_.store(state_.held_until(), std::memory_order_release);
     has_ended_.store(state_.has_ended(), std::memory_order_release);
     if (std::exchange(is_counted_, state_.is_renewed()) == state_.is_renewed()) return;
@@ -95,6 +97,25 @@ const lease_backend& lease::backend() const {
 bool lease::held() const noexcept {
     const auto now = lease_now();
     return !made_in_.is_inherited() && (now < held_until_.load() || now < state().held_until());
+}
+
+clock::time_point lease::safe_until() const noexcept {
+    const auto valid_until = steady_time_of(state().valid_until());
+    return std::min({valid_until, ended_at_.load(), is_inherited() ? forked_at() : clock::time_point::max()});
+}
+
+holder_id lease::holder(std::size_t index) const noexcept {
+    auto result = acquired_.holder(index);
+    result.is_upgraded = state().is_upgraded();
+    return result;
+}
+
+void lease::on_upgrade() noexcept {
+    change_state([&] { state_.on_upgrade(); });
+}
+
+void lease::before_downgrade() noexcept {
+    change_state([&](lease_time now) { state_.before_downgrade(now); });
 }
 
 bool lease::add_guard() noexcept {
@@ -165,8 +186,10 @@ void lease::restore_key(std::size_t index) {
     const auto& commands = context_->commands_of(index);
     // With a ticket, since waiters may pass that master on among themselves.
     // By EVAL, since a resend after NOSCRIPT could follow the release.
-    context_->client(index).transport().send_in_background(
-        std::make_shared<call>(script::with_text(commands.acquire(owner(index), ticket{})), call_options{}));
+    auto restore = script::with_text(commands.acquire(owner(index), ticket{}));
+    if (const auto ttl = renewal_ttl(lease_now()); ttl > context_->times.ttl())
+        restore.add_request(script::with_text(commands.extend(owner(index), ttl)));
+    context_->client(index).transport().send_in_background(std::make_shared<call>(std::move(restore), call_options{}));
     if (!held()) detail::release_in_background(*context_, index, owner(index));  // its release may have gone first
     change_state([&](lease_time now) { state_.renew_soon(now); });
     io_.reschedule(*this);
@@ -188,37 +211,47 @@ lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::r
 
 // Callbacks of lost() and event handlers may destroy the guard. So the functions below keep `self` while they report.
 
-// `times` are the lock's own, or those of a longer ttl.
-bool lease::extend(const lease_times& times) {
-    const bool is_longer = times.ttl() > context_->times.ttl();
+bool lease::extend(milliseconds ttl) {
     if (made_in_.is_inherited()) return false;
     const auto self = shared_from_this();
-    bool is_lost = lose_if_over();
-    if (held()) {
-        const lease_clock_offset offset;
-        const auto note_expiry = [&](lease_time now) { state_.may_last_until(times.expired_by(now)); };
-        change_state(note_expiry);
-        const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
-            return context_->commands_of(index).extend(holder(index), times.ttl());
-        });
-        change_state(note_expiry);  // again, since the server may have executed it only now
-        if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
-        const auto lease_start = offset.lease_time_of(outcome.sent);
-        is_lost = apply_extension(outcome.value, lease_start);
-        if (is_longer && outcome.value == 1) prolong(times, lease_start);
-    }
-    if (is_lost) report_loss();
+    if (lose_if_over()) report_loss();
+    if (!held()) return false;
+
+    const lease_clock_offset offset;
+    const auto begun = lease_now();
+    const auto ttl_to_send = std::max(ttl, renewal_ttl(begun));
+    const auto note_expiry = [&](lease_time now) { state_.may_have_ttl(ttl_to_send, now); };
+    change_state(note_expiry);
+    const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
+        return context_->commands_of(index).extend(holder(index), ttl_to_send);
+    });
+    change_state(note_expiry);  // again, since the server may have executed it only now
+    if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
+
+    const auto sent = outcome.value == 1 ? offset.lease_time_of(outcome.sent) : begun;
+    if (apply_extension(outcome.value, sent)) report_loss();
+    if (!held()) return false;
+    if (outcome.value != 1) throw context_->cannot("extend", error{errc::try_again, "it was downgraded meanwhile"});
+    if (ttl > context_->times.ttl()) prolong(ttl, sent);
     return held();
 }
 
-// The server has granted a longer ttl. The helper keys must last as long, also if this process freezes next.
-void lease::prolong(const lease_times& longer, lease_time sent) {
-    change_state([&](lease_time now) { state_.prolong(longer.safe_until(sent), now); });
+// The server has accepted a longer TTL. The guard relies on it only once the replicas have it, too.
+void lease::prolong(milliseconds ttl, lease_time sent) {
+    try {
+        blocking_context this_thread;
+        if (is_wanted(context_->replicas))
+            static_cast<void>(await_replicas(this_thread, *context_, acquired_, ttl, context_->replicas.within).get());
+    } catch (const error& failure) {
+        if (failure.reason() == errc::lease_lost) return report_lost("the key was gone");
+        throw context_->cannot("extend", failure);
+    }
+    change_state([&](lease_time now) { state_.prolong(ttl, sent, now); });
     io_.reschedule(*this);
+    // The helper keys must last as long, even if this process freezes next. After a failure, a renewal catches up.
     const auto& commands = context_->commands_of();
-    if (!commands.helper_renewal_interval()) return;
-    // After a failure the renewals restore them.
-    static_cast<void>(set_ttl(safe_until(), [&](std::size_t) { return commands.renew_helper_keys(); }));
+    if (commands.helper_renewal_interval())
+        static_cast<void>(set_ttl(safe_until(), [&](std::size_t) { return commands.renew_helper_keys(); }));
 }
 
 // Loss.
@@ -276,8 +309,8 @@ std::string lease::announce_loss() noexcept try {
 
 // Release.
 
-release_result lease::release_within(milliseconds time) noexcept {
-    const auto ended = begin_release();
+release_result lease::release_within(milliseconds time, const std::optional<retirement>& wanted) noexcept {
+    const auto ended = begin_release(wanted);
     if (!ended) return release_result::not_held;
     const auto self = shared_from_this();
     if (pass_on(*ended)) return end_release({.value = 1});
@@ -334,23 +367,29 @@ detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std:
 }
 
 // Ends the lease locally. Empty: there is nothing to release.
-std::optional<lease_state> lease::begin_release() noexcept {
+std::optional<lease_state> lease::begin_release(const std::optional<retirement>& wanted) noexcept {
     if (made_in_.is_inherited()) return std::nullopt;
-    const auto ended =
-        change_state([&](lease_time now) { return state_.begin_release(now) ? std::optional{state_} : std::nullopt; });
+    const auto ended = change_state([&](lease_time now) {
+        if (!state_.has_ended()) retirement_ = wanted;
+        return state_.begin_release(now) ? std::optional{state_} : std::nullopt;
+    });
     if (ended) io_.forget(*this);
     return ended;
 }
 
 // True: a thread of this client has the lock now, so nothing is sent.
 bool lease::pass_on(const lease_state& ended) noexcept {
-    return context_->queues && ended.has_ended_in_time() && context_->queue().pass_on(*this);
+    return context_->queues && !retirement_ && ended.has_ended_in_time() && context_->queue().pass_on(*this);
 }
 
 // The transport repeats it until it is answered, or the lease has expired.
 broadcast lease::send_release(wait_context& requester, clock::time_point expired_by) {
-    return send_release(requester, expired_by,
-                        [this](std::size_t index) { return context_->commands_of(index).release(holder(index)); });
+    return send_release(requester, expired_by, [this](std::size_t index) {
+        const auto& commands = context_->commands_of(index);
+        if (!retirement_) return commands.release(holder(index));
+        const auto ttl = std::max(ceil_milliseconds(retirement_->ends_at - clock::now()), milliseconds{1});
+        return commands.transfer(holder(index), {retirement_->successor, acquired_.permits}, ttl);
+    });
 }
 
 broadcast lease::send_release(wait_context& requester, clock::time_point expired_by,
@@ -413,26 +452,10 @@ void lease::abandon() noexcept {
 
 // The two releases that leave the lock taken under a new token.
 
-lock_result lease::transfer(const holder_id& successor, milliseconds ttl, const lease_state& ended) noexcept {
-    return result_or_failure([&] {
-        blocking_context this_thread;
-        const auto calls = send_release(this_thread, steady_time_of(ended.expired_by()), [&](std::size_t index) {
-            return context_->commands_of(index).transfer(holder(index), successor, ttl);
-        });
-        // A hand-off that fails is lost, so it waits long enough for a second attempt.
-        const auto time_limit = (successor.is_offer ? 3 : 1) * context_->command_timeout();
-        return backend().await(this_thread, *context_, calls, wait_limit{time_limit}).get();
-    });
-}
-
 release_result lease::release_after(milliseconds time) {
-    const auto left = ceil_milliseconds(deadline_after(std::max(time, milliseconds::zero()), begun_) - clock::now());
-    if (left <= milliseconds::zero() || !held()) return release();
-    const auto successor = token::generate();
-    const auto ended = begin_release();
-    if (!ended) return release_result::not_held;
-    const auto self = shared_from_this();
-    return end_release(transfer({successor, acquired_.permits}, left, *ended));
+    const auto ends_at = deadline_after(std::max(time, milliseconds::zero()), begun_);
+    if (ends_at <= clock::now() || !held()) return release();
+    return release_within(context_->command_timeout(), retirement{token::generate(), ends_at});
 }
 
 std::string lease::hand_off(milliseconds wait) {
@@ -443,22 +466,41 @@ std::string lease::hand_off(milliseconds wait) {
     const auto ended = held() ? begin_release() : std::nullopt;
     if (!ended) throw lease_lost("cannot hand off \"" + name + "\"");
     const auto self = shared_from_this();
-    const auto outcome = transfer(holder_id::of_offer(offer.owner, acquired_.permits), wait, *ended);
+    const auto outcome = make_offer(holder_id::of_offer(offer.owner, acquired_.permits), wait, *ended);
     end_release(outcome);
-    if (outcome.failure) undo_hand_off(offer.owner, wait);
     if (outcome.failure) throw context_->cannot("hand off", *outcome.failure);
     if (outcome.value != 1) throw lease_lost("cannot hand off \"" + name + "\"");
     return text;
 }
 
-// Frees the lock, whether the hand-off was executed or not. Nobody has its text, so this client adopts and releases it.
-void lease::undo_hand_off(const token& offered, milliseconds wait) {
-    auto lock = *context_;
-    lock.times = lock.times.with_ttl(wait);  // for so long the requests are repeated
-    const auto adopter = token::generate();
-    detail::release_in_background(lock, 0, owner());
-    send_in_background(lock, 0, [&] { return lock.commands_of().adopt(offered, adopter); });
-    detail::release_in_background(lock, 0, adopter);
+// The transfer lasts for at most one TTL, because nobody can adopt the lock if its reply is lost. Once it is confirmed,
+// the caller gets its string even if the second step fails, since that step may still take effect.
+lock_result lease::make_offer(const holder_id& offer, milliseconds wait, const lease_state& ended) noexcept {
+    constexpr int attempts = 3;  // The caller cannot repeat a hand-off.
+    const auto ttl = std::min(wait, context_->times.ttl());
+    auto transferred = result_or_failure([&] {
+        blocking_context this_thread;
+        const auto calls = send_release(this_thread, steady_time_of(ended.expired_by()), [&](std::size_t) {
+            return context_->commands_of().transfer(holder(), offer, ttl);
+        });
+        return await_broadcast(this_thread, *context_, calls, wait_limit{attempts * context_->command_timeout()}).get();
+    });
+    if (transferred.failure || transferred.value != 1 || wait == ttl) return transferred;
+    auto lengthened = lengthen_offer(offer, wait);
+    return lengthened.failure ? transferred : lengthened;
+}
+
+lock_result lease::lengthen_offer(const holder_id& offer, milliseconds wait) noexcept {
+    const auto& commands = context_->commands_of();
+    auto outcome = result_or_failure([&] {
+        blocking_context this_thread;
+        const call_options options{.is_idempotent = true, .repeat_until = context_->times.expired_by(clock::now())};
+        const broadcast calls{start_call(this_thread, *context_, 0, commands.extend(offer, wait), options)};
+        return await_broadcast(this_thread, *context_, calls, wait_limit{context_->command_timeout()}).get();
+    });
+    if (commands.helper_renewal_interval())
+        send_in_background(*context_, 0, [&] { return commands.renew_helper_keys(); });
+    return outcome;
 }
 
 void lease::leave_local_queue() noexcept {

@@ -9,8 +9,6 @@
 
 namespace tranca::inline v1::detail {
 
-class driver;
-
 /// Null: taken until the deadline, or stopped. Throws error.
 using acquired_lease = task<std::shared_ptr<lease>>;
 
@@ -27,31 +25,42 @@ public:
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
 
 protected:
-    /// Starts the lease for what was acquired. If it cannot be renewed, releases it and throws errc::no_resources.
+    /// Starts the lease for what was acquired. If it cannot be renewed, releases it and throws.
     [[nodiscard]] std::shared_ptr<lease> start_lease(holding&& acquired) const;
-
-    /// The same, after the replicas that the options ask for have acknowledged all keys. If too few do, releases it and
-    /// throws.
-    [[nodiscard]] acquired_lease start_replicated_lease(wait_context& requester, holding acquired) const;
 
 private:
     std::shared_ptr<const lock_context> context_;
 };
 
-/// A lock with one key, whose commands are a `protocol`: a mutex, a semaphore, or one side of a shared_mutex.
-class remote_lock : public lock {
+/// A lock whose keys each live on one master, which may have replicas.
+class replicated_lock : public lock {
 public:
     using lock::lock;
 
-    acquired_lease acquire(wait_context& requester, clock::time_point deadline) const override;
-
-    /// Takes over what guard::hand_off() has left under this token. Null: it is no longer there.
-    [[nodiscard]] acquired_lease adopt(wait_context& requester, token offered) const;
+    acquired_lease acquire(wait_context& requester, clock::time_point deadline) const final;
 
 private:
-    [[nodiscard]] driver make_driver(wait_context& requester, clock::time_point deadline, wait_limit& limit) const;
-    [[nodiscard]] std::shared_ptr<lease> start_lease_of(driver& one_key) const;
-    [[nodiscard]] acquired_lease start_replicated_lease_of(wait_context& requester, driver& one_key) const;
+    /// Acquires the keys on their masters. The result is empty if the lock was busy until the deadline, or on a stop.
+    [[nodiscard]] virtual task<std::optional<holding>> acquire_keys(wait_context& requester,
+                                                                    clock::time_point deadline) const = 0;
+};
+
+/// What guard::hand_off() has left on the server.
+struct pending_offer {
+    token owner;
+    clock::time_point expires_at;  ///< Needed only to restore the offer, with the `replicas` option.
+};
+
+/// A lock with one key: a mutex, a semaphore, or one side of a shared_mutex.
+class remote_lock : public replicated_lock {
+public:
+    using replicated_lock::replicated_lock;
+
+    /// Takes over an offer, and returns null if it is gone. A failure never frees the lock. See adoption.ipp.
+    [[nodiscard]] std::shared_ptr<lease> adopt(blocking_context& this_thread, const pending_offer& offer) const;
+
+private:
+    task<std::optional<holding>> acquire_keys(wait_context& requester, clock::time_point deadline) const override;
 };
 
 /// Lets the threads of a process pass this lock on among themselves. `options` is a hash of what the context does not
@@ -63,7 +72,7 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 [[nodiscard]] task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline);
 
 /// The same for remote_lock::adopt(), on this thread.
-[[nodiscard]] guard adopt(const lock& primitive, const token& offered);
+[[nodiscard]] guard adopt(const lock& primitive, const pending_offer& offer);
 
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);

@@ -1,55 +1,17 @@
 #include <tranca/detail/runtime/lock.hpp>
 
-#include <set>
-
 #include <tranca/detail/runtime/driver.hpp>
-#include <tranca/detail/runtime/server_check.hpp>
+#include <tranca/detail/runtime/replication.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
 
 namespace tranca::inline v1::detail {
 
 namespace {
 
-// For so long an adoption is repeated, unless its lease would end earlier.
-constexpr milliseconds longest_adoption{10'000};
-
-void release_all_in_background(const lock_context& lock, const holding& acquired) noexcept {
-    for (std::size_t index = 0; index < acquired.keys.size(); ++index)
-        release_in_background(lock, index, acquired.keys[index].owner);
-}
-
-// Returns how many replicas have acknowledged. Throws errc::too_few_replicas.
-std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
-    if (result_of(answered.replies()[0]) != 1)
-        throw error(errc::too_few_replicas, "the lock was gone before the replicas had acknowledged it");
-    const auto& copies = answered.replies()[1];
-    const auto count = wanted.on_disk ? copies[1].integer() : copies.integer();
-    const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
-    if (!lacks_disk && count >= wanted.count) return count;
-    throw error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
-                                                    lacks_disk ? "not on the server's disk, and " : "", count,
-                                                    wanted.count, wanted.within.count()));
-}
-
-// WAIT blocks its connection, and counts only the writes of that connection. So a renewal goes before it.
-task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock, std::size_t index,
-                                  holder_id owner) {
-    const auto& wanted = lock.replicas;
-    auto commands = script::with_text(lock.commands_of(index).extend(owner, lock.times.ttl()));
-    if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
-    else commands.add("WAIT", wanted.count, wanted.within);
-    const auto begun = clock::now();
-    const auto time_limit = wanted.within + lock.command_timeout();
-    wait_limit limit{time_limit};
-    const call_options options{
-        .is_idempotent = true, .repeat_until = limit.end(), .time_limit = time_limit, .needs_own_connection = true};
-    const auto sent = start_call(requester, lock, index, std::move(commands), options);
-    const bool is_done = co_await await_call(requester, lock.clients, *sent, limit);
-    if (!is_done) sent->cancel();
-    if (const auto failure = sent->failure())
-        throw with_cure_if_unsupported(*failure, "if the server has no WAIT, leave out the option `replicas`");
-    if (!is_done) throw give_up(lock.client(), *sent, begun);
-    co_return read_acknowledgements(wanted, *sent);
+std::shared_ptr<call> release_key(const lock_context& lock, const holding& acquired, std::size_t index) noexcept {
+    auto release = release_in_background(lock, index, acquired.keys[index].owner);
+    if (acquired.acquire_may_arrive_late) repeat_release(lock, index, acquired.keys[index].owner, release);
+    return release;
 }
 
 }  // namespace
@@ -139,122 +101,68 @@ task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_
     }
 }
 
-guard adopt(const lock& primitive, const token& offered) {
+guard adopt(const lock& primitive, const pending_offer& offer) {
     acquire_scope scope{primitive.context()};
     try {
         require_open(primitive.context());
         blocking_context this_thread{{}, primitive.context().client().closing()};
-        scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offered).get();
+        scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offer);
         return scope.finish(this_thread);
     } catch (...) {
         scope.fail(clock::time_point::min());
     }
 }
 
-// The request is repeated with the same new token, so a lost reply costs only time. The lease counts from the first.
-acquired_lease remote_lock::adopt(wait_context& requester, token offered) const {
-    const auto& commands = context().commands_of();
-    auto check_limit = wait_limit::with_connecting(context().client().where());
-    if (!is_server_checked(context(), 0)) co_await check_server(requester, context(), 0, check_limit);
-    holding acquired{.keys{{token::generate()}}, .lease_start = lease_now()};
-    const auto owner = acquired.keys.front().owner;
-    const auto begun = clock::now();
-    wait_limit limit{longest_adoption, context().times.safe_until(begun)};
-    const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
-    const auto sent = start_call(requester, context(), 0, commands.adopt(offered, owner), options);
-    const bool is_done = co_await await_call(requester, context().clients, *sent, limit);
-    try {
-        if (!is_done) {
-            sent->cancel();
-            require_open(context());
-            throw no_reply(context().client(), *sent, begun);
-        }
-        if (const auto failure = sent->failure()) throw in_doubt_if(*failure, sent->is_in_doubt());
-        if (sent->replies().front().type() == reply_view::kind::integer) co_return nullptr;
-        auto result = commands.read(sent->replies());
-        auto* const success = std::get_if<grant>(&result);
-        if (success == nullptr) throw error(errc::protocol, "not the reply to an adoption");
-        const auto now = lease_now();
-        if (now >= context().times.safe_until(acquired.lease_start))
-            throw context().times.late_grant(now - acquired.lease_start);
-        acquired.keys.front().fence = success->fence;
-        acquired.permits = std::move(success->permits);
-    } catch (const error&) {
-        if (may_have_run(*sent)) release_in_background(context(), 0, owner);
-        throw;
-    }
-    co_return co_await start_replicated_lease(requester, std::move(acquired));
-}
-
-static holding holding_of(driver& one_key) {
-    return {.keys{{one_key.owner(), one_key.result().fence}},
-            .permits = std::move(one_key.result().permits),
-            .lease_start = one_key.lease_start(),
-            .acquire_may_arrive_late = one_key.is_in_doubt()};
-}
-
-// Under contention a plain attempt would only be refused. Without a local queue, fairness::strict forbids it.
-driver remote_lock::make_driver(wait_context& requester, clock::time_point deadline, wait_limit& limit) const {
-    const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
-    return {requester, context(), 0, token::generate(), limit, {deadline, starts_plainly}};
-}
-
-acquired_lease remote_lock::acquire(wait_context& requester, clock::time_point deadline) const {
+task<std::optional<holding>> remote_lock::acquire_keys(wait_context& requester, clock::time_point deadline) const {
     auto limit = wait_limit::of_acquire(context(), deadline);
-    auto one_key = make_driver(requester, deadline, limit);
+    // Under contention a plain attempt would only fail. Without a local queue, fairness::strict forbids it.
+    const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
+    driver one_key{requester, context(), 0, token::generate(), limit, {deadline, starts_plainly}};
+    holding acquired{.keys{{one_key.owner()}}};  // Allocated first, so that nothing can fail after the grant.
     const bool is_granted = co_await one_key.run();
     if (context().queues && deadline != clock::time_point::min())
         context().queue().set_contended(one_key.was_refused());
-    if (!is_granted) co_return nullptr;
-    if (!is_wanted(context().replicas)) co_return start_lease_of(one_key);
-    co_return co_await start_replicated_lease_of(requester, one_key);
+    if (!is_granted) co_return std::nullopt;
+    acquired.keys.front() = {one_key.owner(), one_key.result().fence};
+    acquired.permits = std::move(one_key.result().permits);
+    acquired.lease_start = one_key.lease_start();
+    acquired.acquire_may_arrive_late = one_key.is_in_doubt();
+    co_return std::move(acquired);
 }
 
-// Functions of their own, so that the frame of a wait has no room for a holding.
-std::shared_ptr<lease> remote_lock::start_lease_of(driver& one_key) const { return start_lease(holding_of(one_key)); }
+acquired_lease replicated_lock::acquire(wait_context& requester, clock::time_point deadline) const {
+    if (deadline <= clock::now()) deadline = clock::time_point::min();
+    for (wait_retries retries{context(), deadline}; !requester.is_stopped();) {
+        auto acquired = co_await acquire_keys(requester, deadline);
+        if (!acquired) break;
+        std::optional<error> failure;
+        try {
+            if (is_wanted(context().replicas)) co_await replicate_grant(requester, context(), *acquired, deadline);
+        } catch (const error& thrown) {
+            failure = thrown;
+        }
+        if (!failure) co_return start_lease(std::move(*acquired));
 
-acquired_lease remote_lock::start_replicated_lease_of(wait_context& requester, driver& one_key) const {
-    return start_replicated_lease(requester, holding_of(one_key));
+        broadcast releases;
+        for (std::size_t index = 0; index < acquired->keys.size(); ++index)
+            releases.push_back(release_key(context(), *acquired, index));
+        const bool is_undone =
+            co_await await_releases(requester, context().clients, releases, clock::time_point::max());
+        failure = in_doubt_if(*failure, !is_undone);
+        co_await retries.pause_after(requester, *failure);
+    }
+    co_return nullptr;
 }
 
 std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     std::shared_ptr<lease> held;
-    try {
-        held = std::make_shared<lease>(context_, std::move(acquired));
-        held->start_renewals();
-        return held;
-    } catch (const std::exception& failure) {
-        release_all_in_background(*context_, held ? held->acquired() : acquired);
-        throw error(errc::no_resources, std::string{"it could not be renewed: "} + failure.what());
-    }
-}
-
-acquired_lease lock::start_replicated_lease(wait_context& requester, holding acquired) const {
-    if (!is_wanted(context().replicas)) co_return start_lease(std::move(acquired));
-    std::optional<error> failure;
-    try {
-        // Replication keeps the order of writes, so one acknowledgement covers all keys of a server.
-        std::set<endpoint::address> servers;
-        acquired.replicas = std::numeric_limits<std::int64_t>::max();
-        for (std::size_t index = 0; index < acquired.keys.size(); ++index) {
-            if (!servers.insert(context().client().address_for(context().name(index).bytes())).second) continue;
-            const auto count =
-                co_await await_replicas(requester, context(), index, {acquired.keys[index].owner, acquired.permits});
-            acquired.replicas = std::min(acquired.replicas, count);
-        }
-        const auto now = lease_now();
-        if (now >= context().times.safe_until(acquired.lease_start))
-            throw context().times.late_grant(now - acquired.lease_start);
-    } catch (const error& thrown) {
-        failure = thrown;
-    }
-    if (!failure) co_return start_lease(std::move(acquired));
-    broadcast releases;
-    for (std::size_t index = 0; index < acquired.keys.size(); ++index)
-        releases.push_back(release_in_background(context(), index, acquired.keys[index].owner));
-    const bool is_undone = co_await await_releases(requester, context().clients, releases, clock::time_point::max());
-    if (requester.is_stopped()) co_return nullptr;
-    throw in_doubt_if(not_in_doubt(*failure), !is_undone);
+    const scope_fail release_all{[&] {
+        for (std::size_t index = 0; index < context_->key_count(); ++index)
+            release_key(*context_, held ? held->acquired() : acquired, index);
+    }};
+    held = std::make_shared<lease>(context_, std::move(acquired));
+    held->start_renewals();
+    return held;
 }
 
 }  // namespace tranca::inline v1::detail

@@ -21,6 +21,7 @@ constexpr milliseconds shortest_time_limit{250};
 struct renewal {
     std::shared_ptr<lease> held;
     lease_time begun;
+    milliseconds ttl = held->renewal_ttl(begun);
     clock::duration time_left = held->safe_until() - steady_time_of(begun);
     tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
     std::vector<std::size_t> missing_keys{};
@@ -64,7 +65,7 @@ using batch = std::vector<key_renewal>;
 
 request request_for(const batch& keys) {
     const auto& first = keys.front();
-    const auto ttl = first.lock().times.ttl();
+    const auto ttl = first.whole->ttl;
     if (keys.size() == 1) return first.lock().commands_of(first.index).extend(first.holder(), ttl);
     std::vector<std::string_view> names;
     std::vector<std::string> values;
@@ -150,7 +151,7 @@ void renew(const std::vector<std::shared_ptr<lease>>& due, lease_time now) {
                 start_renewal({renewed});
                 continue;
             }
-            auto& keys = batches[{&lock.client(index), lock.times.ttl()}];
+            auto& keys = batches[{&lock.client(index), whole->ttl}];
             keys.push_back(renewed);
             if (keys.size() == max_batch_size) start_renewal(std::exchange(keys, {}));
         }

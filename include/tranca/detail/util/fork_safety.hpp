@@ -4,6 +4,7 @@
 // without sending anything. A direct clone() or vfork() is not detected.
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -25,6 +26,9 @@ private:
     const std::atomic<std::uint64_t>* forks_;
     std::uint64_t forks_before_ = *forks_;
 };
+
+/// Returns when this process was forked, or the epoch if it was not.
+[[nodiscard]] std::chrono::steady_clock::time_point forked_at() noexcept;
 
 /// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked
 /// it.

@@ -23,12 +23,14 @@ struct fork_registry {
 
     void become_child() {
         ++forks;
+        forked_at = std::chrono::steady_clock::now();
         std::ranges::for_each(sockets, os::close);
         sockets.clear();
         mutex.unlock();
     }
 
     std::atomic<std::uint64_t> forks{0};
+    std::chrono::steady_clock::time_point forked_at{};
     std::mutex mutex;  // held during fork()
     std::set<int> sockets;
 };
@@ -36,6 +38,8 @@ struct fork_registry {
 }  // namespace
 
 process_mark::process_mark() noexcept : forks_(&fork_registry::get().forks) {}
+
+std::chrono::steady_clock::time_point forked_at() noexcept { return fork_registry::get().forked_at; }
 
 fork_safe_lock::fork_safe_lock(std::mutex& mutex) : no_fork_(fork_registry::get().mutex), lock_(mutex) {}
 

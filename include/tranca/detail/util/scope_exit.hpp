@@ -1,5 +1,6 @@
 #pragma once
 
+#include <exception>
 #include <utility>
 
 namespace tranca::inline v1::detail {
@@ -14,6 +15,21 @@ public:
 
 private:
     Action action_;
+};
+
+/// Calls a function if an exception leaves the scope. It must not live across a co_await.
+template <class Action>
+class scope_fail {
+public:
+    explicit scope_fail(Action action) noexcept : action_(std::move(action)) {}
+    scope_fail(const scope_fail&) = delete;
+    ~scope_fail() {
+        if (std::uncaught_exceptions() > exceptions_before_) action_();
+    }
+
+private:
+    Action action_;
+    int exceptions_before_ = std::uncaught_exceptions();
 };
 
 }  // namespace tranca::inline v1::detail
