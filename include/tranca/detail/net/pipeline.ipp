@@ -8,8 +8,8 @@ namespace tranca::inline v1::detail {
 
 using namespace std::chrono_literals;
 
-// An urgent call waits behind at most this many, which take the server some tens of milliseconds.
-constexpr std::size_t max_in_flight = 2'048;
+// A renewal is written at once, but the server executes up to this many other calls before it.
+constexpr std::size_t max_in_flight = 256;
 
 // The server can start on the first part while the next one is prepared.
 constexpr std::size_t bytes_per_write = 64 * 1'024;
@@ -83,8 +83,8 @@ clock::time_point pipeline::next_connect() const noexcept {
 }
 
 bool pipeline::can_write() const noexcept {
-    return !queued_.empty() && in_flight_.size() < max_in_flight && !has_resends() && !is_retired_ &&
-           !replacement_.is_done();
+    if (queued_.empty() || has_resends() || is_retired_ || replacement_.is_done()) return false;
+    return in_flight_.size() < max_in_flight || queued_.front().options_.is_urgent;
 }
 
 void pipeline::write_queued(clock::time_point now) {

@@ -33,6 +33,12 @@ public:
     /// Schedules this caller's coroutine on the I/O thread. The coroutine must own the caller.
     void start(detached coroutine) noexcept;
 
+    /// Like start(), but the coroutine is always resumed ahead of the others. For renewals.
+    void start_urgently(detached coroutine) noexcept {
+        is_urgent_ = true;
+        start(coroutine);
+    }
+
     /// The same for a new acquisition. It waits while the transport has a backlog, since a request takes more memory.
     void start_when_uncongested(detached coroutine) noexcept;
 
@@ -63,7 +69,8 @@ private:
     std::unique_ptr<stop_listener<stop_function>> listener_;  // of the user's token; for the client's see wake_all()
     std::coroutine_handle<> waiting_{};                       // null: it runs, or has not begun
     bool is_wakeable_ = false;  // it has started, and is in no list; guarded by the mutex of the loop
-    client_list followed_{};    // while it is suspended
+    bool is_urgent_ = false;
+    client_list followed_{};  // while it is suspended
 };
 
 /// Thread-safe. Its thread shares ownership, since it may drop the last reference to the client.

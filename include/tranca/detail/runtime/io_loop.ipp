@@ -21,7 +21,8 @@ void async_context::start(detached coroutine) noexcept {
     const auto self = shared_from_this();  // owns the loop, which is used after the unlock
     std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
-    loop_->woken_.push(self);
+    if (is_urgent_) loop_->woken_.push_front(self);
+    else loop_->woken_.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 
@@ -42,7 +43,8 @@ void async_context::wake_in(shared_list<async_context>& list) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
     if (!std::exchange(is_wakeable_, false)) return;
-    list.push(self);
+    if (is_urgent_) list.push_front(self);
+    else list.push(self);
     loop_->unlock_and_wake(lock, clock::time_point::min());
 }
 

@@ -200,7 +200,7 @@ lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::r
     const wait_limit limit{context_->reply_time_limit(), valid_until};
     return result_or_failure([&] {
         blocking_context this_thread;
-        const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
+        const call_options options{.is_idempotent = true, .repeat_until = limit.end(), .is_urgent = true};
         const auto calls = backend().send(this_thread, *context_, options, make_request);
         auto outcome = backend().await(this_thread, *context_, calls, limit).get();
         if (outcome.failure)

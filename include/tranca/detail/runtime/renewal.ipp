@@ -129,7 +129,7 @@ detached send_renewal(std::shared_ptr<async_context> requester, batch keys) {
 
 void start_renewal(batch keys) {
     const auto requester = std::make_shared<async_context>(keys.front().lock().client());
-    requester->start(send_renewal(requester, std::move(keys)));
+    requester->start_urgently(send_renewal(requester, std::move(keys)));
 }
 
 // In a Cluster one command cannot have keys of several hash slots.
