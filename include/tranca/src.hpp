@@ -52,6 +52,7 @@
 #include <tranca/detail/protocol/mutex_protocol.ipp>
 #include <tranca/detail/protocol/permit_protocol.ipp>
 #include <tranca/detail/protocol/protocol.ipp>
+#include <tranca/detail/protocol/quorum_acquisition.ipp>
 #include <tranca/detail/protocol/request.ipp>
 #include <tranca/detail/protocol/scripts.ipp>
 #include <tranca/detail/protocol/tally.ipp>
@@ -65,6 +66,8 @@
 #include <tranca/detail/runtime/lease.ipp>
 #include <tranca/detail/runtime/local_queue.ipp>
 #include <tranca/detail/runtime/lock.ipp>
+#include <tranca/detail/runtime/quorum_driver.ipp>
+#include <tranca/detail/runtime/quorum_master.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
 #include <tranca/detail/runtime/replication.ipp>
 #include <tranca/detail/runtime/round_trip.ipp>

@@ -125,8 +125,7 @@ private:
         for (std::size_t index = next(); index < first + calls.size(); ++index) {
             auto& sent = *calls[index - first];
             sent.cancel();
-            const bool is_refused = sent.is_done() && !sent.replies().empty() && sent.replies().front().is_nil();
-            if (!is_refused && may_have_run(sent)) release(index, owner, sent.has_lost_reply());
+            if (may_have_acquired(sent)) release(index, owner, sent.has_lost_reply());
         }
     }
 

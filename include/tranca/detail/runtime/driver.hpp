@@ -79,11 +79,13 @@ private:
     bool has_reported_outage_ = false;
 };
 
-/// The retry_policy of a wait that consists of several attempts: of a multi_mutex or a quorum_mutex.
+/// Reports once that a wait without a deadline continues although its server is failing.
+void report_outage(const lock_context& lock, const error& failure, clock::time_point deadline, bool& has_reported);
+
+/// The retry_policy of a wait that consists of several attempts, as for a multi_mutex or with `replicas`.
 class wait_retries {
 public:
-    wait_retries(const lock_context& lock, clock::time_point deadline)
-        : lock_(lock), policy_{deadline, lock.clients.size()} {}
+    wait_retries(const lock_context& lock, clock::time_point deadline) : lock_(lock), policy_{deadline} {}
 
     /// Returns when it is time for the next attempt, or the requester is stopped. Throws the failure if there is none.
     [[nodiscard]] task<void> pause_after(wait_context& requester, const error& failure);

@@ -9,9 +9,7 @@ using namespace std::chrono_literals;
 
 constexpr int max_routine_asks = 512;  // in flight, for each client
 
-// Reports once that a wait without a deadline goes on although its server fails.
-static void report_outage(const lock_context& lock, const error& failure, clock::time_point deadline,
-                          bool& has_reported) {
+void report_outage(const lock_context& lock, const error& failure, clock::time_point deadline, bool& has_reported) {
     if (deadline == clock::time_point::max() && !std::exchange(has_reported, true))
         lock.client().report(event::kind::server_unavailable, lock.name(), failure.what());
 }

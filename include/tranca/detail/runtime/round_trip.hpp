@@ -67,6 +67,9 @@ private:
 /// May the server have executed any part of this call, which is done or cancelled?
 [[nodiscard]] bool may_have_run(call& sent) noexcept;
 
+/// Like may_have_run() for an attempt on a mutex, but false if the server has replied that it is busy.
+[[nodiscard]] bool may_have_acquired(call& sent) noexcept;
+
 /// Sends a call and waits for it on this thread. Throws transport errors.
 /// The options must name the slot or the node.
 [[nodiscard]] std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands,

@@ -86,6 +86,12 @@ bool may_have_run(call& sent) noexcept {
     });
 }
 
+bool may_have_acquired(call& sent) noexcept {
+    if (!sent.is_done() || sent.replies().empty()) return may_have_run(sent);
+    const auto type = sent.replies().front().type();
+    return type != reply_view::kind::nil && type != reply_view::kind::array && may_have_run(sent);
+}
+
 std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands, call_options options,
                                wait_limit limit) {
     const auto begun = clock::now();
