@@ -1,5 +1,6 @@
 #include <tranca/elector.hpp>
 
+#include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
 namespace tranca::inline v1 {
@@ -25,8 +26,10 @@ public:
     ~announcement() {
         try {
             if (held_) send("-1", client_->options().max_clock_setback, clock::time_point::max());
-        } catch (const std::exception&) {
+        } catch (const error&) {
             // leader() finds out that the lock is free.
+        } catch (...) {
+            client_->io().report_exception(key_);
         }
     }
 

@@ -8,6 +8,7 @@
 //
 // The sender and the transport share it. The sender may stop waiting at any time.
 
+#include <cassert>
 #include <mutex>
 #include <vector>
 
@@ -78,7 +79,10 @@ public:
     // For the sender, once it is done.
 
     /// One for each command; none after a transport error.
-    [[nodiscard]] std::span<reply> replies() noexcept { return replies_; }
+    [[nodiscard]] std::span<reply> replies() noexcept {
+        assert(is_done());
+        return replies_;
+    }
     [[nodiscard]] clock::time_point sent_at() const noexcept { return sent_at_; }
     [[nodiscard]] const endpoint::address& server() const noexcept { return *server_; }
 

@@ -1,5 +1,7 @@
 #include <tranca/detail/net/call.hpp>
 
+#include <cassert>
+
 #include <tranca/detail/protocol/script.hpp>
 
 namespace tranca::inline v1::detail {
@@ -17,6 +19,7 @@ std::optional<error> call::failure() const noexcept {
 
 // False: it was cancelled. It is one atomic step, so that a sender that cancels learns whether it was written.
 bool call::begin_write(clock::time_point now) noexcept {
+    assert(!is_done());
     auto state = state_.load();
     do {
         if ((state & cancelled) != 0) return false;
@@ -70,6 +73,7 @@ std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_poi
 }
 
 void call::finish() noexcept {
+    assert(!is_done() && (failure_ || replies_.size() == commands_.size()));
     const auto state = state_.fetch_or(done);
     if (const auto sender = sender_.lock()) sender->wake();
     if ((state & has_wakers) == 0) return;

@@ -95,7 +95,7 @@ public:
 private:
     bool read(clock::time_point deadline);
     [[nodiscard]] reply await_reply(clock::time_point deadline);
-    void read_last_reply(std::vector<reply>& replies) noexcept;
+    void read_last_reply(std::vector<reply>& replies);
 
     std::unique_ptr<const endpoint> where_;  // a pointer, so that a connection is cheap to move
     std::unique_ptr<stream> stream_;

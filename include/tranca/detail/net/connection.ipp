@@ -104,10 +104,10 @@ reply connection::await_reply(clock::time_point deadline) {
 }
 
 // After a failed write the server's reply may still be in the socket.
-void connection::read_last_reply(std::vector<reply>& replies) noexcept try {
+void connection::read_last_reply(std::vector<reply>& replies) try {
     read_available();
     if (auto received = parser_.next()) replies.push_back(std::move(*received));
-} catch (const std::exception&) {
+} catch (const error&) {
     // There is none.
 }
 

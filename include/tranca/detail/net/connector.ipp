@@ -80,20 +80,20 @@ std::uint64_t connector::start_fetch() {
     return completed_fetches_ + 1;
 }
 
+// Describes the exception that client_options::credentials has just thrown.
+static error credentials_error(const endpoint& where, errc reason) noexcept try {
+    return {reason, fmt::format("asking for the credentials of {}: {}", where.printable(), current_error().text())};
+} catch (const std::bad_alloc&) {
+    return no_memory();
+}
+
 void connector::run_fetch() noexcept {
     std::optional<credentials> account;
-    std::optional<error> failure = no_memory();
+    std::optional<error> failure;
     try {
-        try {
-            account = source_();
-            failure.reset();
-        } catch (const std::exception& thrown) {
-            const auto reason = was_accepted_ ? errc::connect_failed : errc::authentication;
-            failure =
-                error{reason, fmt::format("asking for the credentials of {}: {}", where_.printable(), thrown.what())};
-        }
+        account = source_();
     } catch (...) {
-        // No memory for the text, or an exception of another type.
+        failure = credentials_error(where_, was_accepted_ ? errc::connect_failed : errc::authentication);
     }
     const std::lock_guard lock{mutex_};
     if (account) latest_ = std::move(account);

@@ -144,7 +144,7 @@ void notices::replace_if_due(const endpoint::address& server, subscription& stat
     if (!state.successor.is_done()) return;
     state.successor.apply(*state.redis, now);
     make_all_ask_again();  // a notice may have been left in the old connection
-} catch (const std::exception&) {
+} catch (const error&) {
     end(state);
 }
 
@@ -158,8 +158,8 @@ std::ptrdiff_t notices::receive(std::span<const os::poll_entry> entries) noexcep
             const auto now = clock::now();
             if ((entry++)->revents != 0 || now >= state.test_ends_at) read(state);
             if (now >= state.test_ends_at) end(state);
-        } catch (const std::exception&) {
-            end(state);
+        } catch (...) {
+            end(state);  // The waiters repeat their requests, and those report any lasting failure.
         }
     }
     return entry - entries.begin();

@@ -1,5 +1,6 @@
 #include <tranca/detail/net/pipeline.hpp>
 
+#include <cassert>
 #include <utility>
 
 #include <tranca/detail/protocol/script.hpp>
@@ -105,6 +106,7 @@ void pipeline::write_queued(clock::time_point now) {
 }
 
 void pipeline::read(clock::time_point now) {
+    assert(connection_);
     if (connection_->read_available()) {
         silent_since_ = now;
         short_limit_ends_at_ = clock::time_point::max();
@@ -184,7 +186,7 @@ error pipeline::failure_of(const call& failed, const error& failure, bool was_wr
     return {failure.reason(),
             fmt::format("{} on {}: {}{}", failed.commands_.describe(), server_.printable(), failure.text(), cure),
             was_written && !was_refused ? effect::in_doubt : effect::none};
-} catch (const std::exception&) {
+} catch (const std::bad_alloc&) {
     return no_memory();
 }
 

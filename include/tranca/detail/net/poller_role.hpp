@@ -10,6 +10,7 @@
 //
 // Not thread-safe: the transport locks it. It reads no clock.
 
+#include <cassert>
 #include <thread>
 #include <utility>
 
@@ -32,14 +33,20 @@ public:
         ++waiters_;
     }
 
-    void end_wait() noexcept { --waiters_; }
+    void end_wait() noexcept {
+        assert(waiters_ > 0);
+        --waiters_;
+    }
 
     /// Makes the calling thread the poller, also in place of one that sleeps. False: another poller is at work.
     [[nodiscard]] bool take() noexcept { return std::exchange(poller_, poller::working) != poller::working; }
     void leave() noexcept { poller_ = poller::none; }
 
     /// A waiter that is the poller goes to sleep in poll().
-    void begin_sleep() noexcept { poller_ = poller::sleeping; }
+    void begin_sleep() noexcept {
+        assert(has_working_poller());
+        poller_ = poller::sleeping;
+    }
 
     /// False: another thread has taken the role meanwhile.
     [[nodiscard]] bool end_sleep() noexcept { return has_sleeping_poller() && take(); }

@@ -1,5 +1,6 @@
 #include <tranca/detail/net/transport.hpp>
 
+#include <cassert>
 #include <utility>
 
 #include <tranca/detail/protocol/protocol.hpp>
@@ -247,7 +248,7 @@ void transport::route_all(clock::time_point now) {
             if (is_server_state(failure.reason()))
                 replied_at_ = now;  // such an error is a reply, so the server was reached
             if (!is_redirect(failure.reason())) connect_failed_at_ = failed_at_ = clock::now();
-        } catch (const std::exception&) {
+        } catch (const std::bad_alloc&) {
             outgoing.set_failure(no_memory());
         }
         outgoing.replies_.clear();
@@ -347,10 +348,8 @@ void transport::run_and_collect(pipeline& target, clock::time_point now, const a
     std::optional<error> failure;
     try {
         work();
-    } catch (const error& thrown) {
-        failure = thrown;
-    } catch (const std::exception&) {
-        failure = no_memory();  // a reply may be lost: the next one must not be taken for it
+    } catch (...) {
+        failure = current_error();  // a reply may be lost: the next one must not be taken for it
     }
     while (!target.answered().empty())
         handle_first_answered(target, now);
@@ -374,9 +373,9 @@ void transport::handle_first_answered(pipeline& target, clock::time_point now) n
             return target.hold_for_resend();
         }
         on_error_reply(target, answered, *failure);
-    } catch (const std::exception&) {
+    } catch (...) {
         answered.replies_.clear();
-        answered.set_failure(no_memory());
+        answered.set_failure(current_error());
     }
     answered.redirect_.reset();
     repeat_or_finish_first(target.answered(), now);
@@ -442,6 +441,7 @@ void transport::suspect(const endpoint::address& server, clock::time_point now) 
 }
 
 void transport::repeat_or_finish_first(call_list& failed, clock::time_point now) noexcept {
+    assert(failed.front().failure());
     auto& first = failed.front();
     const auto reason = first.failure()->reason();
     const auto when = first.next_attempt(reason, now);

@@ -1,5 +1,6 @@
 #include <tranca/detail/protocol/acquisition.hpp>
 
+#include <cassert>
 #include <utility>
 
 namespace tranca::inline v1::detail {
@@ -29,6 +30,7 @@ request acquisition::next_request(std::string_view channel, clock::time_point no
 }
 
 step acquisition::on_replies(std::span<const reply> replies, clock::time_point sent, clock::time_point now) {
+    assert(is_asking_);
     retries_.on_success();
     is_asking_ = false;
     unanswered_since_ = clock::time_point::max();
@@ -74,6 +76,7 @@ step acquisition::on_failure(const error& failure, bool may_have_run, bool was_r
 }
 
 void acquisition::start_over(const token& new_owner) noexcept {
+    assert(next_ == request_kind::release && !keeps_token_ && new_owner != owner_);
     owner_ = new_owner;
     next_ = request_kind::script;
     needs_release_ = is_in_doubt_ = expects_notice_ = false;

@@ -1,5 +1,7 @@
 #include <tranca/detail/protocol/lease_state.hpp>
 
+#include <cassert>
+
 #include <tranca/detail/protocol/failure.hpp>
 
 namespace tranca::inline v1::detail {
@@ -26,6 +28,7 @@ lease_state lease_state::successor(lease_time now) const noexcept {
 
 // The server has executed a request that was sent at `sent`.
 void lease_state::restart(lease_time sent, lease_time now) noexcept {
+    assert(is_live());
     valid_until_ = std::max(valid_until_, times_->safe_until(sent));
     may_have_ttl(renewal_ttl(sent), now);
     const clock::duration interval = times_->renew_every();
@@ -89,6 +92,7 @@ bool lease_state::begin_release(lease_time now) noexcept {
 }
 
 release_result lease_state::end_release(const lock_result& outcome) noexcept {
+    assert(phase_ == phase::releasing);
     const auto& failure = outcome.failure;
     phase_ = failure ? phase::unconfirmed : phase::ended;
     const bool may_still_run = failure && (failure->in_doubt() || !is_final(failure->reason()));

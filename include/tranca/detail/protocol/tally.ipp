@@ -1,13 +1,17 @@
 #include <tranca/detail/protocol/tally.hpp>
 
+#include <cassert>
+
 namespace tranca::inline v1::detail {
 
 void tally::add(std::int64_t result) noexcept {
+    assert(!is_complete() && result >= -1 && result <= 1);
     refusal = std::min(refusal, result);
     ++(result == 1 ? done : refused);
 }
 
 void tally::add(const error& reason) noexcept {
+    assert(!is_complete());
     if (reason.reason() == errc::wrong_type) return add(-1);  // for a holder the same as another owner
     ++failed;
     const bool is_permanent = is_final(reason.reason());

@@ -16,8 +16,9 @@ std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t i
     auto outgoing = std::make_shared<call>(make_request(), options);
     client.transport().send_in_background(outgoing);
     return outgoing;
-} catch (const std::exception&) {
-    return nullptr;  // the ttl ends the lock
+} catch (...) {
+    lock.client().io().report_exception(lock.name(index).bytes());
+    return nullptr;  // The TTL ends the lock.
 }
 
 std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept {
@@ -28,14 +29,18 @@ std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_
 
 static detached run_repeats(std::shared_ptr<wait_context> requester, lock_context lock, token owner,
                             std::shared_ptr<call> last) {
-    for (const auto pause : {250ms, 1'000ms, 4'000ms, 16'000ms}) {
-        if (last) last->add_waker(requester->get_waker());
-        while (last && !last->is_done() && !requester->is_stopped())
-            co_await requester->wait_until(clock::time_point::max(), lock.clients);
-        co_await sleep_until(*requester, deadline_after(pause));
-        if (requester->is_stopped()) break;
-        last = release_in_background(lock, 0, owner);
-        if (pause >= lock.times.ttl()) break;
+    try {
+        for (const auto pause : {250ms, 1'000ms, 4'000ms, 16'000ms}) {
+            if (last) last->add_waker(requester->get_waker());
+            while (last && !last->is_done() && !requester->is_stopped())
+                co_await requester->wait_until(clock::time_point::max(), lock.clients);
+            co_await sleep_until(*requester, deadline_after(pause));
+            if (requester->is_stopped()) break;
+            last = release_in_background(lock, 0, owner);
+            if (pause >= lock.times.ttl()) break;
+        }
+    } catch (...) {
+        lock.client().io().report_exception(lock.name().bytes());
     }
 }
 
@@ -45,8 +50,8 @@ void repeat_release(const lock_context& lock, std::size_t index, const token& ow
     const auto requester = std::make_shared<async_context>(*client, std::stop_token{}, client->closing());
     const lock_context one_key{{client}, {lock.commands[lock.is_quorum() ? 0 : index]}, lock.times};
     requester->start(run_repeats(requester, one_key, owner, std::move(first)));
-} catch (const std::exception&) {
-    // No memory: the ttl ends the lock.
+} catch (...) {
+    lock.client().io().report_exception(lock.name(index).bytes());
 }
 
 task<bool> await_releases(wait_context& requester, client_list clients, std::span<const std::shared_ptr<call>> releases,

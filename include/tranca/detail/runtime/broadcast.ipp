@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/broadcast.hpp>
 
+#include <cassert>
+
 namespace tranca::inline v1::detail {
 
 std::int64_t read_result(const lock_context&, call& answered) {
@@ -52,6 +54,7 @@ lock_result result_from(const lock_context& lock, const broadcast& calls, const 
 
 task<lock_result> await_broadcast(wait_context& requester, const lock_context& lock, const broadcast& calls,
                                   wait_limit limit, call_reader read) {
+    assert(calls.size() == lock.key_count());
     const auto begun = clock::now();
     const bool has_time = begun < limit.end();
     // Looks at the calls first, since a shared one may have been done before the requester's waker was added.

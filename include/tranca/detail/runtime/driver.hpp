@@ -61,7 +61,6 @@ private:
     [[nodiscard]] step on_replies(call& answered, std::string_view channel);
     [[nodiscard]] step on_failure(const error& failure, bool may_have_run);
     [[nodiscard]] std::string listen_for_notices();
-    [[noreturn]] void rethrow(const std::exception_ptr& failure) const;
 
     wait_context& requester_;
     const lock_context& lock_;

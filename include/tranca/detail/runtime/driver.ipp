@@ -40,21 +40,24 @@ driver::driver(wait_context& requester, const lock_context& lock, std::size_t in
 
 // The frame of this function exists for as long as a wait lasts. So all that needs memory happens in other functions.
 task<bool> driver::run() {
-    std::exception_ptr failure;
+    std::optional<error> failure;
     try {
         while (is_waiting() && !requester_.is_stopped()) {
             if (is_ask_due()) co_await ask();
             else if (listener_ && listener_->has_notice()) read_notice();
             else co_await sleep();
         }
-    } catch (const std::exception&) {
-        failure = std::current_exception();
+    } catch (const error& thrown) {
+        failure = thrown;
+    } catch (const std::bad_alloc&) {
+        failure = no_memory();
     }
     listener_.reset();
     if (std::holds_alternative<granted>(next_)) co_return true;
     is_release_in_doubt_ = machine_.needs_release() && use_ != token_use::quorum;
     if (is_release_in_doubt_) co_await withdraw();
-    if (failure && !requester_.is_stopped()) rethrow(failure);
+    if (failure && !requester_.is_stopped())
+        throw in_doubt_if(*failure, machine_.is_in_doubt() || is_release_in_doubt_);
     co_return false;
 }
 
@@ -161,12 +164,6 @@ task<void> driver::withdraw() {
     if (machine_.is_in_doubt() && use_ == token_use::own) repeat_release(lock_, index_, owner(), release.front());
     const bool is_confirmed = co_await await_releases(requester_, lock_.clients_of(index_), release, limit_.end());
     is_release_in_doubt_ = !is_confirmed;
-}
-
-void driver::rethrow(const std::exception_ptr& failure) const try {
-    std::rethrow_exception(failure);
-} catch (const error& thrown) {
-    throw in_doubt_if(thrown, machine_.is_in_doubt() || is_release_in_doubt_);
 }
 
 task<void> wait_retries::pause_after(wait_context& requester, const error& failure) {

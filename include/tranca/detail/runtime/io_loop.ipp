@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/io_loop.hpp>
 
+#include <cassert>
+
 #include <tranca/detail/runtime/lease.hpp>
 
 namespace tranca::inline v1::detail {
@@ -59,12 +61,14 @@ void async_context::begin_wait(clock::time_point when, client_list clients) {
 }
 
 void async_context::suspend(std::coroutine_handle<> coroutine) noexcept {
+    assert(loop_->is_this_thread() && !waiting_);
     waiting_ = coroutine;
     for (const auto& client : followed_)
         client->transport().begin_following();
 }
 
 void async_context::resume() {
+    assert(loop_->is_this_thread());
     if (!waiting_) return;
     loop_->suspended_.remove(*this);
     for (const auto& client : std::exchange(followed_, {}))
@@ -107,6 +111,7 @@ void io_loop::report_exception(std::string_view key) const noexcept {
 
 // On the callback thread, the running completions are further up the stack, and no other thread can run the rest.
 void io_loop::await_completions() noexcept {
+    assert(!is_this_thread() && "the I/O thread runs no code of the application");
     const bool is_nested = callbacks_->is_this_thread();
     while (pending_completions > (is_nested ? running_completions.load() : 0)) {
         events_->set_drops_posted_events(true);

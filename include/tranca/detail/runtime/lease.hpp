@@ -8,6 +8,8 @@
 //
 // Thread-safe. In a child after fork() it holds nothing and sends nothing.
 
+#include <cassert>
+
 #include <tranca/detail/runtime/background_requests.hpp>
 #include <tranca/detail/runtime/broadcast.hpp>
 #include <tranca/detail/util/callback_queue.hpp>
@@ -94,7 +96,10 @@ public:
     [[nodiscard]] bool add_guard() noexcept;
 
     /// True: it was the last one.
-    [[nodiscard]] bool remove_guard() noexcept { return --guards_ == 0; }
+    [[nodiscard]] bool remove_guard() noexcept {
+        assert(guards_ > 0);
+        return --guards_ == 0;
+    }
 
     // See guard.
     [[nodiscard]] bool held() const noexcept;

@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/lease.hpp>
 
+#include <cassert>
+
 #include <tranca/detail/protocol/hand_off.hpp>
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/replication.hpp>
@@ -27,10 +29,8 @@ const char* refusal_in(std::int64_t result, const lock_context& lock) {
 }
 
 // The result of `work`, or the failure that it throws.
-lock_result result_or_failure(const auto& work) noexcept try { return work(); } catch (const error& failure) {
-    return {.failure = failure, .was_in_doubt = true};
-} catch (const std::exception&) {
-    return {.failure = no_memory()};
+lock_result result_or_failure(const auto& work) noexcept try { return work(); } catch (...) {
+    return {.failure = current_error(), .was_in_doubt = true};
 }
 
 }  // namespace
@@ -51,6 +51,7 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
       acquired_(std::move(acquired)),
       fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // several names have no common one
       state_(context_->times, acquired_.lease_start, granted_at_) {
+    assert(acquired_.keys.size() == context_->key_count());
     held_until_.store(state_.held_until(), std::memory_order_relaxed);
     // Both allocate on their first call. lost() and release() need them when no memory is left.
     stopped_token();
@@ -80,6 +81,7 @@ auto lease::change_state(const auto& change) noexcept {
 
 // Copies to atomics what others read without the mutex.
 void lease::publish_state() noexcept {
+    assert(state_.valid_until() <= state_.expired_by());
     if (state_.held_until() == lease_time::min()) ended_at_ = std::min(ended_at_.load(), clock::now());
     held_until_.store(state_.held_until(), std::memory_order_release);
     has_ended_.store(state_.has_ended(), std::memory_order_release);
@@ -182,6 +184,7 @@ void lease::renew_helper_keys_if_due(lease_time now) noexcept {
 }
 
 void lease::restore_key(std::size_t index) {
+    assert(context_->is_quorum());
     if (!held()) return;
     const auto& commands = context_->commands_of(index);
     // With a ticket, since waiters may pass that master on among themselves.
@@ -272,14 +275,15 @@ std::stop_token lease::lost() noexcept try {
     if (state().loss_reason() != nullptr) source.request_stop();
     else watch();
     return source.get_token();
-} catch (const std::exception&) {
+} catch (...) {
+    io_.report_exception(context_->name().bytes());
     return stopped_token();
 }
 
 void lease::ensure_watched() noexcept try {
     if (context_->times.renew_every() == milliseconds::zero()) watch();
-} catch (const std::exception&) {
-    // No thread: waiters check the lease when they wake.
+} catch (...) {
+    io_.report_exception(context_->name().bytes());  // Waiters still check the lease when they wake.
 }
 
 void lease::report_lost(const char* reason) noexcept {
@@ -303,7 +307,7 @@ std::string lease::announce_loss() noexcept try {
     lock.lock();
     const std::string reason = state_.loss_reason();
     return last_failure_ ? reason + "; renewing it had failed: " + last_failure_->what() : reason;
-} catch (const std::exception&) {
+} catch (const std::bad_alloc&) {
     return {};
 }
 
@@ -359,8 +363,8 @@ detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std:
     lock_result outcome;
     try {
         outcome = co_await backend().await(*requester, *context_, calls, limit);
-    } catch (const std::exception&) {
-        outcome.failure = no_memory();
+    } catch (...) {
+        outcome.failure = current_error();
     }
     const auto result = end_release(outcome);
     if (listener) listener->on_release(result);
@@ -417,6 +421,7 @@ release_result lease::end_release(const lock_result& outcome) noexcept {
 }
 
 std::shared_ptr<lease> lease::create_successor() {
+    assert(has_ended_ && "two threads would hold the lock");
     if (context_->times.renew_every() == milliseconds::zero())
         return nullptr;  // the next holder would get only the rest of the ttl
     const auto now = lease_now();

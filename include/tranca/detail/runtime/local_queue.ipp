@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/local_queue.hpp>
 
+#include <cassert>
+
 #include <tranca/detail/runtime/lease.hpp>
 
 namespace tranca::inline v1::detail {
@@ -94,6 +96,7 @@ void local_queue::assign_turn(std::unique_lock<std::mutex> lock) noexcept {
 
 // Unlocks before it wakes the thread, which locks the mutex at once.
 void local_queue::serve_first(std::unique_lock<std::mutex> lock, entry result) noexcept {
+    assert(lock.owns_lock() && !waiters_.empty() && !waiters_.front()->result);
     waiters_.front()->result = result;
     const auto to_wake = waiters_.front()->to_wake;
     waiters_.pop_front();
@@ -133,7 +136,7 @@ bool local_queue::pass_on(lease& holder) noexcept try {
     waiters_.front()->passed_lease = std::move(next);
     serve_first(std::move(lock), entry::passed_lease);
     return true;
-} catch (const std::exception&) {
+} catch (const std::bad_alloc&) {
     return false;  // no memory: it is released instead
 }
 

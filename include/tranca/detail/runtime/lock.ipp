@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/lock.hpp>
 
+#include <cassert>
+
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/replication.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
@@ -17,6 +19,7 @@ std::shared_ptr<call> release_key(const lock_context& lock, const holding& acqui
 }  // namespace
 
 lock::lock(lock_context context) : context_(std::make_shared<const lock_context>(std::move(context))) {
+    assert(!context_->clients.empty() && !context_->commands.empty());
     require_replicas(context_->replicas, context_->times.ttl());
 }
 
@@ -35,6 +38,12 @@ class acquire_scope {
 public:
     explicit acquire_scope(const lock_context& lock) noexcept : lock_(lock) { report(event::kind::asked); }
     acquire_scope(const acquire_scope&) = delete;
+
+    // Cleans up after an exception of another type, such as std::bad_alloc.
+    ~acquire_scope() {
+        end_turn();
+        if (!has_outcome_) report(event::kind::failed);
+    }
 
     local_queue::entry entry = local_queue::entry::ask_directly;
     std::shared_ptr<lease> held{};
@@ -57,18 +66,14 @@ public:
         return result;
     }
 
-    // Call it while an exception is handled. Throws that again, with the key in its text.
-    [[noreturn]] void fail(clock::time_point deadline) try { throw; } catch (const error& failure) {
+    // Throws the failure again, with the key in its message.
+    [[noreturn]] void fail(const error& failure, clock::time_point deadline) {
         const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
         if (entry == local_queue::entry::turn && is_out_of_reach && deadline == clock::time_point::max())
             lock_.queue().fail_endless_waits(failure);
         end_turn();
         report(failure.in_doubt() ? event::kind::in_doubt : event::kind::failed, failure.text());
         throw lock_.cannot("acquire", failure);
-    } catch (...) {
-        end_turn();
-        report(event::kind::failed);
-        throw;
     }
 
 private:
@@ -76,12 +81,14 @@ private:
         if (std::exchange(entry, local_queue::entry::busy) == local_queue::entry::turn) lock_.queue().end_turn(held);
     }
 
-    void report(event::kind what, std::string_view reason = {}, clock::time_point since = {}) const noexcept {
+    void report(event::kind what, std::string_view reason = {}, clock::time_point since = {}) noexcept {
+        has_outcome_ = what != event::kind::asked;
         if (has_handler()) lock_.client().report(what, lock_.name(), reason, clock::now() - start_, since);
     }
     [[nodiscard]] bool has_handler() const noexcept { return lock_.client().has_event_handler(); }
 
     const lock_context& lock_;
+    bool has_outcome_ = false;
     clock::time_point start_ = has_handler() ? clock::now() : clock::time_point{};
 };
 
@@ -96,8 +103,8 @@ task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_
         if (scope.entry == entry::turn || scope.entry == entry::ask_directly)
             scope.held = co_await primitive.acquire(requester, deadline);
         co_return scope.finish(requester);
-    } catch (...) {
-        scope.fail(deadline);
+    } catch (const error& failure) {
+        scope.fail(failure, deadline);
     }
 }
 
@@ -108,8 +115,8 @@ guard adopt(const lock& primitive, const pending_offer& offer) {
         blocking_context this_thread{{}, primitive.context().client().closing()};
         scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offer);
         return scope.finish(this_thread);
-    } catch (...) {
-        scope.fail(clock::time_point::min());
+    } catch (const error& failure) {
+        scope.fail(failure, clock::time_point::min());
     }
 }
 

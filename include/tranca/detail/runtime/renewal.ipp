@@ -118,13 +118,17 @@ void apply_batch_results(const batch& keys, call& answered) {
 detached send_renewal(std::shared_ptr<async_context> requester, batch keys) {
     const auto& lock = keys.front().lock();
     const auto index = keys.front().index;
-    const call_options options{.time_limit = time_limit_for(keys), .is_urgent = true};
-    const auto sent = start_call(*requester, lock, index, request_for(keys), options);
-    // The transport ends every call: by a reply, or when its connection fails or stays silent.
-    while (!sent->is_done())
-        co_await requester->wait_until(clock::time_point::max(), lock.clients_of(index));
-    if (keys.size() == 1) apply_single_result(keys.front(), *sent);
-    else apply_batch_results(keys, *sent);
+    try {
+        const call_options options{.time_limit = time_limit_for(keys), .is_urgent = true};
+        const auto sent = start_call(*requester, lock, index, request_for(keys), options);
+        // The transport ends every call: by a reply, or when its connection fails or stays silent.
+        while (!sent->is_done())
+            co_await requester->wait_until(clock::time_point::max(), lock.clients_of(index));
+        if (keys.size() == 1) apply_single_result(keys.front(), *sent);
+        else apply_batch_results(keys, *sent);
+    } catch (...) {
+        lock.client().io().report_exception(lock.name(index).bytes());
+    }
 }
 
 void start_renewal(batch keys) {

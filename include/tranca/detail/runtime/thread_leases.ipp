@@ -1,5 +1,7 @@
 #include <tranca/detail/runtime/thread_leases.hpp>
 
+#include <cassert>
+
 namespace tranca::inline v1::detail {
 
 std::uint64_t this_thread_number() noexcept {
@@ -13,6 +15,7 @@ thread_leases::thread_and_key thread_leases::entry_for(const key& name) noexcept
 }
 
 void thread_leases::add(const std::shared_ptr<lease>& held) {
+    assert(held->context().is_recursive);
     const std::lock_guard lock{mutex_};
     leases_.emplace(entry_for(held->context().name()), held);
     if (2 * ++added_since_cleanup_ < leases_.size()) return;

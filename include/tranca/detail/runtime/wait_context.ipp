@@ -36,7 +36,7 @@ void sleeper::poll_once_as_waiter(std::span<transport* const> transports, clock:
         entries_.assign({{on_wake.descriptor(), os::readable, 0}});
         for (auto* const polled : transports)
             when = std::min(when, polled->prepare(entries_));
-    } catch (const std::exception&) {
+    } catch (const std::bad_alloc&) {
         std::ranges::for_each(transports, &transport::end_wait);
         std::ranges::for_each(transports, &transport::end_polling);
         return sleep_until(std::min(when, deadline_after(milliseconds{1})));  // no memory: try again soon

@@ -109,13 +109,14 @@ bool callback_queue::await_callback(std::unique_lock<std::mutex>& lock) {
 }
 
 void callback_queue::run_first(std::unique_lock<std::mutex>& lock) {
+    assert(lock.owns_lock());
     auto work = waiting_.pop();
     // This callback may be slow, so an idle thread must watch the others.
     if (mode_ == mode::independent && idle_threads_ > 0) has_changed_.notify_one();
     try {
         if (mode_ == mode::independent && idle_threads_ == 0 && !is_stopped_) add_thread();
-    } catch (const std::exception&) {
-        // No thread is left: the others wait for this one.
+    } catch (...) {
+        // Without memory or a thread, the other callbacks wait for this one.
     }
     ++running_;
     lock.unlock();

@@ -5,6 +5,7 @@
 #include <set>
 
 #include <tranca/detail/system/system.hpp>
+#include <tranca/detail/util/scope_exit.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -48,12 +49,8 @@ int open_socket(int family) {
     const std::lock_guard lock{self.mutex};
     const int descriptor = os::open_socket(family);
     if (descriptor < 0) return descriptor;
-    try {
-        self.sockets.insert(descriptor);
-    } catch (...) {
-        os::close(descriptor);
-        throw;
-    }
+    const scope_fail close{[descriptor] { os::close(descriptor); }};
+    self.sockets.insert(descriptor);
     return descriptor;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cassert>
 #include <memory>
 #include <utility>
 
@@ -33,17 +34,22 @@ public:
 
     [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
     [[nodiscard]] std::size_t size() const noexcept { return size_; }
-    [[nodiscard]] T& front() const noexcept { return *first_; }
+    [[nodiscard]] T& front() const noexcept {
+        assert(!empty());
+        return *first_;
+    }
     [[nodiscard]] iterator begin() const noexcept { return {first_.get()}; }
     [[nodiscard]] iterator end() const noexcept { return {}; }
 
     void push(std::shared_ptr<T> item) noexcept {
+        assert(item && !item->next_in_list && last_ != &item->next_in_list);
         auto* const end = &item->next_in_list;
         *std::exchange(last_, end) = std::move(item);
         ++size_;
     }
 
     void push_front(std::shared_ptr<T> item) noexcept {
+        assert(item && !item->next_in_list && last_ != &item->next_in_list);
         if (size_++ == 0) last_ = &item->next_in_list;
         item->next_in_list = std::move(first_);
         first_ = std::move(item);
@@ -51,6 +57,7 @@ public:
 
     /// The list must not be empty.
     std::shared_ptr<T> pop() noexcept {
+        assert(!empty());
         auto item = std::move(first_);
         item->next_in_list.swap(first_);
         if (--size_ == 0) last_ = &first_;

@@ -2,6 +2,7 @@
 
 // Threads and coroutines run the same code. A function that may wait returns a task, and waits by wait_context::wait_until().
 
+#include <cassert>
 #include <coroutine>
 #include <exception>
 #include <functional>
@@ -48,6 +49,7 @@ public:
     [[nodiscard]] bool await_ready() const noexcept { return frame_.done(); }
     void await_suspend(std::coroutine_handle<> continuation) noexcept { frame_.promise().continuation = continuation; }
     T await_resume() {
+        assert(frame_.done() && "get() is only for tasks that run in a blocking_context");
         if (frame_.promise().failure) std::rethrow_exception(frame_.promise().failure);
         return frame_.promise().take();
     }
@@ -74,7 +76,7 @@ private:
     frame frame_;
 };
 
-/// A coroutine that nobody awaits. It starts when `frame` is resumed. An exception, as for lack of memory, ends it.
+/// A coroutine that nobody awaits. It starts when `frame` is resumed. Like a thread, it must not throw.
 struct detached {
     struct promise_type {
         [[nodiscard]] detached get_return_object() noexcept {
@@ -83,7 +85,7 @@ struct detached {
         [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
         [[nodiscard]] std::suspend_never final_suspend() const noexcept { return {}; }
         void return_void() const noexcept {}
-        void unhandled_exception() const noexcept {}
+        void unhandled_exception() const noexcept { std::terminate(); }
     };
     std::coroutine_handle<> frame;
 };

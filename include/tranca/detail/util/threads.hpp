@@ -3,6 +3,7 @@
 // Threads, background tasks, and waits that can be interrupted.
 
 #include <atomic>
+#include <cassert>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -122,6 +123,7 @@ public:
 
     /// Once it is done: returns the function's result, or throws its error.
     T take() {
+        assert(is_done());
         if (result_->failure) throw *result_->failure;
         return std::move(*result_->value);
     }
@@ -135,10 +137,8 @@ private:
         void set(const auto& work) noexcept {
             try {
                 value.emplace(work());
-            } catch (const error& thrown) {
-                failure = thrown;
-            } catch (const std::exception&) {
-                failure = no_memory();
+            } catch (...) {
+                failure = current_error();
             }
             is_done = true;
         }
