@@ -26,10 +26,9 @@ class client;
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That a recorded limit lasts: it expires one ttl and client_options::max_clock_setback after its last use.
+/// - That a recorded limit lasts. It expires client_options::max_clock_setback after the last holder has left.
 /// - That a killed waiter delays nobody. If it wanted several permits, smaller requests may wait up to 3 s longer.
-/// - A prompt numbered grant after Redis has lost the key that records the numbers. It waits until every holder has
-///   restored its numbers or has left. A holder restores them every half of client_options::max_clock_setback.
+/// - A constant cost for numbered permits, because each grant reads the numbers of all holders.
 ///
 /// On the server a name costs two keys while it is in use; two more if it has waiters.
 class TRANCA_API semaphore : public acquirable {

@@ -5,6 +5,7 @@
 -- Returns:    OK, "<fencing token> <number>..." for numbered permits, or 0 if the offer is gone
 --- @include holders
 --- @include holds
+--- @include extend_key
 --- @include limit
 --- @include move_permits
 --- @include find_owner
@@ -20,6 +21,7 @@ local numbers = numbers_of(holders, is_repeated and adopter or offer)
 if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
   return 0
 end
+extend_key(holders.key, '1')  -- The first write, because of maxmemory.
 if not is_repeated then
   move_permits(holders, offer, numbers == '' and adopter or with_numbers(adopter, numbers), ttl)
 end

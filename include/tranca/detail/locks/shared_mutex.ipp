@@ -71,7 +71,7 @@ bool shared_mutex::downgrade(guard& held) const {
     const auto& lock = sides_of(*this).upgrades;
     const auto holder = lease_of(held);
     require_guard_of(lock, *holder);
-    const wait_limit limit{lock.command_timeout(), holder->safe_until()};
+    const wait_limit limit{lock.command_timeout(), holder->valid_until()};
     const call_options options{
         .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .repeat_until = limit.end()};
     std::optional<std::uint64_t> fence;

@@ -98,11 +98,11 @@ request permit_protocol::release(const holder_id& holder) const {
     return call_script(which, text, rules_.fence_life);
 }
 
-// A renewal reaches PTTL only for a lease that exists, so that permission is checked separately.
+// The scripts reach PTTL and ZCARD only if there are holders, so those permissions are checked separately.
 // The last command loads the acquire script, because a retry after NOSCRIPT could reorder the first waiters.
 request permit_protocol::probe(const token& nobody) const {
     auto commands = release(nobody);
-    commands.add("PTTL", main_key());
+    commands.add("PTTL", main_key()).add("ZCARD", main_key());
     if (rules_.role != permit_role::upgrade)
         commands.add_request(script::with_text(acquire_script().call({main_key()})));
     return commands;

@@ -1235,7 +1235,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_adopt{"3008ff5f44f39359e07580f30b8029cbea52c647",
+constinit const script semaphore_adopt{"9e61ab9b6529b35bac2cd35078a797cab3fa0dd9",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1288,6 +1288,12 @@ local function holds(holders_key, owner, now)
     end
   end
   return true
+end
+local function extend_key(key, ttl)
+  if redis.REDIS_VERSION_NUM and redis.call('PEXPIRE', key, ttl, 'GT') == 1 then
+    return
+  end
+  redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ttl)))
 end
 local function load_limit(holders)
   local DAY = 86400000
@@ -1349,6 +1355,7 @@ local numbers = numbers_of(holders, is_repeated and adopter or offer)
 if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
   return 0
 end
+extend_key(holders.key, '1')
 if not is_repeated then
   move_permits(holders, offer, numbers == '' and adopter or with_numbers(adopter, numbers), ttl)
 end

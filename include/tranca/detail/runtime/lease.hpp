@@ -101,6 +101,9 @@ public:
         return --guards_ == 0;
     }
 
+    /// Returns when the lease expires. Unlike safe_until(), this does not move when another thread releases it.
+    [[nodiscard]] clock::time_point valid_until() const noexcept { return steady_time_of(state().valid_until()); }
+
     // See guard.
     [[nodiscard]] bool held() const noexcept;
     [[nodiscard]] bool is_released() const noexcept { return has_ended_; }
@@ -167,7 +170,7 @@ private:
     auto change_state(const auto& change) noexcept;
     [[nodiscard]] const lease_backend& backend() const;
 
-    [[nodiscard]] lock_result set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request);
+    [[nodiscard]] lock_result set_ttl(const lease_backend::request_maker& make_request);
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
     void renew_helper_keys_if_due(lease_time now) noexcept;
     void prolong(milliseconds ttl, lease_time sent);

@@ -102,8 +102,7 @@ bool lease::held() const noexcept {
 }
 
 clock::time_point lease::safe_until() const noexcept {
-    const auto valid_until = steady_time_of(state().valid_until());
-    return std::min({valid_until, ended_at_.load(), is_inherited() ? forked_at() : clock::time_point::max()});
+    return std::min({valid_until(), ended_at_.load(), is_inherited() ? forked_at() : clock::time_point::max()});
 }
 
 holder_id lease::holder(std::size_t index) const noexcept {
@@ -199,8 +198,8 @@ void lease::restore_key(std::size_t index) {
 }
 
 // Sends `make_request(index)` for each key, and repeats it after temporary failures while the lease lasts.
-lock_result lease::set_ttl(clock::time_point valid_until, const lease_backend::request_maker& make_request) {
-    const wait_limit limit{context_->reply_time_limit(), valid_until};
+lock_result lease::set_ttl(const lease_backend::request_maker& make_request) {
+    const wait_limit limit{context_->reply_time_limit(), valid_until()};
     return result_or_failure([&] {
         blocking_context this_thread;
         const call_options options{.is_idempotent = true, .repeat_until = limit.end(), .is_urgent = true};
@@ -225,9 +224,8 @@ bool lease::extend(milliseconds ttl) {
     const auto ttl_to_send = std::max(ttl, renewal_ttl(begun));
     const auto note_expiry = [&](lease_time now) { state_.may_have_ttl(ttl_to_send, now); };
     change_state(note_expiry);
-    const auto outcome = set_ttl(safe_until(), [&](std::size_t index) {
-        return context_->commands_of(index).extend(holder(index), ttl_to_send);
-    });
+    const auto outcome =
+        set_ttl([&](std::size_t index) { return context_->commands_of(index).extend(holder(index), ttl_to_send); });
     change_state(note_expiry);  // again, since the server may have executed it only now
     if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
 
@@ -254,7 +252,7 @@ void lease::prolong(milliseconds ttl, lease_time sent) {
     // The helper keys must last as long, even if this process freezes next. After a failure, a renewal catches up.
     const auto& commands = context_->commands_of();
     if (commands.helper_renewal_interval())
-        static_cast<void>(set_ttl(safe_until(), [&](std::size_t) { return commands.renew_helper_keys(); }));
+        static_cast<void>(set_ttl([&](std::size_t) { return commands.renew_helper_keys(); }));
 }
 
 // Loss.

@@ -22,7 +22,7 @@ struct renewal {
     std::shared_ptr<lease> held;
     lease_time begun;
     milliseconds ttl = held->renewal_ttl(begun);
-    clock::duration time_left = held->safe_until() - steady_time_of(begun);
+    clock::duration time_left = held->valid_until() - steady_time_of(begun);
     tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
     std::vector<std::size_t> missing_keys{};
     bool is_decided = false;
