@@ -34,9 +34,10 @@ if(TRANCA_WITH_TLS)
 endif()
 
 # Most of the time goes into the headers: compiled at once, the library takes a third of it, and the compiler can inline more.
-# The macros of OpenSSL stay in their own source.
+# The macros of OpenSSL stay in their own source, and so do the scripts, so that changing one rebuilds quickly.
 set_target_properties(tranca PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties("${include}/detail/net/tls.ipp" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties("${include}/detail/net/tls.ipp" "${include}/detail/protocol/scripts.ipp"
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 tranca_warnings(tranca)
 if(PROJECT_IS_TOP_LEVEL AND NOT MSVC)

@@ -156,5 +156,19 @@ TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
     EXPECT_GT(milliseconds{milliseconds_left()}, 50min);
 }
 
+TEST_P(ExtendingByALongerTtl, IsRestoredByTheNextRenewalIfTheServersLoseIt) {
+    auto held = make({.ttl = 3s}).acquire();
+    drain(redis);
+    const auto own_key = subject.key_of(name);
+    std::vector<std::string> snapshots;
+    for (auto& each : masters)
+        snapshots.push_back(each.raw.must({"DUMP", own_key}).text);
+    ASSERT_TRUE(held.extend(1h));
+    drain(redis);
+    for (std::size_t i = 0; i < masters.size(); ++i)
+        masters[i].raw.must({"RESTORE", own_key, "3000", snapshots[i], "REPLACE"});
+    EXPECT_TRUE(eventually(2s, [&] { return milliseconds{milliseconds_left()} > 59min; }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -164,5 +164,35 @@ TEST_P(GuardInTime, DestructorAfterExpirySendsNothingAndReportsIt) {
     EXPECT_EQ(events.size(), 1u) << events.text();
 }
 
+class SafeUntil : public contract {};
+OVER_SAMPLE(SafeUntil);
+
+TEST_P(SafeUntil, StopsAtTheMomentTheGuardTurnsFalse) {
+    const std::vector<std::function<void(guard&)>> endings{&guard::release, &guard::abandon,
+                                                           [](guard& held) { held.release_after(1h); },
+                                                           [&](guard& held) {
+                                                               drain(redis);
+                                                               flush();
+                                                               held.extend();
+                                                           }};
+    for (const auto& ending : endings) {
+        auto held = make().acquire();
+        const auto before = clock::now();
+        ending(held);
+        EXPECT_THAT(held.safe_until(), AllOf(::testing::Ge(before), ::testing::Le(clock::now())));
+        drain(redis);
+        flush();
+    }
+}
+
+TEST_P(SafeUntil, StopsAtTheForkInAChild) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const auto held = make().acquire();
+    const auto before = clock::now();
+    child_process child{
+        [&] { EXPECT_THAT(held.safe_until(), AllOf(::testing::Ge(before), ::testing::Le(clock::now()))); }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
 }  // namespace
 }  // namespace tranca::testing

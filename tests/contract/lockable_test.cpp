@@ -203,5 +203,49 @@ TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
     redis.reset();  // which ends the wait
 }
 
+TEST(LockableWithTwoHolders, InnerLockDoesNotHideTheLossOfTheOuterOne) {
+    const fake_lock fake;
+    lockable lock{fake};
+    const std::scoped_lock outer{lock};
+    fake.expire();
+    { const std::scoped_lock inner{lock}; }
+    EXPECT_THROW(lock.require(), lease_lost);
+}
+
+TEST_P(Lockable, RejectsSharedLockingOfAnExclusiveLock) {
+    EXPECT_TRUE(fails_with(errc::invalid_argument, name, [&] { lock.lock_shared(); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.try_lock_shared(); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.try_lock_shared_for(1s); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return lock.try_lock_shared_until(clock::now()); }));
+}
+
+TEST_P(Lockable, MayBeDestroyedBeforeUnlockReturns) {
+    alignas(lockable) std::array<unsigned char, sizeof(lockable)> memory{};
+    lockable* doomed = nullptr;
+    const auto own = connect("", {.on_event = [&](const event& happening) {
+                                 if (happening.type != event::kind::released) return;
+                                 std::destroy_at(doomed);  // as the next owner may
+                                 memory.fill(0);
+                             }});
+    doomed = new (memory.data()) lockable{make_on(own)};
+    doomed->lock();
+    doomed->unlock();
+    EXPECT_THAT(memory, ::testing::Each(0));
+}
+
+TEST_F(LockablesOfOneName, UnlockOnAnotherThreadOfAChildSkipsTheGuardsOfItsParent) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const client redis{server.url()};
+    const semaphore permits{redis, "thing", 2};
+    lockable lock{permits};
+    const std::scoped_lock of_parent{lock};
+    child_process child{[&] {
+        lock.lock();
+        std::thread{[&] { lock.unlock(); }}.join();
+        EXPECT_EQ(permits.available(), 1);
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -214,5 +214,21 @@ TEST_P(ReleaseInBackground, ReturnsWithoutAReplyAndGoesBeforeTheNextTry) {
     EXPECT_FALSE(rival_on(patient).try_acquire().empty());
 }
 
+class RetriedReleaseAfter : public contract_with_proxies {};
+OVER_SAMPLE(RetriedReleaseAfter);
+
+TEST_P(RetriedReleaseAfter, StillKeepsTheLockTaken) {
+    const auto hasty = connect_through_proxies(short_timeouts);
+    auto held = make_on(hasty).acquire();
+    drain(hasty);
+    std::ranges::for_each(proxies, &tcp_proxy::refuse_connections);
+    std::ranges::for_each(proxies, &tcp_proxy::cut);
+    ASSERT_EQ(held.release_after(1h), release_result::unknown);
+    std::this_thread::sleep_for(3s);  // The retries in the background are rare by now, so the next call comes first.
+    std::ranges::for_each(proxies, &tcp_proxy::pass);
+    EXPECT_EQ(held.release_after(1h), release_result::released);
+    EXPECT_GT(milliseconds{milliseconds_left()}, 59min);
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -249,7 +249,7 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
     for (auto& proxy : proxies) {
         proxy.delay_replies(700ms, subject.commands.next_grant());
         // A multi_mutex first tries to extend a late grant.
-        proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::mutex_extend.sha1()}));
+        proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::mutex_confirm.sha1()}));
     }
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);

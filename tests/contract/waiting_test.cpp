@@ -29,7 +29,8 @@ TEST_P(Waiting, WithNoTimeIsExactlyOneAttempt) {
     for (const bool is_busy : {false, false, true, true}) {
         if (is_busy) occupy();
         reset_stats();
-        EXPECT_EQ(primitive.try_acquire_for(0ms).empty(), is_busy);
+        const auto held = primitive.try_acquire_for(0ms);
+        EXPECT_EQ(held.empty(), is_busy);
         EXPECT_EQ(attempts(), is_busy ? 1 : commands_of_a_grant);
     }
 }
@@ -39,7 +40,8 @@ TEST_P(Waiting, UntilAPointInThePastIsExactlyOneAttempt) {
     warm_up(primitive);
     for (const auto past : {clock::time_point::min(), clock::time_point{}, clock::now() - 1s, clock::now()}) {
         reset_stats();
-        EXPECT_TRUE(primitive.try_acquire_until(past));
+        const auto held = primitive.try_acquire_until(past);
+        EXPECT_TRUE(held);
         EXPECT_EQ(attempts(), commands_of_a_grant);
     }
     occupy();

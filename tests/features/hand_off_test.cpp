@@ -150,5 +150,38 @@ TEST_P(HandOff, OfALockThatIsGoneThrows) {
     EXPECT_THROW(static_cast<void>(first.hand_off(1min)), lease_lost);
 }
 
+TEST_P(HandOff, ThatArrivesAfterItsClientHasEndedLastsOnlyOneTtl) {
+    {
+        const client hasty{proxy.url() + short_timeouts};
+        warm_up(hasty);
+        auto first = lock_on(hasty).acquire();
+        proxy.hold("EVALSHA");
+        proxy.refuse_connections();
+        EXPECT_TRUE(error_of([&] { return first.hand_off(1h); }).in_doubt());
+    }
+    proxy.let_go();
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return lock_on(worker).inspect().label() == "awaits adoption"; }));
+    EXPECT_LE(lock_on(worker).inspect().remaining(), 10s);
+}
+
+TEST_P(HandOff, ReturnsItsStringIfOnlyTheLengtheningIsInDoubt) {
+    warm_up(through);
+    auto first = lock_on(through).acquire();
+    proxy.hold_reply(nth(2, "EVALSHA"));
+    proxy.refuse_connections();
+    const auto text = first.hand_off(1h);
+    EXPECT_TRUE(proxy.wait_until_held(1s));
+    EXPECT_FALSE(adopt(worker, text).empty());
+}
+
+TEST_P(HandOff, AdoptionInDoubtDoesNotReleaseTheLock) {
+    warm_up(through);
+    const auto text = lock_on(redis).acquire().hand_off(1h);
+    proxy.black_hole(direction::to_client);
+    EXPECT_TRUE(error_of([&] { return adopt(through, text); }).in_doubt());
+    proxy.pass();
+    EXPECT_TRUE(lock_on(worker).try_acquire_for(500ms).empty());
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -225,5 +225,21 @@ TEST_F(MultiMutex, RenewsTheNamesThatItKeepsWhateverItsLeaseOptions) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return std::ranges::any_of(monitor.take(), is_renewal); }));
 }
 
+using MultiMutexFence = redis_fixture;
+
+TEST_F(MultiMutexFence, ExceedsThatOfAHolderDuringItsWait) {
+    const client redis{server.url()};
+    const mutex first{redis, "a"};
+    auto second = mutex{redis, "b"}.acquire();
+    auto waiter = std::async(std::launch::async, [&] { return multi_mutex{redis, {"a", "b"}}.acquire(); });
+    EXPECT_TRUE(queued(1));
+    const auto kept = raw.get("lock:a").value_or("");
+    first.force_release();
+    const auto between = first.acquire().fence();
+    raw.set("lock:a", kept, 10s);  // as a delayed copy of its request would
+    second.release();
+    EXPECT_GT(waiter.get().fence("a"), between);
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -182,5 +182,13 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     EXPECT_TRUE(throughout(200ms, [&] { return !exists(2); }));
 }
 
+TEST_F(QuorumHolder, RestoresAMasterWithTheRestOfALongerTtl) {
+    auto held = held_on_all(mine.lock(), 3);
+    ASSERT_TRUE(held.extend(1h));
+    node(2).must({"FLUSHALL"});
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return exists(2); }));
+    EXPECT_GT(milliseconds{node(2).raw().pttl(lock_key)}, 59min);
+}
+
 }  // namespace
 }  // namespace tranca::testing

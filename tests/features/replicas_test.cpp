@@ -168,5 +168,79 @@ TEST_F(Replicas, WaitDoesNotDelayOtherLocks) {
     pair.replica().resume();
 }
 
+TEST_F(Replicas, ThatLagAreWaitedForUntilTheDeadline) {
+    for (const auto& title : replicated_primitives) {
+        SCOPED_TRACE(title);
+        pair.replica().freeze();
+        const auto recovery = call_after(2s, [&] { pair.replica().resume(); });
+        const auto held = make_replicated(title, redis, one_at_once).try_acquire_for(10s);
+        EXPECT_EQ(held.replicas(), 1);
+        EXPECT_GT(held.safe_until(), clock::now() + 26s) << "the lease counts from the last retry";
+    }
+}
+
+TEST_F(Replicas, AreNotWaitedForBeyondTheDeadline) {
+    const auto lag = frozen(pair.replica());
+    EXPECT_TRUE(takes_between(
+        1s, 2s, [&] { expect_too_few([&] { static_cast<void>(lock_with(one_replica).try_acquire_for(1s)); }); }));
+}
+
+TEST_F(Replicas, UnacknowledgedGrantGivesOtherWaitersATurn) {
+    auto lag = frozen(pair.replica());
+    const mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_at_once}};
+    auto waiter = std::async(std::launch::async, [&] { return lock.acquire(); });
+    EXPECT_TRUE(is_one_blocked());
+    const client other{pair.url()};
+    EXPECT_FALSE(mutex(other, "thing").try_acquire_for(2500ms).empty());
+    lag.end();
+    EXPECT_EQ(waiter.get().replicas(), 1);
+}
+
+TEST_F(Replicas, MustAcknowledgeALongerTtlBeforeTheGuardTrustsIt) {
+    for (const auto& title : replicated_primitives) {
+        SCOPED_TRACE(title);
+        auto held = make_replicated(title, redis, {.count = 1, .within = 1s}).acquire();
+        auto lag = frozen(pair.replica());
+        expect_too_few([&] { held.extend(1h); });
+        EXPECT_LT(held.safe_until(), clock::now() + 30s);
+        lag.end();
+        EXPECT_TRUE(held.extend(1h));
+        EXPECT_GT(held.safe_until(), clock::now() + 50min);
+    }
+}
+
+TEST_F(Replicas, TooFewForAnAdoptionRestoreTheOffer) {
+    const auto check = [&](const auto& lock) {
+        const auto text = lock.acquire().hand_off(1h);
+        auto lag = frozen(pair.replica());
+        expect_too_few([&] { static_cast<void>(lock.adopt(text)); });
+        EXPECT_THAT(lock.inspect().remaining(), AllOf(::testing::Gt(59min), ::testing::Lt(1h - 500ms)));
+        lag.end();
+        EXPECT_EQ(lock.adopt(text).replicas(), 1);
+    };
+    constexpr replicas wanted{.count = 1, .within = 1s};
+    check(lock_with(wanted));
+    check(semaphore{redis, "thing", 3, {.numbered = true, .replicas = wanted}}.weighted(2));
+}
+
+TEST_F(Replicas, TooFewForAnUpgradeLeaveAReader) {
+    const shared_mutex lock{redis, "thing", {.replicas = {.count = 1, .within = 1s}}};
+    auto held = lock.shared().acquire();
+    const auto lag = frozen(pair.replica());
+    expect_too_few([&] { static_cast<void>(lock.try_upgrade_for(held, 2s)); });
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(lock.inspect().holders.at(0).mode, lock_mode::shared);
+}
+
+TEST_F(Replicas, UpgradeThatAFailoverUndoesIsLostAtTheNextRenewal) {
+    const shared_mutex lock{redis, "thing"};
+    auto held = lock.shared().acquire();
+    pair.wait_in_sync();
+    pair.stop_replication();
+    ASSERT_EQ(lock.try_upgrade_for(held, 1s), upgrade_result::upgraded);
+    pair.fail_over();
+    EXPECT_TRUE(eventually(5s, [&] { return !held; }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

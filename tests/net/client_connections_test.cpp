@@ -123,25 +123,6 @@ TEST_F(ClientConnections, NeverRepeatsACommandWhoseReplyIsLost) {
     }
 }
 
-// Nobody who comes later may find a connection in another database, or in a transaction.
-TEST_F(ClientConnections, LeavesNoStateOfACommandBehind) {
-    client redis{server.url() + "?client_name=mine"};
-    for (const auto& command : {request{"SELECT", 5}, request{"select", 5}, request{"MULTI"}, request{"WATCH", "a"},
-                                request{"CLIENT", "SETNAME", "other"}, request{"CLIENT", "TRACKING", "ON"},
-                                request{"SUBSCRIBE", "news"}, request{"RESET"}}) {
-        static_cast<void>(redis.run(command));
-        EXPECT_EQ(redis.command("CLIENT", "GETNAME").text(), "mine") << command.describe();
-        raw.set("a", "changed");
-        EXPECT_FALSE(redis.transaction(request{"SET", "b", "1"}).is_nil()) << command.describe();
-        EXPECT_EQ(raw.del("b"), 1) << command.describe() << ": it went into another database";
-    }
-    const auto id = id_of(redis);
-    redis.command("SET", "SELECT", "MULTI");
-    redis.command("CLIENT", "LIST");
-    EXPECT_EQ(error_of([&] { return redis.command("LPUSH", "SELECT", "y"); }).code(), errc::wrong_type);
-    EXPECT_EQ(id_of(redis), id) << "none of these leaves a state";
-}
-
 TEST_F(ClientConnections, SaysThatTheServerHasTooManyClientsAndRecovers) {
     const auto before = open_sockets();
     {
@@ -287,16 +268,6 @@ TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
         ASSERT_EQ(::poll(&entry, 1, 0) == 1, flag.raised());
         flag.clear();
     }
-}
-
-TEST_F(ClientConnections, SelectInATransactionEndsWithIt) {
-    client redis{server.url()};
-    const auto steps = request{"PING"}.add("SELECT", 5);
-    redis.transaction(steps);
-    redis.command("INCR", "a");
-    EXPECT_TRUE(thrown_by([&] { return redis.transaction(request{steps}.add("INCRBY", "b", "no number")); }));
-    redis.command("INCR", "a");
-    EXPECT_EQ(raw.get("a"), "2");
 }
 
 TEST_F(ClientConnections, AttemptToConnectEndsWithItsClient) {

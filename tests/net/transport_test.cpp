@@ -261,5 +261,33 @@ TEST_F(Transport, OwnPauseIsNotBlamedOnTheServer) {
     EXPECT_EQ(paused_client.wait(generous_timeout), exited(0));
 }
 
+TEST_F(Transport, RenewalIsWrittenAheadOfABacklog) {
+    const client redis{patient_url};
+    const semaphore permits{redis, "a", 1};
+    permits.acquire().release();
+    const auto held = mutex{redis, "b", {.lease = {.ttl = 60s, .renew_every = 2s}}}.acquire();
+    proxy.forget_commands();
+    proxy.hold_reply("EVALSHA");
+    for (int i = 0; i < 3'000; ++i)
+        async::acquire(
+            permits, 0s, [](const auto&) {}, async::completion{});
+    std::this_thread::sleep_for(2100ms);
+    EXPECT_EQ(proxy.commands(text_like("lock:b")), 1U);
+    EXPECT_LT(proxy.commands().size(), 300U);
+    EXPECT_EQ(proxy.connections_seen(), 1U);
+    proxy.let_go();
+}
+
+TEST_F(Transport, RejectsCommandsThatChangeTheConnectionBeforeSendingThem) {
+    client redis{patient_url};
+    for (const auto* const command :
+         {"WATCH", "multi", "EXEC", "DISCARD", "SELECT", "AUTH", "SUBSCRIBE", "UNSUBSCRIBE"}) {
+        EXPECT_TRUE(fails_with(errc::invalid_argument, command, [&] { return redis.command(command, "1"); }));
+        EXPECT_TRUE(
+            fails_with(errc::invalid_argument, [&] { return redis.transaction(request{"PING"}.add(command)); }));
+    }
+    EXPECT_EQ(proxy.connections_seen(), 0U);
+}
+
 }  // namespace
 }  // namespace tranca::testing

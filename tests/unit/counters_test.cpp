@@ -69,7 +69,7 @@ TEST(Counters, CountEachEventKindSeparately) {
 
 TEST(Counters, DropAKindTheyDoNotKnow) {
     counters numbers;
-    for (const int number : {14, 1'000'000, -1}) {
+    for (const int number : {15, 1'000'000, -1}) {
         report(numbers, static_cast<event::kind>(number), 1s);
         EXPECT_EQ(numbers.count(static_cast<event::kind>(number)), 0U);
     }

@@ -22,8 +22,8 @@ TEST(Errc, HasATextOfItsOwnForEveryCode) {
     std::set<std::string> texts;
     for (const auto code : every_code())
         texts.insert(make_error_code(code).message());
-    EXPECT_EQ(texts.size(), 33U);
-    EXPECT_EQ(every_code().size(), 33U);
+    EXPECT_EQ(texts.size(), 34U);
+    EXPECT_EQ(every_code().size(), 34U);
     EXPECT_EQ(error_category().message(0), "unknown error");
     EXPECT_STREQ(error_category().name(), "tranca");
 }

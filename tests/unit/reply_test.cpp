@@ -126,5 +126,13 @@ TEST(Reply, RefusesInvalidTruncatedOrTrailingBytes) {
         EXPECT_EQ(error_of([&] { return parse_reply(bytes); }).code(), errc::protocol) << bytes.substr(0, 100);
 }
 
+TEST(Reply, ThatIsTemporaryReturnsOwningValues) {
+    const auto text = parse_reply("*1\r\n*1\r\n$1\r\na\r\n")[0][0].text();
+    const auto element = parse_reply("*2\r\n:1\r\n$1\r\nb\r\n")[1];
+    static_assert(std::same_as<decltype(text), const std::string> && std::same_as<decltype(element), const reply>);
+    EXPECT_EQ(text, "a");
+    EXPECT_EQ(element.text(), "b");
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -1,4 +1,4 @@
-/* M12: the queue of tickets of a mutex (detail/protocol/queue_script.hpp, mutex_protocol.ipp, acquisition.ipp).
+/* M12: the queue of tickets of a mutex (src/lua/mutex_*.lua, detail/protocol/acquisition.ipp).
  *
  * Each of N clients is one token. An acquisition that replaces its token is two clients: one releases, the other begins.
  * The server may execute each request that was ever sent, also a release: at any time, in any order, many times or never.

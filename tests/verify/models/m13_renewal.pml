@@ -1,4 +1,4 @@
-/* M13: rule 10, no renewal and no repeated acquire shortens a key (detail/protocol/mutex_protocol.hpp and .ipp).
+/* M13: rule 10, no renewal and no repeated acquire shortens a key (src/lua/mutex_*.lua).
  *
  * One client acquires, and then extends its lease by a short or a long ttl. The server may execute each request that was
  * ever sent: at any time, in any order, many times or never. A second client takes the lock whenever it is free.

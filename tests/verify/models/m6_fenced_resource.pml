@@ -1,4 +1,4 @@
-/* M6: a resource that checks fences (fenced_read, fenced_write; detail/protocol/fence.hpp). The lease may end at any time, and each client does
+/* M6: a resource that checks fences (fenced_read, fenced_write; src/lua). The lease may end at any time, and each client does
  * x := x + 1 in two steps, as long as it assumes that it holds the lock.
  * FENCE  0: none; 1: the resource checks the fence on writes; 2: on reads and writes, and both raise it (the library);
  *        3: the client asks the lock "still mine?" just before it writes; 5: no fence, the write compares the value it read
