@@ -63,8 +63,8 @@ public:
     /// round trip.
     [[nodiscard]] bool downgrade(guard& held) const;
 
-    /// Makes a reader's guard the writer's if no other reader is in. Throws as downgrade(). Does not wait for replicas.
-    /// One round trip.
+    /// Makes a reader's guard the writer's if no other reader is in. Throws as downgrade(). Takes one round trip,
+    /// and another with `replicas`. A writer's guard stays as it is.
     [[nodiscard]] upgrade_result try_upgrade(guard& held) const {
         return try_upgrade_until(held, (clock::time_point::min)());
     }

@@ -18,6 +18,7 @@
 #undef max
 
 #include <tranca/detail/locks/acquirable.ipp>
+#include <tranca/detail/locks/adoption.ipp>
 #include <tranca/detail/locks/async.ipp>
 #include <tranca/detail/locks/client.ipp>
 #include <tranca/detail/locks/elector.ipp>
@@ -56,7 +57,6 @@
 #include <tranca/detail/protocol/request.ipp>
 #include <tranca/detail/protocol/scripts.ipp>
 #include <tranca/detail/protocol/tally.ipp>
-#include <tranca/detail/runtime/adoption.ipp>
 #include <tranca/detail/runtime/background_requests.ipp>
 #include <tranca/detail/runtime/broadcast.ipp>
 #include <tranca/detail/runtime/client_state.ipp>

@@ -147,5 +147,19 @@ TEST_F(EventHandler, RunsOnAThreadThatAllowsCrashHandlers) {
     EXPECT_EQ(::sigismember(&mask, SIGTERM), 1);
 }
 
+TEST_F(EventHandler, CanDestroyTheClientDuringAnAsynchronousRelease) {
+    std::atomic<int> finished{0};
+    std::optional<client> redis;
+    redis.emplace(server.url(), client_options{.on_event = [&](const event& happening) {
+                      if (happening.type != event::kind::release_expired) return;
+                      redis.reset();
+                      ++finished;
+                  }});
+    async::guard held{mutex{*redis, "thing", {.lease = {.ttl = 1s, .renew_every = 0s}}}.acquire()};
+    std::this_thread::sleep_for(2s);
+    held.release([&](const auto&) { ++finished; }, {});
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return finished == 2; }));
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -242,5 +242,49 @@ TEST_F(Replicas, UpgradeThatAFailoverUndoesIsLostAtTheNextRenewal) {
     EXPECT_TRUE(eventually(5s, [&] { return !held; }));
 }
 
+TEST_F(Replicas, ThatLagForLongerThanALeaseOnlyDelayAnUpgrade) {
+    const shared_mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_at_once}};
+    auto held = lock.shared().acquire();
+    pair.replica().freeze();
+    std::stop_source stop;
+    const auto stopper = call_after(1s, [&] { stop.request_stop(); });
+    EXPECT_EQ(lock.try_upgrade_for(held, 1h, stop.get_token()), upgrade_result::busy);
+    const auto recovery = call_after(3s, [&] { pair.replica().resume(); });
+    EXPECT_EQ(lock.try_upgrade_for(held, 1h), upgrade_result::upgraded);
+}
+
+TEST_F(Replicas, ThatLagDoNotDemoteAWriterThatAsksForAnUpgrade) {
+    const shared_mutex lock{redis, "thing", {.replicas = one_at_once}};
+    auto held = lock.acquire();
+    const auto lag = frozen(pair.replica());
+    EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);
+    EXPECT_EQ(lock.inspect().holders.at(0).mode, lock_mode::exclusive);
+}
+
+TEST_F(Replicas, MustHaveEveryNameOfAMultiMutex) {
+    const multi_mutex both{redis, {"a", "b"}, {.lease = long_lease, .replicas = one_replica}};
+    both.acquire().release();
+    pair.proxy().hold("EVAL");  // the renewal before WAIT
+    auto attempt = std::async(std::launch::async, [&] { return both.try_acquire(); });
+    EXPECT_TRUE(pair.proxy().wait_until_held(generous_timeout));
+    pair.master().must({"DEL", "lock:b"});  // as a failover may
+    pair.proxy().let_go();
+    EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return attempt.get(); }));
+}
+
+TEST_F(Replicas, CompetingAdoptersThatFailLeaveTheOffer) {
+    const auto lock = lock_with({.count = 1, .within = 300ms});
+    const auto text = lock.acquire().hand_off(1h);
+    const auto lag = frozen(pair.replica());
+    auto first = std::async(std::launch::async, [&] { return thrown_by([&] { return lock.adopt(text); }); });
+    EXPECT_TRUE(is_one_blocked());
+    tcp_proxy slow{pair.master().tcp()};
+    slow.delay_replies(500ms, text_like("permit-queue"));  // The offer is back by the time this adopter has looked.
+    const client other{slow.url()};
+    EXPECT_TRUE(mutex(other, "thing", {.replicas = one_at_once}).adopt(text).empty());
+    EXPECT_TRUE(first.get());
+    EXPECT_GT(lock.inspect().remaining(), 59min);
+}
+
 }  // namespace
 }  // namespace tranca::testing

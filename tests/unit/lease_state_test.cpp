@@ -117,7 +117,7 @@ TEST_F(LeaseState, RenewalsCoverTheRestOfALongerExtension) {
 }
 
 TEST_F(LeaseState, IgnoresAFailedRenewalThatADowngradeMayHaveOvertaken) {
-    state.on_upgrade();
+    state.become_writer();
     state.before_downgrade(start + 2s);
     EXPECT_FALSE(state.on_extension("gone", start + 1s, start + 3s));
     EXPECT_EQ(state.held_until(), times.safe_until(start));

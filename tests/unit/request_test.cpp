@@ -81,6 +81,7 @@ TEST(Request, KnowsCommandsThatChangeTheConnection) {
         EXPECT_TRUE((changes_connection(request{name, "x"}))) << name;
     for (const auto* name : {"SETNAME", "setname", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"})
         EXPECT_TRUE((changes_connection(request{"CLIENT", name, "x"}))) << name;
+    EXPECT_TRUE((changes_connection(request{"SCRIPT", "DEBUG", "YES"})));
     for (const auto& other : {request{}, request{"PING"}, request{"SET", "SELECT", "MULTI"}, request{"SELECTED"},
                               request{""}, request{"CLIENT"}, request{"CLIENT", "KILL", "SETNAME"}})
         EXPECT_FALSE(changes_connection(other)) << other.describe();

@@ -20,11 +20,10 @@ class pending_completion final : public detail::callback,
                                  public detail::release_listener,
                                  public std::enable_shared_from_this<pending_completion> {
 public:
-    // The client's destructor waits only for operations that began before it, because a completion may start another.
-    pending_completion(const detail::client_state& client, executor where, std::invocable<operation_result&> auto done)
-        : io_(client.io().shared_from_this()),
-          where_(std::move(where)),
-          is_counted_(!client.closing().stop_requested()) {
+    // `is_counted`: the client's destructor waits for it.
+    pending_completion(const detail::client_state& client, bool is_counted, executor where,
+                       std::invocable<operation_result&> auto done)
+        : io_(client.io().shared_from_this()), where_(std::move(where)), is_counted_(is_counted) {
         work_ = [result = result_, done = std::move(done)] { done(*result); };
         io_->callbacks().start();
         if (is_counted_) ++io_->pending_completions;
@@ -47,7 +46,8 @@ private:
         if (is_counted_) ++io_->running_completions;
         result_.reset();
         try {
-            std::exchange(where_, nullptr)(std::exchange(work_, nullptr));
+            const auto where = std::exchange(where_, nullptr);
+            where(std::exchange(work_, nullptr));
         } catch (...) {
             io_->report_exception();
         }
@@ -99,7 +99,7 @@ void guard::release(executor where, std::function<void(release_result)> done) {
     if (empty()) return where(std::bind_front(std::move(done), release_result::not_held));
     const auto held = detail::lease_of(self);
     const auto report = std::make_shared<pending_completion>(
-        held->context().client(), std::move(where),
+        held->context().client(), true, std::move(where),
         [done = std::move(done)](operation_result& result) { done(result.released); });
     const auto [must_end_lease, result] = detail::internals::drop_share(self);
     if (must_end_lease) held->release_in_background(report);
@@ -113,8 +113,9 @@ void acquire(const acquirable& primitive, milliseconds wait, executor where, com
     const auto deadline = wait > milliseconds::zero() ? detail::deadline_after(wait) : clock::time_point::min();
     const auto& client = lock.client();
     const auto requester = std::make_shared<detail::async_context>(client, std::move(stop), client.closing());
+    // A closing client does not wait for new acquisitions, because each failed one might start another.
     auto pending = std::make_shared<pending_completion>(
-        client, std::move(where),
+        client, !client.closing().stop_requested(), std::move(where),
         [done = std::move(done)](operation_result& result) { done(result.failure, std::move(result.held)); });
     requester->listen_for_stop();
     requester->start_when_uncongested(

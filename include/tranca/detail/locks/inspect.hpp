@@ -2,15 +2,12 @@
 
 // inspect() and force_release() for primitives, which have the state of their client but not the client itself.
 
-#include <tranca/detail/runtime/lock.hpp>
+#include <tranca/detail/runtime/lock_context.hpp>
 #include <tranca/inspect.hpp>
 
 namespace tranca::inline v1::detail {
 
 [[nodiscard]] lock_state read_state(const lock_context& lock);
 bool release_holder(const std::shared_ptr<client_state>& client, const lock_state& lock, const lock_holder& holder);
-
-/// Describes the offer with this owner token. Reads its expiry from the server if the lock has the `replicas` option.
-[[nodiscard]] pending_offer find_offer(const lock_context& lock, const token& offered);
 
 }  // namespace tranca::inline v1::detail

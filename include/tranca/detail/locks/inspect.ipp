@@ -185,13 +185,6 @@ lock_state detail::read_state(const lock_context& lock) {
     return state;
 }
 
-pending_offer detail::find_offer(const lock_context& lock, const token& offered) {
-    if (is_wanted(lock.replicas))
-        for (const auto& holder : read_state(lock).holders)
-            if (holder.token == offered.text() && holder.remaining) return {offered, deadline_after(*holder.remaining)};
-    return {offered, clock::now()};
-}
-
 bool detail::release_holder(const shared_client& client, const lock_state& lock, const lock_holder& holder) {
     const bool was_held =
         result_of(run_idempotent(client, release_for(lock, holder, client->options().max_clock_setback))) == 1;

@@ -39,7 +39,7 @@ recursive_mutex::recursive_mutex(const client& redis, std::string_view name, con
 guard mutex::adopt(std::string_view text) const {
     const auto primitive = lock_of(*this);
     const auto offer = parse_hand_off(primitive->context().commands_of(), text);
-    return detail::adopt(*primitive, find_offer(primitive->context(), offer.owner));
+    return detail::adopt(*primitive, offer.owner);
 }
 
 bool mutex::force_release() const {

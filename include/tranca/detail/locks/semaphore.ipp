@@ -1,6 +1,5 @@
 #include <tranca/semaphore.hpp>
 
-#include <tranca/detail/locks/inspect.hpp>
 #include <tranca/detail/protocol/hand_off.hpp>
 #include <tranca/detail/protocol/permit_protocol.hpp>
 #include <tranca/detail/runtime/lock.hpp>
@@ -64,7 +63,7 @@ std::int64_t semaphore::available() const {
 
 guard semaphore::adopt(std::string_view text) const {
     const auto offer = parse_hand_off(commands_of(*this), text);
-    return detail::adopt(*lock_of(weighted(offer.weight)), find_offer(lock_of(*this)->context(), offer.owner));
+    return detail::adopt(*lock_of(weighted(offer.weight)), offer.owner);
 }
 
 void semaphore::set_limit(std::int64_t limit) const {

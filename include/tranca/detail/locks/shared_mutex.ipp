@@ -18,7 +18,9 @@ lock_context context_for(const client& redis, std::string_view name, const share
                        .fence_life = state_of(redis)->options().max_clock_setback,
                        .label = checked_label(options.label)};
     const auto commands = std::make_shared<permit_protocol>(main_key_for(options.prefix, name), std::move(rules));
-    return {{state_of(redis)}, {commands}, times, options.replicas, options.prefix.size()};
+    lock_context context{{state_of(redis)}, {commands}, times, options.replicas, options.prefix.size()};
+    context.is_writer = role == permit_role::writer;
+    return context;
 }
 
 // The writers' side, which also owns the other two roles.
@@ -44,18 +46,40 @@ void require_guard_of(const lock_context& lock, const lease& held) {
         refuse_argument("the guard is not of the lock \"{}\", or has another ttl", lock.name().printable());
 }
 
-// If the replicas do not acknowledge the upgrade, this makes the holder a reader again and throws.
-void replicate_upgrade(blocking_context& this_thread, const shared_mutex& primitive, guard& held,
-                       clock::time_point deadline) {
-    auto upgraded = lease_of(held)->acquired();
-    upgraded.is_upgraded = true;
-    upgraded.lease_start = lease_now();
-    try {
-        replicate_grant(this_thread, sides_of(primitive).upgrades, upgraded, deadline).get();
-    } catch (const error&) {
-        if (!primitive.downgrade(held)) throw lease_lost("the lease had ended");
-        throw;
+// Returns the writer's fencing token, 0 if another upgrade waits, or nothing if readers remain or on a stop.
+std::optional<std::uint64_t> request_upgrade(blocking_context& this_thread, const lock_context& lock, lease& holder,
+                                             clock::time_point deadline) {
+    auto limit = wait_limit::of_acquire(lock, deadline);
+    driver upgrade{this_thread, lock, 0, holder.owner(), limit, {.deadline = deadline, .use = token_use::upgrade}};
+    const scope_exit after_giving_up{[&] {
+        if (upgrade.is_release_in_doubt()) holder.forbid_upgrade();  // that release is a downgrade
+    }};
+    return upgrade.run().get() ? std::optional{upgrade.result().fence} : std::nullopt;
+}
+
+// An upgrade that the replicas do not acknowledge is undone and tried again, as a grant is.
+upgrade_result upgrade_reader(blocking_context& this_thread, const shared_mutex& primitive, guard& held,
+                              clock::time_point deadline) {
+    const auto& lock = sides_of(primitive).upgrades;
+    auto& holder = *lease_of(held);
+    holder_id writer{holder.owner()};
+    writer.is_writer = true;
+    for (wait_retries retries{lock, deadline}; holder.may_upgrade();) {
+        const auto fence = request_upgrade(this_thread, lock, holder, deadline);
+        if (!fence) return upgrade_result::busy;
+        if (*fence == 0) break;
+        try {
+            if (is_wanted(lock.replicas))
+                static_cast<void>(replicate_grant(this_thread, lock, {&writer, 1}, lease_now(), deadline).get());
+            holder.set_fence(*fence);
+            holder.become_writer();
+            return upgrade_result::upgraded;
+        } catch (const error& failure) {
+            if (!primitive.downgrade(held)) return upgrade_result::lost;
+            retries.pause_after(this_thread, failure).get();
+        }
     }
+    return upgrade_result::refused;
 }
 
 }  // namespace
@@ -97,30 +121,21 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
     const auto& lock = sides_of(*this).upgrades;
     const auto holder = lease_of(held);
     require_guard_of(lock, *holder);
-    if (!holder->may_upgrade()) return upgrade_result::refused;
+    if (holder->is_writer()) return upgrade_result::upgraded;
+    if (deadline <= clock::now()) deadline = clock::time_point::min();
     // The wait ends with the reader's lease.
     std::stop_source end;
     const stop_listener<> on_stop_or_loss{stop, holder->lost(), [&] { end.request_stop(); }};
     blocking_context this_thread{end.get_token(), lock.client().closing()};
-    auto limit = wait_limit::of_acquire(lock, deadline);
-    driver upgrade{this_thread, lock, 0, holder->owner(), limit, {.deadline = deadline, .use = token_use::upgrade}};
-    const scope_exit after_giving_up{[&] {
-        if (upgrade.is_release_in_doubt()) holder->forbid_upgrade();  // that release is a downgrade
-    }};
     try {
-        if (!upgrade.run().get()) {
-            require_open(lock);
-            return holder->held() ? upgrade_result::busy : upgrade_result::lost;
-        }
-        if (upgrade.result().fence == 0) return upgrade_result::refused;
-        if (is_wanted(lock.replicas)) replicate_upgrade(this_thread, *this, held, deadline);
-        holder->set_fence(upgrade.result().fence);
-        holder->on_upgrade();
+        const auto result = upgrade_reader(this_thread, *this, held, deadline);
+        if (result == upgrade_result::busy) require_open(lock);
+        if (holder->held()) return result;
     } catch (const error& failure) {
         if (failure.reason() != errc::lease_lost) throw lock.cannot("upgrade", failure);
         holder->report_lost("the lease had ended on the server");
     }
-    return holder->held() ? upgrade_result::upgraded : upgrade_result::lost;
+    return upgrade_result::lost;
 }
 
 }  // namespace tranca::inline v1

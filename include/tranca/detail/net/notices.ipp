@@ -158,7 +158,9 @@ std::ptrdiff_t notices::receive(std::span<const os::poll_entry> entries) noexcep
             const auto now = clock::now();
             if ((entry++)->revents != 0 || now >= state.test_ends_at) read(state);
             if (now >= state.test_ends_at) end(state);
-        } catch (...) {
+        } catch (const std::bad_alloc&) {
+            end(state);
+        } catch (const error&) {
             end(state);  // The waiters repeat their requests, and those report any lasting failure.
         }
     }

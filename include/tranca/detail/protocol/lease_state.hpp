@@ -82,11 +82,11 @@ public:
     /// Starts to rely on an extension by a longer TTL, which the server has confirmed.
     void prolong(milliseconds ttl, lease_time sent, lease_time now) noexcept;
 
-    // After an upgrade, renewals succeed only if the server knows the writer, because a failover can undo the upgrade.
-    [[nodiscard]] bool is_upgraded() const noexcept { return is_upgraded_; }
-    void on_upgrade() noexcept { is_upgraded_ = true; }
+    // The writer of a shared_mutex is renewed only in that role, because a failover can undo an upgrade.
+    [[nodiscard]] bool is_writer() const noexcept { return is_writer_; }
+    void become_writer() noexcept { is_writer_ = true; }
     void before_downgrade(lease_time now) noexcept {
-        if (std::exchange(is_upgraded_, false)) downgraded_at_ = now;
+        if (std::exchange(is_writer_, false)) downgraded_at_ = now;
     }
 
     /// `refusal`: why the server has not extended it; null: it has.
@@ -122,7 +122,7 @@ private:
     lease_time downgraded_at_ = lease_time::min();
     const char* loss_reason_ = nullptr;
     phase phase_ = phase::held;
-    bool is_upgraded_ = false;
+    bool is_writer_ = false;
     bool has_started_renewals_ = false;
     bool has_ended_in_time_ = false;
     bool is_release_in_doubt_ = false;  // a release may have been executed without a reply

@@ -34,7 +34,7 @@ std::string permit_protocol::owner_text(const holder_id& holder, permit_role rol
 // A holder of a shared_mutex may be in the middle of an upgrade or downgrade.
 std::vector<permit_role> permit_protocol::possible_roles(const holder_id& holder) const {
     if (is_semaphore()) return {permit_role::weighted};
-    if (holder.is_upgraded) return {permit_role::writer};
+    if (holder.is_writer) return {permit_role::writer};
     return {permit_role::reader, permit_role::writer};
 }
 

@@ -79,7 +79,7 @@ struct holder_id {
     token owner;
     std::span<const std::int64_t> permits;  ///< The permit numbers, if they are known.
     bool is_offer = false;
-    bool is_upgraded = false;  ///< The server must know this holder as the writer of a shared_mutex.
+    bool is_writer = false;  ///< The server must know this holder as the writer of a shared_mutex.
 };
 
 /// Builds the requests that acquire, renew and release a lock. A renewal or release is one command, and is idempotent.

@@ -59,12 +59,14 @@ std::string_view key_of(const std::vector<std::string_view>& arguments) {
 
 bool changes_state(const std::vector<std::string_view>& arguments) {
     if (is_one_of(arguments.front(), {"CLIENT"}) && arguments.size() > 1)
-        return is_one_of(arguments[1], {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH"});
+        return is_one_of(arguments[1],
+                         {"SETNAME", "SETINFO", "REPLY", "TRACKING", "CACHING", "NO-EVICT", "NO-TOUCH", "CAPA"});
+    if (is_one_of(arguments.front(), {"SCRIPT"}) && arguments.size() > 1) return is_one_of(arguments[1], {"DEBUG"});
     return is_one_of(
         arguments.front(),
         {"SELECT",     "AUTH",        "HELLO",        "RESET",        "MULTI",  "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
          "SSUBSCRIBE", "MONITOR",     "READONLY",     "READWRITE",    "ASKING", "QUIT",  "EXEC",      "DISCARD",
-         "UNWATCH",    "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC",   "PSYNC"});
+         "UNWATCH",    "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC",   "PSYNC", "REPLCONF"});
 }
 
 }  // namespace

@@ -32,4 +32,8 @@ using broadcast = std::vector<std::shared_ptr<call>>;
                                                 const broadcast& calls, wait_limit limit,
                                                 call_reader read = read_result);
 
+/// Sends an idempotent request for a lock with one key, and blocks for up to command_timeout. After a failure, the
+/// transport keeps repeating the request for one TTL.
+[[nodiscard]] lock_result send_and_wait(const lock_context& lock, request commands);
+
 }  // namespace tranca::inline v1::detail

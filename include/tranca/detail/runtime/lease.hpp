@@ -35,11 +35,10 @@ struct holding {
     /// To the slower masters of a quorum. They must not be sent again after the release.
     std::vector<std::shared_ptr<call>> pending_acquires{};
 
-    bool is_upgraded = false;  ///< See holder_id.
-
-    [[nodiscard]] holder_id holder(std::size_t index) const noexcept {
-        holder_id result{keys[index].owner, permits};
-        result.is_upgraded = is_upgraded;
+    [[nodiscard]] std::vector<holder_id> holders() const {
+        std::vector<holder_id> result;
+        for (const auto& each : keys)
+            result.emplace_back(each.owner, permits);
         return result;
     }
 };
@@ -87,7 +86,8 @@ public:
 
     // For a shared_mutex.
     void set_fence(std::uint64_t fence) noexcept { fence_ = fence; }
-    void on_upgrade() noexcept;
+    [[nodiscard]] bool is_writer() const noexcept { return state().is_writer(); }
+    void become_writer() noexcept;
     void before_downgrade() noexcept;
     [[nodiscard]] bool may_upgrade() const noexcept { return may_upgrade_; }
     void forbid_upgrade() noexcept { may_upgrade_ = false; }
@@ -170,7 +170,7 @@ private:
     auto change_state(const auto& change) noexcept;
     [[nodiscard]] const lease_backend& backend() const;
 
-    [[nodiscard]] lock_result set_ttl(const lease_backend::request_maker& make_request);
+    [[nodiscard]] lock_result send_while_valid(const lease_backend::request_maker& make_request);
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
     void renew_helper_keys_if_due(lease_time now) noexcept;
     void prolong(milliseconds ttl, lease_time sent);
@@ -187,12 +187,12 @@ private:
                                          const lease_backend::request_maker& make_request);
     [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by);
     [[nodiscard]] lock_result make_offer(const holder_id& offer, milliseconds wait, const lease_state& ended) noexcept;
-    [[nodiscard]] lock_result lengthen_offer(const holder_id& offer, milliseconds wait) noexcept;
     [[nodiscard]] detached await_release(std::shared_ptr<lease> self, std::shared_ptr<wait_context> requester,
                                          broadcast calls, wait_limit limit, std::shared_ptr<release_listener> listener);
-    release_result end_release(const lock_result& outcome) noexcept;
+    release_result end_release(const lock_result& outcome, release_listener* listener = nullptr) noexcept;
     void leave_local_queue() noexcept;
     void report(event::kind what, std::string_view detail = {}) const noexcept;
+    void report_later(event::kind what, std::string_view detail) const noexcept;
 
     const std::shared_ptr<const lock_context> context_;
     io_loop& io_;  // owned by the client
@@ -205,6 +205,7 @@ private:
     lease_time granted_at_ = lease_now();
     std::uint8_t times_passed_on_ = 0;
 
+    std::atomic<std::uint32_t> guards_ = 1;
     std::atomic<bool> may_upgrade_ = true;
     std::atomic<bool> is_watched_ = false;  // between io_loop::watch() and forget()
 
@@ -221,8 +222,8 @@ private:
     lease_time helper_keys_renewed_at_ = acquired_.lease_start;
     bool is_counted_ = false;  // in client_state::renewed_leases()
 
-    std::optional<retirement> retirement_;  // Set by the first release, so that a retry ends the lease in the same way.
-    std::atomic<std::uint32_t> guards_ = 1;
+    // Set by the first release, so that a retry ends the lease in the same way. The releasing thread reads it unlocked.
+    std::optional<retirement> retirement_;
 };
 
 }  // namespace tranca::inline v1::detail

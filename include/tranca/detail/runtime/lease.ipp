@@ -28,6 +28,15 @@ const char* refusal_in(std::int64_t result, const lock_context& lock) {
     return lock.commands_of().has_shared_key() ? "it is no longer held" : "the key was gone";
 }
 
+event::kind event_for(release_result result) {
+    switch (result) {
+    case release_result::released: return event::kind::released;
+    case release_result::taken: return event::kind::release_taken;
+    case release_result::unknown: return event::kind::release_unknown;
+    default: return event::kind::release_expired;
+    }
+}
+
 // The result of `work`, or the failure that it throws.
 lock_result result_or_failure(const auto& work) noexcept try { return work(); } catch (...) {
     return {.failure = current_error(), .was_in_doubt = true};
@@ -52,6 +61,7 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
       fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // several names have no common one
       state_(context_->times, acquired_.lease_start, granted_at_) {
     assert(acquired_.keys.size() == context_->key_count());
+    if (context_->is_writer) state_.become_writer();
     held_until_.store(state_.held_until(), std::memory_order_relaxed);
     // Both allocate on their first call. lost() and release() need them when no memory is left.
     stopped_token();
@@ -106,13 +116,13 @@ clock::time_point lease::safe_until() const noexcept {
 }
 
 holder_id lease::holder(std::size_t index) const noexcept {
-    auto result = acquired_.holder(index);
-    result.is_upgraded = state().is_upgraded();
+    holder_id result{owner(index), acquired_.permits};
+    result.is_writer = is_writer();
     return result;
 }
 
-void lease::on_upgrade() noexcept {
-    change_state([&] { state_.on_upgrade(); });
+void lease::become_writer() noexcept {
+    change_state([&] { state_.become_writer(); });
 }
 
 void lease::before_downgrade() noexcept {
@@ -198,7 +208,7 @@ void lease::restore_key(std::size_t index) {
 }
 
 // Sends `make_request(index)` for each key, and repeats it after temporary failures while the lease lasts.
-lock_result lease::set_ttl(const lease_backend::request_maker& make_request) {
+lock_result lease::send_while_valid(const lease_backend::request_maker& make_request) {
     const wait_limit limit{context_->reply_time_limit(), valid_until()};
     return result_or_failure([&] {
         blocking_context this_thread;
@@ -224,8 +234,8 @@ bool lease::extend(milliseconds ttl) {
     const auto ttl_to_send = std::max(ttl, renewal_ttl(begun));
     const auto note_expiry = [&](lease_time now) { state_.may_have_ttl(ttl_to_send, now); };
     change_state(note_expiry);
-    const auto outcome =
-        set_ttl([&](std::size_t index) { return context_->commands_of(index).extend(holder(index), ttl_to_send); });
+    const auto outcome = send_while_valid(
+        [&](std::size_t index) { return context_->commands_of(index).extend(holder(index), ttl_to_send); });
     change_state(note_expiry);  // again, since the server may have executed it only now
     if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
 
@@ -241,8 +251,10 @@ bool lease::extend(milliseconds ttl) {
 void lease::prolong(milliseconds ttl, lease_time sent) {
     try {
         blocking_context this_thread;
+        auto holders = acquired_.holders();
+        holders.front().is_writer = is_writer();
         if (is_wanted(context_->replicas))
-            static_cast<void>(await_replicas(this_thread, *context_, acquired_, ttl, context_->replicas.within).get());
+            static_cast<void>(await_replicas(this_thread, *context_, holders, ttl, context_->replicas.within).get());
     } catch (const error& failure) {
         if (failure.reason() == errc::lease_lost) return report_lost("the key was gone");
         throw context_->cannot("extend", failure);
@@ -252,7 +264,7 @@ void lease::prolong(milliseconds ttl, lease_time sent) {
     // The helper keys must last as long, even if this process freezes next. After a failure, a renewal catches up.
     const auto& commands = context_->commands_of();
     if (commands.helper_renewal_interval())
-        static_cast<void>(set_ttl([&](std::size_t) { return commands.renew_helper_keys(); }));
+        static_cast<void>(send_while_valid([&](std::size_t) { return commands.renew_helper_keys(); }));
 }
 
 // Loss.
@@ -290,10 +302,7 @@ void lease::report_lost(const char* reason) noexcept {
 }
 
 // On a notifier. A slow event handler must not keep it from the next loss.
-void lease::run() noexcept {
-    const auto reason = announce_loss();
-    io_.report_later({event::kind::lease_lost, context_->name().bytes(), reason, clock::now() - begun_, begun_});
-}
+void lease::run() noexcept { report_later(event::kind::lease_lost, announce_loss()); }
 
 // Requests lost(). Returns the reason, for the event.
 std::string lease::announce_loss() noexcept try {
@@ -338,14 +347,17 @@ release_result lease::release_if_held() noexcept {
 
 // Queues the release before it returns, so that a later request of this client goes behind it.
 void lease::release_in_background(const std::shared_ptr<release_listener>& listener) noexcept {
-    const auto done = [&](release_result result) {
-        if (listener) listener->on_release(result);
-    };
     const auto ended = is_released() ? std::nullopt : begin_release();
-    if (!ended) return done(release_result::not_held);
+    if (!ended) {
+        if (listener) listener->on_release(release_result::not_held);
+        return;
+    }
     const auto self = shared_from_this();
     const bool needs_no_request = pass_on(*ended) || lease_now() >= ended->expired_by();
-    if (needs_no_request) return done(end_release({.value = 1}));
+    if (needs_no_request) {
+        end_release({.value = 1}, listener.get());
+        return;
+    }
     const auto start = result_or_failure([&] {
         const auto requester = std::make_shared<async_context>(context_->client());
         const auto expired_by = steady_time_of(ended->expired_by());
@@ -353,7 +365,7 @@ void lease::release_in_background(const std::shared_ptr<release_listener>& liste
         requester->start(await_release(self, requester, send_release(*requester, expired_by), limit, listener));
         return lock_result{};
     });
-    if (start.failure) done(end_release(start));
+    if (start.failure) end_release(start, listener.get());
 }
 
 detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std::shared_ptr<wait_context> requester,
@@ -364,8 +376,7 @@ detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std:
     } catch (...) {
         outcome.failure = current_error();
     }
-    const auto result = end_release(outcome);
-    if (listener) listener->on_release(result);
+    end_release(outcome, listener.get());
 }
 
 // Ends the lease locally. Empty: there is nothing to release.
@@ -405,16 +416,19 @@ broadcast lease::send_release(wait_context& requester, clock::time_point expired
     return calls;
 }
 
-release_result lease::end_release(const lock_result& outcome) noexcept {
+release_result lease::end_release(const lock_result& outcome, release_listener* listener) noexcept {
     const auto result = change_state([&] { return state_.end_release(outcome); });
     if (result != release_result::released) leave_local_queue();  // the release may not have been sent
-    if (result == release_result::released) report(event::kind::released);
-    else if (result == release_result::taken) report(event::kind::release_taken);
-    else if (result == release_result::unknown)
-        report(event::kind::release_unknown, outcome.failure ? outcome.failure->what() : "");
-    else
-        report(event::kind::release_expired,
-               state().has_ended_in_time() ? "" : "the lease had ended before its release");
+    std::string_view detail = outcome.failure ? outcome.failure->what() : "";
+    if (result == release_result::expired && !state().has_ended_in_time())
+        detail = "the lease had ended before its release";
+    if (listener != nullptr) {
+        // A handler on this thread could destroy the client, which would wait for the listener's completion.
+        report_later(event_for(result), detail);
+        listener->on_release(result);
+    } else {
+        report(event_for(result), detail);
+    }
     return result;
 }
 
@@ -479,31 +493,22 @@ std::string lease::hand_off(milliseconds wait) {
 // The transfer lasts for at most one TTL, because nobody can adopt the lock if its reply is lost. Once it is confirmed,
 // the caller gets its string even if the second step fails, since that step may still take effect.
 lock_result lease::make_offer(const holder_id& offer, milliseconds wait, const lease_state& ended) noexcept {
-    constexpr int attempts = 3;  // The caller cannot repeat a hand-off.
+    // This leaves time for the transport's retries, because the caller cannot repeat a hand-off.
+    const wait_limit limit{3 * context_->command_timeout()};
     const auto ttl = std::min(wait, context_->times.ttl());
     auto transferred = result_or_failure([&] {
         blocking_context this_thread;
         const auto calls = send_release(this_thread, steady_time_of(ended.expired_by()), [&](std::size_t) {
             return context_->commands_of().transfer(holder(), offer, ttl);
         });
-        return await_broadcast(this_thread, *context_, calls, wait_limit{attempts * context_->command_timeout()}).get();
+        return backend().await(this_thread, *context_, calls, limit).get();
     });
     if (transferred.failure || transferred.value != 1 || wait == ttl) return transferred;
-    auto lengthened = lengthen_offer(offer, wait);
-    return lengthened.failure ? transferred : lengthened;
-}
-
-lock_result lease::lengthen_offer(const holder_id& offer, milliseconds wait) noexcept {
     const auto& commands = context_->commands_of();
-    auto outcome = result_or_failure([&] {
-        blocking_context this_thread;
-        const call_options options{.is_idempotent = true, .repeat_until = context_->times.expired_by(clock::now())};
-        const broadcast calls{start_call(this_thread, *context_, 0, commands.extend(offer, wait), options)};
-        return await_broadcast(this_thread, *context_, calls, wait_limit{context_->command_timeout()}).get();
-    });
+    auto lengthened = result_or_failure([&] { return send_and_wait(*context_, commands.extend(offer, wait)); });
     if (commands.helper_renewal_interval())
         send_in_background(*context_, 0, [&] { return commands.renew_helper_keys(); });
-    return outcome;
+    return lengthened.failure ? transferred : lengthened;
 }
 
 void lease::leave_local_queue() noexcept {
@@ -511,8 +516,11 @@ void lease::leave_local_queue() noexcept {
 }
 
 void lease::report(event::kind what, std::string_view detail) const noexcept {
-    if (context_->client().has_event_handler())
-        context_->client().report(what, context_->name(), detail, clock::now() - begun_, begun_);
+    context_->client().report(what, context_->name(), detail, clock::now() - begun_, begun_);
+}
+
+void lease::report_later(event::kind what, std::string_view detail) const noexcept {
+    io_.report_later({what, context_->name().bytes(), detail, clock::now() - begun_, begun_});
 }
 
 }  // namespace tranca::inline v1::detail

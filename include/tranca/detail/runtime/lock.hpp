@@ -45,19 +45,13 @@ private:
                                                                     clock::time_point deadline) const = 0;
 };
 
-/// What guard::hand_off() has left on the server.
-struct pending_offer {
-    token owner;
-    clock::time_point expires_at;  ///< Needed only to restore the offer, with the `replicas` option.
-};
-
 /// A lock with one key: a mutex, a semaphore, or one side of a shared_mutex.
 class remote_lock : public replicated_lock {
 public:
     using replicated_lock::replicated_lock;
 
-    /// Takes over an offer, and returns null if it is gone. A failure never frees the lock. See adoption.ipp.
-    [[nodiscard]] std::shared_ptr<lease> adopt(blocking_context& this_thread, const pending_offer& offer) const;
+    /// Takes over an offer, and returns null if it is gone. A failure never frees the lock. See locks/adoption.ipp.
+    [[nodiscard]] std::shared_ptr<lease> adopt(blocking_context& this_thread, const token& offered) const;
 
 private:
     task<std::optional<holding>> acquire_keys(wait_context& requester, clock::time_point deadline) const override;
@@ -72,7 +66,7 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 [[nodiscard]] task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline);
 
 /// The same for remote_lock::adopt(), on this thread.
-[[nodiscard]] guard adopt(const lock& primitive, const pending_offer& offer);
+[[nodiscard]] guard adopt(const lock& primitive, const token& offered);
 
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);

@@ -33,7 +33,7 @@ void require_open(const lock_context& lock) {
     if (lock.client().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
 }
 
-// The steps of acquire() that do not wait. Without an event handler it does not even read the clock.
+// The steps of acquire() that do not wait.
 class acquire_scope {
 public:
     explicit acquire_scope(const lock_context& lock) noexcept : lock_(lock) { report(event::kind::asked); }
@@ -47,11 +47,6 @@ public:
 
     local_queue::entry entry = local_queue::entry::ask_directly;
     std::shared_ptr<lease> held{};
-
-    // Keeps these arguments out of the frame of acquire().
-    [[nodiscard]] task<local_queue::entry> enter_queue(wait_context& requester, clock::time_point deadline) {
-        return lock_.queue().enter(requester, deadline, lock_.times.ttl(), held);
-    }
 
     [[nodiscard]] guard finish(const wait_context& requester) {
         end_turn();
@@ -83,23 +78,23 @@ private:
 
     void report(event::kind what, std::string_view reason = {}, clock::time_point since = {}) noexcept {
         has_outcome_ = what != event::kind::asked;
-        if (has_handler()) lock_.client().report(what, lock_.name(), reason, clock::now() - start_, since);
+        lock_.client().report(what, lock_.name(), reason, clock::now() - start_, since);
     }
-    [[nodiscard]] bool has_handler() const noexcept { return lock_.client().has_event_handler(); }
 
     const lock_context& lock_;
     bool has_outcome_ = false;
-    clock::time_point start_ = has_handler() ? clock::now() : clock::time_point{};
+    clock::time_point start_ = clock::now();
 };
 
 task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline) {
     using entry = local_queue::entry;
-    acquire_scope scope{primitive.context()};
+    const auto& lock = primitive.context();
+    acquire_scope scope{lock};
     try {
         if (requester.is_stopped()) scope.entry = entry::busy;
-        else if (!primitive.context().queues) scope.entry = entry::ask_directly;
-        else if (primitive.context().queue().try_take_turn()) scope.entry = entry::turn;
-        else scope.entry = co_await scope.enter_queue(requester, deadline);
+        else if (!lock.queues) scope.entry = entry::ask_directly;
+        else if (lock.queue().try_take_turn()) scope.entry = entry::turn;
+        else scope.entry = co_await lock.queue().enter(requester, deadline, lock.times.ttl(), scope.held);
         if (scope.entry == entry::turn || scope.entry == entry::ask_directly)
             scope.held = co_await primitive.acquire(requester, deadline);
         co_return scope.finish(requester);
@@ -108,12 +103,12 @@ task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_
     }
 }
 
-guard adopt(const lock& primitive, const pending_offer& offer) {
+guard adopt(const lock& primitive, const token& offered) {
     acquire_scope scope{primitive.context()};
     try {
         require_open(primitive.context());
         blocking_context this_thread{{}, primitive.context().client().closing()};
-        scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offer);
+        scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offered);
         return scope.finish(this_thread);
     } catch (const error& failure) {
         scope.fail(failure, clock::time_point::min());
@@ -144,7 +139,13 @@ acquired_lease replicated_lock::acquire(wait_context& requester, clock::time_poi
         if (!acquired) break;
         std::optional<error> failure;
         try {
-            if (is_wanted(context().replicas)) co_await replicate_grant(requester, context(), *acquired, deadline);
+            if (is_wanted(context().replicas)) {
+                const auto holders = acquired->holders();
+                const auto replicated =
+                    co_await replicate_grant(requester, context(), holders, acquired->lease_start, deadline);
+                acquired->replicas = replicated.replicas;
+                acquired->lease_start = replicated.lease_start;
+            }
         } catch (const error& thrown) {
             failure = thrown;
         }

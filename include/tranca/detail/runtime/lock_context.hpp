@@ -25,6 +25,7 @@ struct lock_context {
     milliseconds time_limit{};      ///< Of a quorum, for the replies of its masters. Otherwise zero.
     bool has_plain_fences = false;  ///< It draws fences outside the script, if the server allows it.
     bool is_recursive = false;      ///< The guards of one thread share a lease.
+    bool is_writer = false;         ///< It is the exclusive side of a shared_mutex.
     bool allows_hand_off = false;
 
     [[nodiscard]] bool is_quorum() const noexcept { return clients.size() > 1; }

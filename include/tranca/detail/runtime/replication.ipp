@@ -1,21 +1,21 @@
 #include <tranca/detail/runtime/replication.hpp>
 
 #include <limits>
-#include <set>
+#include <map>
 
 namespace tranca::inline v1::detail {
 
 namespace {
-
-constexpr auto gone_before_acknowledgement = "the lock was gone before the replicas had acknowledged it";
 
 // The replicas get this long even for a grant that arrives at the deadline.
 constexpr milliseconds shortest_replica_wait{100};
 
 // Returns how many replicas have acknowledged. Throws errc::too_few_replicas.
 std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
-    if (result_of(answered.replies()[0]) != 1) throw lease_lost(gone_before_acknowledgement);
-    const auto& copies = answered.replies()[1];
+    const auto replies = answered.replies();
+    for (const auto& renewal : replies.first(replies.size() - 1))
+        if (result_of(renewal) != 1) throw lease_lost("the lock was gone before the replicas had acknowledged it");
+    const auto& copies = replies.back();
     const auto count = wanted.on_disk ? copies[1].integer() : copies.integer();
     const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
     if (!lacks_disk && count >= wanted.count) return count;
@@ -24,10 +24,9 @@ std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
                                                     wanted.count, wanted.within.count()));
 }
 
-// WAIT blocks its connection, and counts only the writes of that connection. So a renewal goes before it.
-task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& lock, std::size_t index, request renewal,
-                                  replicas wanted) {
-    auto commands = script::with_text(renewal);
+// WAIT blocks its connection, and counts only the writes of that connection. So `commands` renews the keys first.
+task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& lock, std::size_t index,
+                                  request commands, replicas wanted) {
     if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
     else commands.add("WAIT", wanted.count, wanted.within);
     const auto begun = clock::now();
@@ -44,57 +43,50 @@ task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& l
     co_return read_acknowledgements(wanted, *sent);
 }
 
-// Restarts the lease on every key, so that a late acknowledgement does not yield a guard that is about to expire.
-task<void> renew_all_keys(wait_context& requester, const lock_context& lock, holding& acquired) {
-    const auto begun = lease_now();
-    const auto calls = start_broadcast(requester, lock, {.is_idempotent = true}, [&](std::size_t index) {
-        return lock.commands_of(index).extend(acquired.holder(index), lock.times.ttl());
-    });
-    const auto outcome = co_await await_broadcast(requester, lock, calls, wait_limit{lock.command_timeout()});
-    if (outcome.failure) throw *outcome.failure;
-    if (outcome.value != 1) throw lease_lost(gone_before_acknowledgement);
-    acquired.lease_start = begun;
-}
-
-milliseconds replica_wait_until(clock::time_point deadline, milliseconds within) {
+milliseconds timeout_for_wait(clock::time_point deadline, milliseconds within) {
     if (deadline == clock::time_point::min()) return within;
     return std::min(within, std::max(ceil_milliseconds(deadline - clock::now()), shortest_replica_wait));
 }
 
 }  // namespace
 
-// Replication keeps the order of writes, so one acknowledgement covers all keys of a server.
-task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock, const holding& acquired,
+// Every key is renewed, because after a failover the new master may have only some of them.
+task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock, std::span<const holder_id> holders,
                                   milliseconds ttl, milliseconds within) {
     auto wanted = lock.replicas;
     wanted.within = within;
-    std::set<endpoint::address> servers;
+    std::map<endpoint::address, std::vector<std::size_t>> keys_by_server;
+    for (std::size_t index = 0; index < holders.size(); ++index)
+        keys_by_server[lock.client().address_for(lock.name(index).bytes())].push_back(index);
     auto fewest = std::numeric_limits<std::int64_t>::max();
-    for (std::size_t index = 0; index < acquired.keys.size(); ++index) {
-        if (!servers.insert(lock.client().address_for(lock.name(index).bytes())).second) continue;
-        auto renewal = lock.commands_of(index).extend(acquired.holder(index), ttl);
-        const auto count = co_await renew_and_wait(requester, lock, index, std::move(renewal), wanted);
+    for (const auto& entry : keys_by_server) {
+        request renewals;
+        for (const auto index : entry.second)
+            renewals.add_request(script::with_text(lock.commands_of(index).extend(holders[index], ttl)));
+        const auto count = co_await renew_and_wait(requester, lock, entry.second.front(), std::move(renewals), wanted);
         fewest = std::min(fewest, count);
     }
     co_return fewest;
 }
 
-task<void> replicate_grant(wait_context& requester, const lock_context& lock, holding& acquired,
-                           clock::time_point deadline) {
-    retry_policy retries{std::min(deadline, steady_time_of(lock.times.safe_until(acquired.lease_start)))};
+task<replicated_grant> replicate_grant(wait_context& requester, const lock_context& lock,
+                                       std::span<const holder_id> holders, lease_time lease_start,
+                                       clock::time_point deadline) {
+    retry_policy retries{std::min(deadline, steady_time_of(lock.times.safe_until(lease_start)))};
     for (;;) {
         std::optional<error> failure;
         try {
-            if (retries.failures > 0) co_await renew_all_keys(requester, lock, acquired);
-            const auto within = replica_wait_until(retries.deadline, lock.replicas.within);
-            acquired.replicas = co_await await_replicas(requester, lock, acquired, lock.times.ttl(), within);
-            lock.times.require_in_time(acquired.lease_start, lease_now());
-            co_return;
+            const auto begun = lease_now();
+            const auto within = timeout_for_wait(retries.deadline, lock.replicas.within);
+            const auto count = co_await await_replicas(requester, lock, holders, lock.times.ttl(), within);
+            lock.times.require_in_time(begun, lease_now());
+            co_return replicated_grant{count, begun};
         } catch (const error& thrown) {
+            // No guard exists yet, so a lost grant is a temporary failure after which the caller may start over.
             if (thrown.reason() == errc::lease_lost) throw error(errc::too_few_replicas, thrown.text());
             failure = thrown;
         }
-        const auto retry_at = retries.on_failure(failure->reason(), true, clock::now());
+        const auto retry_at = retries.on_failure(failure->reason(), lock.was_reached(), clock::now());
         if (retry_at) co_await sleep_until(requester, *retry_at);
         if (!retry_at || clock::now() >= retries.deadline || requester.is_stopped()) throw not_in_doubt(*failure);
     }

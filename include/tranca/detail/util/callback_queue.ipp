@@ -115,8 +115,10 @@ void callback_queue::run_first(std::unique_lock<std::mutex>& lock) {
     if (mode_ == mode::independent && idle_threads_ > 0) has_changed_.notify_one();
     try {
         if (mode_ == mode::independent && idle_threads_ == 0 && !is_stopped_) add_thread();
-    } catch (...) {
-        // Without memory or a thread, the other callbacks wait for this one.
+    } catch (const error&) {
+        // Without another thread, the other callbacks wait for this one.
+    } catch (const std::bad_alloc&) {
+        // Likewise without memory.
     }
     ++running_;
     lock.unlock();

@@ -2,6 +2,7 @@
 
 #include <tranca/detail/runtime/lock.hpp>
 
+#include <tranca/detail/locks/inspect.hpp>
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/replication.hpp>
 #include <tranca/detail/runtime/server_check.hpp>
@@ -42,35 +43,50 @@ std::optional<holding> take_offer(blocking_context& this_thread, const lock_cont
     }
 }
 
+// Returns when the offer expires, or nothing if it is gone.
+std::optional<clock::time_point> read_offer_expiry(const lock_context& lock, const token& offered) try {
+    for (const auto& holder : read_state(lock).holders)
+        if (holder.token == offered.text() && holder.remaining) return deadline_after(*holder.remaining);
+    return std::nullopt;
+} catch (const error& failure) {
+    throw not_in_doubt(failure);
+}
+
 // Returns whether the offer is certainly back. A delayed copy of the adoption would take it again.
-bool restore_offer(const lock_context& lock, const holding& acquired, const pending_offer& offer) {
-    const auto time_left = std::max(ceil_milliseconds(offer.expires_at - clock::now()), milliseconds{1});
-    const auto transfer = [&](std::size_t) {
-        return lock.commands_of().transfer(acquired.holder(0), holder_id::of_offer(offer.owner, acquired.permits),
-                                           time_left);
-    };
-    blocking_context this_thread;
-    const call_options options{.is_idempotent = true, .repeat_until = lock.times.expired_by(clock::now())};
-    const auto calls = start_broadcast(this_thread, lock, options, transfer);
-    const auto outcome = await_broadcast(this_thread, lock, calls, wait_limit{lock.command_timeout()}).get();
+bool restore_offer(const lock_context& lock, const holding& acquired, const token& offered, clock::time_point expiry) {
+    const auto time_left = std::max(ceil_milliseconds(expiry - clock::now()), milliseconds{1});
+    const auto offer = holder_id::of_offer(offered, acquired.permits);
+    const auto outcome = send_and_wait(lock, lock.commands_of().transfer(acquired.holders().front(), offer, time_left));
     return !outcome.failure && outcome.value == 1 && !acquired.acquire_may_arrive_late;
+}
+
+// The expiry is read separately, because a repeated adoption could no longer return it.
+std::optional<holding> take_and_replicate(blocking_context& this_thread, const lock_context& lock,
+                                          const token& offered) {
+    const auto expiry = read_offer_expiry(lock, offered);
+    auto acquired = expiry ? take_offer(this_thread, lock, offered) : std::nullopt;
+    if (!acquired) return std::nullopt;
+    try {
+        const auto holders = acquired->holders();
+        const auto replicated =
+            replicate_grant(this_thread, lock, holders, acquired->lease_start, clock::time_point::min()).get();
+        acquired->replicas = replicated.replicas;
+        acquired->lease_start = replicated.lease_start;
+        return acquired;
+    } catch (const error& failure) {
+        throw in_doubt_if(failure, !restore_offer(lock, *acquired, offered, *expiry));
+    }
 }
 
 }  // namespace
 
-std::shared_ptr<lease> remote_lock::adopt(blocking_context& this_thread, const pending_offer& offer) const {
+std::shared_ptr<lease> remote_lock::adopt(blocking_context& this_thread, const token& offered) const {
     auto check_limit = wait_limit::with_connecting(context().client().where());
     check_server(this_thread, context(), 0, check_limit).get();
-    context().client().io().notifiers().start();  // Otherwise start_lease() could fail for it, and release the lock.
-    auto acquired = take_offer(this_thread, context(), offer.owner);
-    if (!acquired) return nullptr;
-    try {
-        if (is_wanted(context().replicas))
-            replicate_grant(this_thread, context(), *acquired, clock::time_point::min()).get();
-    } catch (const error& failure) {
-        throw in_doubt_if(failure, !restore_offer(context(), *acquired, offer));
-    }
-    return start_lease(std::move(*acquired));
+    context().client().io().notifiers().start();  // A later failure to start this thread would release the lock.
+    auto acquired = is_wanted(context().replicas) ? take_and_replicate(this_thread, context(), offered)
+                                                  : take_offer(this_thread, context(), offered);
+    return acquired ? start_lease(std::move(*acquired)) : nullptr;
 }
 
 }  // namespace tranca::inline v1::detail
