@@ -45,7 +45,8 @@ struct client_options {
     /// silently.
     timespan max_idle_time{milliseconds{60'000}};
     /// Fences still grow if the server's clock is set back by less than this. The server keeps the last fence of a name
-    /// for that long, in about 250 bytes. A quorum_mutex always keeps it for 15 minutes.
+    /// for that long, in about 250 bytes. A quorum_mutex always keeps it for 15 minutes. A semaphore's recorded limit
+    /// also outlasts its last holder by this time.
     timespan max_clock_setback{milliseconds{30'000}};
     /// For passwords that change, such as IAM or Entra tokens. It replaces the endpoint's password, but not that of the
     /// sentinels. It is called for each new connection, on a thread of its own, and never twice at the same time.
@@ -107,7 +108,7 @@ public:
     reply run(const request& command);
 
     /// Runs commands between MULTI and EXEC, and returns the replies to them. Throws error replies. One round
-    /// trip. In a Cluster all keys must share a slot.
+    /// trip. In a Cluster all keys must share a slot. Rejects the same commands as command().
     reply transaction(const request& commands);
 
     /// The settings it was made with.

@@ -53,7 +53,7 @@ enum class errc {
     limit_differs = 28,     ///< Another limit is recorded for this semaphore.
     forked = 29,            ///< The object belongs to the parent of this process.
     unknown_master = 30,    ///< The sentinels that replied watch no master of this name.
-    too_few_replicas = 31,  ///< A grant was undone since fewer replicas (or disks) than asked for acknowledged it.
+    too_few_replicas = 31,  ///< Too few replicas (or disks) acknowledged a grant, an upgrade or an extension.
     no_resources = 32,      ///< This process has no thread, descriptor or memory left.
     unavailable = 33,       ///< Any other error reply, such as a proxy's "upstream failure".
     internal = 34,          ///< An unexpected exception occurred inside the library; what() includes its message.

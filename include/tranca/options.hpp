@@ -43,8 +43,8 @@ struct lease_options {
 ///     auto held = invoices.acquire();      // held.replicas() of them have acknowledged it
 ///
 /// Guarantees
-/// - Each grant, adoption, upgrade and guard::extend(ttl) is followed by a renewal and WAIT (WAITAOF for `on_disk`).
-/// - A wait retries that step until its deadline, and then undoes the grant and throws errc::too_few_replicas.
+/// - Each grant, adoption, upgrade and extension by a longer TTL is followed by WAIT (WAITAOF for `on_disk`).
+/// - A timed acquire retries that step until its deadline, and then undoes the grant and throws errc::too_few_replicas.
 ///   acquire() has no deadline, so it waits until the replicas are back.
 /// - A grant that stays unacknowledged for a whole lease is released, and the wait continues at the back of the queue.
 ///

@@ -68,6 +68,7 @@ TEST_P(CallbackLifetime, ClientCanBeDestroyedInsideAnExecutor) {
             posted.set_value(calls->completions);
         },
         async::completion{});
+    ASSERT_EQ(result.wait_for(generous_timeout), std::future_status::ready);
     EXPECT_EQ(result.get(), 3);
 }
 

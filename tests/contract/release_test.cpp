@@ -214,20 +214,32 @@ TEST_P(ReleaseInBackground, ReturnsWithoutAReplyAndGoesBeforeTheNextTry) {
     EXPECT_FALSE(rival_on(patient).try_acquire().empty());
 }
 
-class RetriedReleaseAfter : public contract_with_proxies {};
-OVER_SAMPLE(RetriedReleaseAfter);
+class RetriedRelease : public contract {
+protected:
+    // Makes a release fail with an error after which the transport does not retry it in the background.
+    void fail_once(const std::function<release_result()>& release) {
+        drain(redis);
+        on_each_server([](redis_server& server) { server.must({"ACL", "SETUSER", "default", "resetkeys"}); });
+        EXPECT_EQ(release(), release_result::unknown);
+        drain(redis);
+        on_each_server([](redis_server& server) { server.must({"ACL", "SETUSER", "default", "allkeys"}); });
+    }
 
-TEST_P(RetriedReleaseAfter, StillKeepsTheLockTaken) {
-    const auto hasty = connect_through_proxies(short_timeouts);
-    auto held = make_on(hasty).acquire();
-    drain(hasty);
-    std::ranges::for_each(proxies, &tcp_proxy::refuse_connections);
-    std::ranges::for_each(proxies, &tcp_proxy::cut);
-    ASSERT_EQ(held.release_after(1h), release_result::unknown);
-    std::this_thread::sleep_for(3s);  // The retries in the background are rare by now, so the next call comes first.
-    std::ranges::for_each(proxies, &tcp_proxy::pass);
-    EXPECT_EQ(held.release_after(1h), release_result::released);
+    guard held = make().acquire();
+};
+OVER_SAMPLE(RetriedRelease);
+
+TEST_P(RetriedRelease, KeepsTheLockTakenIfTheFirstCallAskedForThat) {
+    fail_once([&] { return held.release_after(1h); });
+    fail_once([&] { return held.release_after(1s); });
+    EXPECT_EQ(held.release(), release_result::released);
     EXPECT_GT(milliseconds{milliseconds_left()}, 59min);
+}
+
+TEST_P(RetriedRelease, FreesTheLockIfTheFirstCallAskedForThat) {
+    fail_once([&] { return held.release(); });
+    EXPECT_EQ(held.release_after(1h), release_result::released);
+    EXPECT_EQ(holders(), 0);
 }
 
 }  // namespace

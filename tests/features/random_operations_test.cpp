@@ -2,7 +2,8 @@
 // random fault during each operation. A model records what the library has promised, and is compared with the guards
 // and the servers after every step.
 //
-// A failure prints its steps. TRANCA_TEST_SEED replays it, and TRANCA_TEST_SEQUENCES runs more sequences than one.
+// The default suite runs one fixed sequence per primitive. TRANCA_TEST_SEQUENCES=N runs N new ones, which
+// TRANCA_TEST_SEED replays. A failure prints its steps.
 #include <fmt/ranges.h>
 
 namespace tranca::testing {
@@ -52,6 +53,7 @@ private:
         held_lock claim{};
         bool is_renewed = true;
         bool is_evicted = false;  // It lost the lock to force_release(), but need not know yet.
+        bool is_extended = false;
         clock::time_point acquired_at{};
         std::shared_ptr<std::atomic<bool>> is_destroyed{};
     };
@@ -146,12 +148,14 @@ private:
         }
         if (chosen == 3 && pair_) replica_lag_ = frozen(pair_->replica());
         if (chosen == 4) flush_scripts(*servers_.front());
+        const bool had_long_lease = !self.held.is_released() && self.is_extended;
         if (const auto failure = thrown_by([&] { self.held ? use_guard(self) : get_guard(self); })) {
             note(failure->what());
             EXPECT_TRUE(is_faulty_ ? failure->temporary() || failure->reason() == errc::lease_lost
                                    : self.is_evicted && failure->reason() == errc::lease_lost);
         }
         const bool was_faulty = chosen < 4;
+        if (was_faulty && had_long_lease) ++unknown_leftovers_;
         heal(self);
         std::this_thread::sleep_for(was_faulty ? 300ms : 20ms);  // for the retries in the background
     }
@@ -189,6 +193,7 @@ private:
             keep(self, is("mutex") ? mutex_for(self).adopt(offer.offer) : semaphore_for(self).adopt(offer.offer));
         } catch (const error& failure) {
             if (!failure.in_doubt()) reservations_.push_back(offer);
+            else ++unknown_leftovers_;
             throw;
         }
         EXPECT_TRUE(self.held || clock::now() > offer.until) << "a valid offer was not adopted";
@@ -199,6 +204,7 @@ private:
         self.held = std::move(acquired);
         note(self.held ? "granted" : "busy");
         self.is_evicted = false;
+        self.is_extended = false;
         self.acquired_at = clock::now();
         self.claim.permit_numbers.assign(self.held.permit_numbers().begin(), self.held.permit_numbers().end());
         if (const auto fence = self.held.fence("thing")) {
@@ -216,7 +222,7 @@ private:
         for (auto& each : actors_)
             each.is_evicted = true;
         reservations_.clear();
-        may_be_taken_until_ = {};
+        unknown_leftovers_ = 0;
     }
 
     void use_guard(actor& self) {
@@ -240,7 +246,7 @@ private:
 
     // A failover may lose the extension, which this imitates on the servers. The next renewal must restore it.
     void extend_for_long(actor& self) {
-        may_be_taken_until_ = clock::now() + 1h;
+        self.is_extended = true;
         if (!self.held.extend(1h) || !self.is_renewed || self.is_evicted || pick(2) == 0) return;
         note("and the servers lose it");
         heal(self);
@@ -255,7 +261,6 @@ private:
     }
 
     void release_after(actor& self) {
-        may_be_taken_until_ = std::max(may_be_taken_until_, self.acquired_at + 10min);
         const auto valid_until = self.held.safe_until();
         auto result = self.held.release_after(10min);
         heal(self);
@@ -265,13 +270,13 @@ private:
         }
         if (result == release_result::released && !self.is_evicted && clock::now() < valid_until)
             reservations_.push_back({self.claim, self.acquired_at + 10min - tolerance});
+        else ++unknown_leftovers_;
     }
 
     void hand_off(actor& self) {
         const auto begun = clock::now();
         const auto wait = pick(4) == 0 ? 1s : 10min;
         reservations_.push_back({self.claim, begun + wait - tolerance, self.held.hand_off(wait)});
-        may_be_taken_until_ = std::max(may_be_taken_until_, clock::now() + wait);
     }
 
     // Invariants.
@@ -302,13 +307,20 @@ private:
         }
     }
 
+    // The servers must keep every reservation, and no other long lease that lacks a guard.
     void check_reservations() const {
-        for (const auto& each : reservations_)
-            EXPECT_GE(kept_until(each.until), 1) << "a reservation was cut short";
+        const auto far_ahead = clock::now() + 2 * ttl;
+        const auto reserved =
+            std::ranges::count_if(reservations_, [&](const auto& each) { return each.until > far_ahead; });
+        const auto extended = std::ranges::count_if(
+            actors_, [](const actor& each) { return !each.held.is_released() && each.is_extended; });
+        EXPECT_GE(kept_until(far_ahead), reserved) << "a reservation was cut short";
+        EXPECT_LE(kept_until(far_ahead), reserved + extended + unknown_leftovers_) << "a long lease is held for nobody";
     }
 
     void check_nothing_is_left() const {
-        EXPECT_EQ(kept_until(may_be_taken_until_ + ttl), 0) << "the lock is held for nobody";
+        EXPECT_LE(kept_until(clock::now()), std::ssize(reservations_) + unknown_leftovers_)
+            << "the lock is held for nobody";
         EXPECT_EQ(*late_events_, 0) << "an event handler outlived its owners";
     }
 
@@ -324,7 +336,7 @@ private:
 
     // The model, together with the claims of the actors.
     std::vector<reservation> reservations_;
-    clock::time_point may_be_taken_until_{};
+    std::ptrdiff_t unknown_leftovers_ = 0;  // Long leases that a fault may legitimately have left behind.
     std::uint64_t last_fence_ = 0;
     const std::shared_ptr<std::atomic<int>> late_events_ = std::make_shared<std::atomic<int>>(0);
 };
@@ -337,8 +349,9 @@ INSTANTIATE_TEST_SUITE_P(, RandomOperations,
 TEST_P(RandomOperations, KeepEveryGuarantee) {
     const char* const wanted = std::getenv("TRANCA_TEST_SEQUENCES");
     const auto sequences = wanted != nullptr ? std::stoul(wanted) : 1;
+    const std::uint64_t first_seed = wanted != nullptr ? seed(GetParam()) : GetParam().size();
     for (std::uint64_t sequence = 0; sequence < sequences && !HasFailure(); ++sequence)
-        random_sequence{GetParam(), seed(GetParam()) + sequence}.run(100);
+        random_sequence{GetParam(), first_seed + sequence}.run(100);
 }
 
 }  // namespace

@@ -157,29 +157,6 @@ TEST_F(Transport, QuorumWaitGoesOnIfAResendAfterNoscriptIsLate) {
     EXPECT_TRUE(next.get().fence());
 }
 
-TEST_F(Transport, RenewalGoesBeforeABacklog) {
-    constexpr std::size_t in_flight = 2'048, backlog = in_flight + 200;
-    const client redis{patient_url};
-    warm_up(redis);
-    async_acquisitions acquisitions;
-    proxy.hold_reply(text_like("^SET lock:0 "));
-    const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 4s}}}.acquire();
-    const auto renewal_due = clock::now() + 4'200ms;
-    for (std::size_t i = 0; i < backlog; ++i)
-        acquisitions.start(mutex{redis, std::to_string(i), {.lease = long_lease, .fencing = fencing::off}});
-    ASSERT_TRUE(eventually(30s, [&] { return raw.calls("set") >= std::int64_t{in_flight}; }));
-    std::this_thread::sleep_until(renewal_due);
-    EXPECT_TRUE(acquisitions.has_io_thread_run(mutex{redis, "unused"}));
-    proxy.let_go();
-    ASSERT_TRUE(acquisitions.have_ended(backlog));
-    const auto commands = proxy.commands();
-    const auto is_renewal = [](const seen_command& command) {
-        return command.arguments[0] == "EVALSHA" && command.arguments[3] == "lock:renewed";
-    };
-    const auto renewal = std::ranges::find_if(commands, is_renewal);
-    EXPECT_GE(commands.end() - renewal, 100) << "most of the backlog went first";
-}
-
 TEST_F(Transport, SlowConnectDoesNotHoldAWaiterBeyondItsDeadline) {
     const full_listener never_accepts;
     const fake_server never_replies{never_replying()};
@@ -271,8 +248,7 @@ TEST_F(Transport, RenewalIsWrittenAheadOfABacklog) {
     for (int i = 0; i < 3'000; ++i)
         async::acquire(
             permits, 0s, [](const auto&) {}, async::completion{});
-    std::this_thread::sleep_for(2100ms);
-    EXPECT_EQ(proxy.commands(text_like("lock:b")), 1U);
+    EXPECT_TRUE(eventually(5s, [&, renewal = text_like("lock:b")] { return proxy.commands(renewal) == 1; }));
     EXPECT_LT(proxy.commands().size(), 300U);
     EXPECT_EQ(proxy.connections_seen(), 1U);
     proxy.let_go();

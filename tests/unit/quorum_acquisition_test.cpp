@@ -51,7 +51,7 @@ TEST_F(QuorumAcquisition, CountsTheVotes) {
         {"GGBB", 0s, kind::busy},       {"GB?", 0s, kind::busy},        {"GBB", 1s, kind::rank_masters},
         {"GOB", 0s, kind::try_all},     {"GGO", 0s, kind::acquired}};
     for (const auto& [letters, wait, expected] : table) {
-        const auto next = waiting_for(wait, letters.size()).on_majority({.failure = no_reply}, votes(letters), start);
+        const auto next = waiting_for(wait, letters.size()).on_attempt(no_reply, votes(letters), start);
         EXPECT_EQ(next.type, expected) << letters;
         EXPECT_FALSE(next.is_plain) << letters;
     }
@@ -60,17 +60,16 @@ TEST_F(QuorumAcquisition, CountsTheVotes) {
 TEST_F(QuorumAcquisition, FailsWithoutRepliesFromAMajority) {
     for (const std::string letters : {"?", "?G?", "?B?", "?G?G"}) {
         auto machine = waiting_for(1s, letters.size());
-        EXPECT_TRUE(fails_with(errc::timeout, [&] {
-            return machine.on_majority({.failure = no_reply}, votes(letters), start);
-        })) << letters;
+        EXPECT_TRUE(fails_with(errc::timeout, [&] { return machine.on_attempt(no_reply, votes(letters), start); }))
+            << letters;
     }
 }
 
 TEST_F(QuorumAcquisition, RepeatsAnOvertakingAttemptOnlyAFewTimes) {
     auto machine = waiting_for(0s);
-    for (unsigned i = 0; i < max_redirects; ++i)
-        EXPECT_EQ(machine.on_majority({}, votes("OOO"), start).type, kind::try_all);
-    EXPECT_EQ(machine.on_majority({}, votes("OOO"), start).type, kind::busy);
+    for (unsigned i = 0; i < max_overtakings; ++i)
+        EXPECT_EQ(machine.on_attempt({}, votes("OOO"), start).type, kind::try_all);
+    EXPECT_EQ(machine.on_attempt({}, votes("OOO"), start).type, kind::busy);
 }
 
 TEST_F(QuorumAcquisition, QueuesOnTheBusyMasterWithTheLowestRankAndReleasesTheOthers) {
@@ -95,7 +94,7 @@ TEST_F(QuorumAcquisition, QueuesOnTheBusyMasterWithTheLowestRankAndReleasesTheOt
     }
 }
 
-TEST_F(QuorumAcquisition, BecomesNextOnlyThroughAHandOver) {
+TEST_F(QuorumAcquisition, BecomesFirstInLineOnlyThroughAHandOver) {
     const std::vector<std::tuple<queue_result, kind, kind>> table{
         {queue_result::handed_over, kind::try_all, kind::collect_votes},
         {queue_result::was_free, kind::try_all, kind::rank_masters},
@@ -104,7 +103,7 @@ TEST_F(QuorumAcquisition, BecomesNextOnlyThroughAHandOver) {
     for (const auto& [result, first, after_a_minority] : table) {
         auto machine = waiting_for(1h);
         EXPECT_EQ(machine.on_queue_result(result, start).type, first);
-        EXPECT_EQ(machine.on_majority({}, votes("GBB"), start).type, after_a_minority);
+        EXPECT_EQ(machine.on_attempt({}, votes("GBB"), start).type, after_a_minority);
     }
 }
 

@@ -1,4 +1,4 @@
-/* M9: the fences of a lock on three independent masters (try_all and raise_fence in detail/locks/quorum_mutex.ipp).
+/* M9: the fences of a lock on three independent masters (try_all and raise_fence in detail/runtime/quorum_driver.ipp).
  *
  * Each master keeps the largest number that it has seen, and stores only a larger one.
  * ATTEMPT  A client asks for the lock, and proposes a number. If a majority grants and stores, that is the fence.

@@ -80,7 +80,7 @@ std::optional<holding> take_and_replicate(blocking_context& this_thread, const l
 
 }  // namespace
 
-std::shared_ptr<lease> remote_lock::adopt(blocking_context& this_thread, const token& offered) const {
+std::shared_ptr<lease> single_key_lock::adopt(blocking_context& this_thread, const token& offered) const {
     auto check_limit = wait_limit::with_connecting(context().client().where());
     check_server(this_thread, context(), 0, check_limit).get();
     context().client().io().notifiers().start();  // A later failure to start this thread would release the lock.

@@ -180,9 +180,9 @@ private:
     broadcast releases_;  // the latest ones
 };
 
-class multi_lock final : public replicated_lock {
+class multi_lock final : public single_master_lock {
 public:
-    using replicated_lock::replicated_lock;
+    using single_master_lock::single_master_lock;
 
 private:
     task<std::optional<holding>> acquire_keys(wait_context& requester, clock::time_point deadline) const override {

@@ -16,16 +16,16 @@ std::shared_ptr<const lock> make_mutex(const client& redis, std::string_view nam
                                        bool is_recursive) {
     const lease_times times{options.lease};
     const bool has_fences = options.fencing == fencing::on;
-    const auto fence_life = has_fences ? milliseconds{state_of(redis)->options().max_clock_setback} : milliseconds{0};
+    const auto fence_ttl = has_fences ? milliseconds{state_of(redis)->options().max_clock_setback} : milliseconds{0};
     const auto commands = std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), times.ttl(),
-                                                           checked_label(options.label), fence_life);
+                                                           checked_label(options.label), fence_ttl);
     lock_context context{{state_of(redis)}, {commands}, times, options.replicas, options.prefix.size()};
     context.is_recursive = is_recursive;
     context.allows_hand_off = !is_recursive;
-    if (options.fairness == fairness::strict) return std::make_shared<remote_lock>(std::move(context));
+    if (options.fairness == fairness::strict) return std::make_shared<single_key_lock>(std::move(context));
     context.has_plain_fences = has_fences;
     add_local_queue(context, options.label, hash_of(has_fences, is_recursive));
-    return std::make_shared<remote_lock>(std::move(context));
+    return std::make_shared<single_key_lock>(std::move(context));
 }
 
 }  // namespace

@@ -28,12 +28,12 @@ std::shared_ptr<const lock> make_semaphore(const client& redis, std::string_view
     permit_rules rules{.limit = limit,
                        .is_numbered = options.numbered,
                        .ttl = times.ttl(),
-                       .fence_life = state_of(redis)->options().max_clock_setback,
+                       .grace_period = state_of(redis)->options().max_clock_setback,
                        .label = checked_label(options.label)};
     const auto commands = std::make_shared<permit_protocol>(main_key_for(options.prefix, name), std::move(rules));
     lock_context context{{state_of(redis)}, {commands}, times, options.replicas, options.prefix.size()};
     context.allows_hand_off = true;
-    return std::make_shared<remote_lock>(std::move(context));
+    return std::make_shared<single_key_lock>(std::move(context));
 }
 
 }  // namespace
@@ -48,7 +48,7 @@ semaphore semaphore::weighted(std::int64_t count) const {
     rules.weight = count;
     auto context = detail::lock_of(*this)->context();
     context.commands = {std::make_shared<permit_protocol>(main_key(), std::move(rules))};
-    return semaphore{std::make_shared<remote_lock>(std::move(context))};
+    return semaphore{std::make_shared<single_key_lock>(std::move(context))};
 }
 
 std::int64_t semaphore::limit() const noexcept { return commands_of(*this).rules().limit; }

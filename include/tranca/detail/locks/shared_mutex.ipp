@@ -15,7 +15,7 @@ lock_context context_for(const client& redis, std::string_view name, const share
     const lease_times times{options.lease};
     permit_rules rules{.role = role,
                        .ttl = times.ttl(),
-                       .fence_life = state_of(redis)->options().max_clock_setback,
+                       .grace_period = state_of(redis)->options().max_clock_setback,
                        .label = checked_label(options.label)};
     const auto commands = std::make_shared<permit_protocol>(main_key_for(options.prefix, name), std::move(rules));
     lock_context context{{state_of(redis)}, {commands}, times, options.replicas, options.prefix.size()};
@@ -24,14 +24,14 @@ lock_context context_for(const client& redis, std::string_view name, const share
 }
 
 // The writers' side, which also owns the other two roles.
-class shared_mutex_lock final : public remote_lock {
+class shared_mutex_lock final : public single_key_lock {
 public:
     shared_mutex_lock(const client& redis, std::string_view name, const shared_options& options)
-        : remote_lock(context_for(redis, name, options, permit_role::writer)),
+        : single_key_lock(context_for(redis, name, options, permit_role::writer)),
           readers(context_for(redis, name, options, permit_role::reader)),
           upgrades(context_for(redis, name, options, permit_role::upgrade)) {}
 
-    remote_lock readers;
+    single_key_lock readers;
     lock_context upgrades;
 };
 

@@ -18,6 +18,9 @@ namespace tranca::inline v1::detail {
 /// An operation follows at most this many redirects in a row.
 inline constexpr unsigned max_redirects = 5;
 
+/// An attempt that ran ahead of its client's own release is repeated at most this often.
+inline constexpr unsigned max_overtakings = 5;
+
 /// The pause before a retry. It doubles with each earlier failure in a row, up to 640 ms.
 [[nodiscard]] milliseconds retry_delay(errc reason, unsigned earlier_failures = 0) noexcept;
 

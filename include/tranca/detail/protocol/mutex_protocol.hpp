@@ -11,11 +11,11 @@ inline constexpr std::string_view reserved_for_the_queue = "reserved";
 
 class mutex_protocol final : public protocol {
 public:
-    /// `fence_life`: how long the server keeps the last fence. Zero: no fences are wanted.
-    mutex_protocol(key name, milliseconds ttl, std::string label, milliseconds fence_life, bool is_quorum = false)
+    /// `fence_ttl`: how long the server keeps the last fence. Zero: no fences are wanted.
+    mutex_protocol(key name, milliseconds ttl, std::string label, milliseconds fence_ttl, bool is_quorum = false)
         : protocol(kind::mutex, std::move(name)),
           ttl_(ttl),
-          fence_life_(fence_life),
+          fence_ttl_(fence_ttl),
           label_(std::move(label)),
           is_quorum_(is_quorum) {}
 
@@ -37,11 +37,11 @@ public:
     [[nodiscard]] std::string value_for(const holder_id& holder) const;
 
 private:
-    [[nodiscard]] bool has_fences() const noexcept { return fence_life_ > milliseconds::zero(); }
+    [[nodiscard]] bool has_fences() const noexcept { return fence_ttl_ > milliseconds::zero(); }
     [[nodiscard]] request call_script(const script& which, const auto&... arguments) const;
 
     milliseconds ttl_;
-    milliseconds fence_life_;
+    milliseconds fence_ttl_;
     std::string label_;
     bool is_quorum_;
 };

@@ -14,15 +14,15 @@ request mutex_protocol::call_script(const script& which, const auto&... argument
 
 request mutex_protocol::acquire(const token& owner, const std::optional<ticket>& waiting) const {
     const auto& which = scripts::mutex_acquire;
-    if (!waiting) return call_script(which, value_for(owner), ttl_, fence_life_);
-    return call_script(which, value_for(owner), ttl_, fence_life_, waiting->stamp, waiting->channel);
+    if (!waiting) return call_script(which, value_for(owner), ttl_, fence_ttl_);
+    return call_script(which, value_for(owner), ttl_, fence_ttl_, waiting->stamp, waiting->channel);
 }
 
 request mutex_protocol::acquire_plainly(const token& owner) const {
     request commands{"SET", name(), value_for(owner), "NX", "PX", ttl_};
     if (!has_fences()) return commands;
     const auto fences = key_for("fences");
-    commands.add("XADD", fences, "MAXLEN", "0", "*", "f", "1").add("PEXPIRE", fences, fence_life_);
+    commands.add("XADD", fences, "MAXLEN", "0", "*", "f", "1").add("PEXPIRE", fences, fence_ttl_);
     return commands;
 }
 
@@ -53,7 +53,7 @@ request mutex_protocol::extend(const holder_id& holder, milliseconds ttl) const 
 }
 
 request mutex_protocol::confirm(const token& owner) const {
-    return scripts::mutex_confirm.call({main_key(), key_for("fences")}, value_for(owner), ttl_, fence_life_);
+    return scripts::mutex_confirm.call({main_key(), key_for("fences")}, value_for(owner), ttl_, fence_ttl_);
 }
 
 // Only a quorum passes the queue's keys, because a request with several keys fails while a hash slot migrates.
@@ -65,7 +65,7 @@ request mutex_protocol::transfer(const holder_id& holder, const holder_id& succe
 
 request mutex_protocol::adopt(const token& offered, const token& adopter) const {
     return scripts::mutex_adopt.call({main_key(), key_for("fences")}, value_for(holder_id::of_offer(offered)),
-                                     value_for(adopter), ttl_, fence_life_);
+                                     value_for(adopter), ttl_, fence_ttl_);
 }
 
 // Uses a key that is never held. Otherwise the script could return before DEL, and not check that right.

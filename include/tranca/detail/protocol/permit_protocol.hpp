@@ -15,7 +15,7 @@ struct permit_rules {
     std::int64_t weight = 1;   ///< How many permits of a semaphore one acquisition takes.
     bool is_numbered = false;  ///< Each permit has a number, and each grant a fence.
     milliseconds ttl{0};
-    milliseconds fence_life{0};  ///< How long the state outlives the last lease.
+    milliseconds grace_period{0};  ///< How long the state outlives the last lease.
     std::string label{};
 };
 

@@ -51,8 +51,9 @@ request permit_protocol::acquire(const token& owner, const std::optional<ticket>
     const auto text = owner_text(owner, rules_.role);
     std::vector<std::string> waiter;
     if (waiting) waiter = {std::to_string(waiting->stamp), std::string{waiting->channel}};
-    if (is_semaphore()) return call_script(acquire_script(), text, rules_.fence_life, rules_.limit, rules_.ttl, waiter);
-    return call_script(acquire_script(), text, rules_.fence_life, rules_.ttl, waiter);
+    if (is_semaphore())
+        return call_script(acquire_script(), text, rules_.grace_period, rules_.limit, rules_.ttl, waiter);
+    return call_script(acquire_script(), text, rules_.grace_period, rules_.ttl, waiter);
 }
 
 acquire_result permit_protocol::read(std::span<const reply> replies) const {
@@ -93,9 +94,9 @@ std::optional<grant> permit_protocol::read_notice(std::string_view fence) const 
 
 request permit_protocol::release(const holder_id& holder) const {
     const auto text = owner_text(holder, rules_.role);
-    if (is_semaphore()) return call_script(scripts::semaphore_release, text, rules_.fence_life, rules_.limit);
+    if (is_semaphore()) return call_script(scripts::semaphore_release, text, rules_.grace_period, rules_.limit);
     const auto& which = rules_.role == permit_role::upgrade ? scripts::shared_downgrade : scripts::shared_release;
-    return call_script(which, text, rules_.fence_life);
+    return call_script(which, text, rules_.grace_period);
 }
 
 // The scripts reach PTTL and ZCARD only if there are holders, so those permissions are checked separately.
@@ -122,28 +123,30 @@ request permit_protocol::extend(const holder_id& holder, milliseconds ttl) const
     return scripts::permits_extend.call({main_key()}, ttl, owners);
 }
 
-// The state outlives a lease by fence_life.
-std::optional<milliseconds> permit_protocol::helper_renewal_interval() const noexcept { return rules_.fence_life / 2; }
+// The state outlives a lease by grace_period.
+std::optional<milliseconds> permit_protocol::helper_renewal_interval() const noexcept {
+    return rules_.grace_period / 2;
+}
 
 request permit_protocol::renew_helper_keys() const {
-    return scripts::permits_renew_state.call({main_key(), key_for("state")}, rules_.fence_life, rules_.limit);
+    return scripts::permits_renew_state.call({main_key(), key_for("state")}, rules_.grace_period, rules_.limit);
 }
 
 request permit_protocol::transfer(const holder_id& holder, const holder_id& successor, milliseconds ttl) const {
     std::vector<std::string> pairs;
     for (const auto role : possible_roles(holder))
         pairs.insert(pairs.end(), {owner_text(holder, role), owner_text(successor, role)});
-    return scripts::permits_transfer.call({main_key(), key_for("state")}, rules_.fence_life, ttl, pairs);
+    return scripts::permits_transfer.call({main_key(), key_for("state")}, rules_.grace_period, ttl, pairs);
 }
 
 request permit_protocol::adopt(const token& offered, const token& adopter) const {
     return scripts::semaphore_adopt.call({main_key(), key_for("state")},
                                          owner_text(holder_id::of_offer(offered), rules_.role),
-                                         owner_text(adopter, rules_.role), rules_.fence_life, rules_.ttl);
+                                         owner_text(adopter, rules_.role), rules_.grace_period, rules_.ttl);
 }
 
 request permit_protocol::set_limit(std::int64_t limit) const {
-    return call_script(scripts::semaphore_set_limit, limit, rules_.fence_life);
+    return call_script(scripts::semaphore_set_limit, limit, rules_.grace_period);
 }
 
 }  // namespace tranca::inline v1::detail

@@ -6,17 +6,16 @@
 // A caller first tries all masters at once. Without a majority it releases what it has won, and waits in the queue of
 // the first busy master. All clients order the masters in the same way, so their waiters meet in one queue.
 //
-// The waiter that is handed that master is *next*. From then on, its attempts leave a ticket on every busy master, so
-// that a faster caller who took those masters hands them all to this waiter.
+// The waiter that is handed that master is first in line. From then on, its attempts leave a ticket on every busy
+// master, so that a faster caller who took those masters hands them all to this waiter.
 //
-// A release reaches the masters one after another, so the next waiter keeps a minority for a moment. It must not keep it
-// for long, because the holder may need a master that has restarted. If several waiters are next and split the votes,
+// A release reaches the masters one after another, so that waiter keeps a minority for a moment. It must not keep it
+// for long, because the holder may need a master that has restarted. If several such waiters split the votes,
 // all but the owner of the first master give up much sooner, which breaks the tie.
 //
 // Source of the majority rule: https://redis.io/docs/latest/develop/use/patterns/distributed-locks/
 
 #include <tranca/detail/protocol/acquisition.hpp>
-#include <tranca/detail/protocol/lease_state.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -34,7 +33,7 @@ struct quorum_vote {
 
 struct quorum_step {
     enum class kind {
-        try_all,             ///< Send an attempt to all masters, and call on_majority().
+        try_all,             ///< Send an attempt to all masters, and call on_attempt().
         collect_votes,       ///< Wait for the remaining replies, and call on_all_votes().
         rank_masters,        ///< Read the rank of each master, and call on_ranks().
         wait_in_queue,       ///< Wait on `master`, and call on_queue_result().
@@ -73,8 +72,8 @@ public:
     /// `was_contended`: the previous acquisition had to wait, so that an attempt would overtake the next waiter.
     [[nodiscard]] quorum_step start(bool was_contended) const;
 
-    /// A majority has decided, or the time is up. Throws the failure of `outcome` if too few masters have replied.
-    [[nodiscard]] quorum_step on_majority(const lock_result& outcome, votes replies, clock::time_point now);
+    /// A majority has decided, or the time is up. Throws `failure` if too few masters have replied.
+    [[nodiscard]] quorum_step on_attempt(const std::optional<error>& failure, votes replies, clock::time_point now);
     [[nodiscard]] quorum_step on_all_votes(votes replies, clock::time_point now) const;
 
     /// `ranks` has an empty string for each master that did not reply.
@@ -86,7 +85,7 @@ public:
     [[nodiscard]] quorum_step on_failure(const error& failure, bool was_reached, clock::time_point now);
 
     /// Returns whether attempts must leave a ticket on each busy master.
-    [[nodiscard]] bool is_next() const noexcept { return is_next_; }
+    [[nodiscard]] bool is_first_in_line() const noexcept { return is_first_in_line_; }
 
     /// Returns whether this waiter has found the lock by polling, which suggests a broken subscription.
     [[nodiscard]] bool has_missed_notification(clock::time_point now) const noexcept;
@@ -100,7 +99,7 @@ public:
 private:
     [[nodiscard]] bool is_majority(std::ptrdiff_t count) const noexcept;
     [[nodiscard]] std::vector<std::size_t> all_masters() const;
-    [[nodiscard]] clock::time_point next_attempt(clock::time_point now) const noexcept;
+    [[nodiscard]] clock::time_point next_attempt_at(clock::time_point now) const noexcept;
     [[nodiscard]] clock::time_point end_of_short_pause(clock::time_point now) const noexcept;
     [[nodiscard]] clock::time_point keeps_minority_until(votes replies) const noexcept;
 
@@ -111,7 +110,7 @@ private:
     std::vector<std::size_t> order_;      // the masters that replied, by rank
     clock::time_point handed_over_at_{};  // when it last got a master or a notification
     unsigned overtakings_ = 0;
-    bool is_next_ = false;
+    bool is_first_in_line_ = false;
     bool is_in_doubt_ = false;
 };
 

@@ -12,24 +12,23 @@ quorum_step quorum_acquisition::start(bool was_contended) const {
     return {.type = quorum_step::kind::try_all, .is_plain = true};
 }
 
-quorum_step quorum_acquisition::on_majority(const lock_result& outcome, votes replies, clock::time_point now) {
+quorum_step quorum_acquisition::on_attempt(const std::optional<error>& failure, votes replies, clock::time_point now) {
     assert(replies.size() == settings_.masters);
     if (is_majority(std::ranges::count(replies, quorum_vote::kind::granted, &quorum_vote::type))) {
         const bool has_fence = is_majority(std::ranges::count_if(replies, &quorum_vote::has_stored_fence));
         return {has_fence ? quorum_step::kind::acquired : quorum_step::kind::raise_fence};
     }
-    if (outcome.failure && !is_majority(std::ranges::count_if(replies, &quorum_vote::has_replied)))
-        throw *outcome.failure;
-    if (std::ranges::any_of(replies, &quorum_vote::has_overtaken) && ++overtakings_ <= max_redirects)
+    if (failure && !is_majority(std::ranges::count_if(replies, &quorum_vote::has_replied))) throw *failure;
+    if (std::ranges::any_of(replies, &quorum_vote::has_overtaken) && ++overtakings_ <= max_overtakings)
         return {quorum_step::kind::try_all};
     if (now >= settings_.deadline) return {quorum_step::kind::busy};
     retries_.on_success();
-    return {is_next_ ? quorum_step::kind::collect_votes : quorum_step::kind::rank_masters};
+    return {is_first_in_line_ ? quorum_step::kind::collect_votes : quorum_step::kind::rank_masters};
 }
 
 quorum_step quorum_acquisition::on_all_votes(votes replies, clock::time_point now) const {
-    assert(is_next_ && replies.size() == settings_.masters);
-    quorum_step next{quorum_step::kind::await_notification, next_attempt(now)};
+    assert(is_first_in_line_ && replies.size() == settings_.masters);
+    quorum_step next{quorum_step::kind::await_notification, next_attempt_at(now)};
     const auto keeps_until = keeps_minority_until(replies);
     for (std::size_t master = 0; master < replies.size(); ++master) {
         if (replies[master].type == quorum_vote::kind::busy) {
@@ -45,7 +44,7 @@ quorum_step quorum_acquisition::on_all_votes(votes replies, clock::time_point no
 }
 
 quorum_step quorum_acquisition::on_ranks(std::span<const std::string> ranks, votes replies, clock::time_point now) {
-    assert(!is_next_ && ranks.size() == settings_.masters && replies.size() == settings_.masters);
+    assert(!is_first_in_line_ && ranks.size() == settings_.masters && replies.size() == settings_.masters);
     order_ = all_masters();
     std::erase_if(order_, [&](std::size_t master) { return ranks[master].empty(); });
     std::ranges::sort(order_, {}, [&](std::size_t master) { return std::string_view{ranks[master]}; });
@@ -53,14 +52,14 @@ quorum_step quorum_acquisition::on_ranks(std::span<const std::string> ranks, vot
         return replies[master].type == quorum_vote::kind::busy || replies[master].type == quorum_vote::kind::not_asked;
     });
     if (first_busy == order_.end()) return {quorum_step::kind::pause, end_of_short_pause(now), all_masters()};
-    quorum_step next{quorum_step::kind::wait_in_queue, next_attempt(now), all_masters(), *first_busy};
+    quorum_step next{quorum_step::kind::wait_in_queue, next_attempt_at(now), all_masters(), *first_busy};
     std::erase(next.release, *first_busy);
     return next;
 }
 
 quorum_step quorum_acquisition::on_queue_result(queue_result result, clock::time_point now) {
     if (result == queue_result::failed) return {quorum_step::kind::pause, end_of_short_pause(now)};
-    is_next_ = result == queue_result::handed_over;
+    is_first_in_line_ = result == queue_result::handed_over;
     return on_wake(result != queue_result::still_busy, now);
 }
 
@@ -100,9 +99,10 @@ std::vector<std::size_t> quorum_acquisition::all_masters() const {
 }
 
 // A waiter tries all masters at growing intervals, in case the one that it waits on has a stale key.
-clock::time_point quorum_acquisition::next_attempt(clock::time_point now) const noexcept {
+clock::time_point quorum_acquisition::next_attempt_at(clock::time_point now) const noexcept {
+    constexpr milliseconds shortest{250};
     const auto longest = std::min<clock::duration>(3s, clock::duration{settings_.ttl} / 3);
-    return std::min(settings_.deadline, now + std::min(std::max<clock::duration>(now - begun_, 250ms), longest));
+    return std::min(settings_.deadline, now + std::min(std::max<clock::duration>(now - begun_, shortest), longest));
 }
 
 clock::time_point quorum_acquisition::end_of_short_pause(clock::time_point now) const noexcept {

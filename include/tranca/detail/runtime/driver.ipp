@@ -126,7 +126,7 @@ step driver::on_replies(call& answered, std::string_view channel) {
     has_reported_outage_ = false;
     auto next = machine_.on_replies(answered.replies(), answered.sent_at(), clock::now());
     // It may have been refused for a lock whose release, by this very client, was still to be sent again.
-    if (std::holds_alternative<busy>(next) && answered.has_overtaken() && ++overtakings_ <= max_redirects)
+    if (std::holds_alternative<busy>(next) && answered.has_overtaken() && ++overtakings_ <= max_overtakings)
         return ask_again{clock::now()};
     if (std::holds_alternative<token_released>(next)) {
         start_over();

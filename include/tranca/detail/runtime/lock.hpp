@@ -33,7 +33,7 @@ private:
 };
 
 /// A lock whose keys each live on one master, which may have replicas.
-class replicated_lock : public lock {
+class single_master_lock : public lock {
 public:
     using lock::lock;
 
@@ -46,9 +46,9 @@ private:
 };
 
 /// A lock with one key: a mutex, a semaphore, or one side of a shared_mutex.
-class remote_lock : public replicated_lock {
+class single_key_lock : public single_master_lock {
 public:
-    using replicated_lock::replicated_lock;
+    using single_master_lock::single_master_lock;
 
     /// Takes over an offer, and returns null if it is gone. A failure never frees the lock. See locks/adoption.ipp.
     [[nodiscard]] std::shared_ptr<lease> adopt(blocking_context& this_thread, const token& offered) const;
@@ -65,7 +65,7 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 /// `primitive` must outlive the task.
 [[nodiscard]] task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline);
 
-/// The same for remote_lock::adopt(), on this thread.
+/// The same for single_key_lock::adopt(), on this thread.
 [[nodiscard]] guard adopt(const lock& primitive, const token& offered);
 
 /// Throws errc::stopped if the client was destroyed.

@@ -108,14 +108,14 @@ guard adopt(const lock& primitive, const token& offered) {
     try {
         require_open(primitive.context());
         blocking_context this_thread{{}, primitive.context().client().closing()};
-        scope.held = static_cast<const remote_lock&>(primitive).adopt(this_thread, offered);
+        scope.held = static_cast<const single_key_lock&>(primitive).adopt(this_thread, offered);
         return scope.finish(this_thread);
     } catch (const error& failure) {
         scope.fail(failure, clock::time_point::min());
     }
 }
 
-task<std::optional<holding>> remote_lock::acquire_keys(wait_context& requester, clock::time_point deadline) const {
+task<std::optional<holding>> single_key_lock::acquire_keys(wait_context& requester, clock::time_point deadline) const {
     auto limit = wait_limit::of_acquire(context(), deadline);
     // Under contention a plain attempt would only fail. Without a local queue, fairness::strict forbids it.
     const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
@@ -132,7 +132,7 @@ task<std::optional<holding>> remote_lock::acquire_keys(wait_context& requester, 
     co_return std::move(acquired);
 }
 
-acquired_lease replicated_lock::acquire(wait_context& requester, clock::time_point deadline) const {
+acquired_lease single_master_lock::acquire(wait_context& requester, clock::time_point deadline) const {
     if (deadline <= clock::now()) deadline = clock::time_point::min();
     for (wait_retries retries{context(), deadline}; !requester.is_stopped();) {
         auto acquired = co_await acquire_keys(requester, deadline);

@@ -32,7 +32,7 @@ private:
     [[nodiscard]] holding take_result();
     void release(std::size_t index);
 
-    [[nodiscard]] task<void> check_majority();
+    [[nodiscard]] task<void> check_permissions();
     [[nodiscard]] task<void> await_connections(const broadcast& calls);
     [[nodiscard]] task<void> await_each(const broadcast& calls);
     [[nodiscard]] task<broadcast> store_on_majority(std::string id);

@@ -81,14 +81,14 @@ task<quorum_step> quorum_driver::perform(const quorum_step& next) {
 }
 
 task<quorum_step> quorum_driver::try_all(bool is_plain) {
-    co_await check_majority();
+    co_await check_permissions();
     attempt_start_ = lease_now();
     fence_ = fences_ != nullptr ? fences_->next(std::chrono::system_clock::now(), clock::now()) : 0;
     for (auto& master : masters_)
-        master.send_attempt(is_plain, machine_.is_next(), fence_);
+        master.send_attempt(is_plain, machine_.is_first_in_line(), fence_);
     const auto calls = attempts();
     const auto outcome = co_await await_broadcast(requester_, lock_, calls, wait_limit{reply_timeout()}, read_vote);
-    co_return machine_.on_majority(outcome, votes(), clock::now());
+    co_return machine_.on_attempt(outcome.failure, votes(), clock::now());
 }
 
 task<quorum_step> quorum_driver::collect_votes() {
@@ -158,7 +158,7 @@ holding quorum_driver::take_result() {
     holding result{.keys = {}, .lease_start = attempt_start_};
     for (auto& master : masters_)
         master.move_into(result, fence_);
-    lock_.queue().set_contended(machine_.is_next());
+    lock_.queue().set_contended(machine_.is_first_in_line());
     return result;
 }
 
@@ -171,7 +171,7 @@ void quorum_driver::release(std::size_t index) {
 }
 
 // Throws unless the ACL user may release and renew on a majority of the masters.
-task<void> quorum_driver::check_majority() {
+task<void> quorum_driver::check_permissions() {
     broadcast checks;
     for (std::size_t index = 0; index < masters_.size(); ++index) {
         checks.push_back(nullptr);
@@ -216,7 +216,7 @@ task<broadcast> quorum_driver::store_on_majority(std::string id) {
         start_broadcast(requester_, lock_, {}, [&](std::size_t index) { return masters_[index].store_fence(id); });
     const auto outcome = co_await await_broadcast(requester_, lock_, calls, wait_limit{reply_timeout()}, read_stored);
     if (outcome.failure) throw *outcome.failure;
-    if (outcome.value < 0) throw error(errc::wrong_type, "the key of the fences");
+    if (outcome.value < 0) throw error(errc::wrong_type, "the key of its fencing tokens is not a stream");
     if (outcome.value == 0) throw error(errc::try_again, "the lock was gone before its fence was stored");
     co_return calls;
 }
