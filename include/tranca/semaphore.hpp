@@ -28,7 +28,8 @@ class client;
 /// - What no lease can guarantee: see mutex.
 /// - That a recorded limit lasts. It expires client_options::max_clock_setback after the last holder has left.
 /// - That a killed waiter delays nobody. If it wanted several permits, smaller requests may wait up to 3 s longer.
-/// - A constant cost for numbered permits, because each grant reads the numbers of all holders.
+/// - A constant cost for numbered permits, because an attempt reads the numbers of all holders. With a thousand
+///   holders, that takes the server a few milliseconds.
 ///
 /// On the server a name costs two keys while it is in use; two more if it has waiters.
 class TRANCA_API semaphore : public acquirable {

@@ -16,17 +16,17 @@ end
 
 local queue = open_queue(KEYS[2], KEYS[3], server_time())
 local holder = redis.call('GET', lock)
-if not holder or holder == 'reserved' then
-  holder = hand_over(lock, fences, queue, request.owner)
+if not holder or holder == RESERVED then
+  holder = hand_over_mutex(lock, fences, queue, request.owner)
 end
 
 if not holder or holder == request.owner then
   if not holder or redis.call('PTTL', lock) < tonumber(request.ttl) then
     redis.call('SET', lock, request.owner, 'PX', request.ttl)
   end
-  return next_fence(fences, request.fence_ttl) or redis.status_reply('OK')
+  return next_fence_id(fences, request.fence_ttl) or redis.status_reply('OK')
 end
 
 -- Another program's lock does not begin with an owner token, and its release notifies nobody.
-request.must_poll = holder ~= 'reserved' and string.match(holder, '^(%x*)%-') ~= token_of(holder)
+request.must_poll = holder ~= RESERVED and string.match(holder, '^(%x*)%-') ~= token_of(holder)
 return reply_busy(queue, request, redis.call('PTTL', lock))

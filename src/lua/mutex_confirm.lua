@@ -13,4 +13,4 @@ if redis.call('GET', lock) ~= owner then
   return 0
 end
 extend_key(lock, ttl)
-return next_fence(fences, fence_ttl)
+return next_fence_id(fences, fence_ttl)

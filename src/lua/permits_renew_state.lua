@@ -10,7 +10,7 @@ local grace, declared_limit = unpack(ARGV)
 
 local holders = open_holders(KEYS[1], KEYS[2], grace)
 if holders.count > 0 then
-  if not load_limit(holders) and declared_limit ~= '0' then
+  if not refresh_limit(holders) and declared_limit ~= '0' then
     redis.call('HSET', holders.state, 'limit', declared_limit)
   end
   holders.has_changed = true

@@ -18,7 +18,7 @@ for i = 3, #ARGV, 2 do
   end
   if holds(holders.key, owner, holders.now) then
     move_permits(holders, owner, successor, ttl)
-    load_limit(holders)
+    refresh_limit(holders)
     close_holders(holders)
     return 1
   end

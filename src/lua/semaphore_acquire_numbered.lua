@@ -55,8 +55,9 @@ end
 
 local holders = open_holders(KEYS[1], KEYS[4], grace)
 local queue = open_queue(KEYS[2], KEYS[3], holders.now)
-local is_waiting = redis.call('HGET', queue.tickets, owner)  -- Then it has no numbers, which saves the search.
+local is_waiting = redis.call('ZSCORE', queue.order, owner)  -- Then it has no numbers, which saves the search.
 local request = permit_request(holders, is_waiting and owner or find_owner(holders.key, owner), ttl, stamp, channel)
-local reply = acquire_permits(holders, queue, request, tonumber(limit)) or reply_with_numbers(holders, request)
+local rejection = acquire_permits(holders, queue, request, tonumber(limit))
+local reply = rejection or reply_with_numbers(holders, request)
 close_holders(holders)
 return reply

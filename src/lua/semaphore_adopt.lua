@@ -21,11 +21,11 @@ local numbers = numbers_of(holders, is_repeated and adopter or offer)
 if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
   return 0
 end
-extend_key(holders.key, '1')  -- The first write, because of maxmemory.
+extend_key(holders.key, '1')  -- This changes nothing, but lets a full server accept the next writes.
 if not is_repeated then
   move_permits(holders, offer, numbers == '' and adopter or with_numbers(adopter, numbers), ttl)
 end
 local reply = numbers == '' and 'OK' or next_fence(holders) .. numbers
-load_limit(holders)
+refresh_limit(holders)
 close_holders(holders)
 return reply

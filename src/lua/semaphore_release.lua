@@ -21,6 +21,6 @@ end
 local holders = open_holders(holders_key, state_key, grace)
 holders.has_changed = result == 1
 local queue = open_queue(queue_key, tickets_key, holders.now)
-hand_over(holders, queue, load_limit(holders) or tonumber(declared_limit))
+hand_over_permits(holders, queue, refresh_limit(holders) or tonumber(declared_limit))
 close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result

@@ -11,7 +11,7 @@ local new_limit, grace = unpack(ARGV)
 
 local holders = open_holders(KEYS[1], KEYS[4], grace)
 redis.call('HSET', holders.state, 'limit', new_limit .. '*')
-local limit = load_limit(holders)
-hand_over(holders, open_queue(KEYS[2], KEYS[3], holders.now), limit)
+local limit = refresh_limit(holders)
+hand_over_permits(holders, open_queue(KEYS[2], KEYS[3], holders.now), limit)
 close_holders(holders)
 return 1

@@ -11,7 +11,7 @@
 --- @include reply_busy
 
 local function acquire(holders, queue, request)
-  local first_ticket = hand_over(holders, queue, request)
+  local first_ticket = hand_over_shared(holders, queue, request)
   for _, mode in ipairs({READER, WRITER}) do  -- A delayed request may arrive after an upgrade or downgrade.
     if holds_as(holders, request.owner, mode) then
       add_holder(holders, in_mode(request.owner, mode), request.expiry)

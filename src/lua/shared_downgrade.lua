@@ -15,7 +15,7 @@ local holders = open_holders(holders_key, state_key, grace)
 if holds_as(holders, owner, WRITER) then
   change_mode(holders, owner, WRITER, READER)
 end
-hand_over(holders, open_queue(queue_key, tickets_key, holders.now))
+hand_over_shared(holders, open_queue(queue_key, tickets_key, holders.now))
 local reply = holds_as(holders, owner, READER) and current_fence(holders) or -1
 close_holders(holders)
 return reply

@@ -19,6 +19,6 @@ end
 local holders = open_holders(holders_key, state_key, grace)
 holders.has_changed = result == 1
 local queue = open_queue(queue_key, tickets_key, holders.now)
-hand_over(holders, queue)
+hand_over_shared(holders, queue)
 close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result

@@ -10,7 +10,7 @@
 --- @include reply_busy
 
 local function upgrade(holders, queue, request)
-  local first_ticket = hand_over(holders, queue, request)
+  local first_ticket = hand_over_shared(holders, queue, request)
   if holds_as(holders, request.owner, WRITER) then
     return current_fence(holders)
   elseif not holds_as(holders, request.owner, READER) then

@@ -176,6 +176,32 @@ TEST_F(SemaphoreScripts, LeaveANumberedWaiterOfVersion1InTheQueue) {
     EXPECT_THAT(members("lock"), IsEmpty());
 }
 
+TEST_F(SemaphoreScripts, RepeatTheSameNumberDespiteALeftoverTicket) {
+    raw.must({"HSET", "tickets", a + "|1p|x", "of a queue that was lost"});
+    EXPECT_EQ(numbers_for(a + "|1p|x"), "0");
+    EXPECT_EQ(numbers_for(a + "|1p|x"), "0");
+}
+
+TEST_F(SemaphoreScripts, RecordALostLimitEvenIfTheyAreBusy) {
+    add_member(a + "|1|x");
+    EXPECT_TRUE(is_busy(eval(scripts::semaphore_acquire, {b + "|1|x", grace, "1", ttl})));
+    EXPECT_EQ(eval(scripts::semaphore_acquire, {c + "|1|x", grace, "5", ttl}), 1);
+}
+
+// A migrating hash slot aborts a script in the same way as the missing permission does here.
+TEST_F(SemaphoreScripts, KeepAnAdmittedWaiterIfTheyFailAfterward) {
+    eval(scripts::semaphore_acquire, {a + "|1|x", grace, "2", "2000"});
+    raw.must({"ZADD", "queue", "1", b + "|1|x"});
+    raw.must({"HSET", "tickets", b + "|1|x", std::to_string(wall_time() + 9'000) + " 7 40000 "});
+    const auto user = user_without(server, {"zrank"});
+    client limited{user.url()};
+    EXPECT_TRUE(fails_with(errc::no_permission, [&] {
+        return limited.run(scripts::semaphore_acquire.call({"lock", "queue", "tickets", "state"}, c + "|1|x", grace, 2,
+                                                           ttl, stamp, no_channel));
+    }));
+    EXPECT_THAT(raw.pttl("lock"), about(9'001));
+}
+
 using SharedScripts = script_fixture;
 
 TEST_F(SharedScripts, UpgradeAheadOfWritersAndDowngrade) {

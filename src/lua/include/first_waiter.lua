@@ -5,7 +5,7 @@
 -- that runs this script, always counts as live. Returns nil if the queue is empty or the budget is used up.
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end

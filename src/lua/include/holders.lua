@@ -1,7 +1,8 @@
 --- @include time
 
 -- Removes the expired permits, and describes the others during one run of a script. `state_key` is a hash with the
--- limit and the last fencing token, and should outlast the holders by `grace`.
+-- limit and the last fencing token, and should outlast the holders by `grace`. The fields `last_expiry` and `fence`
+-- are added when they become known, to save reading them again.
 local function open_holders(holders_key, state_key, grace)
   local now = server_time()
   local first = redis.call('ZRANGE', holders_key, '0', '0', 'WITHSCORES')
@@ -15,17 +16,15 @@ local function open_holders(holders_key, state_key, grace)
   }
 end
 
--- Makes both keys expire with the last holder. Every script that opens the holders must call this before it returns.
+-- Makes the state expire one grace period after the last holder. Call this after any change.
 local function close_holders(holders)
   if not holders.has_changed then
     return
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end

@@ -1,6 +1,6 @@
--- Returns the recorded limit of a semaphore or nil, and whether set_limit() stored it. Such a limit is marked with '*',
--- and this function arranges for it to be kept for another day.
-local function load_limit(holders)
+-- Keeps a limit that set_limit() has stored, which is marked with '*', for another day. Every script that changes the
+-- holders of a semaphore must therefore call this. Returns the recorded limit or nil, and whether it has that mark.
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then

@@ -10,8 +10,8 @@ local function role_of(owner)
 end
 
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members

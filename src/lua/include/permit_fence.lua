@@ -4,6 +4,6 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end

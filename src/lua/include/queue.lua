@@ -3,10 +3,11 @@
 
 -- Describes the queue during one run of a script. Each ticket that is served or removed uses up a part of `budget`, so
 -- that a long queue cannot stall the server. A hand-over that runs out of budget is continued by the next request.
-local function open_queue(queue_key, tickets_key, now)
+-- `front` is the first two owners, if the caller has already read them.
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -37,5 +38,5 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end

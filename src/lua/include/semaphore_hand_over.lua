@@ -2,7 +2,7 @@
 --- @include next_to_admit
 
 -- Gives the free permits to the waiters in FIFO order. If some stay free, returns the ticket that blocks them, if any.
-local function hand_over(holders, queue, limit, request)
+local function hand_over_permits(holders, queue, limit, request)
   while holders.count < limit do
     local ticket = next_to_admit(queue, request)
     if not ticket then

@@ -4,14 +4,14 @@
 --- @include permit_fence
 
 local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
 
 local function mode_of(owner)
-  local _, letter = role_of(owner)
-  return letter
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
 end
 
 local function in_mode(owner, mode)
-  return (string.gsub(owner, '|%a|', '|' .. mode .. '|', 1))
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 
 -- Returns the expiry of the owner's lease if it holds the lock in this mode.
@@ -21,7 +21,7 @@ end
 
 -- Readers whose leases overlap share one fencing token.
 local function current_fence(holders)
-  return redis.call('HGET', holders.state, 'fence') or next_fence(holders)
+  return holders.fence or redis.call('HGET', holders.state, 'fence') or next_fence(holders)
 end
 
 -- Turns the only holder from a reader into the writer or back, and keeps its expiry.
@@ -50,7 +50,7 @@ local function admit(holders, owner, expiry)
 end
 
 -- Admits the waiters in FIFO order, and returns the ticket of the first one that must keep waiting.
-local function hand_over(holders, queue, request)
+local function hand_over_shared(holders, queue, request)
   local ticket = next_to_admit(queue, request)
   while ticket do
     local is_orphaned_upgrade = mode_of(ticket.owner) == UPGRADE and not holds_as(holders, ticket.owner, READER)
@@ -61,6 +61,9 @@ local function hand_over(holders, queue, request)
       notify(ticket, ticket.stamp, current_fence(holders))
     end
     remove_ticket(queue, ticket)
+    if not request and mode_of(ticket.owner) == WRITER then
+      return nil  -- Nobody can join a writer.
+    end
     ticket = next_to_admit(queue, request)
   end
 end

@@ -63,15 +63,15 @@ R"lua(local lock, announcements = KEYS[1], KEYS[2]
 return {redis.call('XREVRANGE', announcements, '+', '-', 'COUNT', '1'), redis.call('GET', lock)}
 )lua"};
 
-constinit const script mutex_acquire{"be8800ef9631fb212179472cc07feb8ec029725d",
+constinit const script mutex_acquire{"3a1a172ba70224d2f83058b7340efb6bd0bdb170",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -95,7 +95,7 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function token_of(owner)
   local TOKEN_SIZE = 32
@@ -103,7 +103,7 @@ local function token_of(owner)
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -124,25 +124,26 @@ local function notify(ticket, stamp, fence)
     redis.pcall('PUBLISH', ticket.channel, token_of(ticket.owner) .. ' ' .. stamp .. ' ' .. fence)
   end
 end
-local function next_fence(fences, fence_ttl)
+local function next_fence_id(fences, fence_ttl)
   local IDS_PER_MILLISECOND = 64
   if fence_ttl == '0' then
     return nil
   end
   local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
-  local milliseconds, sequence = string.match(id, '^(.-)%-(.*)')
+  local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
   if tonumber(sequence) >= IDS_PER_MILLISECOND then
     id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
   end
   redis.call('PEXPIRE', fences, fence_ttl)
   return id
 end
-local function hand_over(lock, fences, queue, caller)
+local RESERVED = 'reserved'
+local function hand_over_mutex(lock, fences, queue, caller)
   local RESERVATION_TTL = '4000'
   local ticket = first_waiter(queue, caller)
   if queue.is_unfinished then
-    redis.call('SET', lock, 'reserved', 'PX', RESERVATION_TTL)
-    return 'reserved'
+    redis.call('SET', lock, RESERVED, 'PX', RESERVATION_TTL)
+    return RESERVED
   end
   if not ticket then
     return nil
@@ -153,7 +154,7 @@ local function hand_over(lock, fences, queue, caller)
   end
   redis.call('SET', lock, ticket.owner, 'PXAT', ticket.expiry)
   if ticket.channel ~= '' then
-    local succeeded, fence = pcall(next_fence, fences, ticket.fence_ttl)
+    local succeeded, fence = pcall(next_fence_id, fences, ticket.fence_ttl)
     notify(ticket, ticket.stamp, succeeded and fence or '')
   end
   return ticket.owner
@@ -211,33 +212,33 @@ if not request.owner then
 end
 local queue = open_queue(KEYS[2], KEYS[3], server_time())
 local holder = redis.call('GET', lock)
-if not holder or holder == 'reserved' then
-  holder = hand_over(lock, fences, queue, request.owner)
+if not holder or holder == RESERVED then
+  holder = hand_over_mutex(lock, fences, queue, request.owner)
 end
 if not holder or holder == request.owner then
   if not holder or redis.call('PTTL', lock) < tonumber(request.ttl) then
     redis.call('SET', lock, request.owner, 'PX', request.ttl)
   end
-  return next_fence(fences, request.fence_ttl) or redis.status_reply('OK')
+  return next_fence_id(fences, request.fence_ttl) or redis.status_reply('OK')
 end
-request.must_poll = holder ~= 'reserved' and string.match(holder, '^(%x*)%-') ~= token_of(holder)
+request.must_poll = holder ~= RESERVED and string.match(holder, '^(%x*)%-') ~= token_of(holder)
 return reply_busy(queue, request, redis.call('PTTL', lock))
 )lua"};
 
-constinit const script mutex_adopt{"bdd7b6181bb761c1477b08dbe9fdde75df661881",
+constinit const script mutex_adopt{"aff9f7738d9c773cf677d9063a8549b6a7c648ac",
 R"lua(local function extend_key(key, ttl)
   if redis.REDIS_VERSION_NUM and redis.call('PEXPIRE', key, ttl, 'GT') == 1 then
     return
   end
   redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ttl)))
 end
-local function next_fence(fences, fence_ttl)
+local function next_fence_id(fences, fence_ttl)
   local IDS_PER_MILLISECOND = 64
   if fence_ttl == '0' then
     return nil
   end
   local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
-  local milliseconds, sequence = string.match(id, '^(.-)%-(.*)')
+  local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
   if tonumber(sequence) >= IDS_PER_MILLISECOND then
     id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
   end
@@ -251,27 +252,27 @@ if holder ~= offer and holder ~= adopter then
   return 0
 end
 extend_key(lock, '1')
-local fence = next_fence(fences, fence_ttl)
+local fence = next_fence_id(fences, fence_ttl)
 if holder == offer then
   redis.call('SET', lock, adopter, 'PX', ttl)
 end
 return fence or redis.status_reply('OK')
 )lua"};
 
-constinit const script mutex_confirm{"833b33d59a12523f706338585f77d6aca24f7684",
+constinit const script mutex_confirm{"679c9a816dffca7877b2e9319e5d2fd9d0eca462",
 R"lua(local function extend_key(key, ttl)
   if redis.REDIS_VERSION_NUM and redis.call('PEXPIRE', key, ttl, 'GT') == 1 then
     return
   end
   redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ttl)))
 end
-local function next_fence(fences, fence_ttl)
+local function next_fence_id(fences, fence_ttl)
   local IDS_PER_MILLISECOND = 64
   if fence_ttl == '0' then
     return nil
   end
   local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
-  local milliseconds, sequence = string.match(id, '^(.-)%-(.*)')
+  local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
   if tonumber(sequence) >= IDS_PER_MILLISECOND then
     id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
   end
@@ -284,7 +285,7 @@ if redis.call('GET', lock) ~= owner then
   return 0
 end
 extend_key(lock, ttl)
-return next_fence(fences, fence_ttl)
+return next_fence_id(fences, fence_ttl)
 )lua"};
 
 constinit const script mutex_extend{"292fa90995b4e3d660e2d4d2ec182ba138fa641c",
@@ -307,8 +308,9 @@ end
 return results
 )lua"};
 
-constinit const script mutex_release{"5d8fb36274772954eeb1c0c01bd190f8ac2adb40",
-R"lua(local function withdraw(queue_key, tickets_key, owner)
+constinit const script mutex_release{"be19131b0b6f8a87bd0f40b3ae9c9f8334d70d38",
+R"lua(local RESERVED = 'reserved'
+local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
   end
@@ -319,11 +321,12 @@ local holder = redis.call('GET', lock)
 local result = holder == owner and 1 or 0
 if holder ~= owner then
   withdraw(queue_key, tickets_key, owner)
-  if holder and holder ~= 'reserved' then
+  if holder and holder ~= RESERVED then
     return -1
   end
 end
-if not redis.call('ZRANGE', queue_key, '0', '0')[1] then
+local front = redis.call('ZRANGE', queue_key, '0', '1')
+if not front[1] then
   redis.call('DEL', lock)
   return result
 end
@@ -331,10 +334,10 @@ local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -358,7 +361,7 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function token_of(owner)
   local TOKEN_SIZE = 32
@@ -366,7 +369,7 @@ local function token_of(owner)
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -387,25 +390,25 @@ local function notify(ticket, stamp, fence)
     redis.pcall('PUBLISH', ticket.channel, token_of(ticket.owner) .. ' ' .. stamp .. ' ' .. fence)
   end
 end
-local function next_fence(fences, fence_ttl)
+local function next_fence_id(fences, fence_ttl)
   local IDS_PER_MILLISECOND = 64
   if fence_ttl == '0' then
     return nil
   end
   local id = redis.call('XADD', fences, 'MAXLEN', '0', '*', 'f', '1')
-  local milliseconds, sequence = string.match(id, '^(.-)%-(.*)')
+  local milliseconds, sequence = string.match(id, '^(%d+)%-(%d+)')
   if tonumber(sequence) >= IDS_PER_MILLISECOND then
     id = redis.call('XADD', fences, 'MAXLEN', '0', string.format('%.0f-0', milliseconds + 1), 'f', '1')
   end
   redis.call('PEXPIRE', fences, fence_ttl)
   return id
 end
-local function hand_over(lock, fences, queue, caller)
+local function hand_over_mutex(lock, fences, queue, caller)
   local RESERVATION_TTL = '4000'
   local ticket = first_waiter(queue, caller)
   if queue.is_unfinished then
-    redis.call('SET', lock, 'reserved', 'PX', RESERVATION_TTL)
-    return 'reserved'
+    redis.call('SET', lock, RESERVED, 'PX', RESERVATION_TTL)
+    return RESERVED
   end
   if not ticket then
     return nil
@@ -416,13 +419,13 @@ local function hand_over(lock, fences, queue, caller)
   end
   redis.call('SET', lock, ticket.owner, 'PXAT', ticket.expiry)
   if ticket.channel ~= '' then
-    local succeeded, fence = pcall(next_fence, fences, ticket.fence_ttl)
+    local succeeded, fence = pcall(next_fence_id, fences, ticket.fence_ttl)
     notify(ticket, ticket.stamp, succeeded and fence or '')
   end
   return ticket.owner
 end
-local queue = open_queue(queue_key, tickets_key, server_time())
-if not hand_over(lock, fences, queue) then
+local queue = open_queue(queue_key, tickets_key, server_time(), front)
+if not hand_over_mutex(lock, fences, queue) then
   redis.call('DEL', lock)
 end
 return queue.is_unfinished and {result, 'unfinished'} or result
@@ -449,7 +452,7 @@ end
 return 1
 )lua"};
 
-constinit const script permits_extend{"4e1f56fdcce122c640106e67187ce0687f90953f",
+constinit const script permits_extend{"f3a7f5fee731493e976307b8480393fa0e970cf1",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -464,8 +467,8 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
@@ -498,7 +501,7 @@ end
 return 0
 )lua"};
 
-constinit const script permits_renew_state{"631c796bf8b9346f983143ae913580d422de833c",
+constinit const script permits_renew_state{"c230def26b29814a1821757557b1040ebafcc31b",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -521,14 +524,12 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -540,7 +541,7 @@ end
 local grace, declared_limit = unpack(ARGV)
 local holders = open_holders(KEYS[1], KEYS[2], grace)
 if holders.count > 0 then
-  if not load_limit(holders) and declared_limit ~= '0' then
+  if not refresh_limit(holders) and declared_limit ~= '0' then
     redis.call('HSET', holders.state, 'limit', declared_limit)
   end
   holders.has_changed = true
@@ -549,7 +550,7 @@ close_holders(holders)
 return 1
 )lua"};
 
-constinit const script permits_transfer{"d6f78a0ab5e3c6e0a4705280b67a6f16de63a6f7",
+constinit const script permits_transfer{"930be2236f3c5c50db74dca61cf2e036aea5d28d",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -572,10 +573,8 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
@@ -589,8 +588,8 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
@@ -603,7 +602,7 @@ local function holds(holders_key, owner, now)
   end
   return true
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -613,8 +612,13 @@ local function load_limit(holders)
   return tonumber(string.sub(recorded, 1, -2)), true
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
@@ -633,7 +637,7 @@ for i = 3, #ARGV, 2 do
   end
   if holds(holders.key, owner, holders.now) then
     move_permits(holders, owner, successor, ttl)
-    load_limit(holders)
+    refresh_limit(holders)
     close_holders(holders)
     return 1
   end
@@ -691,7 +695,7 @@ redis.call('PEXPIRE', fences, fence_ttl)
 return id
 )lua"};
 
-constinit const script semaphore_acquire{"d52db23944637505f562619491d3b6c391da9f93",
+constinit const script semaphore_acquire{"a70acd84a1b821a2bc5e6839f894b8f6aca8be60",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -714,14 +718,12 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -751,23 +753,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -791,11 +798,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -829,7 +836,7 @@ local function next_to_admit(queue, request)
   end
   return ticket
 end
-local function hand_over(holders, queue, limit, request)
+local function hand_over_permits(holders, queue, limit, request)
   while holders.count < limit do
     local ticket = next_to_admit(queue, request)
     if not ticket then
@@ -898,24 +905,26 @@ local function reply_busy(queue, request, retry_after)
   return {retry_after, is_subscribed and 1 or 0, position}
 end
 local function acquire_permits(holders, queue, request, declared_limit)
-  local RETRY_IF_TOO_HEAVY = 1000
-  local recorded_limit, is_override = load_limit(holders)
+  local RETRY_IF_TOO_HEAVY, SUBSCRIBED, NO_POSITION = 1000, 1, -1
+  local recorded_limit, is_override = refresh_limit(holders)
   local limit = recorded_limit or declared_limit
   if limit ~= declared_limit and not is_override then
     return limit
   end
+  if not recorded_limit then
+    redis.call('HSET', holders.state, 'limit', limit)
+    redis.call('PEXPIRE', holders.state, holders.grace)
+    holders.has_changed = true
+  end
   local weight = role_of(request.owner)
-  local first_ticket = hand_over(holders, queue, limit, request)
+  local first_ticket = hand_over_permits(holders, queue, limit, request)
   local fits = not first_ticket and not queue.is_unfinished and holders.count + weight <= limit
   if fits or redis.call('ZSCORE', holders.key, request.owner) then
     add_holder(holders, request.owner, request.expiry)
-    if not recorded_limit then
-      redis.call('HSET', holders.state, 'limit', limit)
-    end
     return nil
   end
   if weight > limit then
-    return request.stamp and {RETRY_IF_TOO_HEAVY, 1, -1} or {RETRY_IF_TOO_HEAVY}
+    return request.stamp and {RETRY_IF_TOO_HEAVY, SUBSCRIBED, NO_POSITION} or {RETRY_IF_TOO_HEAVY}
   end
   return reply_busy(queue, request, time_to_next_expiry(holders, first_ticket))
 end
@@ -930,7 +939,7 @@ close_holders(holders)
 return rejection or 'OK'
 )lua"};
 
-constinit const script semaphore_acquire_numbered{"00d8dd978189a9eb487312d87856172ad7a2565e",
+constinit const script semaphore_acquire_numbered{"f1e0cb5ecc5c96685ffc527469b086cadb5976f6",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -953,14 +962,12 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -990,23 +997,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -1030,11 +1042,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -1068,7 +1080,7 @@ local function next_to_admit(queue, request)
   end
   return ticket
 end
-local function hand_over(holders, queue, limit, request)
+local function hand_over_permits(holders, queue, limit, request)
   while holders.count < limit do
     local ticket = next_to_admit(queue, request)
     if not ticket then
@@ -1137,30 +1149,33 @@ local function reply_busy(queue, request, retry_after)
   return {retry_after, is_subscribed and 1 or 0, position}
 end
 local function acquire_permits(holders, queue, request, declared_limit)
-  local RETRY_IF_TOO_HEAVY = 1000
-  local recorded_limit, is_override = load_limit(holders)
+  local RETRY_IF_TOO_HEAVY, SUBSCRIBED, NO_POSITION = 1000, 1, -1
+  local recorded_limit, is_override = refresh_limit(holders)
   local limit = recorded_limit or declared_limit
   if limit ~= declared_limit and not is_override then
     return limit
   end
+  if not recorded_limit then
+    redis.call('HSET', holders.state, 'limit', limit)
+    redis.call('PEXPIRE', holders.state, holders.grace)
+    holders.has_changed = true
+  end
   local weight = role_of(request.owner)
-  local first_ticket = hand_over(holders, queue, limit, request)
+  local first_ticket = hand_over_permits(holders, queue, limit, request)
   local fits = not first_ticket and not queue.is_unfinished and holders.count + weight <= limit
   if fits or redis.call('ZSCORE', holders.key, request.owner) then
     add_holder(holders, request.owner, request.expiry)
-    if not recorded_limit then
-      redis.call('HSET', holders.state, 'limit', limit)
-    end
     return nil
   end
   if weight > limit then
-    return request.stamp and {RETRY_IF_TOO_HEAVY, 1, -1} or {RETRY_IF_TOO_HEAVY}
+    return request.stamp and {RETRY_IF_TOO_HEAVY, SUBSCRIBED, NO_POSITION} or {RETRY_IF_TOO_HEAVY}
   end
   return reply_busy(queue, request, time_to_next_expiry(holders, first_ticket))
 end
 local function find_owner(holders_key, owner)
+  local PENDING = 'p'
   local _, letter = role_of(owner)
-  if letter ~= 'p' then
+  if letter ~= PENDING then
     return owner
   end
   local prefix = token_of(owner) .. '|'
@@ -1172,11 +1187,14 @@ local function find_owner(holders_key, owner)
   return owner
 end
 local function numbers_of(holders, member)
+  local NUMBERED = 'n'
   local _, letter = role_of(member)
-  if letter ~= 'n' then
+  if letter ~= NUMBERED then
     return ''
   end
-  return string.match(member, '\n([ %d]+)') or redis.call('HGET', holders.state, token_of(member))
+  local line_feed = string.find(member, '\n', 1, true)
+  return line_feed and string.match(member, '^\n([ %d]+)', line_feed)
+    or redis.call('HGET', holders.state, token_of(member))
 end
 local function with_numbers(owner, numbers)
   return string.gsub(owner, 'p|', 'n|', 1) .. '\n' .. numbers
@@ -1186,7 +1204,7 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end
 local function free_numbers(holders, count)
@@ -1228,14 +1246,15 @@ if not owner then
 end
 local holders = open_holders(KEYS[1], KEYS[4], grace)
 local queue = open_queue(KEYS[2], KEYS[3], holders.now)
-local is_waiting = redis.call('HGET', queue.tickets, owner)
+local is_waiting = redis.call('ZSCORE', queue.order, owner)
 local request = permit_request(holders, is_waiting and owner or find_owner(holders.key, owner), ttl, stamp, channel)
-local reply = acquire_permits(holders, queue, request, tonumber(limit)) or reply_with_numbers(holders, request)
+local rejection = acquire_permits(holders, queue, request, tonumber(limit))
+local reply = rejection or reply_with_numbers(holders, request)
 close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_adopt{"9e61ab9b6529b35bac2cd35078a797cab3fa0dd9",
+constinit const script semaphore_adopt{"a23b18ffeb190801384ba0e89d312d2f395f7d75",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1258,10 +1277,8 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
@@ -1275,8 +1292,8 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
@@ -1295,7 +1312,7 @@ local function extend_key(key, ttl)
   end
   redis.call('PEXPIRE', key, string.format('%.0f', math.max(redis.call('PTTL', key), ttl)))
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -1305,8 +1322,13 @@ local function load_limit(holders)
   return tonumber(string.sub(recorded, 1, -2)), true
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
@@ -1317,8 +1339,9 @@ local function move_permits(holders, owner, successor, ttl)
   holders.count = holders.count - redis.call('ZREM', holders.key, unpack(members_of(owner)))
 end
 local function find_owner(holders_key, owner)
+  local PENDING = 'p'
   local _, letter = role_of(owner)
-  if letter ~= 'p' then
+  if letter ~= PENDING then
     return owner
   end
   local prefix = token_of(owner) .. '|'
@@ -1330,11 +1353,14 @@ local function find_owner(holders_key, owner)
   return owner
 end
 local function numbers_of(holders, member)
+  local NUMBERED = 'n'
   local _, letter = role_of(member)
-  if letter ~= 'n' then
+  if letter ~= NUMBERED then
     return ''
   end
-  return string.match(member, '\n([ %d]+)') or redis.call('HGET', holders.state, token_of(member))
+  local line_feed = string.find(member, '\n', 1, true)
+  return line_feed and string.match(member, '^\n([ %d]+)', line_feed)
+    or redis.call('HGET', holders.state, token_of(member))
 end
 local function with_numbers(owner, numbers)
   return string.gsub(owner, 'p|', 'n|', 1) .. '\n' .. numbers
@@ -1344,7 +1370,7 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end
 local grace, ttl = ARGV[3], ARGV[4]
@@ -1360,12 +1386,12 @@ if not is_repeated then
   move_permits(holders, offer, numbers == '' and adopter or with_numbers(adopter, numbers), ttl)
 end
 local reply = numbers == '' and 'OK' or next_fence(holders) .. numbers
-load_limit(holders)
+refresh_limit(holders)
 close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_release{"f59aa8be47dd7674101c3b1adec9435bb3a4458e",
+constinit const script semaphore_release{"03126869350712982de111c6404b2158d6320d15",
 R"lua(local function token_of(owner)
   local TOKEN_SIZE = 32
   return string.sub(owner, 1, TOKEN_SIZE)
@@ -1376,15 +1402,16 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function find_owner(holders_key, owner)
+  local PENDING = 'p'
   local _, letter = role_of(owner)
-  if letter ~= 'p' then
+  if letter ~= PENDING then
     return owner
   end
   local prefix = token_of(owner) .. '|'
@@ -1422,14 +1449,12 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -1439,16 +1464,21 @@ local function load_limit(holders)
   return tonumber(string.sub(recorded, 1, -2)), true
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -1472,11 +1502,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -1510,7 +1540,7 @@ local function next_to_admit(queue, request)
   end
   return ticket
 end
-local function hand_over(holders, queue, limit, request)
+local function hand_over_permits(holders, queue, limit, request)
   while holders.count < limit do
     local ticket = next_to_admit(queue, request)
     if not ticket then
@@ -1541,12 +1571,12 @@ end
 local holders = open_holders(holders_key, state_key, grace)
 holders.has_changed = result == 1
 local queue = open_queue(queue_key, tickets_key, holders.now)
-hand_over(holders, queue, load_limit(holders) or tonumber(declared_limit))
+hand_over_permits(holders, queue, refresh_limit(holders) or tonumber(declared_limit))
 close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script semaphore_set_limit{"51c8980f129d41d8a4543c9b3abe1c7e3f5da579",
+constinit const script semaphore_set_limit{"c9af875e45bda838df43eae93c7257adfdb235d5",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1569,14 +1599,12 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
-local function load_limit(holders)
+local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')
   if not recorded or string.sub(recorded, -1) ~= '*' then
@@ -1595,23 +1623,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -1635,11 +1668,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -1673,7 +1706,7 @@ local function next_to_admit(queue, request)
   end
   return ticket
 end
-local function hand_over(holders, queue, limit, request)
+local function hand_over_permits(holders, queue, limit, request)
   while holders.count < limit do
     local ticket = next_to_admit(queue, request)
     if not ticket then
@@ -1698,13 +1731,13 @@ end
 local new_limit, grace = unpack(ARGV)
 local holders = open_holders(KEYS[1], KEYS[4], grace)
 redis.call('HSET', holders.state, 'limit', new_limit .. '*')
-local limit = load_limit(holders)
-hand_over(holders, open_queue(KEYS[2], KEYS[3], holders.now), limit)
+local limit = refresh_limit(holders)
+hand_over_permits(holders, open_queue(KEYS[2], KEYS[3], holders.now), limit)
 close_holders(holders)
 return 1
 )lua"};
 
-constinit const script shared_acquire{"fe9ed18acc90dccb48da45c7ec3a69421718826c",
+constinit const script shared_acquire{"4b5ad9e61bc63e19387cf532dda1131ca0398dc4",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1727,10 +1760,8 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
@@ -1755,23 +1786,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -1795,11 +1831,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -1838,22 +1874,22 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end
 local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
 local function mode_of(owner)
-  local _, letter = role_of(owner)
-  return letter
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
 end
 local function in_mode(owner, mode)
-  return (string.gsub(owner, '|%a|', '|' .. mode .. '|', 1))
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
 end
 local function current_fence(holders)
-  return redis.call('HGET', holders.state, 'fence') or next_fence(holders)
+  return holders.fence or redis.call('HGET', holders.state, 'fence') or next_fence(holders)
 end
 local function change_mode(holders, owner, old_mode, new_mode)
   holders.first = in_mode(owner, new_mode)
@@ -1876,7 +1912,7 @@ local function admit(holders, owner, expiry)
   end
   return true
 end
-local function hand_over(holders, queue, request)
+local function hand_over_shared(holders, queue, request)
   local ticket = next_to_admit(queue, request)
   while ticket do
     local is_orphaned_upgrade = mode_of(ticket.owner) == UPGRADE and not holds_as(holders, ticket.owner, READER)
@@ -1887,6 +1923,9 @@ local function hand_over(holders, queue, request)
       notify(ticket, ticket.stamp, current_fence(holders))
     end
     remove_ticket(queue, ticket)
+    if not request and mode_of(ticket.owner) == WRITER then
+      return nil
+    end
     ticket = next_to_admit(queue, request)
   end
 end
@@ -1937,7 +1976,7 @@ local function reply_busy(queue, request, retry_after)
   return {retry_after, is_subscribed and 1 or 0, position}
 end
 local function acquire(holders, queue, request)
-  local first_ticket = hand_over(holders, queue, request)
+  local first_ticket = hand_over_shared(holders, queue, request)
   for _, mode in ipairs({READER, WRITER}) do
     if holds_as(holders, request.owner, mode) then
       add_holder(holders, in_mode(request.owner, mode), request.expiry)
@@ -1960,7 +1999,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script shared_downgrade{"9f04d9b7e5d3f0a0bcb5f019fb5b024de9a74d43",
+constinit const script shared_downgrade{"29a1e3758056cda6264da8f8eaa497752564e93b",
 R"lua(local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
@@ -1988,10 +2027,8 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
@@ -2005,23 +2042,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -2045,11 +2087,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -2088,22 +2130,22 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end
 local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
 local function mode_of(owner)
-  local _, letter = role_of(owner)
-  return letter
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
 end
 local function in_mode(owner, mode)
-  return (string.gsub(owner, '|%a|', '|' .. mode .. '|', 1))
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
 end
 local function current_fence(holders)
-  return redis.call('HGET', holders.state, 'fence') or next_fence(holders)
+  return holders.fence or redis.call('HGET', holders.state, 'fence') or next_fence(holders)
 end
 local function change_mode(holders, owner, old_mode, new_mode)
   holders.first = in_mode(owner, new_mode)
@@ -2126,7 +2168,7 @@ local function admit(holders, owner, expiry)
   end
   return true
 end
-local function hand_over(holders, queue, request)
+local function hand_over_shared(holders, queue, request)
   local ticket = next_to_admit(queue, request)
   while ticket do
     local is_orphaned_upgrade = mode_of(ticket.owner) == UPGRADE and not holds_as(holders, ticket.owner, READER)
@@ -2137,6 +2179,9 @@ local function hand_over(holders, queue, request)
       notify(ticket, ticket.stamp, current_fence(holders))
     end
     remove_ticket(queue, ticket)
+    if not request and mode_of(ticket.owner) == WRITER then
+      return nil
+    end
     ticket = next_to_admit(queue, request)
   end
 end
@@ -2147,13 +2192,13 @@ local holders = open_holders(holders_key, state_key, grace)
 if holds_as(holders, owner, WRITER) then
   change_mode(holders, owner, WRITER, READER)
 end
-hand_over(holders, open_queue(queue_key, tickets_key, holders.now))
+hand_over_shared(holders, open_queue(queue_key, tickets_key, holders.now))
 local reply = holds_as(holders, owner, READER) and current_fence(holders) or -1
 close_holders(holders)
 return reply
 )lua"};
 
-constinit const script shared_release{"62ade52ff051b6863629c7711e40abb7d9d1c22d",
+constinit const script shared_release{"15166aed1753ed07f807adbe782f32015edec9cf",
 R"lua(local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
@@ -2181,10 +2226,8 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
@@ -2198,23 +2241,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -2238,11 +2286,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -2281,22 +2329,22 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end
 local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
 local function mode_of(owner)
-  local _, letter = role_of(owner)
-  return letter
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
 end
 local function in_mode(owner, mode)
-  return (string.gsub(owner, '|%a|', '|' .. mode .. '|', 1))
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
 end
 local function current_fence(holders)
-  return redis.call('HGET', holders.state, 'fence') or next_fence(holders)
+  return holders.fence or redis.call('HGET', holders.state, 'fence') or next_fence(holders)
 end
 local function change_mode(holders, owner, old_mode, new_mode)
   holders.first = in_mode(owner, new_mode)
@@ -2319,7 +2367,7 @@ local function admit(holders, owner, expiry)
   end
   return true
 end
-local function hand_over(holders, queue, request)
+local function hand_over_shared(holders, queue, request)
   local ticket = next_to_admit(queue, request)
   while ticket do
     local is_orphaned_upgrade = mode_of(ticket.owner) == UPGRADE and not holds_as(holders, ticket.owner, READER)
@@ -2330,6 +2378,9 @@ local function hand_over(holders, queue, request)
       notify(ticket, ticket.stamp, current_fence(holders))
     end
     remove_ticket(queue, ticket)
+    if not request and mode_of(ticket.owner) == WRITER then
+      return nil
+    end
     ticket = next_to_admit(queue, request)
   end
 end
@@ -2342,12 +2393,12 @@ end
 local holders = open_holders(holders_key, state_key, grace)
 holders.has_changed = result == 1
 local queue = open_queue(queue_key, tickets_key, holders.now)
-hand_over(holders, queue)
+hand_over_shared(holders, queue)
 close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script shared_upgrade{"15085746d266b74c5a0bdb19e94d8a173ddee009",
+constinit const script shared_upgrade{"feac42ec3cc87fa75d49ab0299e5385fa86ceffa",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -2370,10 +2421,8 @@ local function close_holders(holders)
   end
   local state_ttl = holders.grace
   if holders.count > 0 then
-    local last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    local ttl = math.max(last_expiry - holders.now, 1)
-    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
-    state_ttl = string.format('%.0f', ttl + holders.grace)
+    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
   end
   redis.call('PEXPIRE', holders.state, state_ttl)
 end
@@ -2398,23 +2447,28 @@ local function role_of(owner)
   return tonumber(weight) or 1, letter
 end
 local function members_of(owner)
-  local members = {owner}
-  for permit = 2, role_of(owner) do
+  local members, weight = {owner}, role_of(owner)
+  for permit = 2, weight do
     members[permit] = token_of(owner) .. '#' .. permit
   end
   return members
 end
 local function add_holder(holders, owner, expiry)
+  local is_first, ttl = holders.count == 0, expiry - holders.now
   for _, member in ipairs(members_of(owner)) do
     holders.count = holders.count + redis.call('ZADD', holders.key, 'GT', expiry, member)
+  end
+  if is_first or redis.call('PTTL', holders.key) < ttl then
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', ttl))
+    holders.last_expiry = expiry
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
-local function open_queue(queue_key, tickets_key, now)
+local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
-    order = queue_key, tickets = tickets_key, now = now,
+    order = queue_key, tickets = tickets_key, now = now, front = front,
     budget = MAX_TICKETS_PER_RUN, is_unfinished = false, is_empty = false,
   }
 end
@@ -2438,11 +2492,11 @@ local function remove_ticket(queue, ticket)
   redis.call('HDEL', queue.tickets, ticket.owner)
   redis.call('ZREM', queue.order, ticket.owner)
   queue.budget = queue.budget - 1
-  queue.is_empty = ticket.is_last
+  queue.is_empty, queue.front = ticket.is_last, nil
 end
 local function first_waiter(queue, caller)
   while not queue.is_empty do
-    local front = redis.call('ZRANGE', queue.order, '0', '1')
+    local front = queue.front or redis.call('ZRANGE', queue.order, '0', '1')
     if not front[1] then
       return nil
     end
@@ -2481,22 +2535,22 @@ local function next_fence(holders)
   local last = redis.call('HGET', holders.state, 'fence') or 0
   local fence = string.format('%.0f', math.max(last + 1, (holders.now - START_OF_2012) * FENCES_PER_MILLISECOND))
   redis.call('HSET', holders.state, 'fence', fence)
-  holders.has_changed = true
+  holders.fence, holders.has_changed = fence, true
   return fence
 end
 local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
 local function mode_of(owner)
-  local _, letter = role_of(owner)
-  return letter
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
 end
 local function in_mode(owner, mode)
-  return (string.gsub(owner, '|%a|', '|' .. mode .. '|', 1))
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
 end
 local function current_fence(holders)
-  return redis.call('HGET', holders.state, 'fence') or next_fence(holders)
+  return holders.fence or redis.call('HGET', holders.state, 'fence') or next_fence(holders)
 end
 local function change_mode(holders, owner, old_mode, new_mode)
   holders.first = in_mode(owner, new_mode)
@@ -2519,7 +2573,7 @@ local function admit(holders, owner, expiry)
   end
   return true
 end
-local function hand_over(holders, queue, request)
+local function hand_over_shared(holders, queue, request)
   local ticket = next_to_admit(queue, request)
   while ticket do
     local is_orphaned_upgrade = mode_of(ticket.owner) == UPGRADE and not holds_as(holders, ticket.owner, READER)
@@ -2530,6 +2584,9 @@ local function hand_over(holders, queue, request)
       notify(ticket, ticket.stamp, current_fence(holders))
     end
     remove_ticket(queue, ticket)
+    if not request and mode_of(ticket.owner) == WRITER then
+      return nil
+    end
     ticket = next_to_admit(queue, request)
   end
 end
@@ -2580,7 +2637,7 @@ local function reply_busy(queue, request, retry_after)
   return {retry_after, is_subscribed and 1 or 0, position}
 end
 local function upgrade(holders, queue, request)
-  local first_ticket = hand_over(holders, queue, request)
+  local first_ticket = hand_over_shared(holders, queue, request)
   if holds_as(holders, request.owner, WRITER) then
     return current_fence(holders)
   elseif not holds_as(holders, request.owner, READER) then

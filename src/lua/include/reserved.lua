@@ -1,0 +1,2 @@
+-- The value of a mutex while a hand-over is unfinished, which keeps new callers from overtaking the queue.
+local RESERVED = 'reserved'
