@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <tranca/endpoint.hpp>
 #include <tranca/options.hpp>
 
 /// Locks and semaphores as they are found on the server, for operators. They may have changed already.
@@ -80,5 +81,11 @@ struct lock_state {
 /// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
 /// Other holders are not affected. False: `holder` no longer held it. One round trip.
 TRANCA_API bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder);
+
+/// Checks whether a server can notify waiters through Pub/Sub. If it cannot, they poll. Thread-safe.
+///
+/// @param server A single server, such as client::server() returns. The check opens two connections of its own.
+/// @throws error if SUBSCRIBE, or PUBLISH from a script, fails for a channel of this library.
+TRANCA_API void check_notifications(const endpoint& server);
 
 }  // namespace tranca::inline v1

@@ -40,32 +40,24 @@ struct audit_report {
     std::vector<std::string> problems{};
 };
 
-// Each command has a client of its own, since SUBSCRIBE changes its connection.
-template <class... Arguments>
-std::optional<error> failure_of(const endpoint& server, const Arguments&... arguments) try {
-    client{server}.command(arguments...);
-    return std::nullopt;
+offer check_notices(const endpoint& server) try {
+    check_notifications(server);
+    return {"notices"};
 } catch (const error& failure) {
-    return failure;
-}
-
-offer check_notices(const endpoint& server) {
-    const auto channel = fmt::format("tranca:audit-{}", ::getpid());
-    auto failure = failure_of(server, "SUBSCRIBE", channel);
-    if (!failure) failure = failure_of(server, "EVAL", "return redis.call('PUBLISH', ARGV[1], '')", 0, channel);
-    if (!failure) return {"notices"};
-    if (failure->reason() == errc::no_permission)
+    if (failure.reason() == errc::no_permission)
         return {"polling", "for notices the account needs &tranca:* +@pubsub +@scripting"};
-    if (is_unsupported(*failure)) return {"polling", "notices need SUBSCRIBE and PUBLISH on the channels tranca:*"};
-    return {.note = failure->what()};
+    if (is_unsupported(failure))
+        return {"polling", "notifications need SUBSCRIBE and PUBLISH on the channels tranca:*"};
+    return {.note = failure.what()};
 }
 
-offer check_wait(const endpoint& server) {
-    const auto failure = failure_of(server, "WAIT", 0, 1);
-    if (!failure) return {"yes"};
-    if (failure->reason() == errc::no_permission) return {"no", "for the option `replicas` the account needs +wait"};
-    if (is_unsupported(*failure)) return {"no", "leave out the option `replicas`"};
-    return {.note = failure->what()};
+offer check_wait(const endpoint& server) try {
+    client{server}.command("WAIT", 0, 1);
+    return {"yes"};
+} catch (const error& failure) {
+    if (failure.reason() == errc::no_permission) return {"no", "for the option `replicas` the ACL user needs +wait"};
+    if (is_unsupported(failure)) return {"no", "leave out the option `replicas`"};
+    return {.note = failure.what()};
 }
 
 // The fields of INFO. A server or a proxy may lack any of them, or the command.

@@ -50,7 +50,7 @@ TEST_P(CallbackLifetime, ClientDestructorPostsEveryCompletionDespiteASlowHandler
     const auto held = make().acquire();
     auto own = connect(short_timeouts, slow_handler(event::kind::failed, 1s));
     start_waits(own, 10);
-    ASSERT_TRUE(wait_for_a_sleeper());
+    EXPECT_TRUE(throughout(1s, [&] { return calls->completions == 0; }));
     EXPECT_TRUE(takes_between(0s, 3s, [&] { own.clear(); }));
     EXPECT_EQ(calls->completions, 10);
 }

@@ -250,6 +250,7 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
         proxy.delay_replies(700ms, subject.commands.next_grant());
         // A multi_mutex first tries to extend a late grant.
         proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::mutex_confirm.sha1()}));
+        proxy.delay_replies(700ms, "EVAL");  // if the server does not know that script yet
     }
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);

@@ -197,6 +197,16 @@ bool detail::release_holder(const shared_client& client, const lock_state& lock,
 
 lock_state inspect(const client& redis, std::string_view key) { return read_key(state_of(redis), key); }
 
+void check_notifications(const endpoint& server) {
+    server.validate();
+    if (server.servers != endpoint::deployment::single)
+        refuse_argument("{} is not a single server", server.printable());
+    const auto opener = std::make_shared<connector>(server, nullptr);
+    const auto channel = fmt::format("tranca:{}", token::generate().text());
+    opener->open(address_of(server)).command(request{"SUBSCRIBE", channel});
+    opener->open(address_of(server)).command(request{"EVAL", scripts::probe_publish.text, 0, channel, ""});
+}
+
 bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder) {
     return release_holder(state_of(redis), lock, holder);
 }

@@ -83,10 +83,10 @@ bool may_be_destroyed_by_exit(const void*) noexcept { return is_exiting; }
 std::thread start_thread(std::function<void()> work) {
     sigset_t all, before;
     sigfillset(&all);
-    // Blocking these would bypass the application's crash handler.
+    // Blocking these would bypass the application's crash handler, so they stay as in the calling thread.
     for (const int raised_by_fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT})
         sigdelset(&all, raised_by_fault);
-    pthread_sigmask(SIG_SETMASK, &all, &before);  // the new thread inherits the mask
+    pthread_sigmask(SIG_BLOCK, &all, &before);  // the new thread inherits the mask
     const auto restore = [](sigset_t* mask) { pthread_sigmask(SIG_SETMASK, mask, nullptr); };
     const std::unique_ptr<sigset_t, decltype(restore)> at_scope_end{&before, restore};
     return std::thread{[work = std::move(work)] {
