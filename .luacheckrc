@@ -2,5 +2,5 @@
 std = 'lua51'
 read_globals = {'redis', 'KEYS', 'ARGV'}
 
--- This script includes files after its own variables, so parameters have the same names as those.
-files['build/lua/mutex_release.lua'] = {ignore = {'431'}}
+-- These scripts include files after their own variables, so parameters have the same names as those.
+files['build/lua/*_release.lua'] = {ignore = {'431'}}

@@ -26,7 +26,8 @@ class client;
 ///
 /// Not guaranteed
 /// - What no lease can guarantee: see mutex.
-/// - That a recorded limit lasts. It expires client_options::max_clock_setback after the last holder has left.
+/// - That a recorded limit lasts. It expires client_options::max_clock_setback after the last lease would have ended,
+///   and at most twice that time after the last release.
 /// - That a killed waiter delays nobody. If it wanted several permits, smaller requests may wait up to 3 s longer.
 /// - A constant cost for numbered permits, because an attempt reads the numbers of all holders. With a thousand
 ///   holders, that takes the server a few milliseconds.

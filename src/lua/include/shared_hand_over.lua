@@ -1,18 +1,8 @@
 -- The holders of a shared_mutex are either all readers or a single writer, so `holders.first` tells its mode.
 --- @include add_holder
+--- @include mode
 --- @include next_to_admit
 --- @include permit_fence
-
-local READER, WRITER, UPGRADE = 'r', 'w', 'u'
-local MODE_POSITION = 34
-
-local function mode_of(owner)
-  return string.sub(owner, MODE_POSITION, MODE_POSITION)
-end
-
-local function in_mode(owner, mode)
-  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
-end
 
 -- Returns the expiry of the owner's lease if it holds the lock in this mode.
 local function holds_as(holders, owner, mode)

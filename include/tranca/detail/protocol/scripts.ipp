@@ -1391,7 +1391,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_release{"03126869350712982de111c6404b2158d6320d15",
+constinit const script semaphore_release{"c2cb4d095e15d6f10992ad79a1d841611df16fb2",
 R"lua(local function token_of(owner)
   local TOKEN_SIZE = 32
   return string.sub(owner, 1, TOKEN_SIZE)
@@ -1422,10 +1422,23 @@ local function find_owner(holders_key, owner)
   end
   return owner
 end
+local function state_expires_soon(state_key, grace)
+  return redis.call('PTTL', state_key) <= 2 * grace
+end
 local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
   end
+end
+local holders_key, queue_key, tickets_key, state_key = unpack(KEYS)
+local owner, grace, declared_limit = unpack(ARGV)
+local result = math.min(redis.call('ZREM', holders_key, unpack(members_of(find_owner(holders_key, owner)))), 1)
+if result == 0 then
+  withdraw(queue_key, tickets_key, owner)
+end
+local front = redis.call('ZRANGE', queue_key, '0', '1')
+if not front[1] and state_expires_soon(state_key, grace) then
+  return result
 end
 local function server_time()
   local time = redis.call('TIME')
@@ -1562,15 +1575,9 @@ local function hand_over_permits(holders, queue, limit, request)
     remove_ticket(queue, ticket)
   end
 end
-local holders_key, queue_key, tickets_key, state_key = unpack(KEYS)
-local owner, grace, declared_limit = unpack(ARGV)
-local result = math.min(redis.call('ZREM', holders_key, unpack(members_of(find_owner(holders_key, owner)))), 1)
-if result == 0 then
-  withdraw(queue_key, tickets_key, owner)
-end
 local holders = open_holders(holders_key, state_key, grace)
 holders.has_changed = result == 1
-local queue = open_queue(queue_key, tickets_key, holders.now)
+local queue = open_queue(queue_key, tickets_key, holders.now, front)
 hand_over_permits(holders, queue, refresh_limit(holders) or tonumber(declared_limit))
 close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
@@ -1737,7 +1744,7 @@ close_holders(holders)
 return 1
 )lua"};
 
-constinit const script shared_acquire{"4b5ad9e61bc63e19387cf532dda1131ca0398dc4",
+constinit const script shared_acquire{"853491e4b75ebab20504fe4bf3cf83954e2168e3",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1803,6 +1810,14 @@ local function add_holder(holders, owner, expiry)
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
+end
+local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
+local function mode_of(owner)
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
+end
+local function in_mode(owner, mode)
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
@@ -1876,14 +1891,6 @@ local function next_fence(holders)
   redis.call('HSET', holders.state, 'fence', fence)
   holders.fence, holders.has_changed = fence, true
   return fence
-end
-local READER, WRITER, UPGRADE = 'r', 'w', 'u'
-local MODE_POSITION = 34
-local function mode_of(owner)
-  return string.sub(owner, MODE_POSITION, MODE_POSITION)
-end
-local function in_mode(owner, mode)
-  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
@@ -1999,7 +2006,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script shared_downgrade{"29a1e3758056cda6264da8f8eaa497752564e93b",
+constinit const script shared_downgrade{"5049f4d226f231e6eb3f067d0f12a6212a04b094",
 R"lua(local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
@@ -2059,6 +2066,14 @@ local function add_holder(holders, owner, expiry)
   end
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
+end
+local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
+local function mode_of(owner)
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
+end
+local function in_mode(owner, mode)
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
@@ -2132,14 +2147,6 @@ local function next_fence(holders)
   redis.call('HSET', holders.state, 'fence', fence)
   holders.fence, holders.has_changed = fence, true
   return fence
-end
-local READER, WRITER, UPGRADE = 'r', 'w', 'u'
-local MODE_POSITION = 34
-local function mode_of(owner)
-  return string.sub(owner, MODE_POSITION, MODE_POSITION)
-end
-local function in_mode(owner, mode)
-  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
@@ -2198,11 +2205,32 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script shared_release{"15166aed1753ed07f807adbe782f32015edec9cf",
-R"lua(local function withdraw(queue_key, tickets_key, owner)
+constinit const script shared_release{"7af7f2483fe31c368c060c3f61a815df195b0449",
+R"lua(local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
+local function mode_of(owner)
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
+end
+local function in_mode(owner, mode)
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
+end
+local function state_expires_soon(state_key, grace)
+  return redis.call('PTTL', state_key) <= 2 * grace
+end
+local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
   end
+end
+local holders_key, queue_key, tickets_key, state_key = unpack(KEYS)
+local owner, grace = unpack(ARGV)
+local result = math.min(redis.call('ZREM', holders_key, in_mode(owner, READER), in_mode(owner, WRITER)), 1)
+if result == 0 then
+  withdraw(queue_key, tickets_key, owner)
+end
+local front = redis.call('ZRANGE', queue_key, '0', '1')
+if not front[1] and state_expires_soon(state_key, grace) then
+  return result
 end
 local function server_time()
   local time = redis.call('TIME')
@@ -2332,14 +2360,6 @@ local function next_fence(holders)
   holders.fence, holders.has_changed = fence, true
   return fence
 end
-local READER, WRITER, UPGRADE = 'r', 'w', 'u'
-local MODE_POSITION = 34
-local function mode_of(owner)
-  return string.sub(owner, MODE_POSITION, MODE_POSITION)
-end
-local function in_mode(owner, mode)
-  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
-end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
 end
@@ -2384,21 +2404,15 @@ local function hand_over_shared(holders, queue, request)
     ticket = next_to_admit(queue, request)
   end
 end
-local holders_key, queue_key, tickets_key, state_key = unpack(KEYS)
-local owner, grace = unpack(ARGV)
-local result = math.min(redis.call('ZREM', holders_key, in_mode(owner, READER), in_mode(owner, WRITER)), 1)
-if result == 0 then
-  withdraw(queue_key, tickets_key, owner)
-end
 local holders = open_holders(holders_key, state_key, grace)
 holders.has_changed = result == 1
-local queue = open_queue(queue_key, tickets_key, holders.now)
+local queue = open_queue(queue_key, tickets_key, holders.now, front)
 hand_over_shared(holders, queue)
 close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script shared_upgrade{"feac42ec3cc87fa75d49ab0299e5385fa86ceffa",
+constinit const script shared_upgrade{"598204710b0b8106d5cb4c29a46aef7baf2000f6",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -2465,6 +2479,14 @@ local function add_holder(holders, owner, expiry)
   holders.first_expiry = math.min(holders.first_expiry or expiry, expiry)
   holders.has_changed = true
 end
+local READER, WRITER, UPGRADE = 'r', 'w', 'u'
+local MODE_POSITION = 34
+local function mode_of(owner)
+  return string.sub(owner, MODE_POSITION, MODE_POSITION)
+end
+local function in_mode(owner, mode)
+  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
+end
 local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {
@@ -2537,14 +2559,6 @@ local function next_fence(holders)
   redis.call('HSET', holders.state, 'fence', fence)
   holders.fence, holders.has_changed = fence, true
   return fence
-end
-local READER, WRITER, UPGRADE = 'r', 'w', 'u'
-local MODE_POSITION = 34
-local function mode_of(owner)
-  return string.sub(owner, MODE_POSITION, MODE_POSITION)
-end
-local function in_mode(owner, mode)
-  return string.sub(owner, 1, MODE_POSITION - 1) .. mode .. string.sub(owner, MODE_POSITION + 1)
 end
 local function holds_as(holders, owner, mode)
   return holders.count > 0 and redis.call('ZSCORE', holders.key, in_mode(owner, mode))
