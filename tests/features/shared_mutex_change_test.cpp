@@ -18,7 +18,7 @@ TEST_F(ModeChange, IsOneRoundTripAndKeepsTheLease) {
     EXPECT_TRUE(lock.downgrade(held));
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);  // it is the writer already
-    EXPECT_EQ(raw.calls("evalsha"), 3);
+    EXPECT_EQ(raw.calls("evalsha"), 2) << "a writer needs no request to stay the writer";
     EXPECT_EQ(held.safe_until(), until);
     EXPECT_EQ(held.lost(), lost);
     EXPECT_TRUE(held.extend());
