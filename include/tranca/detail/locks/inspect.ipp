@@ -135,10 +135,8 @@ request release_for(const lock_state& lock, const lock_holder& holder, milliseco
     const auto& name = holder.key;
     if (!holder.since) return request{"EVAL", check_and_delete, 1, name, holder.entry};
     if (lock.type == lock_state::kind::mutex)
-        return scripts::mutex_release.call(
-            {name, helper_key(name, "queue"), helper_key(name, "tickets"), helper_key(name, "fences")}, holder.entry);
-    const std::array keys{name, helper_key(name, "permit-queue"), helper_key(name, "permit-tickets"),
-                          helper_key(name, "state")};
+        return scripts::mutex_release.call(protocol::script_keys(protocol::kind::mutex, name), holder.entry);
+    const auto keys = protocol::script_keys(protocol::kind::semaphore, name);
     if (lock.type == lock_state::kind::shared_mutex) return scripts::shared_release.call(keys, holder.entry, grace);
     return scripts::semaphore_release.call(keys, holder.entry, grace, lock.limit.value_or(holder.permits));
 }

@@ -47,7 +47,9 @@ class call {
 public:
     /// `sender` is woken when the call is done.
     call(request&& commands, const call_options& options, std::weak_ptr<waker> sender = {})
-        : commands_(std::move(commands)), options_(options), sender_(std::move(sender)) {}
+        : commands_(std::move(commands)), options_(options), sender_(std::move(sender)) {
+        replies_.reserve(commands_.size());
+    }
 
     std::shared_ptr<call> next_in_list{};  ///< For the transport.
 

@@ -130,7 +130,6 @@ void pipeline::take_reply(reply received) {
     const bool follows_an_asking = is_asking && (first.replies_.empty() || !is_transaction(first.commands_));
     has_read_asking_reply_ = follows_an_asking && !has_read_asking_reply_;
     if (has_read_asking_reply_) return;  // this is the reply to ASKING
-    first.replies_.reserve(first.commands_.size());
     first.replies_.push_back(std::move(received));
     if (first.replies_.size() < first.commands_.size()) return;
     first.redirect_.reset();

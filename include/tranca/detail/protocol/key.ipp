@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include <fmt/compile.h>
+#include <fmt/format.h>
 
 #include <tranca/detail/protocol/token.hpp>
 #include <tranca/detail/system/host.hpp>
@@ -51,7 +51,7 @@ key main_key_for(std::string_view prefix, std::string_view name) {
 }
 
 std::string helper_key(std::string_view main_key, std::string_view role) {
-    return fmt::format(FMT_COMPILE("{}:{{{}}}:{}"), main_key, hash_tag(main_key), role);
+    return fmt::format("{}:{{{}}}:{}", main_key, hash_tag(main_key), role);
 }
 
 bool is_helper_key(std::string_view key_bytes) {

@@ -38,7 +38,6 @@ public:
 
 private:
     [[nodiscard]] bool has_fences() const noexcept { return fence_ttl_ > milliseconds::zero(); }
-    [[nodiscard]] request call_script(const script& which, const auto&... arguments) const;
 
     milliseconds ttl_;
     milliseconds fence_ttl_;

@@ -1,27 +1,21 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 
-#include <fmt/compile.h>
-
 namespace tranca::inline v1::detail {
 
 std::string mutex_protocol::value_for(const holder_id& holder) const {
-    return fmt::format(FMT_COMPILE("{}-{}"), holder.owner.text(), holder.label(label_));
-}
-
-request mutex_protocol::call_script(const script& which, const auto&... arguments) const {
-    return which.call({main_key(), key_for("queue"), key_for("tickets"), key_for("fences")}, arguments...);
+    return fmt::format("{}-{}", holder.owner.text(), holder.label(label_));
 }
 
 request mutex_protocol::acquire(const token& owner, const std::optional<ticket>& waiting) const {
     const auto& which = scripts::mutex_acquire;
-    if (!waiting) return call_script(which, value_for(owner), ttl_, fence_ttl_);
-    return call_script(which, value_for(owner), ttl_, fence_ttl_, waiting->stamp, waiting->channel);
+    if (!waiting) return which.call(all_keys(), value_for(owner), ttl_, fence_ttl_);
+    return which.call(all_keys(), value_for(owner), ttl_, fence_ttl_, waiting->stamp, waiting->channel);
 }
 
 request mutex_protocol::acquire_plainly(const token& owner) const {
     request commands{"SET", name(), value_for(owner), "NX", "PX", ttl_};
     if (!has_fences()) return commands;
-    const auto fences = key_for("fences");
+    const auto fences = state_key();
     commands.add("XADD", fences, "MAXLEN", "0", "*", "f", "1").add("PEXPIRE", fences, fence_ttl_);
     return commands;
 }
@@ -45,7 +39,7 @@ std::optional<grant> mutex_protocol::read_notice(std::string_view fence) const t
 }
 
 request mutex_protocol::release(const holder_id& holder) const {
-    return call_script(scripts::mutex_release, value_for(holder));
+    return scripts::mutex_release.call(all_keys(), value_for(holder));
 }
 
 request mutex_protocol::extend(const holder_id& holder, milliseconds ttl) const {
@@ -53,18 +47,17 @@ request mutex_protocol::extend(const holder_id& holder, milliseconds ttl) const 
 }
 
 request mutex_protocol::confirm(const token& owner) const {
-    return scripts::mutex_confirm.call({main_key(), key_for("fences")}, value_for(owner), ttl_, fence_ttl_);
+    return scripts::mutex_confirm.call({main_key(), state_key()}, value_for(owner), ttl_, fence_ttl_);
 }
 
 // Only a quorum passes the queue's keys, because a request with several keys fails while a hash slot migrates.
 request mutex_protocol::transfer(const holder_id& holder, const holder_id& successor, milliseconds ttl) const {
-    std::vector keys{std::string{main_key()}};
-    if (is_quorum_) keys.insert(keys.end(), {key_for("queue"), key_for("tickets")});
+    const auto keys = std::span{all_keys()}.first(is_quorum_ ? 3 : 1);
     return scripts::mutex_transfer.call(keys, value_for(holder), value_for(successor), ttl);
 }
 
 request mutex_protocol::adopt(const token& offered, const token& adopter) const {
-    return scripts::mutex_adopt.call({main_key(), key_for("fences")}, value_for(holder_id::of_offer(offered)),
+    return scripts::mutex_adopt.call({main_key(), state_key()}, value_for(holder_id::of_offer(offered)),
                                      value_for(adopter), ttl_, fence_ttl_);
 }
 
@@ -72,7 +65,7 @@ request mutex_protocol::adopt(const token& offered, const token& adopter) const 
 // A renewal reaches PTTL and PEXPIRE only for a lock that is held, so those rights are checked separately.
 // The last command loads the script that acquires.
 request mutex_protocol::probe(const token& nobody) const {
-    const auto unused = key_for("probe");
+    const auto unused = helper_key(main_key(), "probe");
     auto commands = scripts::mutex_release.call({unused, unused, unused, unused}, value_for(nobody));
     commands.add("PTTL", unused).add("PEXPIRE", unused, 1);
     commands.add_request(script::with_text(scripts::mutex_acquire.call({unused})));

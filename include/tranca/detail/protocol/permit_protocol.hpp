@@ -48,7 +48,6 @@ private:
     [[nodiscard]] std::string owner_text(const holder_id& holder, permit_role role) const;
     [[nodiscard]] std::vector<permit_role> possible_roles(const holder_id& holder) const;
     [[nodiscard]] const script& acquire_script() const noexcept;
-    [[nodiscard]] request call_script(const script& which, const auto&... arguments) const;
     [[nodiscard]] grant read_grant(std::string_view text) const;
 
     permit_rules rules_;

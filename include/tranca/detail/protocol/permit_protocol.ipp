@@ -43,17 +43,13 @@ const script& permit_protocol::acquire_script() const noexcept {
     return rules_.role == permit_role::upgrade ? scripts::shared_upgrade : scripts::shared_acquire;
 }
 
-request permit_protocol::call_script(const script& which, const auto&... arguments) const {
-    return which.call({main_key(), key_for("permit-queue"), key_for("permit-tickets"), key_for("state")}, arguments...);
-}
-
 request permit_protocol::acquire(const token& owner, const std::optional<ticket>& waiting) const {
     const auto text = owner_text(owner, rules_.role);
     std::vector<std::string> waiter;
     if (waiting) waiter = {std::to_string(waiting->stamp), std::string{waiting->channel}};
     if (is_semaphore())
-        return call_script(acquire_script(), text, rules_.grace_period, rules_.limit, rules_.ttl, waiter);
-    return call_script(acquire_script(), text, rules_.grace_period, rules_.ttl, waiter);
+        return acquire_script().call(all_keys(), text, rules_.grace_period, rules_.limit, rules_.ttl, waiter);
+    return acquire_script().call(all_keys(), text, rules_.grace_period, rules_.ttl, waiter);
 }
 
 acquire_result permit_protocol::read(std::span<const reply> replies) const {
@@ -94,9 +90,9 @@ std::optional<grant> permit_protocol::read_notice(std::string_view fence) const 
 
 request permit_protocol::release(const holder_id& holder) const {
     const auto text = owner_text(holder, rules_.role);
-    if (is_semaphore()) return call_script(scripts::semaphore_release, text, rules_.grace_period, rules_.limit);
+    if (is_semaphore()) return scripts::semaphore_release.call(all_keys(), text, rules_.grace_period, rules_.limit);
     const auto& which = rules_.role == permit_role::upgrade ? scripts::shared_downgrade : scripts::shared_release;
-    return call_script(which, text, rules_.grace_period);
+    return which.call(all_keys(), text, rules_.grace_period);
 }
 
 // The scripts reach PTTL and ZCARD only if there are holders, so those permissions are checked separately.
@@ -129,24 +125,24 @@ std::optional<milliseconds> permit_protocol::helper_renewal_interval() const noe
 }
 
 request permit_protocol::renew_helper_keys() const {
-    return scripts::permits_renew_state.call({main_key(), key_for("state")}, rules_.grace_period, rules_.limit);
+    return scripts::permits_renew_state.call({main_key(), state_key()}, rules_.grace_period, rules_.limit);
 }
 
 request permit_protocol::transfer(const holder_id& holder, const holder_id& successor, milliseconds ttl) const {
     std::vector<std::string> pairs;
     for (const auto role : possible_roles(holder))
         pairs.insert(pairs.end(), {owner_text(holder, role), owner_text(successor, role)});
-    return scripts::permits_transfer.call({main_key(), key_for("state")}, rules_.grace_period, ttl, pairs);
+    return scripts::permits_transfer.call({main_key(), state_key()}, rules_.grace_period, ttl, pairs);
 }
 
 request permit_protocol::adopt(const token& offered, const token& adopter) const {
-    return scripts::semaphore_adopt.call({main_key(), key_for("state")},
+    return scripts::semaphore_adopt.call({main_key(), state_key()},
                                          owner_text(holder_id::of_offer(offered), rules_.role),
                                          owner_text(adopter, rules_.role), rules_.grace_period, rules_.ttl);
 }
 
 request permit_protocol::set_limit(std::int64_t limit) const {
-    return call_script(scripts::semaphore_set_limit, limit, rules_.grace_period);
+    return scripts::semaphore_set_limit.call(all_keys(), limit, rules_.grace_period);
 }
 
 }  // namespace tranca::inline v1::detail

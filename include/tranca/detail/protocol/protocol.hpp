@@ -88,8 +88,11 @@ public:
     /// Each kind needs its own ACL rights.
     enum class kind { mutex, semaphore, numbered_semaphore, shared_mutex };
 
-    protocol(kind type, key name) : type_(type), name_(std::move(name)) {}
+    protocol(kind type, key name) : type_(type), name_(std::move(name)), keys_(script_keys(type, name_.bytes())) {}
     virtual ~protocol() = default;
+
+    /// Returns the keys of an acquire or release script: the lock, its queue, its tickets, and its fences or state.
+    [[nodiscard]] static std::array<std::string, 4> script_keys(kind type, std::string_view name);
 
     /// Asks for the lock by a script. With a ticket, a refusal keeps a place in the queue.
     /// Idempotent: for the same owner it keeps the place, renews the ticket, or returns the grant.
@@ -139,11 +142,13 @@ public:
 
 protected:
     [[nodiscard]] std::string_view main_key() const noexcept { return name_.bytes(); }
-    [[nodiscard]] std::string key_for(std::string_view role) const { return helper_key(main_key(), role); }
+    [[nodiscard]] const std::array<std::string, 4>& all_keys() const noexcept { return keys_; }
+    [[nodiscard]] std::string_view state_key() const noexcept { return keys_.back(); }
 
 private:
     kind type_;
     key name_;
+    std::array<std::string, 4> keys_;
 };
 
 }  // namespace tranca::inline v1::detail

@@ -2,6 +2,13 @@
 
 namespace tranca::inline v1::detail {
 
+std::array<std::string, 4> protocol::script_keys(kind type, std::string_view name) {
+    if (type == kind::mutex)
+        return {std::string{name}, helper_key(name, "queue"), helper_key(name, "tickets"), helper_key(name, "fences")};
+    return {std::string{name}, helper_key(name, "permit-queue"), helper_key(name, "permit-tickets"),
+            helper_key(name, "state")};
+}
+
 static bool is_unfinished_mark(const reply_view& item) {
     return item.type() == reply_view::kind::text && item.text() == "unfinished";
 }

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/compile.h>
 
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
@@ -15,9 +15,9 @@ constexpr std::size_t typical_request_size = 320;
 
 // Appends a RESP header, in which '*' announces a command and '$' an argument.
 void append_header(std::string& bytes, char type, std::size_t count) {
-    const fmt::format_int digits{count};
-    bytes += type;
-    bytes.append(digits.data(), digits.size()).append("\r\n");
+    std::array<char, 24> header;
+    const auto* const end = fmt::format_to(header.data(), FMT_COMPILE("{}{}\r\n"), type, count);
+    bytes.append(header.data(), static_cast<std::size_t>(end - header.data()));
 }
 
 std::size_t take_number(std::string_view& bytes) {
