@@ -4,6 +4,7 @@
 
 #include <tranca/detail/common/require_cxx20.hpp>
 
+#include <array>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -71,11 +72,7 @@ public:
     /// Appends a command.
     template <request_argument... Arguments>
         requires(sizeof...(Arguments) > 0)
-    request& add(const Arguments&... arguments) {
-        begin_command(sizeof...(arguments));
-        (append(arguments), ...);
-        return *this;
-    }
+    request& add(const Arguments&... arguments) { return add_all(std::array{std::string_view{text_of(arguments)}...}); }
 
     /// Appends a command whose number of arguments is known at run time only. Throws errc::invalid_argument if there
     /// are none: the server would not reply.
@@ -97,12 +94,11 @@ public:
 private:
     friend class detail::script;
 
-    void begin_command(std::size_t arguments);
-    void append(std::string_view bytes);
-    void append(const detail::token& owner);
-    void append(const key& name) { append(name.bytes()); }
-    void append(std::integral auto number) { append(std::to_string(+number)); }
-    void append(std::chrono::milliseconds duration) { append(duration.count()); }
+    static std::string_view text_of(std::string_view bytes) noexcept { return bytes; }
+    static std::string_view text_of(const key& name) noexcept { return name.bytes(); }
+    static std::string_view text_of(const detail::token& owner) noexcept;
+    static std::string text_of(std::integral auto number) { return std::to_string(+number); }
+    static std::string text_of(std::chrono::milliseconds duration) { return text_of(duration.count()); }
 
     std::string buffer_;  // The commands, encoded in RESP.
     std::size_t size_ = 0;

@@ -3,7 +3,11 @@
 namespace tranca::inline v1::detail {
 
 std::string mutex_protocol::value_for(const holder_id& holder) const {
-    return fmt::format("{}-{}", holder.owner.text(), holder.label(label_));
+    const auto label = holder.label(label_);
+    std::string value;
+    value.reserve(token::size + 1 + label.size());
+    value.append(holder.owner.text()).append("-").append(label);
+    return value;
 }
 
 request mutex_protocol::acquire(const token& owner, const std::optional<ticket>& waiting) const {

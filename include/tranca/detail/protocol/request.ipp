@@ -1,8 +1,9 @@
 #include <tranca/detail/protocol/script.hpp>
 
+#include <charconv>
 #include <vector>
 
-#include <fmt/compile.h>
+#include <fmt/format.h>
 
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
@@ -11,13 +12,20 @@ namespace tranca::inline v1 {
 
 namespace {
 
-constexpr std::size_t typical_request_size = 320;
+constexpr std::size_t typical_request_size = 512;
+constexpr std::size_t max_digits = 20;
+constexpr std::size_t max_framing = 1 + max_digits + 2 + 2;  // A type, a count and two line ends.
 
-// Appends a RESP header, in which '*' announces a command and '$' an argument.
-void append_header(std::string& bytes, char type, std::size_t count) {
-    std::array<char, 24> header;
-    const auto* const end = fmt::format_to(header.data(), FMT_COMPILE("{}{}\r\n"), type, count);
-    bytes.append(header.data(), static_cast<std::size_t>(end - header.data()));
+char* write_line_end(char* out) noexcept {
+    *out++ = '\r';
+    *out++ = '\n';
+    return out;
+}
+
+// Writes a RESP header, in which '*' announces a command and '$' an argument.
+char* write_header(char* out, char type, std::size_t count) noexcept {
+    *out++ = type;
+    return write_line_end(std::to_chars(out, out + max_digits, count).ptr);
 }
 
 std::size_t take_number(std::string_view& bytes) {
@@ -71,24 +79,24 @@ bool changes_state(const std::vector<std::string_view>& arguments) {
 
 }  // namespace
 
-void request::begin_command(std::size_t arguments) {
-    if (buffer_.empty()) buffer_.reserve(typical_request_size);
-    append_header(buffer_, '*', arguments);
-    ++size_;
-}
+std::string_view request::text_of(const detail::token& owner) noexcept { return owner.text(); }
 
-void request::append(std::string_view bytes) {
-    append_header(buffer_, '$', bytes.size());
-    buffer_.append(bytes).append("\r\n");
-}
-
-void request::append(const detail::token& owner) { append(owner.text()); }
-
+// The buffer is resized once, because appending piece by piece took a fifth of the instructions of a lock cycle.
 request& request::add_all(std::span<const std::string_view> arguments) {
     if (arguments.empty()) throw error(errc::invalid_argument, "a command needs at least its name");
-    begin_command(arguments.size());
+    const auto old_size = buffer_.size();
+    auto max_size = old_size + max_framing;
     for (const auto argument : arguments)
-        append(argument);
+        max_size += max_framing + argument.size();
+    if (buffer_.empty()) buffer_.reserve(typical_request_size);
+    buffer_.resize(max_size);
+    auto* end = write_header(&buffer_[old_size], '*', arguments.size());
+    for (const auto argument : arguments) {
+        end = write_header(end, '$', argument.size());
+        end = write_line_end(std::copy(argument.begin(), argument.end(), end));
+    }
+    buffer_.resize(static_cast<std::size_t>(end - buffer_.data()));
+    ++size_;
     return *this;
 }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include <tranca/detail/protocol/key.hpp>
 
@@ -17,10 +18,10 @@ public:
 
     [[nodiscard]] constexpr std::string_view sha1() const noexcept { return sha1_; }
 
-    /// Builds an EVALSHA request. A container among the arguments stands for its elements.
+    /// Builds an EVALSHA request. A vector among the arguments stands for its elements.
     template <class Keys = std::initializer_list<std::string_view>>
     [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
-        return build("EVALSHA", sha1_, keys.size(), keys, arguments...);
+        return build(as_strings("EVALSHA"), as_strings(sha1_), as_strings(keys.size()), keys, as_strings(arguments)...);
     }
 
     /// Is the first command one that call() has made?
@@ -32,20 +33,19 @@ public:
     std::string_view text;
 
 private:
-    [[nodiscard]] request build(const auto&... arguments) const {
-        request command;
-        command.script_ = this;
-        command.begin_command((count(arguments) + ...));
-        (append(command, arguments), ...);
-        return command;
+    static auto as_strings(const request_argument auto& argument)
+        -> std::array<decltype(request::text_of(argument)), 1> {
+        return {request::text_of(argument)};
     }
+    static std::span<const std::string> as_strings(const std::vector<std::string>& strings) { return strings; }
 
-    static std::size_t count(const request_argument auto&) { return 1; }
-    static std::size_t count(const auto& strings) { return strings.size(); }
-    static void append(request& to, const request_argument auto& argument) { to.append(argument); }
-    static void append(request& to, const auto& strings) {
-        for (const auto& item : strings)
-            to.append(item);
+    [[nodiscard]] request build(const auto&... lists) const {
+        std::vector<std::string_view> arguments((lists.size() + ...));
+        auto end = arguments.begin();
+        ((end = std::copy(lists.begin(), lists.end(), end)), ...);
+        request command;
+        command.add_all(arguments).script_ = this;
+        return command;
     }
 
     std::string_view sha1_;
