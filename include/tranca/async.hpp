@@ -22,7 +22,8 @@
 /// Guarantees
 /// - Completions run on the caller's executor, never on a thread of the library. Each operation completes once.
 /// - A stop request ends a wait. A lock that was granted at the same time is released before the completion runs.
-/// - The client's destructor posts all pending completions, except those of acquires that start after it has begun.
+/// - The client's destructor posts all pending completions, except those of acquires and repeated releases that start
+///   after it has begun.
 /// - One thread serves all waits of a client.
 /// - An acquire that follows a release by the same client is not refused because that release is still on its way.
 /// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for

@@ -46,7 +46,7 @@ struct client_options {
     timespan max_idle_time{milliseconds{60'000}};
     /// Fences still grow if the server's clock is set back by less than this. The server keeps the last fence of a name
     /// for that long, in about 250 bytes. A quorum_mutex always keeps it for 15 minutes. A semaphore's recorded limit
-    /// also outlasts its last holder by this time.
+    /// also outlasts its last lease by this time; see semaphore.
     timespan max_clock_setback{milliseconds{30'000}};
     /// For passwords that change, such as IAM or Entra tokens. It replaces the endpoint's password, but not that of the
     /// sentinels. It is called for each new connection, on a thread of its own, and never twice at the same time.

@@ -52,7 +52,7 @@ public:
     ///
     /// At most one adopter succeeds, except across a failover. It takes one round trip, or three with `replicas`.
     /// After a lost reply or a temporary failure it retries for up to 10 s and less than the TTL, and then throws.
-    /// A failure never releases the lock. Unless the error is in_doubt(), the offer remains and can be adopted again.
+    /// Such an error never releases the lock. Unless it is in_doubt(), the offer remains and can be adopted again.
     /// Throws errc::invalid_argument for a text that is garbled or of another lock, and sends nothing then.
     [[nodiscard]] guard adopt(std::string_view text) const;
 

@@ -242,5 +242,14 @@ TEST_P(RetriedRelease, FreesTheLockIfTheFirstCallAskedForThat) {
     EXPECT_EQ(holders(), 0);
 }
 
+TEST_P(RetriedRelease, WorksForAnAsynchronousGuard) {
+    fail_once([&] { return held.release(); });
+    const auto result = std::make_shared<std::promise<release_result>>();
+    auto future = result->get_future();
+    async::guard{std::move(held)}.release([](const auto& work) { work(); },
+                                          [result](release_result outcome) { result->set_value(outcome); });
+    EXPECT_EQ(future.get(), release_result::released);
+}
+
 }  // namespace
 }  // namespace tranca::testing

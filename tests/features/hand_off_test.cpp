@@ -183,5 +183,15 @@ TEST_P(HandOff, AdoptionInDoubtDoesNotReleaseTheLock) {
     EXPECT_TRUE(lock_on(worker).try_acquire_for(500ms).empty());
 }
 
+TEST_P(HandOff, FailedReleaseAfterDoesNotBecomeAReleaseAfterALostReply) {
+    warm_up(through);
+    proxy.swallow_reply();
+    auto held = lock_on(through).acquire();
+    raw.must({"ACL", "SETUSER", "default", "resetkeys"});
+    EXPECT_EQ(held.release_after(1h), release_result::unknown);
+    raw.must({"ACL", "SETUSER", "default", "allkeys"});
+    EXPECT_TRUE(lock_on(worker).try_acquire_for(2s).empty());
+}
+
 }  // namespace
 }  // namespace tranca::testing

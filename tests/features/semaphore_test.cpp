@@ -395,6 +395,7 @@ TEST_F(Limit, IsForgottenSoonAfterALongLeaseEndsEarly) {
     EXPECT_LE(milliseconds{raw.pttl(state_key)}, 30s);
     held = permits.adopt(permits.acquire().hand_off(72h));
     EXPECT_LE(milliseconds{raw.pttl(state_key)}, 10s + 30s);
+    EXPECT_LE(milliseconds{raw.pttl("semaphore:thing")}, 10s);
 }
 
 }  // namespace

@@ -16,15 +16,15 @@ local function open_holders(holders_key, state_key, grace)
   }
 end
 
--- Makes the state expire one grace period after the last holder. Call this after any change.
+-- Makes the set expire with its last holder, and the state one grace period later. Call this after any change.
 local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then  -- The holder with the longest lease may have left.
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end

@@ -98,8 +98,10 @@ void guard::release(executor where, std::function<void(release_result)> done) {
     tranca::guard& self = *this;
     if (empty()) return where(std::bind_front(std::move(done), release_result::not_held));
     const auto held = detail::lease_of(self);
+    // A closing client does not wait for retries, because each failed one might start another.
+    const bool is_counted = !held->is_released() || !held->context().client().closing().stop_requested();
     const auto report = std::make_shared<pending_completion>(
-        held->context().client(), true, std::move(where),
+        held->context().client(), is_counted, std::move(where),
         [done = std::move(done)](operation_result& result) { done(result.released); });
     const auto [must_end_lease, result] = detail::internals::drop_share(self);
     if (must_end_lease) held->release_in_background(report);

@@ -68,6 +68,7 @@ upgrade_result upgrade_reader(blocking_context& this_thread, const shared_mutex&
         const auto fence = request_upgrade(this_thread, lock, holder, deadline);
         if (!fence) return upgrade_result::busy;
         if (*fence == 0) break;
+        const scope_exit after_renewals{[&] { holder.may_have_ttl(lock.times.ttl()); }};  // WAIT follows a renewal.
         try {
             if (is_wanted(lock.replicas))
                 static_cast<void>(replicate_grant(this_thread, lock, {&writer, 1}, lease_now(), deadline).get());

@@ -501,7 +501,7 @@ end
 return 0
 )lua"};
 
-constinit const script permits_renew_state{"c230def26b29814a1821757557b1040ebafcc31b",
+constinit const script permits_renew_state{"6101d53e070da896b159b6619d49518cdab0cf45",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -522,12 +522,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function refresh_limit(holders)
   local DAY = 86400000
@@ -550,7 +550,7 @@ close_holders(holders)
 return 1
 )lua"};
 
-constinit const script permits_transfer{"930be2236f3c5c50db74dca61cf2e036aea5d28d",
+constinit const script permits_transfer{"2b56cde004cdacbf58d187d15b82182ace11305f",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -571,12 +571,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function token_of(owner)
   local TOKEN_SIZE = 32
@@ -695,7 +695,7 @@ redis.call('PEXPIRE', fences, fence_ttl)
 return id
 )lua"};
 
-constinit const script semaphore_acquire{"a70acd84a1b821a2bc5e6839f894b8f6aca8be60",
+constinit const script semaphore_acquire{"d89f3d2907049cc1679b3f3ed057ef54b2cc8b1f",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -716,12 +716,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function refresh_limit(holders)
   local DAY = 86400000
@@ -939,7 +939,7 @@ close_holders(holders)
 return rejection or 'OK'
 )lua"};
 
-constinit const script semaphore_acquire_numbered{"f1e0cb5ecc5c96685ffc527469b086cadb5976f6",
+constinit const script semaphore_acquire_numbered{"d725a935d90da659f997cacef8027e406c5ac325",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -960,12 +960,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function refresh_limit(holders)
   local DAY = 86400000
@@ -1254,7 +1254,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_adopt{"a23b18ffeb190801384ba0e89d312d2f395f7d75",
+constinit const script semaphore_adopt{"b48abcb6afdc7c6c25c48cfcf99a7b9d761cdf40",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1275,12 +1275,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function token_of(owner)
   local TOKEN_SIZE = 32
@@ -1391,7 +1391,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script semaphore_release{"c2cb4d095e15d6f10992ad79a1d841611df16fb2",
+constinit const script semaphore_release{"0b0a2b609614c1b2428eabd18c5c6535b8ed3b1b",
 R"lua(local function token_of(owner)
   local TOKEN_SIZE = 32
   return string.sub(owner, 1, TOKEN_SIZE)
@@ -1460,12 +1460,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function refresh_limit(holders)
   local DAY = 86400000
@@ -1583,7 +1583,7 @@ close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script semaphore_set_limit{"c9af875e45bda838df43eae93c7257adfdb235d5",
+constinit const script semaphore_set_limit{"4c44870e2451eb11a73bc9b7cb00600d9cc8cdfd",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1604,12 +1604,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function refresh_limit(holders)
   local DAY = 86400000
@@ -1744,7 +1744,7 @@ close_holders(holders)
 return 1
 )lua"};
 
-constinit const script shared_acquire{"853491e4b75ebab20504fe4bf3cf83954e2168e3",
+constinit const script shared_acquire{"3778caf1bffc7040c3b3183d90f4a24e33668892",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -1765,12 +1765,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function permit_request(holders, owner, ttl, stamp, channel)
   return {
@@ -2006,7 +2006,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script shared_downgrade{"5049f4d226f231e6eb3f067d0f12a6212a04b094",
+constinit const script shared_downgrade{"7275284058199a114ebf739fedb0690851e333e3",
 R"lua(local function withdraw(queue_key, tickets_key, owner)
   if redis.call('HDEL', tickets_key, owner) == 1 then
     redis.call('ZREM', queue_key, owner)
@@ -2032,12 +2032,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function token_of(owner)
   local TOKEN_SIZE = 32
@@ -2205,7 +2205,7 @@ close_holders(holders)
 return reply
 )lua"};
 
-constinit const script shared_release{"7af7f2483fe31c368c060c3f61a815df195b0449",
+constinit const script shared_release{"3e7e828884d620ffcdfacf4d9107c865664462e3",
 R"lua(local READER, WRITER, UPGRADE = 'r', 'w', 'u'
 local MODE_POSITION = 34
 local function mode_of(owner)
@@ -2252,12 +2252,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function token_of(owner)
   local TOKEN_SIZE = 32
@@ -2412,7 +2412,7 @@ close_holders(holders)
 return queue.is_unfinished and {result, 'unfinished'} or result
 )lua"};
 
-constinit const script shared_upgrade{"598204710b0b8106d5cb4c29a46aef7baf2000f6",
+constinit const script shared_upgrade{"d9c68434b33e815f3d545e562aab502baf633c4d",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -2433,12 +2433,12 @@ local function close_holders(holders)
   if not holders.has_changed then
     return
   end
-  local state_ttl = holders.grace
-  if holders.count > 0 then
-    local last_expiry = holders.last_expiry or redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
-    state_ttl = string.format('%.0f', last_expiry - holders.now + holders.grace)
+  if holders.count > 0 and not holders.last_expiry then
+    holders.last_expiry = redis.call('ZRANGE', holders.key, '-1', '-1', 'WITHSCORES')[2]
+    redis.call('PEXPIRE', holders.key, string.format('%.0f', math.max(holders.last_expiry - holders.now, 1)))
   end
-  redis.call('PEXPIRE', holders.state, state_ttl)
+  local time_left = (holders.last_expiry or holders.now) - holders.now
+  redis.call('PEXPIRE', holders.state, string.format('%.0f', time_left + holders.grace))
 end
 local function permit_request(holders, owner, ttl, stamp, channel)
   return {

@@ -104,6 +104,9 @@ public:
     /// Returns when the lease expires. Unlike safe_until(), this does not move when another thread releases it.
     [[nodiscard]] clock::time_point valid_until() const noexcept { return steady_time_of(state().valid_until()); }
 
+    /// Records that a request may have set this TTL, so that the lease is released until it has certainly expired.
+    void may_have_ttl(milliseconds ttl) noexcept;
+
     // See guard.
     [[nodiscard]] bool held() const noexcept;
     [[nodiscard]] bool is_released() const noexcept { return has_ended_; }
@@ -119,7 +122,8 @@ public:
     /// silent server.
     release_result release_if_held() noexcept;
 
-    /// Releases without waiting. `listener` gets the result, perhaps on the I/O thread.
+    /// Releases without waiting. `listener` gets the result, perhaps on the I/O thread. Only a call with a listener
+    /// retries a release that has failed.
     void release_in_background(const std::shared_ptr<release_listener>& listener = {}) noexcept;
 
     /// Ends it without a release and without an event. False: it had ended before.
@@ -173,6 +177,7 @@ private:
     [[nodiscard]] lock_result send_while_valid(const lease_backend::request_maker& make_request);
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
     void renew_helper_keys_if_due(lease_time now) noexcept;
+    void conclude_extension(std::int64_t result, lease_time sent);
     void prolong(milliseconds ttl, lease_time sent);
 
     [[nodiscard]] bool lose_if_over() noexcept;

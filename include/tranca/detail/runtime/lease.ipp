@@ -232,19 +232,25 @@ bool lease::extend(milliseconds ttl) {
     const lease_clock_offset offset;
     const auto begun = lease_now();
     const auto ttl_to_send = std::max(ttl, renewal_ttl(begun));
-    const auto note_expiry = [&](lease_time now) { state_.may_have_ttl(ttl_to_send, now); };
-    change_state(note_expiry);
+    may_have_ttl(ttl_to_send);
     const auto outcome = send_while_valid(
         [&](std::size_t index) { return context_->commands_of(index).extend(holder(index), ttl_to_send); });
-    change_state(note_expiry);  // again, since the server may have executed it only now
+    may_have_ttl(ttl_to_send);  // again, since the server may have executed it only now
     if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
 
     const auto sent = outcome.value == 1 ? offset.lease_time_of(outcome.sent) : begun;
-    if (apply_extension(outcome.value, sent)) report_loss();
-    if (!held()) return false;
-    if (outcome.value != 1) throw context_->cannot("extend", error{errc::try_again, "it was downgraded meanwhile"});
-    if (ttl > context_->times.ttl()) prolong(ttl, sent);
+    conclude_extension(outcome.value, sent);
+    if (held() && ttl > context_->times.ttl()) prolong(ttl, sent);
     return held();
+}
+
+void lease::conclude_extension(std::int64_t result, lease_time sent) {
+    if (apply_extension(result, sent)) report_loss();
+    if (result != 1 && held()) throw context_->cannot("extend", error{errc::try_again, "it was downgraded meanwhile"});
+}
+
+void lease::may_have_ttl(milliseconds ttl) noexcept {
+    change_state([&](lease_time now) { state_.may_have_ttl(ttl, now); });
 }
 
 // The server has accepted a longer TTL. The guard relies on it only once the replicas have it, too.
@@ -256,8 +262,8 @@ void lease::prolong(milliseconds ttl, lease_time sent) {
         if (is_wanted(context_->replicas))
             static_cast<void>(await_replicas(this_thread, *context_, holders, ttl, context_->replicas.within).get());
     } catch (const error& failure) {
-        if (failure.reason() == errc::lease_lost) return report_lost("the key was gone");
-        throw context_->cannot("extend", failure);
+        if (failure.reason() != errc::lease_lost) throw context_->cannot("extend", failure);
+        return conclude_extension(0, sent);
     }
     change_state([&](lease_time now) { state_.prolong(ttl, sent, now); });
     io_.reschedule(*this);
@@ -347,7 +353,7 @@ release_result lease::release_if_held() noexcept {
 
 // Queues the release before it returns, so that a later request of this client goes behind it.
 void lease::release_in_background(const std::shared_ptr<release_listener>& listener) noexcept {
-    const auto ended = is_released() ? std::nullopt : begin_release();
+    const auto ended = is_released() && !listener ? std::nullopt : begin_release();
     if (!ended) {
         if (listener) listener->on_release(release_result::not_held);
         return;
@@ -411,12 +417,16 @@ broadcast lease::send_release(wait_context& requester, clock::time_point expired
     const call_options options{.is_idempotent = true, .repeat_until = expired_by, .is_release = true};
     auto calls = backend().send(requester, *context_, options, make_request);
     leave_local_queue();
-    for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late; ++index)
+    for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late && !retirement_; ++index)
         repeat_release(*context_, index, owner(index), calls[index]);
     return calls;
 }
 
 release_result lease::end_release(const lock_result& outcome, release_listener* listener) noexcept {
+    // Before a transfer is confirmed, a release of the old owner token could free the lock.
+    if (retirement_ && !outcome.failure && acquired_.acquire_may_arrive_late)
+        for (std::size_t index = 0; index < context_->key_count(); ++index)
+            repeat_release(*context_, index, owner(index), nullptr);
     const auto result = change_state([&] { return state_.end_release(outcome); });
     if (result != release_result::released) leave_local_queue();  // the release may not have been sent
     std::string_view detail = outcome.failure ? outcome.failure->what() : "";

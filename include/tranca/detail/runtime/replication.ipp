@@ -85,6 +85,8 @@ task<replicated_grant> replicate_grant(wait_context& requester, const lock_conte
             // No guard exists yet, so a lost grant is a temporary failure after which the caller may start over.
             if (thrown.reason() == errc::lease_lost) throw error(errc::too_few_replicas, thrown.text());
             failure = thrown;
+        } catch (const std::bad_alloc&) {
+            failure = no_memory();
         }
         const auto retry_at = retries.on_failure(failure->reason(), lock.was_reached(), clock::now());
         if (retry_at) co_await sleep_until(requester, *retry_at);
