@@ -34,9 +34,10 @@ struct credentials {
 ///     const tranca::counters numbers;
 ///     tranca::client redis{"redis://localhost", {.on_event = numbers, .max_idle_connections = 4}};
 struct client_options {
-    /// Called for every event, such as a failure in a destructor; see event and is_failure(). Once the client, its locks
-    /// and its guards are destroyed, no call is running or will start, and events that were still queued are dropped.
-    /// The last of those destructors waits for calls on other threads, so do not hold anything that the handler needs.
+    /// Called for every event, such as a failure in a destructor; see event and is_failure(). Once the client, its
+    /// locks and its guards are destroyed, no call is running or will start, and events that were still queued are
+    /// dropped. The last of those destructors waits for calls on other threads, so do not hold anything that the
+    /// handler needs.
     std::function<void(const event&)> on_event{};
     /// How many connections for command(), fenced values and `replicas` stay open. Others are closed a second
     /// after their last use.

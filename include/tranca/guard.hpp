@@ -62,8 +62,8 @@ public:
     /// True if it was released or abandoned, or never held anything. No I/O.
     [[nodiscard]] bool is_released() const noexcept;
 
-    /// Returns when `if (held)` turns false unless the lease is renewed. For a guard that is already false, returns when
-    /// that happened. No I/O.
+    /// Returns when `if (held)` turns false unless the lease is renewed. For a guard that is already false, returns
+    /// when that happened. No I/O.
     [[nodiscard]] clock::time_point safe_until() const noexcept;
 
     /// Requested when the lease is lost, but not by a release. Its callbacks run on a thread of the library, or in the
@@ -90,9 +90,9 @@ public:
     ///
     ///     if (held.extend(10min)) run_a_step_that_may_freeze_the_process();
     ///
-    /// A shorter TTL counts as the lock's own, and the margin grows in proportion. Every later renewal covers the rest of
-    /// this TTL, but a failover can still lose the extension before the next renewal. The `replicas` option makes that
-    /// less likely, because the call then waits for them. Add one round trip for that, and one for a semaphore or
+    /// A shorter TTL counts as the lock's own, and the margin grows in proportion. Every later renewal covers the rest
+    /// of this TTL, but a failover can still lose the extension before the next renewal. The `replicas` option makes
+    /// that less likely, because the call then waits for them. Add one round trip for that, and one for a semaphore or
     /// shared_mutex.
     ///
     /// @throws error as extend() does, errc::too_few_replicas, or errc::invalid_argument unless `ttl` is positive.

@@ -1,6 +1,7 @@
 #pragma once
 
-// Threads and coroutines run the same code. A function that may wait returns a task, and waits by wait_context::wait_until().
+// Threads and coroutines run the same code. A function that may wait returns a task, and waits by
+// wait_context::wait_until().
 
 #include <cassert>
 #include <coroutine>
