@@ -1,4 +1,4 @@
-/* M10: the fencing numbers of one server (detail/protocol/fence.hpp, mutex_fence.lua): ids of a Redis stream, which are
+/* M10: the fencing tokens of one server (detail/protocol/fence.hpp, mutex_fence.lua): ids of a Redis stream, which are
  * "milliseconds-number". The scripts of the permits compute their fences by the same rule (permit_fence.lua).
  * A new id is the server's clock, or one more than the last id if that is not smaller. So a fence is larger than all before it, also
  * when the stream was lost in between, as long as the clock has gone on.

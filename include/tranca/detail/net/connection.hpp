@@ -9,7 +9,7 @@
 // The sockets are ours, since hiredis 0.14 has no TLS and no time limit for a whole call.
 //
 // Every call ends within its time limit, even if signals arrive or the server hangs, closes, or sends garbage. After a
-// transport error or a time-out round_trip() cannot be used again, so a late reply is never taken for the next one.
+// transport error or a timeout round_trip() cannot be used again, so a late reply is never taken for the next one.
 // The process gets no SIGPIPE. In a child after fork() round_trip() throws errc::forked, and nothing is sent.
 // If a firewall or load balancer drops the connection, a request fails with connection_lost before its time is over,
 // and an idle connection within 15 seconds. It does not reconnect: `pipeline` does. Not thread-safe.

@@ -161,7 +161,7 @@ void lease::on_renewal_failed(const error& failure) noexcept {
     const bool is_new = change_state([&](lease_time now) {
         state_.renew_soon(now);
         const bool differs = !last_failure_ || last_failure_->reason() != failure.reason();
-        // A time-out does not replace an earlier error, which explains more: the last retries have hardly any time.
+        // A timeout does not replace an earlier error, which explains more: the last retries have hardly any time.
         if (!last_failure_ || failure.reason() != errc::timeout) last_failure_.reset(new (std::nothrow) error{failure});
         return differs;
     });
