@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <exception>
 #include <fstream>
+#include <iostream>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -64,6 +65,11 @@ int report_current_exception() {
 
 // Passes Google Benchmark's messages on to stderr, and explains the warning that Debian's build of it prints.
 class explaining_buffer final : public std::stringbuf {
+public:
+    explaining_buffer() : original_(std::cerr.rdbuf(this)) {}
+    ~explaining_buffer() override { std::cerr.rdbuf(original_); }
+
+private:
     int sync() override {
         const bool is_warning = view().find("Library was built as DEBUG") != std::string_view::npos;
         fmt::print(stderr, "{}{}", view(), is_warning ? explanation : "");
@@ -73,6 +79,7 @@ class explaining_buffer final : public std::stringbuf {
 
     static constexpr const char* explanation =
         "This is harmless: it means your system's Google Benchmark, not tranca, and none of its code is timed.\n";
+    std::streambuf* original_;
 };
 
 // Joins several calls of RunSpecifiedBenchmarks() into one table and one JSON document.
@@ -112,12 +119,10 @@ void run_work_by_work(benchmark::BenchmarkReporter& table, const std::string& js
 
 int run_benchmarks() try {
     explaining_buffer buffer;
-    std::ostream messages{&buffer};
-    auto* const display = benchmark::CreateDefaultDisplayReporter();
-    display->SetErrorStream(&(messages << std::unitbuf));
     const char* const json_path = std::getenv("TRANCA_BENCH_RESULTS");
-    if (json_path == nullptr) return benchmark::RunSpecifiedBenchmarks(display) > 0 ? 0 : 2;
-    run_work_by_work(*display, json_path);
+    if (json_path == nullptr) return benchmark::RunSpecifiedBenchmarks() > 0 ? 0 : 2;
+    benchmark::ConsoleReporter table{benchmark::ConsoleReporter::OO_Tabular};
+    run_work_by_work(table, json_path);
     return 0;
 } catch (const std::exception&) {
     return report_current_exception();
