@@ -132,6 +132,10 @@ const auto next = acquire("b", 50, 100, {.fence = 2});
 const auto reader = acquire("r", 0, 1, {.fence = 9, .shared = true});
 const auto idle =
     joined(acquire("a", 0, 1), release("a", 10, 11), acquire("b", 5, 600, {.fence = 2}));  // from 11 to 600
+history paused_waiter(const std::string& attempt, instant from, instant to) {
+    return joined(acquire(attempt, from, to, {.outcome = phase::failed, .process = 9}), fault("stop", from, 9),
+                  fault("continue", to, 9));
+}
 const auto late = acquire("a", 0, 700, {.wait = 100, .outcome = phase::failed});
 const rules search{.search = true};
 const rules search_resends{.search = true, .resends = true};
@@ -223,6 +227,9 @@ const std::vector<example> examples{
             joined(without_reply("a", 0, {.wait = 100}), fault("kill", 50, 1), fault("cut", 2'000))),
     finds("bounded_waits", "FreeWhileOneWaits", joined(idle), {.idle = 500ms}),
     accepts("bounded_waits", "FreeForAMoment", joined(idle), {.idle = 600ms}),
+    finds("bounded_waits", "FreeBehindOnePausedWaiter", joined(idle, paused_waiter("x", 4, 300)), {.idle = 500ms}),
+    accepts("bounded_waits", "FreeBehindTwoPausedWaiters",
+            joined(idle, paused_waiter("x", 4, 300), paused_waiter("y", 301, 590)), {.idle = 500ms}),
     accepts("bounded_waits", "FreeDuringAStall", joined(idle, fault("stall", 50, 0, 300)), {.idle = 290ms}),
     finds("bounded_waits", "FreeForLongerThanAStall", joined(idle, fault("stall", 50, 0, 300)), {.idle = 250ms}),
     accepts("bounded_waits", "PerhapsHeldByAKilledProcess",

@@ -15,6 +15,21 @@ bool exclude_each_other(const attempt& acquisition, const attempt& other) {
     });
 }
 
+// A paused waiter may be granted the lock and keep it for one lease. rules::idle allows for one such waiter, and this
+// returns the time that further ones explain.
+instant further_paused_time(const evidence& of, const attempts& all, const idle_span& span) {
+    instant total = 0, longest = 0, counted_until = span.from;
+    for (const auto& waiter : all) {
+        const auto from = std::max(waiter.requested, counted_until);  // Overlapping pauses count once.
+        const auto to = std::min({waiter.replied, waiter.died, span.from + span.length});
+        const auto paused = from < to ? std::min(of.stopped(waiter.process, from, to), waiter.lease * per_ms) : 0;
+        if (paused > 0) counted_until = to;
+        total += paused;
+        longest = std::max(longest, paused);
+    }
+    return total - longest;
+}
+
 }  // namespace
 
 std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit) {
@@ -61,7 +76,9 @@ void check_waits(const evidence& of, const reporter& report) {
         }
         const auto longest = of.by.idle.count() * per_ms;
         for (const auto& span : idle_spans(all, of.by.limit))
-            if (span.length > longest && span.length - of.stalled(span.from, span.from + span.length) > longest)
+            if (span.length > longest &&
+                span.length - of.stalled(span.from, span.from + span.length) - further_paused_time(of, all, span) >
+                    longest)
                 report(lock, span.from, "free for " + in_ms(span.length) + " while somebody waited");
     }
 }
