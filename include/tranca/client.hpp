@@ -54,6 +54,8 @@ struct client_options {
     /// Open connections are replaced without a gap after three quarters of the time until `expires_at`.
     /// If it is slow or throws, the last credentials are tried. A call may still run after the client is destroyed.
     std::function<tranca::credentials()> credentials{};
+    /// Like `credentials`, but for the sentinels. It replaces endpoint::sentinel_password.
+    std::function<tranca::credentials()> sentinel_credentials{};
 };
 
 /// The connections to Redis that locks share. Most processes need one client.
@@ -75,7 +77,7 @@ struct client_options {
 /// - Its threads have ended once it is destroyed, together with its locks and guards. Only a name look-up or a call of
 ///   client_options::credentials may go on. A plug-in that contains tranca stays mapped after dlclose().
 /// - A child made by fork() uses new connections, and leaves those of its parent alone.
-/// - With Sentinel and in a Cluster, waits, renewals and releases follow a failover.
+/// - Waits, renewals and releases follow a failover of Sentinel or Cluster, and a change of a server's DNS name.
 ///
 /// Not guaranteed
 /// - That the server exists: the first command finds out.

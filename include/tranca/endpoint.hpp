@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,10 +32,10 @@ struct tls_options {
 ///     redis-sentinel://worker:p%40ss@s1.example.com,s2.example.com:26380/mymaster/5
 ///     redis-cluster://worker:p%40ss@n1.example.com,n2.example.com:7000
 ///
-/// Options in the URL: db, client_name, password_file, connect_timeout and command_timeout with their unit (`500ms`,
-/// `2s`); with TLS (rediss://, rediss-sentinel://, rediss-cluster://) ca_file, ca_directory, certificate, private_key,
-/// server_name and verify (yes or no); with sentinels sentinel_user, sentinel_password, sentinel_timeout and
-/// check_every.
+/// Options in the URL: db, client_name, password_file, and connect_timeout, command_timeout and check_every with their
+/// unit (`500ms`, `2s`); with TLS (rediss://, rediss-sentinel://, rediss-cluster://) ca_file, ca_directory,
+/// certificate, private_key, server_name and verify (yes or no); with Sentinel or Cluster address_map; with Sentinel
+/// sentinel_user, sentinel_password, sentinel_password_file and sentinel_timeout.
 ///
 /// User and password are percent-encoded, and so is an @ anywhere else; a plus stays a plus. No password appears in any
 /// text. Nothing is looked up here: the first command finds out whether the host exists.
@@ -71,16 +72,23 @@ struct TRANCA_API endpoint {
     tls_options tls{};                              ///< Only for transport::tls.
 
     deployment servers = deployment::single;  ///< One server, Sentinel or Cluster.
-    std::vector<address> seeds{};     ///< Asked in this order at first; later the one that replied last comes first.
+    std::vector<address> seeds{};     ///< Sentinels or Cluster nodes. A DNS name stands for all of its addresses.
     std::string master_name{};        ///< As in the sentinels' `sentinel monitor NAME ...`.
     std::string sentinel_user{};      ///< ACL user on the sentinels; empty: the default user.
     std::string sentinel_password{};  ///< Of the sentinels; empty: no AUTH is sent to them.
-    /// For each sentinel: connecting and its reply together. The whole search for the master ends after
-    /// connect_timeout or command_timeout, whichever is longer.
+    /// How long one sentinel may take to connect and reply. A whole round of discovery ends after connect_timeout or
+    /// command_timeout, whichever is longer.
     timespan sentinel_timeout{milliseconds{500}};
-    /// After this time, the next request makes the client ask a sentinel for the master again. After a
-    /// manual failover the old master still accepts commands for some seconds. 0: ask only after a failure.
+    /// How long a route stays trusted without a reply. After that, an acquire first confirms it with the sentinels,
+    /// the Cluster or DNS. A client that is in use also polls its sentinels at this interval, and a Cluster or DNS at
+    /// five times this interval. With 0, the client looks for its server only after a failure or for a new connection.
     timespan check_every{milliseconds{1'000}};
+    /// A file whose first line replaces `sentinel_password`. It is read for each new connection.
+    std::string sentinel_password_file{};
+    /// Translates the addresses that sentinels and Cluster nodes announce, for Docker, NAT and port forwarding. A key
+    /// with port 0 matches every port of its host, and a value with port 0 keeps the announced port. TLS verifies the
+    /// translated host. In a URL: `address_map=172.17.0.2:6379=localhost:7000,redis-1=localhost`.
+    std::map<address, address> address_map{};
 
     /// Reads a URL. Throws errc::invalid_url or errc::invalid_argument; the text never holds the password. No I/O.
     [[nodiscard]] static endpoint parse(std::string_view url);
@@ -88,7 +96,7 @@ struct TRANCA_API endpoint {
     /// Throws errc::invalid_argument if a member is out of range. No I/O.
     void validate() const;
 
-    /// The same account and options on this one server, such as a node of the Cluster. No I/O.
+    /// Returns the same settings for one announced server, such as a Cluster node. Applies `address_map`. No I/O.
     [[nodiscard]] endpoint at(const address& server) const;
 
     /// For people: "redis://worker@host:6380/5", without any password. No I/O.

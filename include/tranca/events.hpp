@@ -49,6 +49,10 @@ struct event {
         renewed = 13,   ///< A lease was renewed in the background.
         /// A failure: background work or an executor threw the exception in `detail`. `key` may be empty.
         background_error = 14,
+        /// A master was replaced, hash slots have moved, or a DNS name leads elsewhere; see `detail`. `key` is empty.
+        topology_changed = 15,
+        /// A failure: the sentinels, the Cluster or DNS stopped answering. Reported once per outage; `key` is empty.
+        discovery_failed = 16,
     };
 
     kind type;                            ///< Says which of the other members count.

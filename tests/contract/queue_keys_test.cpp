@@ -1,5 +1,5 @@
 // The keys of a lock: their names, how long they last, and what their loss or a late request does.
-#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include "contract/queue_fixture.hpp"
 

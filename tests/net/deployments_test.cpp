@@ -1,5 +1,5 @@
 // Sentinel and Redis Cluster work, with the account that the reference gives for each. ../system has the rest.
-#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include "support/cluster_set.hpp"
 #include "support/documented_acl.hpp"

@@ -5,7 +5,7 @@
 //     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... }
 #pragma once
 
-#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include "support/cluster_set.hpp"
 

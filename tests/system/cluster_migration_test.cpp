@@ -186,7 +186,7 @@ TEST_F(ClusterMigration, TryWaitsForOwnReleaseThatIsStillAtTheOldNode) {
     held.release();
     EXPECT_TRUE(throughout(500ms, [&] { return to->must({"EXISTS", "lock:" + name}).integer == 1; }));
     auto& servers = state_of(patient)->transport().servers();
-    servers.learn({redirect::kinds::moved, slot, {servers.known(slot).host, to->port()}});
+    servers.on_moved({redirect::kinds::moved, slot, {servers.known(slot).host, to->port()}}, clock::now());
     const auto thawing = call_after(1s, [&] { silence.end(); });
     EXPECT_TRUE(lock.try_acquire());
 }

@@ -1,7 +1,7 @@
 // Names in several hash slots of a Cluster: one at each of its nodes.
 
-#include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/fence.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include "features/multi_mutex_fixture.hpp"
 #include "support/cluster_fixture.hpp"

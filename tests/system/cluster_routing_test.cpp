@@ -163,7 +163,7 @@ TEST(ClusterRefusal, StandaloneServerIsAPermanentError) {
     const auto failure = error_of([&] { return mutex{redis, "a"}.try_acquire_for(60s); });
     EXPECT_LT(since.elapsed(), 20s);
     EXPECT_EQ(failure.reason(), errc::server);
-    EXPECT_THAT(failure.text(), HasSubstr("no node of a Cluster"));
+    EXPECT_THAT(failure.text(), HasSubstr("not a Cluster node"));
 }
 
 TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
@@ -223,9 +223,10 @@ TEST_F(ClusterBadReplies, SlotMapRequestsAreRateLimited) {
     const stopwatch since;
     EXPECT_TRUE(eventually(20s, [&] {
         EXPECT_TRUE(thrown_by([&] { redis.command("GET", "a"); }));
-        return since.elapsed() > 300ms && server.commands(named("CLUSTER")) >= 3;
+        return since.elapsed() > 300ms && server.commands(text_like("CLUSTER SLOTS")) >= 3;
     }));
-    EXPECT_LE(server.commands(named("CLUSTER")), static_cast<std::size_t>(since.elapsed_ms().count()) / 50 + 2);
+    EXPECT_LE(server.commands(text_like("CLUSTER SLOTS")),
+              static_cast<std::size_t>(since.elapsed_ms().count()) / 50 + 2);
 }
 
 }  // namespace

@@ -5,12 +5,17 @@
 
 #include <tranca/detail/net/connection.hpp>
 
+#include "support/sentinel_fixture.hpp"
+
 namespace {
 
 // The ports of 127.0.0.1 that every name stands for, in this order.
-std::vector<std::uint16_t>& ports() {
-    static std::vector<std::uint16_t> all;
-    return all;
+std::vector<std::uint16_t> ports;
+std::mutex ports_mutex;
+
+void resolve_names_to(std::vector<std::uint16_t> new_ports) {
+    const std::lock_guard lock{ports_mutex};
+    ports = std::move(new_ports);
 }
 
 std::atomic<bool> is_name_service_silent{false};
@@ -42,7 +47,8 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
         return 0;
     }
     is_name_service_silent.wait(true);
-    for (auto port = ports().rbegin(); port != ports().rend(); ++port)
+    const std::lock_guard lock{ports_mutex};
+    for (auto port = ports.rbegin(); port != ports.rend(); ++port)
         *results = make_entry(*port, *results);
     return *results == nullptr ? EAI_NONAME : 0;
 }
@@ -62,27 +68,28 @@ using ConnectionAddresses = redis_fixture;
 
 TEST_F(ConnectionAddresses, AreTriedWhileTheFirstOneIsSilent) {
     const full_listener nobody;
-    ports() = {nobody.where().port, static_cast<std::uint16_t>(server.port())};
+    resolve_names_to({nobody.where().port, static_cast<std::uint16_t>(server.port())});
     connection redis{endpoint::parse("redis://silent-first.example?connect_timeout=10s")};
     EXPECT_EQ(redis.command(request{"PING"}).text(), "PONG");
 }
 
 TEST_F(ConnectionAddresses, AreAllTriedWithinAShortTimeout) {
     const full_listener nobody;
-    ports().assign(5, nobody.where().port);  // the usual 250 ms for each would exceed the timeout
-    ports().push_back(server.port());
+    std::vector addresses(5, nobody.where().port);  // the usual 250 ms for each would exceed the timeout
+    addresses.push_back(server.port());
+    resolve_names_to(addresses);
     const auto where = endpoint::parse("redis://short.example?connect_timeout=1s");
     EXPECT_FALSE(connection{where}.is_stale());
 }
 
 TEST_F(ConnectionAddresses, AreTriedAtOnceAfterARefusal) {
-    ports() = {static_cast<std::uint16_t>(free_port()), static_cast<std::uint16_t>(server.port())};
+    resolve_names_to({static_cast<std::uint16_t>(free_port()), static_cast<std::uint16_t>(server.port())});
     EXPECT_FALSE(connection{endpoint::parse("redis://refused-first.example")}.is_stale());
 }
 
 TEST_F(ConnectionAddresses, ThatAllFailEndInTime) {
     const full_listener nobody;
-    ports() = {nobody.where().port, static_cast<std::uint16_t>(free_port()), nobody.where().port};
+    resolve_names_to({nobody.where().port, static_cast<std::uint16_t>(free_port()), nobody.where().port});
     const auto where = endpoint::parse("redis://dead.example?connect_timeout=1s");
     EXPECT_TRUE(takes_between(
         1s, 2s, [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed); }));
@@ -90,7 +97,7 @@ TEST_F(ConnectionAddresses, ThatAllFailEndInTime) {
 
 class SilentNameService : public redis_fixture {
 protected:
-    SilentNameService() { ports() = {server.port()}; }
+    SilentNameService() { resolve_names_to({server.port()}); }
     ~SilentNameService() override { set_silent(false); }
 
     static void set_silent(bool is_silent) {
@@ -113,7 +120,7 @@ TEST_F(SilentNameService, DoesNotHoldAWaiterBeyondItsDeadline) {
 }
 
 TEST_F(SilentNameService, DoesNotHoldAReleaseBeyondItsTimeLimits) {
-    const client redis{"redis://silent.example?connect_timeout=500ms&command_timeout=500ms"};
+    const client redis{"redis://silent.example?connect_timeout=500ms&command_timeout=500ms&check_every=0"};
     auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
     set_silent(true);
     kill_connections(server);
@@ -122,6 +129,74 @@ TEST_F(SilentNameService, DoesNotHoldAReleaseBeyondItsTimeLimits) {
     EXPECT_LT(since_start.elapsed(), 3s);
     set_silent(false);
     EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.exists("lock:a") == 0; }));
+}
+
+TEST_F(SilentNameService, DoesNotKeepAHolderFromReconnecting) {
+    const client redis{"redis://silent.example?command_timeout=20s"};
+    auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
+    set_silent(true);
+    kill_connections(server);
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+class DnsChange : public redis_fixture {
+protected:
+    DnsChange() { resolve_names_to({server.port()}); }
+
+    const counters events;
+    const client following{"redis://cache.example?check_every=20ms&command_timeout=20s", {.on_event = events}};
+};
+
+TEST_F(DnsChange, MovesAClientOnlyWhenItsAddressHasDisappeared) {
+    const redis_server green;
+    const auto held = mutex{following, "thing", {.lease = {.ttl = 600s, .renew_every = 0ms}}}.acquire();
+    resolve_names_to({green.port(), server.port()});
+    EXPECT_TRUE(throughout(500ms, [&] { return static_cast<bool>(held); }));
+    resolve_names_to({green.port()});
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
+    const auto next = mutex{following, "thing"}.try_acquire();
+    EXPECT_EQ(green.raw().exists(lock_key), 1);
+}
+
+TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
+    const tcp_proxy other_address{server.tcp()};
+    const client direct{server.url()};
+    const auto wait_on = [](const client& waiter) {
+        return semaphore{waiter, "thing", 1}.try_acquire_for(generous_timeout);
+    };
+    const auto has_waiters = [&](std::size_t count) {
+        return eventually(generous_timeout, [&] {
+            return std::cmp_equal(semaphore{direct, "thing", 1}.inspect().waiters, count);
+        });
+    };
+    auto held = wait_on(following);
+    auto first = std::async(std::launch::async, wait_on, std::cref(following));
+    ASSERT_TRUE(has_waiters(1));
+    auto second = std::async(std::launch::async, wait_on, std::cref(direct));
+    ASSERT_TRUE(has_waiters(2));
+    resolve_names_to({other_address.where().port});
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::topology_changed) == 1; }));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_TRUE(first.get());
+    EXPECT_TRUE(second.get());
+}
+
+TEST(SeedName, StandsForAllOfItsAddresses) {
+    const fake_server hung{never_replying()}, blank{always("*-1\r\n")}, working{always(naming(fresh().port()))};
+    resolve_names_to({hung.where().port, blank.where().port, working.where().port});
+    const client redis{"redis-sentinel://sentinels.example/main"};
+    EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));
+}
+
+// The certificate is valid for 127.0.0.1, but not for the name.
+TEST(DnsTls, VerifiesTheNameRatherThanTheAddress) {
+    const redis_server secure{{.tls = &certificates()}};
+    resolve_names_to({secure.tls().port});
+    for (const std::string url : {"rediss://other.example", "rediss-cluster://other.example"}) {
+        client redis{url + "?connect_timeout=20s&ca_file=" + certificates().ca().native()};
+        EXPECT_TRUE(fails_with(errc::tls_failed, "mismatch", [&] { redis.command("PING"); })) << url;
+    }
 }
 
 }  // namespace

@@ -26,18 +26,17 @@ TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     EXPECT_EQ(set.master().must({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
 }
 
-TEST_F(SentinelSearch, SkipsDeadSentinelsAndRemembersTheWorkingOne) {
+TEST_F(SentinelSearch, FindsTheMasterWithAMinorityOfSentinels) {
     fake_server working{always(naming(set.master_port()))};
     fake_server silent{never_replying()};
     auto where = asking({silent.where().port, free_port(), working.where().port});
     where.sentinel_timeout = 200ms;
-    where.command_timeout = 300ms;
+    where.command_timeout = 500ms;
     client redis{where};
     redis.command("PING");
     EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // reason to ask again
     EXPECT_EQ(redis.command("PING").text(), "PONG");
-    EXPECT_GE(working.commands().size(), 2u);
-    EXPECT_EQ(silent.connections_seen(), 1u);
+    EXPECT_GE(working.commands(text_like("GET-MASTER-ADDR")), 2u);
 }
 
 // Each takes half of its time limit, as a TLS handshake with another continent may.
@@ -223,6 +222,15 @@ TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
         EXPECT_TRUE(lock.try_acquire_for(30s));
         EXPECT_EQ(redis.server().port, master.port());
     }
+}
+
+TEST_F(SentinelSearch, NeedsOnlyTheSentinelPermissionsOfVersion1) {
+    for (std::size_t i = 0; i < sentinel_set::size; ++i)
+        ASSERT_EQ(
+            set.ask(i, {"ACL", "SETUSER", "narrow", "on", ">pw", "resetchannels", "+sentinel|get-master-addr-by-name"}),
+            "OK");
+    const client redis{url + "&sentinel_user=narrow&sentinel_password=pw"};
+    EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));
 }
 
 }  // namespace

@@ -154,8 +154,8 @@ TEST_F(SentinelSwitch, RightsAtTheOldMasterDoNotCountForTheNewOne) {
 }
 
 TEST_F(SentinelSwitch, IsNotDelayedByASentinelThatHangs) {
-    tcp_proxy first{sentinel.where()};
-    auto where = asking({first.where().port, sentinel.where().port});
+    tcp_proxy first{sentinel.where()}, second{sentinel.where()};
+    auto where = asking({first.where().port, second.where().port, sentinel.where().port});
     where.check_every = 50ms;
     where.sentinel_timeout = where.connect_timeout = 60s;
     client redis{where};

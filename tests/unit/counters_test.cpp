@@ -52,7 +52,7 @@ std::map<std::string, double> samples_of(const counters& numbers, std::string_vi
 
 TEST(Counters, CountEachEventKindSeparately) {
     const auto kinds = every_kind();
-    ASSERT_EQ(kinds.size(), 15U);
+    ASSERT_EQ(kinds.size(), 17U);
     counters numbers;
     for (std::size_t index = 0; index < kinds.size(); ++index)
         for (std::size_t times = 0; times <= index; ++times)
@@ -69,7 +69,7 @@ TEST(Counters, CountEachEventKindSeparately) {
 
 TEST(Counters, DropAKindTheyDoNotKnow) {
     counters numbers;
-    for (const int number : {15, 1'000'000, -1}) {
+    for (const int number : {17, 1'000'000, -1}) {
         report(numbers, static_cast<event::kind>(number), 1s);
         EXPECT_EQ(numbers.count(static_cast<event::kind>(number)), 0U);
     }

@@ -1,5 +1,5 @@
 // URLs: what is read from them, what is refused, what is shown.
-#include <tranca/detail/net/router.hpp>
+#include <tranca/detail/net/discovery.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -142,7 +142,7 @@ TEST(Endpoint, DecodesPercentSignsOnce) {
 TEST(Endpoint, DerivedEndpointsGetTheRightCredentials) {
     const auto sentinels = endpoint::parse(
         "rediss-sentinel://me:p@s1,s2/m/3?sentinel_user=watch&sentinel_password=q&sentinel_timeout=90ms&ca_file=/ca");
-    EXPECT_EQ(members_of(sentinel_endpoint(sentinels, sentinels.seeds[1])),
+    EXPECT_EQ(members_of(sentinel_endpoint(sentinels).at(sentinels.seeds[1])),
               "kind=tls host=s2 port=26379 user=watch password=q connect_timeout=90ms command_timeout=90ms "
               "ca_file=/ca");
     EXPECT_EQ(members_of(sentinels.at({"10.0.0.1", 6380})),
@@ -319,6 +319,19 @@ TEST(EndpointRefusal, CoversSentinelAndClusterMembers) {
     EXPECT_EQ(endpoint({.kind = endpoint::transport::unix_socket, .servers = sentinel}).printable(), "invalid://");
     EXPECT_NO_THROW(client(endpoint{.servers = sentinel, .seeds = {{"s1", 26379}, {"s2", 7000}}, .master_name = "m"}));
     EXPECT_NO_THROW(client(endpoint{.servers = cluster, .seeds = {{"n1", 6379}, {"n2", 7000}}}));
+}
+
+TEST(Endpoint, TranslatesAnnouncedAddressesOnce) {
+    const auto where = endpoint::parse("redis-cluster://seed?address_map=a:1=b:2,b:2=a:1,a=c,[::2]:3=[::1]:4");
+    EXPECT_EQ(where.at({"a", 1}).printable(), "redis://b:2");
+    EXPECT_EQ(where.at({"a", 1}).at({"b", 2}).printable(), "redis://b:2");
+    EXPECT_EQ(where.at({"a", 9}).printable(), "redis://c:9");
+    EXPECT_EQ(where.at({"b", 9}).printable(), "redis://b:9");
+    EXPECT_EQ(where.at({"::2", 3}).printable(), "redis://[::1]:4");
+    for (const std::string invalid : {"a", "a=", "=b", "a=b:0", "a=b,a=c", "a=b%20c"})
+        EXPECT_TRUE(thrown_by([&] { return endpoint::parse("redis-cluster://seed?address_map=" + invalid); }))
+            << invalid;
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { return endpoint::parse("redis://a?address_map=a=b"); }));
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // Names in Redis: what is accepted, how they are shown, which part a Cluster hashes, and the names of helper keys.
-#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 namespace tranca::testing {
 namespace {

@@ -130,5 +130,22 @@ TEST_F(LeaseState, LongerExtensionDoesNotReviveIt) {
     EXPECT_EQ(state.held_until(), end);
 }
 
+TEST_F(LeaseState, IsRenewedAfterAChangeOfMasterUntilTheNewOneReplies) {
+    state.on_master_change(start + 2s);
+    EXPECT_FALSE(state.on_extension(nullptr, start + 1s, start + 2s)) << "a reply of the former master";
+    EXPECT_EQ(state.on_timer(start + 2s), work::renew);
+    EXPECT_EQ(state.on_timer(start + 3s), work::renew);
+    EXPECT_FALSE(state.on_extension(nullptr, start + 3s, start + 3s));
+    EXPECT_EQ(state.next_event(), start + 19s);
+}
+
+TEST_F(LeaseState, IsOnlyVerifiedAfterMaxHold) {
+    EXPECT_FALSE(state.on_extension(nullptr, start + 32s, start + 32s));
+    state.on_master_change(start + 41s);
+    EXPECT_EQ(state.on_timer(start + 41s), work::verify);
+    state.on_verified(start + 41s);
+    EXPECT_EQ(state.next_event(), times.safe_until(start + 32s));
+}
+
 }  // namespace
 }  // namespace tranca::testing

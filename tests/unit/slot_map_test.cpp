@@ -1,6 +1,6 @@
 // Which node of a Cluster has a slot: what CLUSTER SLOTS, MOVED and ASK contain, and what makes no sense.
 #include <tranca/detail/net/connection.hpp>
-#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 namespace tranca::testing {
 namespace {

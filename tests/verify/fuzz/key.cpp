@@ -4,8 +4,8 @@
 #include <vector>
 
 #include <tranca/command.hpp>
-#include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/key.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include "fuzz.hpp"
 

@@ -1,7 +1,7 @@
 // Parsing any bytes gives a whole reply or errc::protocol. Every accessor gives a value or errc::protocol.
 #include <tranca/command.hpp>
-#include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include <tranca/detail/net/connection.hpp>
 

@@ -23,6 +23,7 @@ bool is_failure(event::kind type) noexcept {
     case event::kind::renewal_refused:
     case event::kind::waits_for_itself:
     case event::kind::background_error:
+    case event::kind::discovery_failed:
     case event::kind::server_unavailable: return true;
     default: return false;
     }
@@ -45,6 +46,8 @@ std::string_view to_string(event::kind type) noexcept {
     case event::kind::released: return "released";
     case event::kind::renewed: return "renewed";
     case event::kind::background_error: return "background_error";
+    case event::kind::topology_changed: return "topology_changed";
+    case event::kind::discovery_failed: return "discovery_failed";
     }
     return "unknown";
 }
@@ -55,8 +58,8 @@ using namespace std::chrono_literals;
 using std::chrono::nanoseconds;
 using float_seconds = std::chrono::duration<double>;
 
-// background_error must be the last kind: a later one would not be counted.
-constexpr auto kind_count = static_cast<std::size_t>(event::kind::background_error) + 1;
+// discovery_failed must be the last kind: a later one would not be counted.
+constexpr auto kind_count = static_cast<std::size_t>(event::kind::discovery_failed) + 1;
 
 // The upper bounds of the histogram buckets. Dashboards depend on them: add bounds, but change none.
 constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5ms, 10ms, 25ms, 50ms,

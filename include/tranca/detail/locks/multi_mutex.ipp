@@ -149,7 +149,8 @@ private:
         if (now - renewed_at_ < clock::duration{lock_.times.ttl()} / 4) return;
         renewed_at_ = now;
         for (std::size_t index = 0; index < next(); ++index)
-            static_cast<void>(start_call(requester_, lock_, index, extension_of(index), {.is_urgent = true}));
+            static_cast<void>(start_call(requester_, lock_, index, extension_of(index),
+                                         {.allows_unconfirmed_route = true, .is_urgent = true}));
     }
 
     // Restarts all leases, and returns false if a name was lost while it was kept. The fencing tokens are issued again,

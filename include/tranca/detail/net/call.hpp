@@ -12,8 +12,8 @@
 #include <mutex>
 #include <vector>
 
-#include <tranca/detail/net/slot_map.hpp>
 #include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 #include <tranca/detail/util/shared_list.hpp>
 #include <tranca/detail/util/threads.hpp>
 
@@ -36,6 +36,10 @@ struct call_options {
 
     /// If its reply says that the hand-over is unfinished, a copy is sent in the background; see is_unfinished().
     bool is_release = false;
+
+    /// For a renewal or release, which has no effect on a server that lacks its owner token. It does not wait for
+    /// discovery, but is repeated on a confirmed route if the reply is "not held". See topology/route_table.hpp.
+    bool allows_unconfirmed_route = false;
 
     bool is_urgent = false;             ///< It goes before the requests that are not yet written.
     bool is_retry = false;              ///< It may wait for the next regular attempt to connect.
@@ -110,14 +114,16 @@ private:
     call_options options_;
     const std::weak_ptr<waker> sender_;
     std::vector<reply> replies_;
-    const endpoint::address* server_ = nullptr;  // of a pipeline, which lasts as long as the transport
-    std::optional<redirect> redirect_;           // where the next attempt goes
+    std::shared_ptr<const endpoint::address> server_;
+    std::optional<redirect> redirect_;  // where the next attempt goes
     clock::time_point sent_at_{};
     clock::time_point repeat_at_{};
     std::size_t key_hash_ = 0;  // of its first key, while it is delayed
     unsigned failures_ = 0;
     unsigned redirects_ = 0;
-    bool awaits_search_ = false;  // its server was out of reach, and may have been replaced
+    std::optional<clock::time_point> awaits_route_since_;
+    bool is_route_unconfirmed_ = false;
+    bool was_rerouted_ = false;  // after its server was unreachable
     bool has_overtaken_ = false;
 
     std::atomic<unsigned> state_ = 0;

@@ -13,6 +13,8 @@
 
 #include <tranca/client.hpp>
 #include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/topology/query.hpp>
+#include <tranca/detail/topology/route_table.hpp>
 
 namespace tranca::inline v1::detail {
 
@@ -20,22 +22,32 @@ class connector : public std::enable_shared_from_this<connector> {
 public:
     connector(endpoint where, std::function<credentials()> source);
 
-    /// Throws as connection's constructor. Sets connection::replace_at if the credentials expire.
-    [[nodiscard]] connection open(const endpoint::address& server, server_role role = server_role::any,
-                                  clock::time_point until = clock::time_point::max());
+    /// Connects to a master, and sets connection::replace_at if the credentials expire.
+    /// @throws error as connection's constructor, and errc::connect_failed for a node of another Cluster.
+    [[nodiscard]] connection open(const endpoint::address& server, server_role role = server_role::any);
 
     /// The same for a connection that replaces an open one. It waits for new credentials, however long that takes.
     [[nodiscard]] connection open_replacement(const endpoint::address& server, server_role role = server_role::any);
+
+    /// Connects to a sentinel or node for discovery, which checks its identity itself.
+    [[nodiscard]] connection open_source(const discovery_source& source, clock::time_point until);
+    [[nodiscard]] endpoint endpoint_of(const discovery_source& source) const;
+
+    /// Sets the address and the node IDs that new connections to masters rely on.
+    void set_topology(std::shared_ptr<const topology> latest) noexcept;
 
     [[nodiscard]] bool has_changing_credentials() const noexcept { return source_ != nullptr; }
     [[nodiscard]] const endpoint& where() const noexcept { return where_; }
 
 private:
+    [[nodiscard]] connection open_master(const endpoint::address& server,
+                                         const std::function<connection(const endpoint&)>& connect);
+    [[nodiscard]] connection open_at(const endpoint& target, server_role role, clock::time_point until);
     [[nodiscard]] std::uint64_t start_fetch();
     void run_fetch() noexcept;
     [[nodiscard]] std::optional<credentials> fallback_credentials(std::uint64_t fetch);
     [[nodiscard]] credentials await_fetch(std::uint64_t fetch, clock::time_point until);
-    [[nodiscard]] connection open_with(const credentials& account, const endpoint::address& server, server_role role,
+    [[nodiscard]] connection open_with(const credentials& login, endpoint target, server_role role,
                                        clock::time_point until);
 
     const endpoint where_;
@@ -44,6 +56,7 @@ private:
 
     std::mutex mutex_;  // guards all below
     std::condition_variable fetched_;
+    std::shared_ptr<const topology> topology_;
     bool is_fetching_ = false;
     std::uint64_t completed_fetches_ = 0;
     std::optional<credentials> latest_;

@@ -35,12 +35,25 @@ std::function<credentials()> source_for(const endpoint& where, std::function<cre
 }
 
 // After three quarters of the time that is left.
-clock::time_point replacement_time(const credentials& account) {
-    if (!account.expires_at) return clock::time_point::max();
+clock::time_point replacement_time(const credentials& login) {
+    if (!login.expires_at) return clock::time_point::max();
     using wide_seconds = std::chrono::duration<double>;  // so that no difference can overflow
     const auto now = std::chrono::system_clock::now();
-    const auto left = wide_seconds{account.expires_at->time_since_epoch()} - wide_seconds{now.time_since_epoch()};
+    const auto left = wide_seconds{login.expires_at->time_since_epoch()} - wide_seconds{now.time_since_epoch()};
     return deadline_after(left.count() > 0 ? std::max(ceil_milliseconds(left * 0.75), shortest_connection_life) : 5s);
+}
+
+// Another Cluster would accept every command, so a node must prove that it belongs to this one. Its slot map decides
+// if its ID is new or inconsistent, or if an ACL denies CLUSTER MYID.
+void require_cluster_member(connection& node, const endpoint::address& announced, const slot_map& known) {
+    const auto id = std::move(node.round_trip(request{"CLUSTER", "MYID"}).front());
+    if (id.type() == reply_view::kind::text && id.text() == known.id_of(announced)) return;
+    const auto slots = std::move(node.round_trip(request{"CLUSTER", "SLOTS"}).front());
+    const auto name = node.where().printable();
+    if (slots.is_error() && !contains_words(slots.text(), "cluster support disabled"))
+        throw error(reason_in(slots), fmt::format("CLUSTER SLOTS on {}: {}", name, printable(slots.text(), 500)));
+    if (slots.is_error() || !known.may_be_same_cluster(slot_map::read(slots, announced)))
+        throw error(errc::connect_failed, name + " no longer belongs to this Cluster");
 }
 
 }  // namespace
@@ -48,28 +61,66 @@ clock::time_point replacement_time(const credentials& account) {
 connector::connector(endpoint where, std::function<credentials()> source)
     : where_(std::move(where)), source_(source_for(where_, std::move(source))) {}
 
-connection connector::open(const endpoint::address& server, server_role role, clock::time_point until) {
-    if (!source_) return connection{where_.at(server), role, until};
+connection connector::open(const endpoint::address& server, server_role role) {
+    return open_master(server, [&](const endpoint& target) { return open_at(target, role, clock::time_point::max()); });
+}
+
+connection connector::open_replacement(const endpoint::address& server, server_role role) {
+    const auto login = await_fetch(start_fetch(), clock::time_point::max());
+    return open_master(
+        server, [&](const endpoint& target) { return open_with(login, target, role, clock::time_point::max()); });
+}
+
+connection connector::open_source(const discovery_source& source, clock::time_point until) {
+    return open_at(endpoint_of(source), server_role::any, until);
+}
+
+endpoint connector::endpoint_of(const discovery_source& source) const {
+    auto target = where_.at(source.name);
+    if (!source.is_seed && !source.resolved) return target;  // Only announced addresses are translated.
+    if (target.tls.server_name.empty()) target.tls.server_name = source.name.host;
+    return target.at(source.address());
+}
+
+void connector::set_topology(std::shared_ptr<const topology> latest) noexcept {
+    const std::lock_guard lock{mutex_};
+    topology_.swap(latest);
+}
+
+connection connector::open_master(const endpoint::address& server,
+                                  const std::function<connection(const endpoint&)>& connect) {
+    std::unique_lock lock{mutex_};
+    const auto known = topology_;
+    lock.unlock();
+    if (!known) return connect(where_.at(server));
+    try {
+        auto redis = connect(endpoint_of({server, known->resolved}));
+        if (where_.servers == endpoint::deployment::cluster) require_cluster_member(redis, server, known->map);
+        return redis;
+    } catch (const error& failure) {
+        if (!known->resolved) throw not_in_doubt(failure);
+        throw error(failure.reason(), where_.printable() + ": " + failure.text());  // The text has only the IP address.
+    }
+}
+
+connection connector::open_at(const endpoint& target, server_role role, clock::time_point until) {
+    if (!source_) return connection{target, role, until};
     const auto fetch = start_fetch();
     if (const auto last = fallback_credentials(fetch)) {
         try {
-            return open_with(*last, server, role, until);
+            return open_with(*last, target, role, until);
         } catch (const error& failure) {
             if (failure.reason() != errc::authentication) throw;
         }
     }
     try {
-        return open_with(await_fetch(fetch, std::min(until, deadline_after(longest_fetch))), server, role, until);
+        return open_with(await_fetch(fetch, std::min(until, deadline_after(longest_fetch))), target, role, until);
     } catch (const error& failure) {
         // During a rotation the server and the source may disagree for a moment. That must not end a wait.
         if (failure.reason() == errc::authentication && was_accepted_)
             throw error(errc::connect_failed, failure.what());
         throw;
     }
-}
-
-connection connector::open_replacement(const endpoint::address& server, server_role role) {
-    return open_with(await_fetch(start_fetch(), clock::time_point::max()), server, role, clock::time_point::max());
 }
 
 // Returns the number of the fetch to wait for. Connections that are opened at the same time share one.
@@ -88,15 +139,15 @@ static error credentials_error(const endpoint& where, errc reason) noexcept try 
 }
 
 void connector::run_fetch() noexcept {
-    std::optional<credentials> account;
+    std::optional<credentials> login;
     std::optional<error> failure;
     try {
-        account = source_();
+        login = source_();
     } catch (...) {
         failure = credentials_error(where_, was_accepted_ ? errc::connect_failed : errc::authentication);
     }
     const std::lock_guard lock{mutex_};
-    if (account) latest_ = std::move(account);
+    if (login) latest_ = std::move(login);
     failure_ = std::move(failure);
     is_fetching_ = false;
     ++completed_fetches_;
@@ -121,14 +172,12 @@ credentials connector::await_fetch(std::uint64_t fetch, clock::time_point until)
     return *latest_;
 }
 
-connection connector::open_with(const credentials& account, const endpoint::address& server, server_role role,
-                                clock::time_point until) {
-    auto where = where_.at(server);
-    if (!account.user.empty()) where.user = account.user;
-    where.password = account.password;
-    connection redis{where, role, until};
+connection connector::open_with(const credentials& login, endpoint target, server_role role, clock::time_point until) {
+    if (!login.user.empty()) target.user = login.user;
+    target.password = login.password;
+    connection redis{target, role, until};
     was_accepted_ = true;
-    redis.replace_at = replacement_time(account);
+    redis.replace_at = replacement_time(login);
     return redis;
 }
 

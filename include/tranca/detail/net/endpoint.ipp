@@ -79,46 +79,6 @@ bool yes_or_no(std::string_view text, std::string_view option) {
     return text == "yes";
 }
 
-void apply_option(endpoint& target, std::string_view name, const std::string& value) {
-    const auto tls = [&]() -> tls_options& {
-        if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
-        return target.tls;
-    };
-    if (name == "db") target.database = database_number(value);
-    else if (name == "connect_timeout") target.connect_timeout = duration_with_unit(value, name);
-    else if (name == "command_timeout") target.command_timeout = duration_with_unit(value, name);
-    else if (name == "password_file") target.password_file = value;
-    else if (name == "client_name") target.client_name = value;
-    else if (name == "ca_file") tls().ca_file = value;
-    else if (name == "ca_directory") tls().ca_directory = value;
-    else if (name == "certificate") tls().certificate = value;
-    else if (name == "private_key") tls().private_key = value;
-    else if (name == "server_name") tls().server_name = value;
-    else if (name == "verify") tls().verify = yes_or_no(value, name);
-    else if (name == "sentinel_user") target.sentinel_user = value;
-    else if (name == "sentinel_password") target.sentinel_password = value;
-    else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
-    else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
-    else refuse_url(fmt::format("there is no option \"{}\"; endpoint.hpp lists them", detail::printable(name, 30)));
-    if ((name.starts_with("sentinel_") || name == "check_every") && target.servers != deployment::sentinel)
-        refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
-}
-
-void apply_query(endpoint& target, std::string_view query) {
-    while (!query.empty()) {
-        auto item = take_item(query, "&");
-        if (item.empty()) continue;
-        if (item.find('=') == std::string_view::npos) refuse_url("an option has no value (name=value)");
-        const auto name = take_item(item, "=");
-        apply_option(target, name, decoded(item, "options"));
-    }
-}
-
-void apply_account(endpoint& target, std::string_view account) {
-    target.user = decoded(take_item(account, ":"), "user");
-    target.password = decoded(account, "password");
-}
-
 // With or without a zone, as in fe80::1%eth0.
 bool is_ipv6(const std::string& text) { return detail::os::is_ipv6_address(text.substr(0, text.find('%'))); }
 
@@ -141,6 +101,67 @@ endpoint::address address_in(std::string_view text, std::uint16_t usual_port) {
     if (!port || *port == 0) refuse_url("the port is not a number from 1 to 65535");
     server.port = *port;
     return server;
+}
+
+void apply_address_map(endpoint& target, std::string_view entries) {
+    while (!entries.empty()) {
+        auto entry = take_item(entries, ",");
+        if (entry.find('=') == std::string_view::npos)
+            refuse_url("address_map needs entries such as 10.0.0.1:6379=localhost:7000");
+        const auto announced = address_in(take_item(entry, "="), 0);
+        if (!target.address_map.emplace(announced, address_in(entry, 0)).second)
+            refuse_url("address_map has two entries for one address");
+    }
+}
+
+endpoint::address translate(const std::map<endpoint::address, endpoint::address>& map,
+                            const endpoint::address& announced) {
+    auto entry = map.find(announced);
+    if (entry == map.end()) entry = map.find({announced.host, 0});
+    if (entry == map.end()) return announced;
+    return {entry->second.host, entry->second.port == 0 ? announced.port : entry->second.port};
+}
+
+void apply_option(endpoint& target, std::string_view name, const std::string& value) {
+    const auto tls = [&]() -> tls_options& {
+        if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
+        return target.tls;
+    };
+    if (name == "db") target.database = database_number(value);
+    else if (name == "connect_timeout") target.connect_timeout = duration_with_unit(value, name);
+    else if (name == "command_timeout") target.command_timeout = duration_with_unit(value, name);
+    else if (name == "password_file") target.password_file = value;
+    else if (name == "client_name") target.client_name = value;
+    else if (name == "ca_file") tls().ca_file = value;
+    else if (name == "ca_directory") tls().ca_directory = value;
+    else if (name == "certificate") tls().certificate = value;
+    else if (name == "private_key") tls().private_key = value;
+    else if (name == "server_name") tls().server_name = value;
+    else if (name == "verify") tls().verify = yes_or_no(value, name);
+    else if (name == "sentinel_user") target.sentinel_user = value;
+    else if (name == "sentinel_password") target.sentinel_password = value;
+    else if (name == "sentinel_password_file") target.sentinel_password_file = value;
+    else if (name == "address_map") apply_address_map(target, value);
+    else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
+    else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
+    else refuse_url(fmt::format("there is no option \"{}\"; endpoint.hpp lists them", detail::printable(name, 30)));
+    if (name.starts_with("sentinel_") && target.servers != deployment::sentinel)
+        refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
+}
+
+void apply_query(endpoint& target, std::string_view query) {
+    while (!query.empty()) {
+        auto item = take_item(query, "&");
+        if (item.empty()) continue;
+        if (item.find('=') == std::string_view::npos) refuse_url("an option has no value (name=value)");
+        const auto name = take_item(item, "=");
+        apply_option(target, name, decoded(item, "options"));
+    }
+}
+
+void apply_account(endpoint& target, std::string_view account) {
+    target.user = decoded(take_item(account, ":"), "user");
+    target.password = decoded(account, "password");
 }
 
 void apply_hosts(endpoint& target, std::string_view hosts) {
@@ -178,10 +199,14 @@ void require_account(const std::string& user, const std::string& password) {
     if (!user.empty() && password.empty()) refuse_member("there is a user but no password");
 }
 
-void require_address(const std::string& host, std::uint16_t port) {
+void require_host(const std::string& host) {
     const bool is_name = host.find_first_of("/@[]:?#") == std::string::npos;
     if (host.empty() || has_control_or_blank(host) || !(is_name || is_ipv6(host)))
         refuse_member("the host must be a name or an address");
+}
+
+void require_address(const std::string& host, std::uint16_t port) {
+    require_host(host);
     if (port == 0) refuse_member("the port must not be 0");
 }
 
@@ -204,15 +229,20 @@ void require_seeds(const endpoint& where) {
     if (where.seeds.empty()) refuse_member("there is no host to ask");
     for (const auto& each : where.seeds)
         require_address(each.host, each.port);
+    for (const auto& [announced, reachable] : where.address_map) {
+        require_host(announced.host);
+        require_host(reachable.host);
+    }
     if (where.servers == deployment::cluster) {
         if (where.database != 0) refuse_member("a Cluster has no database but 0");
         return;
     }
     if (where.master_name.empty()) refuse_member("there is no name of a master, as in redis-sentinel://host/mymaster");
     require_no_nul(where.master_name, "the name of the master");
-    require_account(where.sentinel_user, where.sentinel_password);
+    require_account(where.sentinel_user,
+                    where.sentinel_password_file.empty() ? where.sentinel_password : where.sentinel_password_file);
+    require_no_nul(where.sentinel_password_file, "sentinel_password_file");
     detail::require_positive(where.sentinel_timeout, "sentinel_timeout");
-    detail::require_not_negative(where.check_every, "check_every");
 }
 
 // Anything more than "host:port" needs a scheme, so that a mistyped "rediss:" never sends a password without TLS.
@@ -260,6 +290,8 @@ endpoint endpoint::parse(std::string_view url) {
 void endpoint::validate() const {
     detail::require_positive(connect_timeout, "connect_timeout");
     detail::require_positive(command_timeout, "command_timeout");
+    detail::require_not_negative(check_every, "check_every");
+    if (servers == deployment::single && !address_map.empty()) refuse_member("address_map needs Sentinel or Cluster");
     if (database < 0) refuse_member(fmt::format("the database ({}) must not be negative", database));
     require_account(user, password_file.empty() ? password : password_file);
     require_no_nul(password_file, "password_file");
@@ -274,8 +306,10 @@ endpoint endpoint::at(const address& server) const {
     auto single = *this;
     single.servers = deployment::single;
     single.seeds.clear();
-    single.host = server.host;
-    single.port = server.port;
+    single.address_map.clear();
+    const auto reachable = translate(address_map, server);
+    single.host = reachable.host;
+    single.port = reachable.port;
     return single;
 }
 

@@ -73,6 +73,9 @@ public:
     /// Reads the subscriptions that poll() has found readable. Returns how many of the entries were its own.
     [[nodiscard]] std::ptrdiff_t receive(std::span<const os::poll_entry> entries) noexcept;
 
+    /// Stops reading from the former masters, and makes all waiters repeat their requests. Call it before prepare().
+    void on_masters_replaced(std::span<const endpoint::address> former, clock::time_point now) noexcept;
+
     void unsubscribe_all() noexcept;
 
 private:
@@ -110,6 +113,8 @@ private:
 
     mutable std::mutex mutex_;  // guards all below, and the notices of the listeners
     std::map<endpoint::address, subscription> subscriptions_;
+    std::optional<connection> lingering_;  // see on_masters_replaced()
+    clock::time_point lingers_until_{};
     std::unordered_map<std::string_view, listener*> listeners_;  // by the text of their tokens
     std::atomic<std::size_t> listener_count_ = 0;
     std::atomic<bool> has_been_used_ = false;  // a waiter has asked for a subscription

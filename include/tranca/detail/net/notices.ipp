@@ -93,6 +93,7 @@ clock::time_point notices::prepare(clock::time_point now, std::vector<os::poll_e
     auto next = clock::time_point::max();
     if (!has_been_used_) return next;
     const std::lock_guard lock{mutex_};
+    if (now >= lingers_until_) lingering_.reset();
     for (auto& [server, state] : subscriptions_) {
         if (state.is_wanted) subscribe(server, state, now);
         if (state.connecting && state.connecting->is_done()) take_connection(state, now);
@@ -203,9 +204,24 @@ void notices::make_all_ask_again() noexcept {
         notify(*target, nullptr);
 }
 
+// A DNS name may have moved to another address of the same server. The old subscription therefore stays open, unread,
+// until the waiters have updated their tickets. Otherwise a release would skip them.
+void notices::on_masters_replaced(std::span<const endpoint::address> former, clock::time_point now) noexcept {
+    const std::lock_guard lock{mutex_};
+    const auto& where = connector_->where();
+    for (const auto& master : former) {
+        auto ended = subscriptions_.extract(master);
+        if (!ended || where.servers != endpoint::deployment::single) continue;
+        lingering_ = std::move(ended.mapped().redis);
+        lingers_until_ = deadline_after(where.connect_timeout + where.command_timeout, now);
+    }
+    make_all_ask_again();
+}
+
 void notices::unsubscribe_all() noexcept {
     const std::lock_guard lock{mutex_};
     subscriptions_.clear();
+    lingering_.reset();
 }
 
 }  // namespace tranca::inline v1::detail

@@ -19,12 +19,12 @@ public:
     pipeline(std::shared_ptr<connector> opener, const endpoint::address& server, server_role role, bool is_dedicated)
         : connector_(std::move(opener)),
           server_(connector_->where().at(server)),
-          address_(server),
+          address_(std::make_shared<const endpoint::address>(server)),
           role_(role),
           is_dedicated_(is_dedicated) {}
 
     /// Queues the first call of `from`.
-    void add(call_list& from) noexcept;
+    void add(call_list& from, clock::time_point now) noexcept;
 
     // After each of these three has thrown, the transport must call fail_all().
 
@@ -55,6 +55,18 @@ public:
     /// Closes the connection if it has had no call since this time.
     void close_if_idle_since(clock::time_point time) noexcept;
 
+    /// Closes an idle connection that the server has closed. Otherwise the next call would be lost, and in doubt.
+    void close_if_stale(clock::time_point now) noexcept;
+
+    /// Appends the calls that are not in flight, in their order, so that they can be routed again.
+    void return_unwritten(call_list& to) noexcept;
+
+    /// Returns whether a command of the application is in flight, which cannot be repeated.
+    [[nodiscard]] bool runs_user_command() const noexcept;
+
+    /// Returns when the connection last replied, or nothing if there is no usable one and none is being opened.
+    [[nodiscard]] std::optional<clock::time_point> last_reply() const noexcept;
+
     [[nodiscard]] os::poll_entry poll_entry() const noexcept;
 
     /// When write() or require_progress() has work even if nothing arrives.
@@ -67,12 +79,11 @@ public:
     [[nodiscard]] bool is_connecting() const noexcept { return !connection_ && (connecting_ || !queued_.empty()); }
     [[nodiscard]] bool is_dedicated() const noexcept { return is_dedicated_; }
     [[nodiscard]] const endpoint& server() const noexcept { return server_; }
-    [[nodiscard]] const endpoint::address& address() const noexcept { return address_; }
+    [[nodiscard]] const endpoint::address& address() const noexcept { return *address_; }
 
 private:
     void connect(clock::time_point now, const std::shared_ptr<interrupt>& connected);
     void replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected);
-    void close_if_stale(clock::time_point now) noexcept;
     void write_queued(clock::time_point now);
     void start_time_limits(bool was_idle) noexcept;
     void take_reply(reply received);
@@ -84,7 +95,7 @@ private:
 
     const std::shared_ptr<connector> connector_;
     const endpoint server_;
-    const endpoint::address address_;
+    const std::shared_ptr<const endpoint::address> address_;  // shared with its calls
     const server_role role_;
     const bool is_dedicated_;
 

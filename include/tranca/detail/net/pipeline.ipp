@@ -15,15 +15,16 @@ constexpr std::size_t max_in_flight = 256;
 // The server can start on the first part while the next one is prepared.
 constexpr std::size_t bytes_per_write = 64 * 1'024;
 
-void pipeline::add(call_list& from) noexcept {
-    const auto& added = from.front();
+void pipeline::add(call_list& from, clock::time_point now) noexcept {
+    close_if_stale(now);
+    auto& added = from.front();
+    added.server_ = address_;
     has_first_attempt_ = has_first_attempt_ || (!added.options_.is_retry && added.failures_ == 0);
     if (added.options_.is_urgent) queued_.push_front(from.pop());
     else queued_.push(from.pop());
 }
 
 void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
-    if (connection_ && in_flight_.empty() && !queued_.empty()) close_if_stale(now);
     if (!connection_) connect(now, connected);
     if (!connection_) return;
     replace_if_due(now, connected);
@@ -46,8 +47,9 @@ void pipeline::start_time_limits(bool was_idle) noexcept {
         short_limit_ends_at_ = std::min(short_limit_ends_at_, deadline_after(*limit, now));
 }
 
-// Otherwise the next call would be lost, and in doubt. A busy connection is not worth the system call.
+// A busy connection is not worth the system call.
 void pipeline::close_if_stale(clock::time_point now) noexcept {
+    if (!connection_ || !is_idle()) return;
     if (last_reply_at_ == clock::time_point{} || (!is_dedicated_ && now - last_reply_at_ < 1ms)) return;
     if (connection_->is_stale()) connection_.reset();
 }
@@ -56,7 +58,7 @@ void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& 
     replacement_.cancel();
     if (!connecting_ && !queued_.empty() && now >= next_connect())
         connecting_.emplace(
-            [opener = connector_, server = address_, role = role_] { return opener->open(server, role); }, connected);
+            [opener = connector_, server = *address_, role = role_] { return opener->open(server, role); }, connected);
     if (!connecting_ || !connecting_->is_done()) return;
     auto attempt = std::move(*connecting_);
     connecting_.reset();
@@ -71,7 +73,7 @@ void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& 
 void pipeline::replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected) {
     if (replacement_.is_due(*connection_, now))
         replacement_.start(
-            [opener = connector_, server = address_, role = role_] { return opener->open_replacement(server, role); },
+            [opener = connector_, server = *address_, role = role_] { return opener->open_replacement(server, role); },
             connected);
     if (replacement_.is_done() && in_flight_.empty()) replacement_.apply(*connection_, now);
 }
@@ -192,8 +194,21 @@ error pipeline::failure_of(const call& failed, const error& failure, bool was_wr
 void pipeline::return_if_drained(call_list& to) noexcept {
     if (!in_flight_.empty() || (!has_resends() && !is_retired_)) return;
     if (std::exchange(is_retired_, false)) connection_.reset();
+    return_unwritten(to);
+}
+
+void pipeline::return_unwritten(call_list& to) noexcept {
     to.append(to_resend_);
     to.append(queued_);
+}
+
+bool pipeline::runs_user_command() const noexcept {
+    return is_dedicated_ && !in_flight_.empty() && !in_flight_.front().options_.is_idempotent;
+}
+
+std::optional<clock::time_point> pipeline::last_reply() const noexcept {
+    if (is_retired_ || (!is_connected() && !is_connecting())) return std::nullopt;
+    return is_connected() ? last_reply_at_ : clock::time_point{};
 }
 
 bool pipeline::has_release_for(unsigned slot) const noexcept {

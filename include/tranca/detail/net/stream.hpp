@@ -45,8 +45,12 @@ private:
     process_mark made_in_;
 };
 
-/// Is it an IPv4 or IPv6 address, and no name?
-[[nodiscard]] bool is_ip_address(const std::string& host) noexcept;
+/// Returns the IP addresses of a server; at least one. Throws errc::connect_failed.
+[[nodiscard]] std::vector<endpoint::address> resolve(const endpoint& where, clock::time_point deadline);
+
+/// Returns the first of these IP addresses that accepts a TCP connection. Throws errc::connect_failed.
+[[nodiscard]] endpoint::address first_reachable(const endpoint& where, const std::vector<endpoint::address>& addresses,
+                                                clock::time_point deadline);
 
 /// TLS 1.2 or newer. Checks the certificate and the name of the server unless tls_options::verify is off. Throws as
 /// stream(), and errc::tls_failed, also if the library was built without OpenSSL.

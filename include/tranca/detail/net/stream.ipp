@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <tranca/detail/protocol/key.hpp>
+
 namespace tranca::inline v1::detail {
 
 namespace {
@@ -14,13 +16,13 @@ namespace {
     throw error(code, fmt::format("connecting to {}: {}", where.printable(), reason));
 }
 
-[[noreturn]] void refuse(const endpoint& where, std::error_code failure) {
-    const bool is_full =
-        failure == std::errc::too_many_files_open || failure == std::errc::too_many_files_open_in_system;
-    refuse(where, failure.message(), is_full ? errc::no_resources : errc::connect_failed);
+bool is_out_of_descriptors(std::error_code failure) {
+    return failure == std::errc::too_many_files_open || failure == std::errc::too_many_files_open_in_system;
 }
 
-[[noreturn]] void refuse_as_late(const endpoint& where) { refuse(where, "Connection timed out"); }
+[[noreturn]] void refuse(const endpoint& where, std::error_code failure) {
+    refuse(where, failure.message(), is_out_of_descriptors(failure) ? errc::no_resources : errc::connect_failed);
+}
 
 // The resolver has no time limit that we could set. So another thread asks it, and is left behind if it is too slow.
 // That thread may outlive the client, so it uses nothing of it.
@@ -35,7 +37,7 @@ os::lookup_result look_up_until(const endpoint& where, clock::time_point deadlin
 }
 
 std::vector<os::socket_address> addresses_of(const endpoint& where, clock::time_point deadline) {
-    auto result = is_ip_address(where.host) ? os::look_up(where.host, where.port) : look_up_until(where, deadline);
+    auto result = os::is_ip_address(where.host) ? os::look_up(where.host, where.port) : look_up_until(where, deadline);
     if (result.failure) refuse(where, result.failure);
     if (result.addresses.empty()) refuse(where, result.reason);
     return std::move(result.addresses);
@@ -52,8 +54,19 @@ void set_keepalive(int descriptor, const endpoint& where) noexcept {
     os::set_tcp_limits(descriptor, {idle, between_probes, unacknowledged});
 }
 
+endpoint::address numeric_address(const os::socket_address& address) {
+    auto [host, port] = os::host_and_port(address);
+    return {std::move(host), port};
+}
+
 // Sockets that connect to several addresses at the same time.
 struct connecting_sockets {
+    struct attempt {
+        os::socket_address address;
+        int descriptor = -1;
+        std::error_code failure{};
+    };
+
     ~connecting_sockets() {
         for (const auto& entry : pending)
             close_socket(entry.descriptor);
@@ -61,64 +74,93 @@ struct connecting_sockets {
 
     void begin(const os::socket_address& address) {
         pending.reserve(pending.size() + 1);  // so that no socket leaks
-        const int descriptor = open_socket(address.family);
-        failure = descriptor < 0 ? os::last_error() : os::begin_connect(descriptor, address);
-        if (!failure) pending.push_back({descriptor, os::writable, 0});
-        else if (descriptor >= 0) close_socket(descriptor);
+        auto& added = attempts.emplace_back(attempt{address});
+        added.descriptor = open_socket(address.family);
+        added.failure = added.descriptor < 0 ? os::last_error() : os::begin_connect(added.descriptor, address);
+        if (!added.failure) pending.push_back({added.descriptor, os::writable, 0});
+        else if (added.descriptor >= 0) close_socket(std::exchange(added.descriptor, -1));
     }
 
-    // Waits until one is connected, and returns it. -1: one has failed, or the time is over.
-    int wait(clock::time_point until) {
-        if (pending.empty() || !wait_for_any(pending, until)) return -1;
+    // Waits until one is connected, and passes it to the caller. Returns null if one has failed or the time is over.
+    const attempt* wait(clock::time_point until) {
+        if (pending.empty() || !wait_for_any(pending, until)) return nullptr;
         const auto ready = std::ranges::find_if(pending, &os::poll_entry::revents);
-        if (ready == pending.end()) return -1;
-        const int descriptor = ready->descriptor;
+        if (ready == pending.end()) return nullptr;
+        auto& ended = *std::ranges::find(attempts, ready->descriptor, &attempt::descriptor);
         pending.erase(ready);
-        failure = os::connect_result(descriptor);
-        if (!failure) return descriptor;
-        close_socket(descriptor);
-        return -1;
+        ended.failure = os::connect_result(ended.descriptor);
+        if (!ended.failure) return &ended;
+        close_socket(std::exchange(ended.descriptor, -1));
+        return nullptr;
     }
 
+    [[noreturn]] void throw_failures(const endpoint& where) const {
+        std::string reasons;
+        for (const auto& tried : attempts) {
+            if (is_out_of_descriptors(tried.failure)) refuse(where, tried.failure);
+            if (!reasons.empty()) reasons += "; ";
+            if (attempts.size() > 1) reasons += printable(numeric_address(tried.address)) + ": ";
+            reasons += tried.failure ? tried.failure.message() : "Connection timed out";
+        }
+        refuse(where, reasons);
+    }
+
+    std::vector<attempt> attempts;
     std::vector<os::poll_entry> pending;
-    std::error_code failure;  // of the last attempt
 };
 
 int connect_unix(const endpoint& where, clock::time_point deadline) {
-    for (connecting_sockets sockets;;) {
-        if (sockets.pending.empty()) sockets.begin(os::unix_address(where.path));
-        if (const int connected = sockets.wait(deadline); connected >= 0) return connected;
-        if (sockets.failure && sockets.failure != std::errc::resource_unavailable_try_again)
-            refuse(where, sockets.failure);
-        if (clock::now() >= deadline) refuse_as_late(where);
+    for (;;) {
+        connecting_sockets sockets;
+        sockets.begin(os::unix_address(where.path));
+        if (const auto* const connected = sockets.wait(deadline)) return connected->descriptor;
+        if (sockets.attempts.front().failure != std::errc::resource_unavailable_try_again)
+            sockets.throw_failures(where);
+        if (clock::now() >= deadline) refuse(where, "Connection timed out");
         // The listen backlog is full, and poll() cannot wait for room there.
         std::this_thread::sleep_until(next_cancellation_check(std::min(deadline, deadline_after(milliseconds{2}))));
     }
 }
 
-int connect_tcp(const endpoint& where, clock::time_point deadline) {
-    const auto addresses = addresses_of(where, deadline);
+connecting_sockets::attempt connect_tcp(const endpoint& where, const std::vector<os::socket_address>& addresses,
+                                        clock::time_point deadline) {
     // An address that does not respond must not use up the time of the next one (RFC 8305).
     const auto interval =
         std::min<clock::duration>(milliseconds{250}, (deadline - clock::now()) / std::ssize(addresses));
     connecting_sockets sockets;
     for (auto next = addresses.begin(); next != addresses.end() || !sockets.pending.empty();) {
         if (next != addresses.end()) sockets.begin(*next++);
-        const int connected =
+        const auto* const connected =
             sockets.wait(next == addresses.end() ? deadline : std::min(deadline, clock::now() + interval));
-        if (connected >= 0) return connected;
-        if (!sockets.pending.empty() && clock::now() >= deadline) refuse_as_late(where);
+        if (connected != nullptr) return *connected;
+        if (!sockets.pending.empty() && clock::now() >= deadline) break;
     }
-    refuse(where, sockets.failure);
+    sockets.throw_failures(where);
 }
 
 }  // namespace
 
-bool is_ip_address(const std::string& host) noexcept { return os::is_ipv4_address(host) || os::is_ipv6_address(host); }
+std::vector<endpoint::address> resolve(const endpoint& where, clock::time_point deadline) {
+    std::vector<endpoint::address> result;
+    for (const auto& address : addresses_of(where, deadline))
+        result.push_back(numeric_address(address));
+    return result;
+}
+
+endpoint::address first_reachable(const endpoint& where, const std::vector<endpoint::address>& addresses,
+                                  clock::time_point deadline) {
+    std::vector<os::socket_address> candidates;
+    for (const auto& address : addresses)
+        candidates.push_back(addresses_of(where.at(address), deadline).front());
+    const auto connected = connect_tcp(where, candidates, deadline);
+    close_socket(connected.descriptor);
+    return numeric_address(connected.address);
+}
 
 stream::stream(const endpoint& where, clock::time_point deadline) {
     const bool is_tcp = where.kind != endpoint::transport::unix_socket;
-    descriptor_ = is_tcp ? connect_tcp(where, deadline) : connect_unix(where, deadline);
+    descriptor_ =
+        is_tcp ? connect_tcp(where, addresses_of(where, deadline), deadline).descriptor : connect_unix(where, deadline);
     if (is_tcp) set_keepalive(descriptor_, where);
 }
 

@@ -60,7 +60,7 @@ void identify(SSL_CTX* context, const endpoint& where) {
 void expect_name(SSL* session, const endpoint& where) {
     const auto& name = where.tls.server_name.empty() ? where.host : where.tls.server_name;
     auto* const rules = ::SSL_get0_param(session);
-    const bool is_expected = is_ip_address(name)
+    const bool is_expected = os::is_ip_address(name)
                                  ? ::X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1
                                  : ::SSL_set_tlsext_host_name(session, name.c_str()) == 1 &&
                                        ::X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;

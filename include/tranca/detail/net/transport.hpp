@@ -13,6 +13,7 @@
 // It has no thread of its own; see poller_role.hpp. If work is left without a poller, it asks for the I/O thread.
 
 #include <list>
+#include <set>
 #include <variant>
 
 #include <tranca/client.hpp>
@@ -23,13 +24,29 @@
 
 namespace tranca::inline v1::detail {
 
+/// What a transport needs from the layer above it. None of these functions may block.
+class transport_owner {
+public:
+    /// Asks for a call of poll_if_needed() at this time.
+    virtual void request_poller(clock::time_point when) noexcept = 0;
+
+    /// See poller_role.hpp.
+    [[nodiscard]] virtual bool renews_leases() const noexcept = 0;
+
+    /// Returns whether any lease depends on the routes of this transport, so that they must be kept up to date.
+    [[nodiscard]] virtual bool holds_leases() noexcept = 0;
+
+    virtual void on_topology_change(const topology_change& change) noexcept = 0;
+    virtual void on_discovery_outage(const error& failure) noexcept = 0;
+
+protected:
+    ~transport_owner() = default;
+};
+
 class transport {
 public:
-    /// `request_poller(when)`: call poll_if_needed() at that time. It must not block.
-    /// `renewed_leases`: see poller_role.hpp; it must outlive the transport.
-    /// Throws errc::no_resources if no descriptor is left.
-    transport(endpoint where, const client_options& options, const std::atomic<std::ptrdiff_t>& renewed_leases,
-              std::function<void(clock::time_point)> request_poller);
+    /// `owner` must outlive the transport. Throws errc::no_resources if no descriptor is left.
+    transport(endpoint where, const client_options& options, transport_owner& owner);
 
     // For any thread.
 
@@ -40,7 +57,9 @@ public:
     void send_in_background(std::shared_ptr<call> outgoing);
 
     [[nodiscard]] notices& subscriptions() noexcept { return notices_; }
-    [[nodiscard]] router& servers() noexcept { return *router_; }
+
+    /// Only for an endpoint that needs_discovery().
+    [[nodiscard]] router& servers() { return router_.value(); }
 
     /// True once a server has replied: then the address is right, and a later failure may be temporary.
     [[nodiscard]] bool was_reached() const noexcept { return replied_at_.load() != clock::time_point{}; }
@@ -109,9 +128,14 @@ private:
     [[nodiscard]] bool has_unfinished_calls() const noexcept;
 
     void take_due_repeats(clock::time_point now) noexcept;
-    void update_search(clock::time_point now);
+    void request_poll() noexcept;
+    void apply_discovery(clock::time_point now) noexcept;
+    void leave_masters(const std::vector<endpoint::address>& former, clock::time_point now) noexcept;
+    [[nodiscard]] std::optional<endpoint::address> route_for(call& outgoing, clock::time_point now);
+    [[nodiscard]] std::optional<clock::time_point> last_reply_from(const endpoint::address& server,
+                                                                   clock::time_point now) noexcept;
     void route_all(clock::time_point now);
-    void add_first(call_list& from, pipeline& target) noexcept;
+    void add_first(call_list& from, pipeline& target, clock::time_point now) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);
     [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, bool is_dedicated);
     void close_idle_pipelines(clock::time_point now) noexcept;
@@ -121,7 +145,7 @@ private:
     void handle_first_answered(pipeline& target, clock::time_point now) noexcept;
     [[nodiscard]] bool hasten_delayed_calls(const call& later) noexcept;
     void on_error_reply(pipeline& target, call& answered, const error& failure);
-    void suspect(const endpoint::address& server, clock::time_point now) noexcept;
+    void close_idle_dedicated(const endpoint::address& server, clock::time_point now) noexcept;
     void on_pipeline_failure(pipeline& target, const error& failure, clock::time_point now) noexcept;
     void repeat_or_finish_first(call_list& failed, clock::time_point now) noexcept;
 
@@ -129,12 +153,10 @@ private:
     const endpoint::address single_server_ = address_of(where_);  // unless it has Sentinel or a Cluster
     const std::size_t max_idle_connections_;
     const milliseconds max_idle_time_;
-    const std::atomic<std::ptrdiff_t>& renewed_leases_;
-    const std::function<void(clock::time_point)> request_poller_;
+    transport_owner& owner_;
     const std::shared_ptr<connector> connector_;
     const std::shared_ptr<interrupt> interrupt_ = std::make_shared<interrupt>();
     interrupt waiter_interrupt_;
-    const std::shared_ptr<router> router_ = std::make_shared<router>(connector_);  // shared with the searching thread
     notices notices_{connector_, interrupt_};
 
     std::atomic<clock::time_point> replied_at_{}, failed_at_{}, connect_failed_at_{};  // time_point{}: never
@@ -142,10 +164,11 @@ private:
     std::atomic<bool> has_backlog_ = false;  // a pipeline has more calls than it may write
     std::atomic<bool> is_closed_ = false;
 
-    std::mutex mutex_;  // guards the next five
+    std::mutex mutex_;  // guards the next six
     call_list inbox_;
     poller_role role_;
-    bool is_close_pending_ = false;                        // no poller has applied close() yet
+    bool is_close_pending_ = false;  // no poller has applied close() yet
+    bool is_poll_requested_ = false;
     bool has_calls_ = false;                               // as the last poller left it
     clock::time_point due_at_ = clock::time_point::max();  // the same
 
@@ -158,11 +181,12 @@ private:
     call_list finished_;
     clock::time_point next_repeat_ = clock::time_point::max();
     clock::time_point next_idle_check_ = clock::time_point::max();
-    std::optional<background_task<std::monostate>> search_;
-    clock::time_point holds_calls_until_{};  // for a sentinel's answer
+    std::set<std::size_t> keys_awaiting_route_;  // their hashes, during route_all()
     bool this_poll_applies_close_ = false;
     bool lacks_evalsha_ = false;   // so scripts are sent as text
     std::size_t first_entry_ = 0;  // of ours for poll()
+
+    std::optional<router> router_;  // Last, because its threads call request_poll().
 };
 
 }  // namespace tranca::inline v1::detail

@@ -24,16 +24,15 @@ static std::size_t hash_of_key(const request& commands) noexcept try {
     return 0;
 }
 
-transport::transport(endpoint where, const client_options& options, const std::atomic<std::ptrdiff_t>& renewed_leases,
-                     std::function<void(clock::time_point)> request_poller)
+transport::transport(endpoint where, const client_options& options, transport_owner& owner)
     : where_(std::move(where)),
       max_idle_connections_(options.max_idle_connections),
       max_idle_time_(options.max_idle_time),
-      renewed_leases_(renewed_leases),
-      request_poller_(std::move(request_poller)),
+      owner_(owner),
       connector_(std::make_shared<connector>(where_, options.credentials)) {
     if (interrupt_->descriptor() < 0 || waiter_interrupt_.descriptor() < 0)
         throw error(errc::no_resources, "no descriptor is left for the client");
+    if (needs_discovery(where_)) router_.emplace(connector_, options, interrupt_, [this] { request_poll(); });
 }
 
 void transport::send(std::shared_ptr<call> outgoing) {
@@ -46,7 +45,7 @@ void transport::send(std::shared_ptr<call> outgoing) {
 
 void transport::send_in_background(std::shared_ptr<call> outgoing) {
     send(std::move(outgoing));
-    request_poller_(poller_needed_at());
+    owner_.request_poller(poller_needed_at());
 }
 
 void transport::remember_silence(clock::time_point waiting_since) noexcept {
@@ -64,6 +63,13 @@ void transport::close() noexcept {
     unlock_and_request_poller(lock);
 }
 
+void transport::request_poll() noexcept {
+    std::unique_lock lock{mutex_};
+    is_poll_requested_ = true;
+    interrupt_->raise();
+    unlock_and_request_poller(lock);
+}
+
 bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
     const std::lock_guard lock{mutex_};
     if (is_close_pending_) return true;
@@ -76,7 +82,7 @@ bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
 bool transport::begin_wait() noexcept {
     const auto now = clock::now();
     std::unique_lock lock{mutex_};
-    const bool is_poller = role_.begin_wait(std::this_thread::get_id(), now, renewed_leases_ > 0);
+    const bool is_poller = role_.begin_wait(std::this_thread::get_id(), now, owner_.renews_leases());
     if (is_poller) take_inbox();
     unlock_and_request_poller(lock);
     return is_poller;
@@ -122,7 +128,7 @@ clock::time_point transport::poller_needed_at() noexcept {
 // Call this and the next two with `mutex_` locked.
 clock::time_point transport::needed_at() const noexcept {
     if (role_.has_working_poller()) return clock::time_point::max();
-    if (!inbox_.empty() || is_close_pending_) return clock::time_point::min();
+    if (!inbox_.empty() || is_close_pending_ || is_poll_requested_) return clock::time_point::min();
     if (role_.has_sleeping_poller()) return role_.has_followers() ? clock::time_point::min() : clock::time_point::max();
     return role_.has_followers() && (has_calls_ || notices_.has_listeners()) ? clock::time_point::min() : due_at_;
 }
@@ -131,12 +137,13 @@ void transport::take_inbox() noexcept {
     has_calls_ = has_calls_ || !inbox_.empty();
     unrouted_.append(inbox_);
     this_poll_applies_close_ = is_close_pending_;
+    is_poll_requested_ = false;
 }
 
 void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) noexcept {
     const auto when = needed_at();
     lock.unlock();
-    if (when != clock::time_point::max()) request_poller_(when);
+    if (when != clock::time_point::max()) owner_.request_poller(when);
 }
 
 // Wakes the senders last. Each may then become the poller for its next call.
@@ -144,8 +151,8 @@ void transport::end_polling() noexcept {
     call_list finished = std::move(finished_);
     const bool has_closed = std::exchange(this_poll_applies_close_, false);
     const bool has_calls = has_unfinished_calls();
-    const auto due_at =
-        has_calls && awaits_replies() ? std::min(next_time(), clock::now() + unattended_time) : next_time();
+    const bool expects_input = (has_calls && awaits_replies()) || (router_ && router_->is_discovering());
+    const auto due_at = expects_input ? std::min(next_time(), clock::now() + unattended_time) : next_time();
     std::unique_lock lock{mutex_};
     role_.leave();
     has_calls_ = has_calls;
@@ -168,7 +175,7 @@ bool transport::has_unfinished_calls() const noexcept {
 clock::time_point transport::next_time() const noexcept {
     if (!returned_.empty() || !finished_.empty() || this_poll_applies_close_) return clock::time_point::min();
     auto next = std::min(next_repeat_, next_idle_check_);
-    if (!unrouted_.empty() && holds_calls_until_ != clock::time_point{}) next = std::min(next, holds_calls_until_);
+    if (router_) next = std::min(next, router_->next_time());
     for (const auto& target : pipelines_)
         next = std::min(next, target.next_time());
     return next;
@@ -179,13 +186,14 @@ clock::time_point transport::next_time() const noexcept {
 clock::time_point transport::prepare(std::vector<os::poll_entry>& entries) {
     const auto now = clock::now();
     const bool had_calls = has_unfinished_calls();
+    if (router_) apply_discovery(now);
     first_entry_ = entries.size();
     entries.push_back({interrupt_->descriptor(), os::readable, 0});
     const auto next_for_notices = notices_.prepare(now, entries, unrouted_);
     take_due_repeats(now);
     close_idle_pipelines(now);
     route_all(now);
-    bool is_connecting = search_ && !unrouted_.empty();
+    bool is_connecting = !unrouted_.empty() && std::ranges::none_of(pipelines_, &pipeline::is_connected);
     for (auto& target : pipelines_) {
         run_and_collect(target, now, [&] { target.write(now, interrupt_); });
         entries.push_back(target.poll_entry());
@@ -211,36 +219,53 @@ void transport::take_due_repeats(clock::time_point now) noexcept {
     }
 }
 
-// With Sentinel and in a Cluster, another thread searches for the servers when the router asks for that.
-void transport::update_search(clock::time_point now) {
-    if (!search_ && !unrouted_.empty() && router_->is_search_due()) {
-        const auto search = [servers = router_] {
-            servers->search();
-            return std::monostate{};
-        };
-        search_.emplace(search, interrupt_);
-        // After a failover the old master may still accept commands. But a silent sentinel must not stop renewals.
-        if (where_.servers == endpoint::deployment::sentinel) holds_calls_until_ = now + 50ms;
+void transport::apply_discovery(clock::time_point now) noexcept {
+    const auto result = router_->take_result(now);
+    if (result.outage) owner_.on_discovery_outage(*result.outage);
+    if (result.change && result.change->may_have_lost_data) leave_masters(result.change->former_masters, now);
+    if (result.change) owner_.on_topology_change(*result.change);
+    if (now >= router_->next_time()) router_->on_timer(notices_.has_listeners() || owner_.holds_leases(), now);
+}
+
+static error master_replaced() noexcept try {
+    return {errc::connection_lost, "the server is no longer the master"};
+} catch (const std::bad_alloc&) {
+    return no_memory();
+}
+
+// A former master may still have our owner tokens, so its late replies must neither grant nor extend a lease.
+void transport::leave_masters(const std::vector<endpoint::address>& former, clock::time_point now) noexcept {
+    const auto is_former = [&](const pipeline& target) {
+        return std::ranges::find(former, target.address()) != former.end();
+    };
+    for (auto& target : pipelines_) {
+        if (!is_former(target)) continue;
+        if (target.runs_user_command()) {
+            target.retire();
+            continue;
+        }
+        call_list unwritten;
+        target.return_unwritten(unwritten);
+        for (auto failed = target.fail_all(master_replaced()); !failed.empty();)
+            repeat_or_finish_first(failed, now);
+        returned_.append(unwritten);
     }
-    if (now >= holds_calls_until_ || (search_ && search_->is_done())) holds_calls_until_ = {};
-    if (!search_ || !search_->is_done()) return;
-    try {
-        search_->take();
-    } catch (const error& failure) {
-        router_->set_failure(failure);
-    }
-    search_.reset();
+    for (auto& rerouted : returned_)
+        rerouted.redirect_.reset();
+    std::ranges::replace_if(
+        last_route_, [&](const pipeline* last) { return last != nullptr && is_former(*last); }, nullptr);
+    pipelines_.remove_if([&](const pipeline& target) { return is_former(target) && target.is_idle(); });
+    notices_.on_masters_replaced(former, now);
 }
 
 void transport::route_all(clock::time_point now) {
     unrouted_.prepend(returned_);
-    if (where_.servers != endpoint::deployment::single) update_search(now);
-    if (unrouted_.empty()) return;
+    keys_awaiting_route_.clear();
     for (call_list all = std::move(unrouted_); !all.empty();) {
         auto& outgoing = all.front();
         try {
             if (outgoing.is_cancelled()) all.pop();
-            else if (auto* const target = pipeline_for(outgoing, now)) add_first(all, *target);
+            else if (auto* const target = pipeline_for(outgoing, now)) add_first(all, *target, now);
             else unrouted_.push(all.pop());
             continue;
         } catch (const error& failure) {
@@ -252,37 +277,35 @@ void transport::route_all(clock::time_point now) {
             outgoing.set_failure(no_memory());
         }
         outgoing.replies_.clear();
+        outgoing.awaits_route_since_.reset();
         repeat_or_finish_first(all, now);
     }
 }
 
-void transport::add_first(call_list& from, pipeline& target) noexcept {
+void transport::add_first(call_list& from, pipeline& target, clock::time_point now) noexcept {
     // While the server is down, thousands of calls may be delayed, and none can overtake them.
     // A call that follows a redirect comes here again, and is then still ahead of those that it has overtaken.
     if (target.is_connected() && hasten_delayed_calls(from.front())) from.front().has_overtaken_ = true;
-    from.front().server_ = &target.address();
-    target.add(from);
+    from.front().awaits_route_since_.reset();
+    target.add(from, now);
 }
 
-// Null: the call must wait: for a search, a dedicated pipeline, or an earlier release.
+// Null: the call must wait: for discovery, a dedicated pipeline, or an earlier release.
 pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     const auto& options = outgoing.options_;
     if (lacks_evalsha_ && script::starts_with_evalsha(outgoing.commands_))
         outgoing.commands_ = script::with_text(outgoing.commands_);
     auto& redirected = outgoing.redirect_;
-    if (redirected && redirected->kind == redirect::kinds::moved) router_->learn(*redirected);
+    if (redirected && redirected->kind == redirect::kinds::moved) router_->on_moved(*redirected, now);
     pipeline* target = nullptr;
     if (redirected || options.node) {
         target = pipeline_to(redirected ? redirected->to : *options.node, options.needs_own_connection);
-    } else if (where_.servers == endpoint::deployment::single) {
+    } else if (!router_) {
         target = pipeline_to(single_server_, options.needs_own_connection);
-    } else {
-        if (search_ && (outgoing.awaits_search_ || now < holds_calls_until_ || !router_->has_usable_map()))
-            return nullptr;
-        const auto server = router_->find(options.slot);
-        if (options.expected_server && *options.expected_server != server)
+    } else if (const auto server = route_for(outgoing, now)) {
+        if (options.expected_server && options.expected_server != server)
             throw error(errc::moved, "its server has been replaced");
-        target = pipeline_to(server, options.needs_own_connection);
+        target = pipeline_to(*server, options.needs_own_connection);
     }
     const bool is_routed_by_slot = where_.servers == endpoint::deployment::cluster && !options.node;
     if (target == nullptr || target->is_dedicated() || !is_routed_by_slot) return target;
@@ -292,6 +315,40 @@ pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     const bool overtakes_release = last != nullptr && last != target && last->has_release_for(options.slot);
     if (!overtakes_release) last = target;
     return overtakes_release && !options.is_idempotent && !options.is_urgent ? nullptr : target;
+}
+
+// Returns nothing while the call waits for discovery. Later calls for its key wait too, because a release that
+// overtook an acquire would leave the lock held for nobody. Renewals may always overtake.
+std::optional<endpoint::address> transport::route_for(call& outgoing, clock::time_point now) {
+    const auto& options = outgoing.options_;
+    if (!outgoing.awaits_route_since_) outgoing.awaits_route_since_ = now;
+    if (!options.is_urgent && !keys_awaiting_route_.empty() &&
+        keys_awaiting_route_.contains(hash_of_key(outgoing.commands_)))
+        return std::nullopt;
+    auto server = router_->known(options.slot);
+    const auto decision = router_->decide({.slot = options.slot,
+                                           .needs_confirmation = !options.allows_unconfirmed_route,
+                                           .since = *outgoing.awaits_route_since_,
+                                           .last_reply = last_reply_from(server, now)},
+                                          now);
+    outgoing.is_route_unconfirmed_ = decision == route_decision::send_unconfirmed;
+    if (decision != route_decision::wait) return server;
+    keys_awaiting_route_.insert(hash_of_key(outgoing.commands_));
+    return std::nullopt;
+}
+
+// Any open connection shows that the address still leads to the same server process.
+std::optional<clock::time_point> transport::last_reply_from(const endpoint::address& server,
+                                                            clock::time_point now) noexcept {
+    const auto last_reply = [&](const pipeline& target) {
+        return target.address() == server ? target.last_reply() : std::nullopt;
+    };
+    for (;;) {
+        const auto freshest = std::ranges::max_element(pipelines_, {}, last_reply);
+        if (freshest == pipelines_.end() || !last_reply(*freshest)) return std::nullopt;
+        freshest->close_if_stale(now);
+        if (const auto time = freshest->last_reply()) return time;
+    }
 }
 
 pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedicated) {
@@ -364,6 +421,10 @@ void transport::handle_first_answered(pipeline& target, clock::time_point now) n
     try {
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
+        if (!failure && answered.is_route_unconfirmed_ && means_not_held(answered.replies_.front())) {
+            answered.options_.allows_unconfirmed_route = false;  // The lease may still exist on the real master.
+            return returned_.push(target.answered().pop());
+        }
         if (!failure && answered.options_.is_release && is_unfinished(answered.replies_.front()))
             returned_.push(std::make_shared<call>(request{answered.commands_}, answered.options_));
         if (!failure) return finished_.push(target.answered().pop());
@@ -397,7 +458,7 @@ bool transport::hasten_delayed_calls(const call& later) noexcept {
 void transport::on_error_reply(pipeline& target, call& answered, const error& failure) {
     const auto reason = failure.reason();
     if (is_redirect(reason) && where_.servers == endpoint::deployment::cluster) {
-        router_->suspect();
+        router_->on_server_failure(target.address(), clock::now());
         const bool was_followed_in_vain = std::ranges::all_of(answered.replies_, &reply::is_error);
         if (was_followed_in_vain)
             answered.set_failure(
@@ -410,10 +471,11 @@ void transport::on_error_reply(pipeline& target, call& answered, const error& fa
         answered.set_failure(error{errc::connection_lost, failure.text()});
         target.retire();
     }
-    if (reason == errc::cluster_down) router_->suspect();
+    if (router_ && (reason == errc::cluster_down || ends_connection(reason)))
+        router_->on_server_failure(target.address(), clock::now());
     if (ends_connection(reason)) {
         target.retire();
-        suspect(target.address(), clock::now());
+        close_idle_dedicated(target.address(), clock::now());
     }
 }
 
@@ -424,18 +486,22 @@ void transport::on_pipeline_failure(pipeline& target, const error& failure, cloc
     if (is_server_state(failure.reason())) replied_at_ = now;  // such an error is a reply, so the server was reached
     failed_at_ = clock::now();
     if (has_failed_to_connect) connect_failed_at_ = failed_at_.load();
-    suspect(target.address(), now);
-    const bool may_be_replaced = has_failed_to_connect && where_.servers != endpoint::deployment::single &&
-                                 may_differ_elsewhere(failure.reason());
+    close_idle_dedicated(target.address(), now);
+    if (router_) {
+        // A blocking command that times out says little about a server that still has other connections.
+        if (target.is_dedicated() && !has_failed_to_connect && last_reply_from(target.address(), now))
+            router_->refresh_by(now);
+        else router_->on_server_failure(target.address(), now);
+    }
+    const bool may_be_replaced = has_failed_to_connect && router_ && may_differ_elsewhere(failure.reason());
     while (!failed.empty()) {
-        if (may_be_replaced && !std::exchange(failed.front().awaits_search_, true)) returned_.push(failed.pop());
+        if (may_be_replaced && !std::exchange(failed.front().was_rerouted_, true)) returned_.push(failed.pop());
         else repeat_or_finish_first(failed, now);
     }
 }
 
 // What ended one connection, a firewall or a failover, has most likely ended the idle ones, too.
-void transport::suspect(const endpoint::address& server, clock::time_point now) noexcept {
-    router_->suspect(server);
+void transport::close_idle_dedicated(const endpoint::address& server, clock::time_point now) noexcept {
     for (auto& target : pipelines_)
         if (target.is_dedicated() && target.is_idle() && target.address() == server) target.close_if_idle_since(now);
 }

@@ -32,7 +32,7 @@ struct lock_result {
 
 class lease_state {
 public:
-    enum class work { none, renew, report_loss };
+    enum class work { none, renew, verify, report_loss };
 
     /// The servers keep the lock for a ttl from `start`. `times` must outlive it.
     lease_state(const lease_times& times, lease_time start, lease_time now) noexcept;
@@ -92,6 +92,13 @@ public:
     /// `refusal`: why the server has not extended it; null: it has.
     [[nodiscard]] bool on_extension(const char* refusal, lease_time sent, lease_time now) noexcept;
 
+    /// Schedules a check that the new master has the lease. That is an early renewal, unless the lease must not be
+    /// extended. It is repeated until a request that was sent after the change has succeeded.
+    void on_master_change(lease_time now) noexcept { master_changed_at_ = verify_at_ = now; }
+    void on_verified(lease_time sent) noexcept {
+        if (sent >= master_changed_at_) verify_at_ = lease_time::max();
+    }
+
     /// After a renewal that has failed.
     void renew_soon(lease_time now) noexcept;
 
@@ -111,12 +118,15 @@ private:
     enum class phase : std::uint8_t { held, lost, releasing, unconfirmed, ended };
 
     [[nodiscard]] bool is_live() const noexcept { return phase_ == phase::held; }
+    [[nodiscard]] bool may_renew_at(lease_time when) const noexcept;
     void restart(lease_time sent, lease_time now) noexcept;
 
     const lease_times* times_;
     lease_time begun_;
     lease_time valid_until_ = lease_time::min();
     lease_time renew_at_ = lease_time::max();
+    lease_time verify_at_ = lease_time::max();
+    lease_time master_changed_at_ = lease_time::min();
     lease_time expired_by_{};
     lease_time extended_until_ = lease_time::min();  // The send time of a longer extension plus its full TTL.
     lease_time downgraded_at_ = lease_time::min();

@@ -6,6 +6,8 @@
 
 namespace tranca::inline v1::detail {
 
+constexpr milliseconds verification_retry_delay{500};
+
 // Renewal times are rounded down to multiples of this step, so that many leases fall due together and one command
 // renews them. It is about 200 ms and at most a quarter of the interval, since other requests wait behind such a burst.
 // It divides the interval, so a lease is not renewed more often for it.
@@ -39,13 +41,20 @@ void lease_state::restart(lease_time sent, lease_time now) noexcept {
 
 lease_time lease_state::next_event() const noexcept {
     if (phase_ != phase::held) return lease_time::max();
-    const bool has_renewal = has_started_renewals_ && renew_at_ < valid_until_;
-    return has_renewal && times_->is_within_max_hold(renew_at_ - begun_) ? renew_at_ : valid_until_;
+    return std::min(verify_at_, may_renew_at(renew_at_) ? renew_at_ : valid_until_);
+}
+
+bool lease_state::may_renew_at(lease_time when) const noexcept {
+    return has_started_renewals_ && when < valid_until_ && times_->is_within_max_hold(when - begun_);
 }
 
 lease_state::work lease_state::on_timer(lease_time now) noexcept {
     if (now < next_event()) return work::none;
     if (lose_if_over(now)) return work::report_loss;
+    if (now >= verify_at_) {
+        verify_at_ = now + verification_retry_delay;
+        if (!may_renew_at(now)) return work::verify;
+    }
     // In case there is no reply.
     renew_at_ = now + std::max<clock::duration>((valid_until_ - now) / 4 * 3, milliseconds{1});
     may_have_ttl(renewal_ttl(now), now);
@@ -71,6 +80,7 @@ bool lease_state::on_extension(const char* refusal, lease_time sent, lease_time 
     if (refusal != nullptr) return lose(refusal);
     if (lose_if_over(now)) return true;  // a guard that was false stays false
     restart(sent, now);
+    on_verified(sent);
     return false;
 }
 

@@ -57,6 +57,9 @@ using acquire_result = std::variant<grant, refusal, missing_fence>;
 /// An array that begins with a result counts as that result. Throws errc::protocol for anything else.
 [[nodiscard]] std::int64_t result_of(const reply_view& received);
 
+/// Returns whether this is the reply to a release or extension of one key that did not find its owner token.
+[[nodiscard]] bool means_not_held(const reply_view& received);
+
 /// Has this release stopped in the middle of a hand-over? Then another request must continue that.
 [[nodiscard]] bool is_unfinished(const reply_view& received);
 

@@ -43,4 +43,9 @@ std::int64_t result_of(const reply_view& received) {
     return result;
 }
 
+bool means_not_held(const reply_view& received) {
+    if (received.type() == reply_view::kind::array && received.size() == 1) return means_not_held(received[0]);
+    return received.type() == reply_view::kind::integer && received.integer() <= 0;
+}
+
 }  // namespace tranca::inline v1::detail

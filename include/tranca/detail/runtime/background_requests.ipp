@@ -12,7 +12,8 @@ std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t i
     const call_options options{.slot = client.slot_of(lock.name(index).bytes()),
                                .is_idempotent = true,
                                .repeat_until = lock.times.expired_by(clock::now()),
-                               .is_release = is_release};
+                               .is_release = is_release,
+                               .allows_unconfirmed_route = true};
     auto outgoing = std::make_shared<call>(make_request(), options);
     client.transport().send_in_background(outgoing);
     return outgoing;

@@ -78,7 +78,8 @@ task<lock_result> await_broadcast(wait_context& requester, const lock_context& l
 
 lock_result send_and_wait(const lock_context& lock, request commands) {
     blocking_context this_thread;
-    const call_options options{.is_idempotent = true, .repeat_until = lock.times.expired_by(clock::now())};
+    const call_options options{
+        .is_idempotent = true, .repeat_until = lock.times.expired_by(clock::now()), .allows_unconfirmed_route = true};
     const broadcast calls{start_call(this_thread, lock, 0, std::move(commands), options)};
     return await_broadcast(this_thread, lock, calls, wait_limit{lock.command_timeout()}).get();
 }

@@ -67,6 +67,7 @@ public:
         return is_cluster() ? hash_slot(slot_key) : 0;
     }
 
+    [[nodiscard]] bool uses_discovery() const noexcept { return uses_discovery_; }
     [[nodiscard]] bool is_cluster() const noexcept { return where_.servers == endpoint::deployment::cluster; }
     [[nodiscard]] const endpoint& where() const noexcept { return where_; }
     [[nodiscard]] const client_options& options() const noexcept { return options_; }
@@ -77,6 +78,7 @@ private:
     [[nodiscard]] of_process& current() const;
 
     endpoint where_;
+    bool uses_discovery_ = needs_discovery(where_);
     client_options options_;
     std::shared_ptr<const std::function<void(const event&)>> on_event_;  // moved out of options_
     std::weak_ptr<void> event_scope_;

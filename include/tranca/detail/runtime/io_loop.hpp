@@ -11,6 +11,7 @@
 #include <tranca/detail/net/transport.hpp>
 #include <tranca/detail/protocol/lease_state.hpp>
 #include <tranca/detail/runtime/event_dispatcher.hpp>
+#include <tranca/detail/runtime/lease_registry.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
@@ -74,7 +75,7 @@ private:
 };
 
 /// Thread-safe. Its thread shares ownership, since it may drop the last reference to the client.
-class io_loop : public std::enable_shared_from_this<io_loop> {
+class io_loop final : public std::enable_shared_from_this<io_loop>, public transport_owner {
 public:
     explicit io_loop(std::shared_ptr<const event_handler> handler)
         : events_(std::make_shared<event_dispatcher>(std::move(handler))) {}
@@ -122,6 +123,8 @@ public:
 
     void forget(lease& ended) noexcept;
 
+    [[nodiscard]] lease_registry& leases() noexcept { return leases_; }
+
     std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< How many with a key on this client's servers.
 
     /// The asynchronous operations whose executor has not returned yet, and those among them where it is running.
@@ -130,6 +133,12 @@ public:
 private:
     friend class async_context;
     using time_point = clock::time_point;
+
+    void request_poller(time_point when) noexcept override;
+    bool renews_leases() const noexcept override { return renewed_leases > 0; }
+    bool holds_leases() noexcept override { return leases_.holds_any(); }
+    void on_topology_change(const topology_change& change) noexcept override;
+    void on_discovery_outage(const error& failure) noexcept override;
 
     void start_thread_once(const endpoint& where, const client_options& options);
     void run();
@@ -141,11 +150,10 @@ private:
     [[nodiscard]] time_point plan_wait(time_point poller_needed_at) noexcept;
     [[nodiscard]] bool has_deferred_coroutines() const noexcept { return !stopped_.empty() || !not_started_.empty(); }
     [[nodiscard]] bool may_end() noexcept;
-    void wake_at(time_point when) noexcept;
     void unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept;
 
     const std::shared_ptr<event_dispatcher> events_;
-    std::optional<transport> transport_;
+    lease_registry leases_;
     std::atomic<bool> is_running_ = false;
     std::atomic<std::size_t> coroutines_ = 0;
     std::thread thread_;
@@ -171,10 +179,17 @@ private:
     timer_queue<lease, lease_time> watched_;
     time_point sleeps_until_ = time_point::min();   // min(): awake, or already woken
     time_point earliest_wake_ = time_point::max();  // forget() does not reset it
+
+    std::optional<transport> transport_;  // Set once. Last, because its threads call request_poller().
+};
+
+struct due_lease {
+    std::shared_ptr<lease> held;
+    bool is_verification = false;  ///< Only checks the owner token, without extending the lease.
 };
 
 /// Renews leases, many with one command, and reports the result to each. In a quorum the majority decides, and a server
 /// that lost its data gets the lock again. For the I/O thread.
-void renew(const std::vector<std::shared_ptr<lease>>& due, lease_time now);
+void renew(const std::vector<due_lease>& due, lease_time now);
 
 }  // namespace tranca::inline v1::detail

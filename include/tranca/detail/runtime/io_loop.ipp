@@ -79,7 +79,7 @@ void async_context::resume() {
 void io_loop::start_thread_once(const endpoint& where, const client_options& options) {
     const std::lock_guard lock{mutex_};
     if (is_running_) return;
-    transport_.emplace(where, options, renewed_leases, [this](time_point when) { wake_at(when); });
+    transport_.emplace(where, options, *this);
     thread_ = start_thread([self = shared_from_this()] { self->run(); });
     is_running_ = true;
 }
@@ -152,7 +152,16 @@ void io_loop::forget(lease& ended) noexcept {
     ended.is_watched_ = false;
 }
 
-void io_loop::wake_at(time_point when) noexcept {
+void io_loop::on_topology_change(const topology_change& change) noexcept {
+    report_later({event::kind::topology_changed, {}, change.description});
+    if (change.may_have_lost_data) leases_.on_master_change();
+}
+
+void io_loop::on_discovery_outage(const error& failure) noexcept {
+    report_later({event::kind::discovery_failed, {}, failure.what()});
+}
+
+void io_loop::request_poller(time_point when) noexcept {
     if (when == time_point::max() || is_this_thread()) return;  // the I/O thread checks the transport before it sleeps
     std::unique_lock lock{mutex_};
     unlock_and_wake(lock, when);
@@ -229,7 +238,7 @@ bool io_loop::may_end() noexcept {
 
 void io_loop::check_leases() {
     const auto now = lease_now();
-    std::vector<std::shared_ptr<lease>> due;
+    std::vector<due_lease> due;
     std::unique_lock lock{mutex_};
     while (!watched_.empty() && watched_.first_time() <= now) {
         auto held = watched_.first().weak_from_this().lock();
@@ -239,7 +248,7 @@ void io_loop::check_leases() {
         if (const auto next = held->next_event(); next != lease_time::max()) watched_.set(*held, next);
         lock.unlock();
         if (work == lease_state::work::report_loss) notifiers_->post(held);
-        if (work == lease_state::work::renew) due.push_back(std::move(held));
+        else if (work != lease_state::work::none) due.push_back({std::move(held), work == lease_state::work::verify});
         held.reset();  // the last owner's destructor takes the lock
         lock.lock();
     }

@@ -72,8 +72,12 @@ public:
     lease(std::shared_ptr<const lock_context> lock, holding&& acquired);
     ~lease() override;
 
-    /// Starts the renewals, if the options ask for them. Throws errc::no_resources if no thread or descriptor is left.
-    void start_renewals();
+    /// Starts the background work: renewals if the options ask for them, and verification after a change of master.
+    /// Throws errc::no_resources if no thread or descriptor is left.
+    void activate();
+
+    /// Checks in the background that the new master has the lease, and loses it otherwise.
+    void verify() noexcept;
 
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
     [[nodiscard]] const holding& acquired() const noexcept { return acquired_; }
@@ -153,6 +157,7 @@ public:
 
     /// `result`: see result_of().
     void on_renewal(std::int64_t result, lease_time sent) noexcept;
+    void on_verified(lease_time sent) noexcept;
     void on_renewal_failed(const error& failure) noexcept;
 
     /// A master of a quorum does not have the lock. Asks for it there, and renews again soon.

@@ -70,6 +70,8 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
 
 lease::~lease() {
     if (made_in_.is_inherited()) return;
+    for (const auto& client : context_->clients)
+        if (client->uses_discovery()) client->io().leases().remove(*this);
     io_.forget(*this);
     if (is_counted_ && state_.end(lease_now())) publish_state();
 }
@@ -138,10 +140,25 @@ bool lease::add_guard() noexcept {
 
 // Renewal.
 
-void lease::start_renewals() {
+void lease::activate() {
+    for (const auto& client : context_->clients)
+        if (client->uses_discovery()) client->io().leases().add(*this);
     if (context_->times.renew_every() == milliseconds::zero()) return;
     change_state([&] { state_.start_renewals(); });
     io_.watch(*this);
+}
+
+void lease::verify() noexcept try {
+    if (!held()) return;
+    change_state([&](lease_time now) { state_.on_master_change(now); });
+    watch();
+} catch (...) {
+    io_.report_exception(context_->name().bytes());
+}
+
+void lease::on_verified(lease_time sent) noexcept {
+    change_state([&] { state_.on_verified(sent); });
+    io_.reschedule(*this);
 }
 
 void lease::watch() {
@@ -212,7 +229,8 @@ lock_result lease::send_while_valid(const lease_backend::request_maker& make_req
     const wait_limit limit{context_->reply_time_limit(), valid_until()};
     return result_or_failure([&] {
         blocking_context this_thread;
-        const call_options options{.is_idempotent = true, .repeat_until = limit.end(), .is_urgent = true};
+        const call_options options{
+            .is_idempotent = true, .repeat_until = limit.end(), .allows_unconfirmed_route = true, .is_urgent = true};
         const auto calls = backend().send(this_thread, *context_, options, make_request);
         auto outcome = backend().await(this_thread, *context_, calls, limit).get();
         if (outcome.failure)
@@ -414,7 +432,8 @@ broadcast lease::send_release(wait_context& requester, clock::time_point expired
 broadcast lease::send_release(wait_context& requester, clock::time_point expired_by,
                               const lease_backend::request_maker& make_request) {
     std::ranges::for_each(acquired_.pending_acquires, &call::cancel);
-    const call_options options{.is_idempotent = true, .repeat_until = expired_by, .is_release = true};
+    const call_options options{
+        .is_idempotent = true, .repeat_until = expired_by, .is_release = true, .allows_unconfirmed_route = true};
     auto calls = backend().send(requester, *context_, options, make_request);
     leave_local_queue();
     for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late && !retirement_; ++index)
@@ -450,6 +469,7 @@ std::shared_ptr<lease> lease::create_successor() {
     const auto current = state();
     const bool has_longer_ttl = current.expired_by() > context_->times.expired_by(now);  // see guard::extend(ttl)
     if (now - granted_at_ > longest_passing || has_longer_ttl) return nullptr;
+    if (io_.leases().has_master_changed_since(acquired_.lease_start)) return nullptr;
     const auto fence = fence_.load();
     const bool has_no_fence_left =
         times_passed_on_ + 1U == fences_per_grant || (fence != 0 && (fence + 1) % fences_per_grant == 0);

@@ -55,7 +55,7 @@ task<local_queue::entry> local_queue::enter(wait_context& requester, clock::time
         if (self.failure) throw not_in_doubt(*self.failure);
         passed_lease = std::move(self.passed_lease);
         if (result != entry::passed_lease) co_return result;
-        passed_lease->start_renewals();
+        passed_lease->activate();
         if (passed_lease->held()) co_return result;
         std::exchange(passed_lease, nullptr)->end_silently();  // this thread woke up after the lease had ended
     }

@@ -169,7 +169,7 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
             release_key(*context_, held ? held->acquired() : acquired, index);
     }};
     held = std::make_shared<lease>(context_, std::move(acquired));
-    held->start_renewals();
+    held->activate();
     return held;
 }
 

@@ -21,8 +21,12 @@ constexpr milliseconds shortest_time_limit{250};
 struct renewal {
     std::shared_ptr<lease> held;
     lease_time begun;
-    milliseconds ttl = held->renewal_ttl(begun);
+    bool is_verification;
     clock::duration time_left = held->valid_until() - steady_time_of(begun);
+    // A verification sends only the time that the guard still trusts, which a key never has less of unless the new
+    // master has missed an extension.
+    milliseconds ttl =
+        is_verification ? std::max(ceil_milliseconds(time_left), milliseconds{1}) : held->renewal_ttl(begun);
     tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
     std::vector<std::size_t> missing_keys{};
     bool is_decided = false;
@@ -31,14 +35,15 @@ struct renewal {
         const auto result = votes.result();
         if (is_decided || (!result && !votes.is_complete())) return;
         is_decided = true;
-        if (result) held->on_renewal(*result, begun);
+        if (result == 1 && is_verification) held->on_verified(begun);
+        else if (result) held->on_renewal(*result, begun);
         else held->on_renewal_failed(*votes.failure);
     }
 
     // Sets the lock again on the masters of a quorum that do not have it, once a majority has confirmed it.
     void restore_missing_keys() {
         const auto& lock = held->context();
-        if (!lock.is_quorum() || votes.done < votes.needed) return;
+        if (!lock.is_quorum() || is_verification || votes.done < votes.needed) return;
         for (const auto index : std::exchange(missing_keys, {}))
             held->restore_key(index);
     }
@@ -119,7 +124,8 @@ detached send_renewal(std::shared_ptr<async_context> requester, batch keys) {
     const auto& lock = keys.front().lock();
     const auto index = keys.front().index;
     try {
-        const call_options options{.time_limit = time_limit_for(keys), .is_urgent = true};
+        const call_options options{
+            .time_limit = time_limit_for(keys), .allows_unconfirmed_route = true, .is_urgent = true};
         const auto sent = start_call(*requester, lock, index, request_for(keys), options);
         // The transport ends every call: by a reply, or when its connection fails or stays silent.
         while (!sent->is_done())
@@ -144,10 +150,11 @@ bool can_batch(const key_renewal& renewed) {
 
 }  // namespace
 
-void renew(const std::vector<std::shared_ptr<lease>>& due, lease_time now) {
+void renew(const std::vector<due_lease>& due, lease_time now) {
     std::map<std::pair<const client_state*, milliseconds>, batch> batches;  // by server and ttl
-    for (const auto& held : due) {
-        const auto whole = std::make_shared<renewal>(renewal{.held = held, .begun = now});
+    for (const auto& [held, is_verification] : due) {
+        const auto whole =
+            std::make_shared<renewal>(renewal{.held = held, .begun = now, .is_verification = is_verification});
         const auto& lock = held->context();
         for (std::size_t index = 0; index < lock.key_count(); ++index) {
             const key_renewal renewed{whole, index};

@@ -67,6 +67,8 @@ error no_reply(const client_state& client, const call& sent, clock::time_point b
     // An unfinished call with a final error, such as NOSCRIPT, is being sent again with the text of its script.
     if (const auto earlier = sent.failure(); earlier && (sent.is_done() || !is_final(earlier->reason())))
         return in_doubt_if(*earlier, is_in_doubt);
+    if (!sent.was_written() && client.uses_discovery())
+        if (const auto cause = network.servers().last_failure()) return {errc::connect_failed, cause->text()};
     if (!is_in_doubt && network.is_connecting())
         return {errc::connect_failed, fmt::format("connecting to {}: not done in time", client.where().printable())};
     return in_doubt_if(error{errc::timeout, "waiting for a reply from " + client.where().printable()}, is_in_doubt);

@@ -64,6 +64,16 @@ lookup_result look_up(const std::string& host, std::uint16_t port) {
     return result;
 }
 
+std::pair<std::string, std::uint16_t> host_and_port(const socket_address& address) {
+    const auto* const source = static_cast<const sockaddr*>(static_cast<const void*>(address.bytes.data()));
+    constexpr socklen_t capacity = 128;
+    std::array<char, capacity> host{}, port{};
+    if (::getnameinfo(source, static_cast<socklen_t>(address.size), host.data(), capacity, port.data(), capacity,
+                      NI_NUMERICHOST | NI_NUMERICSERV) != 0)
+        return {};
+    return {host.data(), static_cast<std::uint16_t>(std::stoi(port.data()))};
+}
+
 std::error_code begin_connect(int descriptor, const socket_address& address) noexcept {
     const auto* const target = static_cast<const sockaddr*>(static_cast<const void*>(address.bytes.data()));
     if (::connect(native_socket(descriptor), target, static_cast<socklen_t>(address.size)) == 0) return {};

@@ -26,6 +26,7 @@
 #include <string>
 #include <system_error>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #if defined(__linux__) && !defined(TRANCA_PLAIN_POSIX)
@@ -154,6 +155,12 @@ struct socket_address {
 
 [[nodiscard]] bool is_ipv4_address(const std::string& text) noexcept;
 [[nodiscard]] bool is_ipv6_address(const std::string& text) noexcept;
+[[nodiscard]] inline bool is_ip_address(const std::string& text) noexcept {
+    return is_ipv4_address(text) || is_ipv6_address(text);
+}
+
+/// Returns the numeric host and the port of an IPv4 or IPv6 socket address.
+[[nodiscard]] std::pair<std::string, std::uint16_t> host_and_port(const socket_address& address);
 
 /// Has addresses, or else a `failure` of the system, or else a `reason` of the name service.
 struct lookup_result {

@@ -42,6 +42,10 @@ void set_cancellation(const std::stop_token& stop) noexcept;
     return wait_for_any({&entry, 1}, deadline);
 }
 
+/// Waits on the thread of a background_task without a timeout, and without waking up periodically.
+/// @throws error errc::stopped when the task is canceled.
+void sleep_until_readable(int descriptor);
+
 /// Calls a function when either token is requested. Not in a child: it must not wake its parent's threads.
 template <class Function = std::function<void()>>
 class stop_listener {
@@ -99,17 +103,17 @@ private:
 template <class T>
 class background_task {
 public:
-    /// If no thread is left, it is done at once, with errc::no_resources.
+    /// If no thread is left, it is done at once, with errc::no_resources. `on_done` may be null.
     background_task(std::function<T()> work, const std::shared_ptr<interrupt>& on_done) {
         try {
             thread_ = start_thread([work = std::move(work), result = result_, on_done, stop = stop_.get_token()] {
                 set_cancellation(stop);
                 result->set(work);
-                on_done->raise();
+                if (on_done) on_done->raise();
             });
         } catch (const error& failure) {
             result_->set([&]() -> T { throw failure; });
-            on_done->raise();
+            if (on_done) on_done->raise();
         }
     }
     background_task(background_task&&) noexcept = default;

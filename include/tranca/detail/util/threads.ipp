@@ -1,6 +1,7 @@
 #include <tranca/detail/util/threads.hpp>
 
 #include <algorithm>
+#include <array>
 
 #include <tranca/error.hpp>
 
@@ -43,6 +44,16 @@ bool wait_for_any(std::span<os::poll_entry> entries, clock::time_point deadline)
         now = clock::now();
         if (now >= deadline) return false;
     }
+}
+
+void sleep_until_readable(int descriptor) {
+    assert(cancellation != nullptr);
+    const interrupt canceled{*cancellation};
+    if (canceled.descriptor() < 0) throw error(errc::no_resources, "no descriptor is left");
+    std::array<os::poll_entry, 2> entries{{{descriptor, os::readable, 0}, {canceled.descriptor(), os::readable, 0}}};
+    while (os::poll(entries, std::chrono::hours{24}) == 0) {
+    }
+    if (canceled.raised()) throw error(errc::stopped, "the connection is no longer needed");
 }
 
 interrupt::interrupt(const std::stop_token& stop, const std::stop_token& closing)

@@ -1,6 +1,7 @@
-#include <tranca/detail/net/slot_map.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
 
 #include <limits>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -57,6 +58,10 @@ void slot_map::read_range(const reply_view& range, const address& asked) {
     std::fill(owners_.begin() + first, owners_.begin() + last + 1, owner);
     for (std::size_t i = 3; i < range.size(); ++i)
         add_once(replicas_, node_in(range[i], asked));
+    for (std::size_t i = 2; i < range.size(); ++i) {
+        const auto node = range[i];
+        if (node.size() > 2 && node[2].type() == reply_view::kind::text) ids_[node_in(node, asked)] = node[2].text();
+    }
 }
 
 slot_map::number slot_map::number_of(const address& master) {
@@ -74,6 +79,33 @@ const endpoint::address* slot_map::master_of(unsigned slot) const noexcept {
 
 bool slot_map::has_master(const address& node) const noexcept {
     return std::ranges::find(masters_, node) != masters_.end();
+}
+
+std::string_view slot_map::id_of(const address& node) const noexcept {
+    const auto entry = ids_.find(node);
+    return entry == ids_.end() ? std::string_view{} : entry->second;
+}
+
+bool slot_map::may_share_node_with(const slot_map& other) const {
+    if (empty() || other.empty()) return false;
+    if (ids_.empty() || other.ids_.empty()) return true;  // Nothing proves that they differ.
+    std::set<std::string_view> own_ids;
+    for (const auto& entry : ids_)
+        own_ids.insert(entry.second);
+    const auto is_shared = [&](const auto& entry) { return own_ids.contains(entry.second); };
+    return std::ranges::any_of(other.ids_, is_shared);
+}
+
+bool slot_map::may_be_same_cluster(const slot_map& other) const {
+    return may_share_node_with(other) || (std::ranges::is_permutation(masters_, other.masters_) &&
+                                          std::ranges::is_permutation(replicas_, other.replicas_));
+}
+
+bool slot_map::has_same_routes(const slot_map& other) const noexcept {
+    if (masters_ == other.masters_) return owners_ == other.owners_;
+    return std::ranges::equal(owners_, other.owners_, [&](number own, number theirs) {
+        return own == 0 || theirs == 0 ? own == theirs : masters_[own - 1U] == other.masters_[theirs - 1U];
+    });
 }
 
 void slot_map::learn_moved(unsigned slot, const address& to) {

@@ -5,6 +5,8 @@
 // In replies, an empty or unknown host stands for the host of the node that replied.
 // Source: Redis Cluster specification, "MOVED Redirection" and "ASK redirection"; Redis documentation, CLUSTER SLOTS.
 
+#include <map>
+
 #include <tranca/detail/protocol/key.hpp>
 
 namespace tranca::inline v1::detail {
@@ -63,6 +65,17 @@ public:
     [[nodiscard]] const std::vector<address>& replicas() const noexcept { return replicas_; }
     [[nodiscard]] bool has_master(const address& node) const noexcept;
 
+    /// Returns the node ID at an address, or an empty string if it is unknown.
+    [[nodiscard]] std::string_view id_of(const address& node) const noexcept;
+
+    /// Returns whether the maps have a node ID in common, or one of them has nodes but no IDs.
+    [[nodiscard]] bool may_share_node_with(const slot_map& other) const;
+
+    /// Like may_share_node_with(), but also true if all addresses are the same, because proxies may make up IDs.
+    [[nodiscard]] bool may_be_same_cluster(const slot_map& other) const;
+
+    [[nodiscard]] bool has_same_routes(const slot_map& other) const noexcept;
+
     /// Applies a MOVED. A slot that does not exist is ignored.
     void learn_moved(unsigned slot, const address& to);
 
@@ -74,6 +87,7 @@ private:
 
     std::vector<address> masters_;
     std::vector<address> replicas_;
+    std::map<address, std::string> ids_;
     std::vector<number> owners_ = std::vector<number>(cluster_slots);
 };
 

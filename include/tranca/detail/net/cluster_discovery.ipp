@@ -1,0 +1,51 @@
+// Reads the slot map of a Cluster. topology/cluster_policy.hpp makes the decisions.
+
+#include <tranca/detail/net/discovery.hpp>
+
+#include <tranca/detail/net/query_runner.hpp>
+#include <tranca/detail/topology/cluster_policy.hpp>
+
+namespace tranca::inline v1::detail {
+
+namespace {
+
+request cluster_commands() { return std::move(request{"CLUSTER", "SLOTS"}.add("CLUSTER", "INFO")); }
+
+cluster_answer read_cluster_answer(std::span<const reply> replies, const discovery_source& node) {
+    const auto &slots = replies[0], &info = replies[1];
+    if (slots.is_error()) {
+        const bool is_standalone = contains_words(slots.text(), "cluster support disabled");
+        throw error(reason_in(slots),
+                    (is_standalone ? "it is not a Cluster node: " : "") + printable(slots.text(), 500));
+    }
+    auto map = slot_map::read(slots, node.name);
+    if (map.empty()) throw error(errc::cluster_down, "it knows no hash slots");
+    // An ACL may deny CLUSTER INFO.
+    return {std::move(map), info.type() == reply_view::kind::text && contains_words(info.text(), "cluster_state:fail")};
+}
+
+class cluster_discovery final : public discovery {
+public:
+    explicit cluster_discovery(const std::shared_ptr<connector>& nodes)
+        : timeout_(discovery_timeout(nodes->where())),
+          policy_(nodes->where()),
+          runner_(nodes, cluster_commands(), read_cluster_answer, timeout_) {}
+
+    topology discover(const std::vector<endpoint::address>& failed) override {
+        policy_.begin_round(failed, clock::now());
+        return {policy_.conclude(runner_.run(policy_, deadline_after(timeout_)))};
+    }
+
+private:
+    const milliseconds timeout_;
+    cluster_policy policy_;
+    query_runner<cluster_answer> runner_;
+};
+
+}  // namespace
+
+std::unique_ptr<discovery> make_cluster_discovery(std::shared_ptr<connector> nodes) {
+    return std::make_unique<cluster_discovery>(nodes);
+}
+
+}  // namespace tranca::inline v1::detail

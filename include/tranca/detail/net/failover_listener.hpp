@@ -1,0 +1,32 @@
+#pragma once
+
+// Subscribes to one sentinel's announcements of a failover.
+//
+// After a manual failover the old master keeps granting locks for several seconds, and no connection fails. The
+// subscription has its own thread because nobody polls the sockets of an idle client. It only saves time: if it is
+// denied or breaks, periodic discovery still finds the new master.
+
+#include <tranca/detail/net/connector.hpp>
+
+namespace tranca::inline v1::detail {
+
+class failover_listener {
+public:
+    /// @param on_failover is called on the subscription's thread.
+    failover_listener(std::shared_ptr<connector> sentinels, std::function<void()> on_failover)
+        : connector_(std::move(sentinels)), on_failover_(std::move(on_failover)) {}
+
+    /// Ensures that there is a subscription to one of these sentinels, unless the last attempt was too recent.
+    void follow_one_of(const std::vector<discovery_source>& sentinels);
+
+private:
+    void listen(const discovery_source& sentinel) const;
+
+    const std::shared_ptr<connector> connector_;
+    const std::function<void()> on_failover_;
+    endpoint::address followed_;
+    clock::time_point next_attempt_ = clock::time_point::min();
+    std::optional<background_task<std::monostate>> subscription_;
+};
+
+}  // namespace tranca::inline v1::detail

@@ -1,0 +1,48 @@
+#include <tranca/detail/net/failover_listener.hpp>
+
+namespace tranca::inline v1::detail {
+
+using namespace std::chrono_literals;
+
+void failover_listener::follow_one_of(const std::vector<discovery_source>& sentinels) {
+    if (subscription_ && subscription_->is_done()) {
+        try {
+            subscription_->take();
+        } catch (const error& failure) {
+            if (is_final(failure.reason())) next_attempt_ = deadline_after(5min);
+        }
+        subscription_.reset();
+    }
+    const bool is_listed = std::ranges::find(sentinels, followed_, &discovery_source::address) != sentinels.end();
+    if ((subscription_ && is_listed) || clock::now() < next_attempt_) return;
+    followed_ = sentinels.front().address();
+    next_attempt_ = deadline_after(500ms);
+    subscription_.emplace(
+        [this, sentinel = sentinels.front()] {
+            listen(sentinel);
+            return std::monostate{};
+        },
+        nullptr);
+}
+
+// The sentinel that leads a failover publishes +switch-master only at its end, but +promoted-slave at once. The
+// messages are "<master name> <old address> <new address>" and "slave <address> @ <master name> <old address>".
+void failover_listener::listen(const discovery_source& sentinel) const {
+    auto redis = connector_->open_source(sentinel, clock::time_point::max());
+    redis.command(request{"SUBSCRIBE", "+switch-master"});
+    redis.queue(request{"SUBSCRIBE", "+promoted-slave"});  // Separately, because an ACL may deny this channel.
+    static_cast<void>(redis.flush());
+    const auto name = connector_->where().master_name + " ";
+    for (;;) {
+        while (const auto received = redis.next_reply()) {
+            if (received->is_error() || (*received)[0].text() != "message") continue;
+            const auto message = (*received)[2].text();
+            if (message.starts_with(name) || message.find("@ " + name) != message.npos) on_failover_();
+        }
+        redis.require_reply_below(longest_lock_reply);
+        sleep_until_readable(redis.descriptor());
+        redis.read_available();
+    }
+}
+
+}  // namespace tranca::inline v1::detail

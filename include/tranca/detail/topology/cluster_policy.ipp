@@ -1,0 +1,111 @@
+#include <tranca/detail/topology/cluster_policy.hpp>
+
+#include <cassert>
+#include <tuple>
+
+namespace tranca::inline v1::detail {
+
+// Longer than the default cluster-node-timeout of 15 s, so that the failover is over by then.
+constexpr std::chrono::seconds demotion_time{30};
+
+// Nodes that hang may come back, so another Cluster replaces them only after this many rounds.
+constexpr unsigned rounds_to_give_up = 5;
+
+// Learned nodes are not asked sooner while a seed is being resolved. Otherwise slow DNS could hide a change forever.
+constexpr milliseconds dns_patience{500};
+
+void cluster_policy::begin_round(const std::vector<address>& failed, clock::time_point now) {
+    std::erase_if(demoted_until_, [now](const auto& entry) { return entry.second <= now; });
+    if (!failed.empty() && map_source_) demoted_until_[*map_source_] = now + demotion_time;
+    for (const auto& master : failed)
+        demoted_until_[master] = now + demotion_time + milliseconds{1};  // Behind the source of the map.
+}
+
+clock::time_point cluster_policy::demoted_until(const discovery_source& node) const {
+    auto entry = demoted_until_.find(node.address());
+    if (entry == demoted_until_.end()) entry = demoted_until_.find(node.name);
+    return entry == demoted_until_.end() ? clock::time_point::min() : entry->second;
+}
+
+std::vector<discovery_source> cluster_policy::learned_sources() const {
+    std::vector<discovery_source> learned;
+    for (const auto* const nodes : {&map_.masters(), &map_.replicas()})
+        for (const auto& node : *nodes)
+            if (learned.size() < max_learned_sources) learned.push_back({node});
+    return learned;
+}
+
+cluster_policy::trust cluster_policy::trust_in(const query<cluster_answer>& sent) const {
+    if (!sent.answer) return trust::none;
+    const auto& [map, is_down] = *sent.answer;
+    const bool is_known = sent.source.is_seed ? map_.may_be_same_cluster(map) : map_.may_share_node_with(map);
+    if (!map_.empty() && !is_known) return sent.source.is_seed && !is_down ? trust::seed_of_other_cluster : trust::none;
+    return is_down ? trust::cluster_is_down : trust::full;
+}
+
+// If at least half of the addresses behind the seed names lead to another Cluster and none to the known one, then an
+// operator has changed DNS, and new clients use that Cluster too. Returns one of those answers, or null.
+const query<cluster_answer>* cluster_policy::repointed_seed(const query_list& queries) const {
+    std::size_t seeds = 0;
+    std::vector<const query<cluster_answer>*> repointed;
+    for (const auto& sent : queries) {
+        if (!sent.source.is_seed) continue;
+        ++seeds;
+        if (!sent.has_ended() || trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
+        if (sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster) repointed.push_back(&sent);
+    }
+    return !repointed.empty() && 2 * repointed.size() >= seeds ? repointed.front() : nullptr;
+}
+
+const query<cluster_answer>& cluster_policy::most_trusted(const query_list& queries) const {
+    assert(!queries.empty());
+    if (const auto* const seed = repointed_seed(queries)) return *seed;
+    return *std::ranges::max_element(queries, {}, [this](const auto& sent) { return trust_in(sent); });
+}
+
+round_step cluster_policy::next_step(const query_list& queries, clock::time_point now) const {
+    const auto best_trust = trust_in(most_trusted(queries));
+    if (best_trust == trust::full || repointed_seed(queries) != nullptr) return end_round{};
+
+    // The source of the last map is preferred because its connection is still open.
+    const auto next = std::ranges::min_element(queries, {}, [this](const query_state& sent) {
+        const auto& node = sent.source;
+        return std::tuple{sent.is_sent(), demoted_until(node), !node.is_seed, sent.is_lagging,
+                          node.address() != map_source_};
+    });
+    if (!next->is_sent()) {
+        auto until = patience_ends_at(queries, hedge_delay);
+        for (const auto& sent : queries)
+            if (!next->source.is_seed && sent.expects_answer() && sent.source.needs_resolving)
+                until = std::max(until, sent.sent_at + dns_patience);
+        if (now < until) return await_answers{until};
+        return send_query{static_cast<std::size_t>(next - queries.begin())};
+    }
+    // While the Cluster is down, one of its nodes is usually unreachable and not worth waiting for again.
+    const bool is_down = best_trust == trust::cluster_is_down;
+    const bool is_over = is_down ? std::ranges::none_of(queries, &query_state::expects_answer)
+                                 : std::ranges::all_of(queries, &query_state::has_ended);
+    return is_over ? round_step{end_round{}} : await_answers{};
+}
+
+const slot_map& cluster_policy::conclude(const query_list& queries) {
+    const auto& best = most_trusted(queries);
+    const auto hangs = [](const auto& sent) {
+        return !sent.has_ended() || (sent.failure && sent.failure->reason() == errc::timeout);
+    };
+    const bool is_doubtful = trust_in(best) == trust::seed_of_other_cluster && repointed_seed(queries) == nullptr &&
+                             std::ranges::any_of(queries, hangs);
+    doubtful_rounds_ = is_doubtful ? doubtful_rounds_ + 1 : 0;
+    if (trust_in(best) != trust::none && (!is_doubtful || doubtful_rounds_ >= rounds_to_give_up)) {
+        map_source_ = best.source.address();
+        return map_ = slot_map{best.answer->map};
+    }
+    std::vector<query_state> outcomes;
+    for (const auto& sent : queries) {
+        outcomes.push_back(sent);
+        if (sent.answer) outcomes.back().failure = error{errc::connect_failed, "it belongs to another Cluster"};
+    }
+    throw discovery_error(where_, outcomes);
+}
+
+}  // namespace tranca::inline v1::detail

@@ -1,0 +1,142 @@
+#pragma once
+
+// The state machine that decides where a request may go, and when discovery runs.
+//
+// An acquire needs a recently confirmed route, because any other server would grant a lock that is already held. A
+// renewal or release carries an owner token, so it may use the last known route until discovery names another master.
+//
+//     Route       Cause                                      An acquire
+//     confirmed   recent discovery, or recent replies        is sent
+//     stale       neither for `stale_after`                  waits for discovery, and is sent even if that fails
+//     suspect     a failure, a failover, a new connection    waits for discovery, and fails if that fails
+//
+// It performs no I/O and reads no clock; net/router.hpp drives it. Not thread-safe.
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <tranca/detail/protocol/failure.hpp>
+#include <tranca/detail/topology/slot_map.hpp>
+
+namespace tranca::inline v1::detail {
+
+/// The result of discovery. With Sentinel or a single server, one master has all hash slots.
+struct topology {
+    slot_map map{};
+    std::optional<endpoint::address> resolved{};  ///< The IP address that all connections to a single DNS name use.
+};
+
+struct topology_change {
+    std::vector<endpoint::address> former_masters;  ///< Their replies no longer count.
+    std::string description;
+    bool may_have_lost_data = true;
+};
+
+/// Returns whether the servers of an endpoint can change. Otherwise its client needs no discovery.
+[[nodiscard]] bool needs_discovery(const endpoint& where) noexcept;
+
+struct route_request {
+    unsigned slot = 0;
+    bool needs_confirmation = true;
+    clock::time_point since{};  ///< When the request began to wait for a route.
+
+    /// When the server last replied on a connection that is open or being opened. Empty if there is no such connection.
+    std::optional<clock::time_point> last_reply{};
+};
+
+enum class route_decision { send, send_unconfirmed, wait };
+
+class route_table {
+public:
+    using address = endpoint::address;
+    using time_point = clock::time_point;
+
+    /// Discovery never runs more often than this, because a failover takes longer. An outage lengthens the pause.
+    static constexpr milliseconds discovery_pause{50};
+
+    explicit route_table(const endpoint& where);
+
+    [[nodiscard]] const topology& current() const noexcept { return current_; }
+
+    /// Returns why the last discovery failed, if it did.
+    [[nodiscard]] const std::optional<error>& failure() const noexcept { return failure_; }
+
+    /// Decides whether a request may go to the master of its slot. After `wait`, call it again when discovery has
+    /// ended, and at next_time().
+    /// @throws error why discovery failed, or errc::cluster_down if no node serves the slot.
+    [[nodiscard]] route_decision decide(const route_request& wanted, time_point now);
+
+    /// Records that a master has lost its connection or its role, or that a sentinel has announced a failover.
+    void on_server_failure(const address& server, time_point now) noexcept;
+
+    void on_moved(const redirect& moved, time_point now);
+
+    /// Brings the next background discovery forward, without making any request wait.
+    void refresh_by(time_point when) noexcept;
+
+    /// Returns when the table next needs attention, or max() for an idle client.
+    [[nodiscard]] time_point next_time() const noexcept;
+
+    /// Call this at next_time(). Returns whether to start discovery, which must end in one of the two calls below.
+    /// @param is_in_use whether the client has locks or waiters.
+    [[nodiscard]] bool on_timer(bool is_in_use, time_point now) noexcept;
+
+    /// @param jitter from 0 to 1, so that clients that started together do not poll together.
+    [[nodiscard]] std::optional<topology_change> on_discovered(topology found, double jitter, time_point now);
+    void on_discovery_failed(const error& failure, double jitter, time_point now) noexcept;
+
+    /// Returns the masters that have failed, so that discovery can consult others. An empty address stands for a hash
+    /// slot without a master.
+    [[nodiscard]] std::vector<address> failed_servers() const;
+
+private:
+    struct suspicion {
+        std::uint64_t until_round = 0;  // Only a discovery that starts after the suspicion can clear it.
+        bool has_failed = false;
+    };
+
+    [[nodiscard]] route_decision decide_without_master(const route_request& wanted);
+    [[nodiscard]] bool is_suspect(const suspicion& state) const noexcept {
+        return state.until_round > confirmed_round_;
+    }
+    [[nodiscard]] bool is_stale(const route_request& wanted) const noexcept;
+    [[nodiscard]] bool has_recent_result(const route_request& wanted) const noexcept;
+    [[nodiscard]] std::optional<topology_change> change_to(const topology& found) const;
+    void suspect(suspicion& state, time_point now) noexcept;
+    void request_discovery() noexcept { is_requested_ = !is_discovering_; }
+    void end_discovery(double jitter, time_point now) noexcept;
+
+    const std::string name_;
+    const milliseconds stale_after_;
+    const milliseconds refresh_every_;
+    const milliseconds longest_stale_wait_;
+    const milliseconds discovery_timeout_;
+
+    topology current_;
+    std::map<address, suspicion> suspicions_;  // One for each master, so that recording a failure cannot fail.
+    std::optional<error> failure_;
+    std::vector<redirect> newer_moves_;  // The running discovery may have missed these.
+    bool lacks_slot_ = false;
+    bool has_moved_slots_ = false;
+
+    std::uint64_t round_ = 0, confirmed_round_ = 0;  // The last discovery that has started, and that has succeeded.
+    time_point started_at_ = time_point::min(), ended_at_ = time_point::min();
+    time_point pause_ends_at_ = time_point::min();
+    unsigned outage_rounds_ = 0;  // Consecutive rounds that followed a failure and changed nothing.
+    bool is_discovering_ = false;
+    bool is_requested_ = false;
+
+    time_point refresh_at_ = time_point::max();    // From then on, any request starts a background discovery.
+    time_point check_use_at_ = time_point::max();  // Locks and waiters start one then, even without a request.
+    time_point stale_wait_ends_at_ = time_point::max();
+    bool was_used_ = false;  // Since the last call of on_timer().
+};
+
+/// Returns how long one round of discovery may take.
+[[nodiscard]] inline milliseconds discovery_timeout(const endpoint& where) noexcept {
+    return std::max(where.connect_timeout, where.command_timeout);
+}
+
+}  // namespace tranca::inline v1::detail

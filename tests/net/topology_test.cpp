@@ -1,0 +1,161 @@
+// How locks behave when the master changes or the sentinels fail. The servers are real, and the sentinel is scripted.
+#include <fstream>
+
+#include "support/sentinel_fixture.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class Topology : public ::testing::Test {
+protected:
+    void name_master(std::uint16_t port) { sentinel.reply_with(after_handshake(always(naming(port)))); }
+
+    void switch_master() {
+        name_master(new_master.port());
+        ASSERT_TRUE(eventually(2s, [&] { return redis.server().port == new_master.port(); }));
+    }
+
+    void replicate(const std::string& key) {
+        old_master.must({"MIGRATE", "127.0.0.1", std::to_string(new_master.port()), key, "0", "60000", "COPY"});
+    }
+
+    [[nodiscard]] std::size_t rounds() const { return sentinel.commands(text_like("GET-MASTER-ADDR")); }
+
+    static constexpr lease_options never_renewed{.ttl = 60s, .renew_every = 0ms};
+
+    redis_server& old_master = fresh(0);
+    redis_server& new_master = fresh(1);
+    tcp_proxy link{old_master.tcp()};
+    fake_server sentinel{after_handshake(always(naming(link.where().port)))};
+    const std::string url = "redis-sentinel://" + sentinel.where().text() + "/main";
+    const counters events;
+    const client redis{url + "?command_timeout=5s", {.on_event = events}};
+};
+
+TEST_F(Topology, EveryLeaseIsVerifiedOnTheNewMasterWithoutBeingExtended) {
+    const auto renewed = mutex{redis, "renewed", {.lease = {.ttl = 60s}}}.acquire();
+    const auto permit = semaphore{redis, "permits", 2, {.lease = never_renewed}}.acquire();
+    const auto kept = mutex{redis, "kept", {.lease = never_renewed}}.acquire();
+    replicate("lock:kept");
+    std::this_thread::sleep_for(5s);
+    const auto deadline = kept.safe_until();
+    switch_master();
+    EXPECT_TRUE(eventually(200ms, [&] { return !renewed && !permit; }));
+    EXPECT_TRUE(throughout(1s, [&] { return static_cast<bool>(kept); }));
+    EXPECT_LT(kept.safe_until(), deadline + 10ms);
+    EXPECT_LT(new_master.raw().pttl("lock:kept"), 55'000);
+    EXPECT_EQ(events.count(event::kind::topology_changed), 1U);
+}
+
+TEST_F(Topology, LateGrantOfTheFormerMasterDoesNotCount) {
+    const client direct{new_master.url()};
+    const auto rival = mutex{direct, "thing"}.acquire();
+    const auto keeps_polling = mutex{redis, "other"}.acquire();
+    link.hold_reply("SET");
+    auto attempt = std::async(std::launch::async, [&] { return mutex{redis, "thing"}.try_acquire(); });
+    ASSERT_TRUE(link.wait_until_held(generous_timeout));
+    switch_master();
+    link.let_go();
+    EXPECT_TRUE(attempt.get().empty());
+}
+
+TEST_F(Topology, WaiterRepeatsItsRequestAtTheNewMaster) {
+    const client direct{old_master.url()};
+    const auto holder = mutex{direct, "thing"}.acquire();
+    auto waiter = std::async(std::launch::async, [&] { return mutex{redis, "thing"}.try_acquire_for(10s); });
+    ASSERT_TRUE(gets_a_waiter(old_master));
+    switch_master();
+    EXPECT_EQ(waiter.wait_for(200ms), std::future_status::ready);
+    EXPECT_TRUE(waiter.get());
+}
+
+TEST_F(Topology, HolderKeepsItsLockWithoutSentinelsEvenIfItMustReconnect) {
+    auto held = mutex{redis, "thing", {.lease = {.ttl = 3s}}}.acquire();
+    sentinel.reply_with(never_replying());
+    std::this_thread::sleep_for(4s);
+    EXPECT_TRUE(mutex(redis, "established").try_acquire());
+    link.swallow_reply();
+    std::this_thread::sleep_for(6s);
+    EXPECT_TRUE(fails_with(errc::connect_failed, "tried " + sentinel.where().text(), [&] {
+        return mutex{redis, "reconnected"}.try_acquire();
+    }));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_EQ(events.count(event::kind::discovery_failed), 1U);
+}
+
+TEST_F(Topology, ReusedAddressNeitherEndsALeaseNorGrantsOne) {
+    auto held = mutex{redis, "thing"}.acquire();
+    replicate("lock:thing");
+    auto& stranger = fresh(2);
+    link.redirect(stranger.tcp());
+    link.cut();
+    sentinel.reply_with(
+        [port = new_master.port()](const seen_command&) { return fake_reply{.bytes = naming(port), .after = 80ms}; });
+    std::this_thread::sleep_for(100ms);
+    auto other = std::async(std::launch::async, [&] { return mutex{redis, "other"}.try_acquire(); });
+    EXPECT_TRUE(held.extend());
+    const auto acquired = other.get();
+    EXPECT_EQ(new_master.raw().exists("lock:other"), 1);
+    EXPECT_EQ(stranger.raw().dbsize(), 0);
+}
+
+TEST_F(Topology, IdleClientDoesNotPollButConfirmsItsRouteBeforeAnAcquire) {
+    mutex{redis, "thing"}.acquire().release();
+    sentinel.reply_with(
+        [port = new_master.port()](const seen_command&) { return fake_reply{.bytes = naming(port), .after = 80ms}; });
+    std::this_thread::sleep_for(20s);
+    EXPECT_EQ(rounds(), 1U);
+    const auto held = mutex{redis, "thing"}.try_acquire();
+    EXPECT_EQ(new_master.raw().exists(lock_key), 1);
+}
+
+TEST_F(Topology, AnnouncementOfAFailoverIsFollowedAtOnce) {
+    sentinel.reply_with([port = old_master.port()](const seen_command& command) -> fake_reply {
+        if (command.text() == "SUBSCRIBE +promoted-slave")
+            return {.bytes = "*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$12\r\nmain a 1 b 2\r\n", .after = 2s};
+        return {naming(port)};
+    });
+    const client rarely_polling{url + "?check_every=600s"};
+    const auto held = mutex{rarely_polling, "thing", {.lease = never_renewed}}.acquire();
+    std::this_thread::sleep_for(1s);
+    name_master(new_master.port());
+    EXPECT_TRUE(eventually(1'200ms, [&] { return !held; }));
+}
+
+TEST_F(Topology, AnnouncedAddressIsTranslated) {
+    const client translating{url + "?address_map=" + link.where().text() + "=" + new_master.tcp().text()};
+    const auto held = mutex{translating, "thing"}.acquire();
+    EXPECT_EQ(new_master.raw().exists(lock_key), 1);
+    EXPECT_EQ(translating.server().port, new_master.port());
+    EXPECT_EQ(link.connections_seen(), 0U);
+}
+
+TEST_F(Topology, SentinelPasswordIsReadAgainFromItsFile) {
+    const temporary_directory directory;
+    const auto file = directory.path() / "password";
+    std::ofstream{file} << "first\n";
+    const client reading{url + "?sentinel_user=watcher&sentinel_password_file=" + file.native()};
+    const auto held = mutex{reading, "thing"}.acquire();
+    EXPECT_GE(sentinel.commands(text_like("AUTH watcher first")), 1U);
+    std::ofstream{file} << "second\n";
+    sentinel.reply_with(closing(ending::close));
+    EXPECT_TRUE(eventually(5s, [&] { return sentinel.commands(text_like("AUTH watcher second")) > 0; }));
+}
+
+TEST_F(Topology, SentinelCredentialsFromACallbackGoOnlyToSentinels) {
+    const client calling{url, {.sentinel_credentials = [] { return credentials{"watcher", "token"}; }}};
+    EXPECT_TRUE(mutex(calling, "thing").try_acquire());
+    EXPECT_GE(sentinel.commands(text_like("AUTH watcher token")), 1U);
+    EXPECT_EQ(link.commands("AUTH"), 0U);
+}
+
+TEST_F(Topology, BlockingCommandThatTimesOutDoesNotStopAcquires) {
+    client impatient{url};
+    const auto held = mutex{impatient, "thing"}.acquire();
+    sentinel.reply_with(closing(ending::reset));
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { impatient.command("BLPOP", "nothing", 0); }));
+    EXPECT_TRUE(mutex(impatient, "other").try_acquire());
+}
+
+}  // namespace
+}  // namespace tranca::testing

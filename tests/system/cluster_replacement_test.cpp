@@ -1,0 +1,79 @@
+// Cluster nodes are replaced, reached through other addresses, or lose their address to another Cluster.
+#include "support/cluster_fixture.hpp"
+#include "support/contenders.hpp"
+
+namespace tranca::testing {
+namespace {
+
+// Adds a replica to a master and promotes it, which loses no writes.
+void take_over(redis_server& successor, redis_server& master, const std::vector<redis_server*>& voters) {
+    const auto master_id = master.must({"CLUSTER", "MYID"}).text;
+    for (const auto* const voter : voters)
+        successor.must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(voter->port())});
+    wait_or_throw(60s, "the node did not join", [&] {
+        return !successor.command({"CLUSTER", "REPLICATE", master_id}).is_error();
+    });
+    wait_or_throw(60s, "the node did not sync", [&] { return successor.raw().info("master_link_status") == "up"; });
+    for (auto* const voter : voters)
+        wait_or_throw(60s, "a master does not know the node", [&] {
+            return voter->command({"CLUSTER", "REPLICAS", master_id}).size() == 2;
+        });
+    successor.must({"CLUSTER", "FAILOVER"});
+    wait_or_throw(60s, "the master was not demoted", [&] { return master.raw().info("role") == "slave"; });
+}
+
+TEST(ClusterReplacement, HoldersAndWaitersSurviveARollingUpdate) {
+    cluster_set set{6s};
+    std::list<redis_server> successors;
+    std::vector masters{&set.server(0), &set.server(1), &set.server(2)};
+    const std::vector<std::string> names{"{b}", "{c}", "{a}"};  // One for each master.
+    const client redis{set.url()};
+    auto held =
+        multi_mutex{redis, {"{a}held", "{b}held", "{c}held"}, {.lease = {.ttl = 60s, .renew_every = 1s}}}.acquire();
+    contenders all{[&](const client& own) { return multi_mutex{own, names}.try_acquire_for(120s); }, {set.url()}};
+
+    for (std::size_t i = 0; i < cluster_set::masters; ++i) {
+        auto& successor = successors.emplace_back(
+            redis_server_options{.arguments = {"--cluster-enabled", "yes", "--cluster-node-timeout", "6000"}});
+        take_over(successor, *masters[i], masters);
+        std::exchange(masters[i], &successor)->kill_hard();
+        set.server(i + cluster_set::masters).kill_hard();
+        ASSERT_TRUE(all.all_progress()) << i;
+        EXPECT_TRUE(eventually(30s, [&] { return redis.server(names[i]).port == successor.port(); }));
+    }
+    all.finish();
+    EXPECT_EQ(all.overlaps(), 0U);
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+using ClusterAddresses = slot_fixture;
+
+TEST_F(ClusterAddresses, RedirectIsTranslated) {
+    const tcp_proxy forwarded{to->tcp()};
+    const client redis{url + "&check_every=0&address_map=" + to->tcp().text() + "=" + forwarded.where().text()};
+    auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
+    set.move_slot(slot, set.index_of(*to));
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_GT(forwarded.commands(named("EVAL(SHA)?")), 0U);
+}
+
+// The Cluster still lists the address, because it has not detected the failure yet.
+TEST_F(ClusterAddresses, NodeOfAnotherClusterIsNeverUsed) {
+    cluster_set foreign{6s};
+    for (auto* const cluster : {&set, &foreign})
+        cluster->set_user("restricted", "secret", "+@all -cluster +cluster|slots");
+    redis_server standalone;
+    standalone.must({"ACL", "SETUSER", "restricted", "on", ">secret", "~*", "+@all"});
+    for (auto* const stranger : {&foreign.owner_of(slot), &standalone})
+        for (const auto* const login : {"", "restricted:secret@"}) {
+            const client redis{set.url(login) + "?address_map=" + from->tcp().text() + "=" + stranger->tcp().text()};
+            EXPECT_TRUE(fails_with(errc::connect_failed, "no longer belongs", [&] {
+                return mutex{redis, name}.try_acquire();
+            })) << login;
+            EXPECT_EQ(stranger->raw().dbsize(), 0);
+            EXPECT_TRUE(mutex(redis, name_at(1)).try_acquire());
+        }
+}
+
+}  // namespace
+}  // namespace tranca::testing

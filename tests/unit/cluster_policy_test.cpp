@@ -1,0 +1,94 @@
+// Which slot map a client believes when Cluster nodes are stale, hung, replaced or reused.
+#include <tranca/detail/net/connection.hpp>
+#include <tranca/detail/topology/cluster_policy.hpp>
+
+#include "unit/simulated_round.hpp"
+
+namespace tranca::testing {
+namespace {
+
+class ClusterPolicy : public ::testing::Test {
+protected:
+    ClusterPolicy() { EXPECT_EQ(run({{a, shard("ab", "12")}}), "a"); }
+
+    // One master and its replicas, with one character for each host and node ID.
+    [[nodiscard]] static cluster_answer shard(std::string_view hosts, std::string_view ids, bool is_down = false) {
+        auto bytes = fmt::format("*1\r\n*{}\r\n:0\r\n:16383\r\n", 2 + hosts.size());
+        for (std::size_t i = 0; i < hosts.size(); ++i)
+            bytes += fmt::format("*3\r\n$1\r\n{}\r\n:1\r\n$1\r\n{}\r\n", hosts[i], ids[i]);
+        return {slot_map::read(parse_reply(bytes), {}), is_down};
+    }
+
+    // Returns the chosen master, or the error message.
+    std::string run(const std::vector<scripted_source<cluster_answer>>& script) try {
+        const simulated_round<cluster_answer> round{policy, script};
+        duration = round.duration;
+        queries_sent = std::ranges::count_if(round.queries, &query_state::is_sent);
+        return policy.conclude(round.queries).masters().front().host;
+    } catch (const error& failure) {
+        return failure.what();
+    }
+
+    const discovery_source a = seed_at("a"), b = learned_at("b");
+    cluster_policy policy{endpoint::parse("redis-cluster://a:1")};
+    milliseconds duration{};
+    std::ptrdiff_t queries_sent = 0;
+};
+
+TEST_F(ClusterPolicy, AsksOneNodeIfItIsHealthy) {
+    EXPECT_EQ(run({{b, shard("ba", "21")}, {a, shard("ab", "12")}}), "a");
+    EXPECT_EQ(queries_sent, 1);
+}
+
+TEST_F(ClusterPolicy, DoesNotWaitForAHungSeed) {
+    EXPECT_EQ(run({{a}, {b, shard("b", "2")}}), "b");
+    EXPECT_EQ(duration, hedge_delay + 1ms);
+}
+
+TEST_F(ClusterPolicy, RejectsAnotherClusterAtALearnedAddress) {
+    EXPECT_THAT(run({{a}, {b, shard("bx", "89")}}),
+                AllOf(HasSubstr("a:1 (it hangs"), HasSubstr("b:1 (it belongs to another")));
+}
+
+TEST_F(ClusterPolicy, PrefersKnownNodesToAReusedSeedAddress) {
+    EXPECT_EQ(run({{a, shard("xa", "89")}, {b, shard("b", "2"), 400ms}}), "b");
+}
+
+TEST_F(ClusterPolicy, FollowsARecreatedClusterOnlyIfTheOldOneStaysSilent) {
+    for (int round = 0; round < 4; ++round)
+        EXPECT_THAT(run({{a, shard("xa", "89")}, {b}}), HasSubstr("another Cluster"));
+    EXPECT_EQ(run({{a, shard("xa", "89")}, {b}}), "x");
+}
+
+TEST_F(ClusterPolicy, FollowsASeedNameWhileTheOldClusterStillRuns) {
+    const discovery_source name{.name = {"nodes", 1}, .resolved = endpoint::address{"x", 1}, .is_seed = true};
+    EXPECT_EQ(run({{name, shard("xy", "89")}, {b, shard("ab", "12")}}), "x");
+}
+
+TEST_F(ClusterPolicy, ToleratesInconsistentNodeIds) {
+    EXPECT_EQ(run({{a, shard("ab", "89")}, {b}}), "a");
+    EXPECT_EQ(queries_sent, 1);
+}
+
+TEST_F(ClusterPolicy, PrefersTheMajorityToANodeThatIsCutOff) {
+    EXPECT_EQ(run({{a, shard("ab", "12", true)}, {b, shard("b", "2"), 400ms}}), "b");
+}
+
+TEST_F(ClusterPolicy, AsksAFailedMasterLastInLaterRoundsToo) {
+    policy.begin_round({a.name}, {});
+    EXPECT_EQ(run({{a, shard("ab", "12")}, {b, shard("b", "2")}}), "b");
+    policy.begin_round({}, clock::time_point{5s});
+    EXPECT_EQ(run({{a, shard("ab", "12")}, {b, shard("b", "2")}}), "b");
+}
+
+TEST_F(ClusterPolicy, FailoverDoesNotLeadToAnotherClusterAtAReusedSeed) {
+    EXPECT_EQ(run({{a, shard("xa", "89")}, {b, shard("b", "2", true)}}), "b");
+}
+
+TEST_F(ClusterPolicy, OneStaleDnsRecordDoesNotLeadToAnotherCluster) {
+    const discovery_source name{.name = {"nodes", 1}, .resolved = endpoint::address{"x", 1}, .is_seed = true};
+    EXPECT_EQ(run({{name, shard("xy", "89")}, {a}, {seed_at("c")}, {b, shard("b", "2"), 499ms}}), "b");
+}
+
+}  // namespace
+}  // namespace tranca::testing
