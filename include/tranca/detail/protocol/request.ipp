@@ -1,5 +1,6 @@
 #include <tranca/detail/protocol/script.hpp>
 
+#include <cassert>
 #include <charconv>
 #include <vector>
 
@@ -13,8 +14,10 @@ namespace tranca::inline v1 {
 namespace {
 
 constexpr std::size_t typical_request_size = 512;
-constexpr std::size_t max_digits = 20;
-constexpr std::size_t max_framing = 1 + max_digits + 2 + 2;  // A type, a count and two line ends.
+constexpr std::size_t line_end_size = 2;
+
+std::size_t digits_of(std::size_t count) noexcept { return count < 10 ? 1 : 1 + digits_of(count / 10); }
+std::size_t header_size(std::size_t count) noexcept { return 1 + digits_of(count) + line_end_size; }
 
 char* write_line_end(char* out) noexcept {
     *out++ = '\r';
@@ -25,7 +28,7 @@ char* write_line_end(char* out) noexcept {
 // Writes a RESP header, in which '*' announces a command and '$' an argument.
 char* write_header(char* out, char type, std::size_t count) noexcept {
     *out++ = type;
-    return write_line_end(std::to_chars(out, out + max_digits, count).ptr);
+    return write_line_end(std::to_chars(out, out + digits_of(count), count).ptr);
 }
 
 std::size_t take_number(std::string_view& bytes) {
@@ -85,17 +88,17 @@ std::string_view request::text_of(const detail::token& owner) noexcept { return 
 request& request::add_all(std::span<const std::string_view> arguments) {
     if (arguments.empty()) throw error(errc::invalid_argument, "a command needs at least its name");
     const auto old_size = buffer_.size();
-    auto max_size = old_size + max_framing;
+    auto new_size = old_size + header_size(arguments.size());
     for (const auto argument : arguments)
-        max_size += max_framing + argument.size();
+        new_size += header_size(argument.size()) + argument.size() + line_end_size;
     if (buffer_.empty()) buffer_.reserve(typical_request_size);
-    buffer_.resize(max_size);
+    buffer_.resize(new_size);
     auto* end = write_header(&buffer_[old_size], '*', arguments.size());
     for (const auto argument : arguments) {
         end = write_header(end, '$', argument.size());
         end = write_line_end(std::copy(argument.begin(), argument.end(), end));
     }
-    buffer_.resize(static_cast<std::size_t>(end - buffer_.data()));
+    assert(end == buffer_.data() + new_size);
     ++size_;
     return *this;
 }
