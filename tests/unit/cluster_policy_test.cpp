@@ -90,5 +90,10 @@ TEST_F(ClusterPolicy, OneStaleDnsRecordDoesNotLeadToAnotherCluster) {
     EXPECT_EQ(run({{name, shard("xy", "89")}, {a}, {seed_at("c")}, {b, shard("b", "2"), 499ms}}), "b");
 }
 
+TEST_F(ClusterPolicy, FollowsASeedNameOfWhichOneAddressHangs) {
+    const discovery_source name{.name = {"nodes", 1}, .resolved = endpoint::address{"x", 1}, .is_seed = true};
+    EXPECT_EQ(run({{name, shard("xy", "89")}, {seed_at("y")}, {b, shard("ab", "12")}}), "x");
+}
+
 }  // namespace
 }  // namespace tranca::testing

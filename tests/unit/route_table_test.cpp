@@ -142,7 +142,8 @@ TEST_F(RouteTable, SlowDnsDelaysAnAcquireOnlyBriefly) {
     EXPECT_EQ(acquire(), wait);
     ASSERT_TRUE(starts_discovery());
     now = table->next_time();
-    EXPECT_EQ(now - since, 100ms);
+    EXPECT_EQ(now - since, 500ms);
+    EXPECT_EQ(table->decide({0, true, since, last_reply, 25ms}, since + 25ms), send) << "a quorum has less time";
     EXPECT_EQ(acquire_waiting_since(since), send);
     EXPECT_EQ(table->on_discovered({slot_map{first}, second}, 0, now).value().former_masters.size(), 1U);
 }

@@ -63,8 +63,6 @@ TEST_F(SentinelPolicy, StaleMinorityCannotReplaceAWorkingMaster) {
     start_at_epoch_5();
     EXPECT_THAT(run({{a, names("other", 0)}, {b}, {c}}), HasSubstr("may be out of date"));
     EXPECT_THAT(run({{a, names("other", 4, "abc")}, {b}, {c}}), HasSubstr("may be out of date"));
-    unreachable = "current";
-    EXPECT_EQ(run({{a, names("other", 0)}, {b}, {c}}), "other");
 }
 
 TEST_F(SentinelPolicy, MinorityWithANewerEpochIsFollowed) {
@@ -116,6 +114,34 @@ TEST_F(SentinelPolicy, LearnedSentinelsCorrectAStaleSeed) {
     EXPECT_EQ(run({{a, names("old", 4, "abc")}, {learned_at("b"), names("current", 5, "bac")}}), "current");
     policy.begin_round(true);
     EXPECT_EQ(run({{a, names("current", 5, "abc")}, {learned_at("b"), names("new", 6, "bac")}}), "new");
+}
+
+TEST_F(SentinelPolicy, ForeignSeedDoesNotCaptureTheClientDuringAPause) {
+    start_at_epoch_5();
+    unreachable = "current";
+    EXPECT_EQ(run({{a, names("foreign", 9, "x")}, {b}, {learned_at("c"), names("current", 5, "cab")}}), "current");
+    for (int round = 1; round < 20; ++round)
+        EXPECT_THAT(run({{a, names("foreign", 9, "x")}, {b}, {c}}), HasSubstr("may be out of date"));
+    EXPECT_EQ(run({{a, names("foreign", 9, "x")}, {b}, {c}}), "foreign") << "the deployment may have been recreated";
+}
+
+TEST_F(SentinelPolicy, DoesNotWaitForAnUnusedAddressFamily) {
+    auto ipv4 = a, ipv6 = a;
+    ipv4.resolved = endpoint::address{"10.0.0.1", 1};
+    ipv6.resolved = endpoint::address{"fd00::1", 1};
+    EXPECT_EQ(run({{ipv6}, {ipv4, names("current", 0)}}), "current");
+    EXPECT_LT(duration, simulated_timeout);
+}
+
+// Sentinels greet whoever is at a peer's address, so a foreign sentinel soon lists ours as its peers.
+TEST_F(SentinelPolicy, TieWithAForeignSeedDoesNotReplaceAPausedMaster) {
+    start_at_epoch_5();
+    const auto tie = [&] {
+        return run({{a, names("foreign", 5, "xc")}, {b}, {learned_at("c"), names("current", 5, "cxb")}});
+    };
+    EXPECT_EQ(tie(), "current");
+    unreachable = "current";
+    EXPECT_THAT(tie(), HasSubstr("current is unreachable"));
 }
 
 }  // namespace

@@ -59,6 +59,7 @@ public:
 
     /// Only before it is sent.
     void set_slot(unsigned slot) noexcept { options_.slot = slot; }
+    void set_max_stale_wait(milliseconds time) noexcept { max_stale_wait_ = time; }  ///< See route_request.
 
     // For the sender. Thread-safe.
 
@@ -122,6 +123,7 @@ private:
     unsigned failures_ = 0;
     unsigned redirects_ = 0;
     std::optional<clock::time_point> awaits_route_since_;
+    milliseconds max_stale_wait_ = milliseconds::max();
     bool is_route_unconfirmed_ = false;
     bool was_rerouted_ = false;  // after its server was unreachable
     bool has_overtaken_ = false;

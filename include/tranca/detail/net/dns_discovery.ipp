@@ -19,7 +19,8 @@ public:
         // One broken connection is no reason to move, so the current address gets a second chance.
         const auto listed = std::ranges::find(addresses, current_);
         failures_ = failed.empty() ? 0 : failures_ + 1;
-        if (listed != addresses.end()) std::iter_swap(listed, failures_ > 1 ? addresses.end() - 1 : addresses.begin());
+        if (listed != addresses.end())
+            std::rotate(addresses.begin(), failures_ > 1 ? listed + 1 : listed, addresses.end());
         if (listed == addresses.end() || failures_ > 0)
             current_ = addresses.size() == 1 ? addresses.front() : first_reachable(where_, addresses, deadline);
         return {slot_map{address_of(where_)}, current_};

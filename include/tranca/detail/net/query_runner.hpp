@@ -3,7 +3,7 @@
 // Performs the queries that a discovery policy asks for, each on its own thread so that a hung source delays no other.
 //
 // The query for a seed with a DNS name resolves that name, and is then replaced by one query for each address.
-// A query may outlast its round. Its answer is then ignored, but its connection is kept for the next round.
+// A query may outlast its round. Its answer is then ignored, but its connection or addresses serve the next round.
 
 #include <map>
 #include <span>
@@ -42,6 +42,8 @@ public:
     }
 
 private:
+    static constexpr std::chrono::seconds max_address_age{30};
+
     struct task_result {
         std::vector<endpoint::address> resolved{};
         std::optional<Answer> answer{};
@@ -54,6 +56,8 @@ private:
         std::uint64_t task_round = 0;
         std::shared_ptr<connection> redis;
         bool has_failed = false;
+        clock::time_point task_started_at{};
+        std::vector<endpoint::address> late_addresses;  // Otherwise a slow resolver would never be heard.
     };
 
     void begin_round(const std::vector<discovery_source>& learned, clock::time_point deadline) {
@@ -84,12 +88,17 @@ private:
     void send(query_state& next, clock::time_point now) {
         next.progress = query_state::phase::pending;
         next.sent_at = now;
-        if (auto& target = peers_.at(next.source.address()); !target.task) start_task(target, next);
+        auto& target = peers_.at(next.source.address());
+        auto late = std::exchange(target.late_addresses, {});
+        if (!late.empty() && now < target.task_started_at + max_address_age)
+            record(find_query(next.source.address()), {.resolved = std::move(late)}, std::nullopt);
+        else if (!target.task) start_task(target, next);
     }
 
     void start_task(peer& target, const query_state& sent) {
         const auto deadline = std::min(deadline_, deadline_after(timeout_, sent.sent_at));
         target.task_round = round_;
+        target.task_started_at = sent.sent_at;
         target.task.emplace(
             std::bind_front(&query_runner::perform, this, sent.source, std::move(target.redis), deadline),
             on_task_done_);
@@ -127,8 +136,8 @@ private:
             target.has_failed = failure.has_value();
 
             const auto sent = find_query(address);
-            if (sent == queries_.end() || !sent->is_sent()) continue;
-            if (target.task_round != round_) start_task(target, *sent);
+            if (sent == queries_.end() || !sent->is_sent()) target.late_addresses = std::move(result.resolved);
+            else if (result.resolved.empty() && target.task_round != round_) start_task(target, *sent);
             else record(sent, std::move(result), failure);
         }
     }

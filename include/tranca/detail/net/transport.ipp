@@ -329,7 +329,8 @@ std::optional<endpoint::address> transport::route_for(call& outgoing, clock::tim
     const auto decision = router_->decide({.slot = options.slot,
                                            .needs_confirmation = !options.allows_unconfirmed_route,
                                            .since = *outgoing.awaits_route_since_,
-                                           .last_reply = last_reply_from(server, now)},
+                                           .last_reply = last_reply_from(server, now),
+                                           .max_stale_wait = outgoing.max_stale_wait_},
                                           now);
     outgoing.is_route_unconfirmed_ = decision == route_decision::send_unconfirmed;
     if (decision != route_decision::wait) return server;

@@ -11,7 +11,7 @@ constexpr std::chrono::seconds demotion_time{30};
 // Nodes that hang may come back, so another Cluster replaces them only after this many rounds.
 constexpr unsigned rounds_to_give_up = 5;
 
-// Learned nodes are not asked sooner while a seed is being resolved. Otherwise slow DNS could hide a change forever.
+// Learned nodes are not asked sooner while a seed is being resolved. They would hide a change of DNS.
 constexpr milliseconds dns_patience{500};
 
 void cluster_policy::begin_round(const std::vector<address>& failed, clock::time_point now) {
@@ -51,7 +51,7 @@ const query<cluster_answer>* cluster_policy::repointed_seed(const query_list& qu
     for (const auto& sent : queries) {
         if (!sent.source.is_seed) continue;
         ++seeds;
-        if (!sent.has_ended() || trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
+        if (trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
         if (sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster) repointed.push_back(&sent);
     }
     return !repointed.empty() && 2 * repointed.size() >= seeds ? repointed.front() : nullptr;
@@ -65,7 +65,9 @@ const query<cluster_answer>& cluster_policy::most_trusted(const query_list& quer
 
 round_step cluster_policy::next_step(const query_list& queries, clock::time_point now) const {
     const auto best_trust = trust_in(most_trusted(queries));
-    if (best_trust == trust::full || repointed_seed(queries) != nullptr) return end_round{};
+    if (best_trust == trust::full) return end_round{};
+    const auto is_open_seed = [](const query_state& sent) { return sent.source.is_seed && !sent.has_ended(); };
+    if (repointed_seed(queries) != nullptr && std::ranges::none_of(queries, is_open_seed)) return end_round{};
 
     // The source of the last map is preferred because its connection is still open.
     const auto next = std::ranges::min_element(queries, {}, [this](const query_state& sent) {
@@ -90,11 +92,8 @@ round_step cluster_policy::next_step(const query_list& queries, clock::time_poin
 
 const slot_map& cluster_policy::conclude(const query_list& queries) {
     const auto& best = most_trusted(queries);
-    const auto hangs = [](const auto& sent) {
-        return !sent.has_ended() || (sent.failure && sent.failure->reason() == errc::timeout);
-    };
     const bool is_doubtful = trust_in(best) == trust::seed_of_other_cluster && repointed_seed(queries) == nullptr &&
-                             std::ranges::any_of(queries, hangs);
+                             std::ranges::any_of(queries, &query_state::hangs);
     doubtful_rounds_ = is_doubtful ? doubtful_rounds_ + 1 : 0;
     if (trust_in(best) != trust::none && (!is_doubtful || doubtful_rounds_ >= rounds_to_give_up)) {
         map_source_ = best.source.address();

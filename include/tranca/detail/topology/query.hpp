@@ -24,6 +24,7 @@ struct discovery_source {
     bool needs_resolving = false;                 ///< A seed with a DNS name, which stands for all of its addresses.
 
     [[nodiscard]] const endpoint::address& address() const noexcept { return resolved ? *resolved : name; }
+    [[nodiscard]] bool is_ipv6() const noexcept { return address().host.find(':') != std::string::npos; }
 };
 
 /// A round asks at most this many learned sources.
@@ -43,6 +44,9 @@ struct query_state {
 
     [[nodiscard]] bool is_sent() const noexcept { return progress != phase::not_sent; }
     [[nodiscard]] bool has_ended() const noexcept { return progress == phase::ended; }
+    [[nodiscard]] bool hangs() const noexcept {
+        return !has_ended() || (failure && failure->reason() == errc::timeout);
+    }
     [[nodiscard]] bool expects_answer() const noexcept { return progress == phase::pending && !is_lagging; }
 };
 

@@ -17,7 +17,7 @@ std::optional<errc> majority_rejection(const endpoint& where, const std::vector<
     std::size_t sources = 0;
     std::vector<errc> rejections;
     for (const auto& sent : queries) {
-        if (!sent.source.is_seed || (sent.source.address().host.find(':') != std::string::npos) != of_ipv6) continue;
+        if (!sent.source.is_seed || sent.source.is_ipv6() != of_ipv6) continue;
         ++sources;
         if (sent.failure && is_rejection(where, sent.failure->reason())) rejections.push_back(sent.failure->reason());
     }

@@ -44,6 +44,8 @@ struct route_request {
 
     /// When the server last replied on a connection that is open or being opened. Empty if there is no such connection.
     std::optional<clock::time_point> last_reply{};
+
+    milliseconds max_stale_wait = milliseconds::max();  ///< After this time, a stale route is used without discovery.
 };
 
 enum class route_decision { send, send_unconfirmed, wait };

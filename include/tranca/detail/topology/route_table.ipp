@@ -15,8 +15,10 @@ namespace {
 // CLUSTER SLOTS is expensive and DNS answers are cached, so both are polled less often than sentinels.
 constexpr int slow_refresh_factor = 5;
 
-// A slow resolver must not stall acquires on a working connection.
-constexpr milliseconds longest_dns_wait{100};
+// A slow resolver must not fail acquires on a working connection.
+milliseconds longest_stale_wait(const endpoint& where) {
+    return where.servers == endpoint::deployment::single ? where.command_timeout / 2 : milliseconds::max();
+}
 
 milliseconds jittered(milliseconds interval, double jitter) { return ceil_milliseconds(interval * (1 - jitter / 4)); }
 
@@ -44,7 +46,7 @@ route_table::route_table(const endpoint& where)
     : name_(where.printable()),
       stale_after_(where.check_every > milliseconds::zero() ? milliseconds{where.check_every} : milliseconds::max()),
       refresh_every_(refresh_interval(where)),
-      longest_stale_wait_(where.servers == endpoint::deployment::single ? longest_dns_wait : milliseconds::max()),
+      longest_stale_wait_(longest_stale_wait(where)),
       discovery_timeout_(discovery_timeout(where)) {}
 
 // Ages are measured at `wanted.since` rather than `now`, so that one discovery satisfies a request however slow it is.
@@ -63,7 +65,7 @@ route_decision route_table::decide(const route_request& wanted, time_point now) 
         request_discovery();
         return route_decision::wait;
     }
-    const auto wait_ends_at = deadline_after(longest_stale_wait_, wanted.since);
+    const auto wait_ends_at = deadline_after(std::min(longest_stale_wait_, wanted.max_stale_wait), wanted.since);
     if (!is_stale(wanted) || now >= wait_ends_at) return route_decision::send;
     request_discovery();
     stale_wait_ends_at_ = std::min(stale_wait_ends_at_, wait_ends_at);

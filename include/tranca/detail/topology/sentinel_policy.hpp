@@ -72,6 +72,7 @@ private:
     std::optional<address> master_;
     std::uint64_t epoch_ = 0;  // A lower epoch only calls for more care, because a recreated deployment starts at 0.
     std::vector<discovery_source> learned_;
+    unsigned doubtful_rounds_ = 0;
     bool has_master_failed_ = false;
 };
 

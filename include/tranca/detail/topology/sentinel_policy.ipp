@@ -11,6 +11,10 @@ using sentinel_query = query<sentinel_answer>;
 // The other healthy sentinels get this long despite a majority, because one of them may be ahead in a failover.
 constexpr milliseconds straggler_patience{50};
 
+// A failover always raises the epoch. A minority that names another master without one is stale, foreign or recreated,
+// and is followed only after the current master has failed for this many rounds.
+constexpr unsigned rounds_to_trust_minority = 20;
+
 bool lists_id(const std::vector<discovery_source>& sentinels, const std::string& id) {
     return std::ranges::find(sentinels, id, &discovery_source::id) != sentinels.end();
 }
@@ -23,6 +27,16 @@ bool knows_any(const sentinel_answer& answer, const std::vector<discovery_source
 bool may_share_group(const sentinel_answer& first, const sentinel_answer& second) {
     if (first.peers.empty() && second.peers.empty()) return true;
     return first.master == second.master || knows_any(first, second.peers) || knows_any(second, first.peers);
+}
+
+// A name may have IPv4 and IPv6 addresses for sentinels that listen on only one kind. The other kind is not counted.
+bool counts_as_seed(const sentinel_query& sent, const sentinel_policy::query_list& queries) {
+    const auto has_answer_over = [&](bool ipv6) {
+        return std::ranges::any_of(queries, [&](const sentinel_query& other) {
+            return other.answer && other.source.name == sent.source.name && other.source.is_ipv6() == ipv6;
+        });
+    };
+    return sent.source.is_seed && (has_answer_over(sent.source.is_ipv6()) || !has_answer_over(!sent.source.is_ipv6()));
 }
 
 }  // namespace
@@ -38,12 +52,15 @@ bool sentinel_policy::has_other_id(const sentinel_query& sent) const {
 }
 
 // A seed appears stale if its epoch has gone back, or if it is the only one and still names a master that has failed.
+// A minority that names another master needs a second opinion too.
 bool sentinel_policy::needs_learned(const query_list& queries) const {
     const auto is_seed_answer = [](const sentinel_query& sent) { return sent.source.is_seed && sent.answer; };
-    const bool doubts_master = has_master_failed_ && std::ranges::count_if(queries, is_seed_answer) == 1;
+    const auto answers = std::ranges::count_if(queries, is_seed_answer);
+    const auto seeds = std::ranges::count_if(queries, [&](const auto& sent) { return counts_as_seed(sent, queries); });
     const auto appears_stale = [&](const sentinel_answer& answer) {
-        return is_familiar(answer) &&
-               (answer.epoch.value_or(0) < epoch_ || (doubts_master && answer.master == master_));
+        if (2 * answers <= seeds && answer.master != master_) return true;
+        if (!is_familiar(answer)) return false;
+        return answer.epoch.value_or(0) < epoch_ || (has_master_failed_ && answers == 1 && answer.master == master_);
     };
     return std::ranges::all_of(queries,
                                [&](const auto& sent) { return !is_seed_answer(sent) || appears_stale(*sent.answer); });
@@ -126,7 +143,7 @@ bool sentinel_policy::has_majority(const candidate& leader, const query_list& qu
     const bool uses_learned = needs_learned(queries);
     std::size_t sources = 0, support = 0;
     for (const auto& sent : queries) {
-        if (!sent.source.is_seed && !uses_learned) continue;
+        if (sent.source.is_seed ? !counts_as_seed(sent, queries) : !uses_learned) continue;
         ++sources;
         if (!sent.answer || has_other_id(sent) || !may_share_group(*sent.answer, *leader.votes.front()->answer))
             continue;
@@ -142,11 +159,15 @@ sentinel_policy::decision sentinel_policy::conclude(const query_list& queries, c
     const bool is_newer = first.epoch > epoch_ && is_familiar(*first.votes.front()->answer);
     if (master_ && best.size() == 1 && (first.master == master_ || is_newer)) return accept(first);
 
-    // A minority without a newer epoch is probably stale, and must not lead the client away from a working master.
-    if (master_ && first.master != master_ && !has_majority(first, queries) && !check_role(*master_))
-        throw failure(queries, {});
     std::map<address, error> rejected;
     for (const auto& named : best) {
+        // A minority must not lead the client away from a master that works, or that has only paused.
+        if (master_ && named.master != master_ && !has_majority(named, queries)) {
+            const bool is_master_working = !rejected.contains(*master_) && !check_role(*master_);
+            doubtful_rounds_ = is_master_working ? 0 : doubtful_rounds_ + 1;
+            const auto rounds_needed = named.votes.front()->answer->epoch ? rounds_to_trust_minority : 1;
+            if (doubtful_rounds_ < rounds_needed) throw failure(queries, rejected);
+        }
         const auto problem = check_role(named.master);
         if (!problem) return accept(named);
         rejected.emplace(named.master, *problem);
@@ -177,6 +198,7 @@ sentinel_policy::decision sentinel_policy::accept(const candidate& winner) {
     for (const auto* const vote : winner.votes)
         for (const auto& peer : vote->answer->peers)
             learn(peer, peer.id);
+    doubtful_rounds_ = 0;
     master_ = winner.master;
     epoch_ = winner.epoch;
     learned_ = std::move(learned);
