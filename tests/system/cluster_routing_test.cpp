@@ -10,14 +10,13 @@ protected:
 };
 
 TEST_F(ClusterRouting, SendsToTheNodeOfTheKeyAndReusesConnections) {
-    // Redis 6.2 does not count subcommands separately.
-    const auto map_requests = [&] { return set.calls("cluster|slots") + set.calls("cluster"); };
-    const auto maps = map_requests();
+    const tcp_proxy seed_node{set.server(0).tcp()};
+    redis = client{"redis-cluster://" + seed_node.where().text() + "?client_name=mine"};
     std::vector<std::jthread> threads;
     for (int i = 0; i < 16; ++i)
         threads.emplace_back([&] { redis.command("SET", name, "1"); });
     threads.clear();
-    EXPECT_EQ(map_requests() - maps, 1);  // by one thread for all
+    EXPECT_EQ(seed_node.commands(text_like("CLUSTER SLOTS")), 1U);  // by one thread for all
     for (int i = 0; i < 10; ++i)
         for (std::size_t node = 0; node < cluster_set::masters; ++node) {
             const auto key = name_at(node, i);
