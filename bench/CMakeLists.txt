@@ -18,7 +18,7 @@ endif()
 
 add_library(
   tranca_bench_support STATIC
-  support/by_hand.cpp
+  support/raw_hiredis.cpp
   support/child_process.cpp
   support/market.cpp
   support/meter.cpp

@@ -5,7 +5,7 @@ import math
 import random
 import statistics
 
-TWIN = "by_hand"
+BASELINE = "raw_hiredis"
 
 
 def trimmed_mean(values):
@@ -18,12 +18,12 @@ def trimmed_mean(values):
 
 def is_disturbed(run):
     """Has the host of a virtual machine taken more than a twentieth of a core during this repetition?"""
-    return run.get("stolen", 0) > 0.05
+    return run.get("steal_cores", 0) > 0.05
 
 
 def undisturbed(runs):
     """The repetitions that count. If too few are undisturbed: the least disturbed third, and at least three."""
-    least_disturbed = sorted(runs, key=lambda run: run.get("stolen", 0))[: max(len(runs) // 3, 3)]
+    least_disturbed = sorted(runs, key=lambda run: run.get("steal_cores", 0))[: max(len(runs) // 3, 3)]
     return [run for run in runs if not is_disturbed(run) or run in least_disturbed]
 
 
@@ -35,38 +35,50 @@ class Figures(dict):
         names = [name for name, value in self.runs[0].items() if isinstance(value, float)]
         super().__init__({name: trimmed_mean([run[name] for run in self.runs]) for name in names})
         self.is_disturbed = any(map(is_disturbed, self.runs))
-        if "lost" in self:
-            self["lost"] = trimmed_mean([run["lost"] for run in all_runs])
+        if "lost_leases" in self:
+            self["lost_leases"] = trimmed_mean([run["lost_leases"] for run in all_runs])
 
 
 def load(path):
-    """Returns the context, and the figures as results[work][library][figure]."""
+    """Returns the context, results[workload][library][figure], and the error messages as failures[workload, library]."""
     with open(path, encoding="utf-8") as file:
         document = json.load(file)
-    repetitions = {}
+    repetitions, failures = {}, {}
     for run in document["benchmarks"]:
-        if "aggregate_name" not in run:
-            repetitions.setdefault(run["run_name"], []).append(run)
+        key = tuple(run["run_name"].split("/")[:2])
+        if "error_message" in run:
+            failures.setdefault(key, run["error_message"])
+        elif "aggregate_name" not in run:
+            repetitions.setdefault(key, []).append(run)
     results = {}
-    for name, runs in repetitions.items():
-        work, library = name.split("/")[:2]
-        results.setdefault(work, {})[library] = Figures(runs)
-    return document["context"], results
+    for (workload, library), runs in repetitions.items():
+        if (workload, library) not in failures:
+            results.setdefault(workload, {})[library] = Figures(runs)
+    return document["context"], results, failures
+
+
+def duration(microseconds):
+    return f"{microseconds / 1000:,.2f} ms" if microseconds >= 1000 else f"{microseconds:.{int(microseconds < 100)}f} us"
+
+
+def per_second(microseconds):
+    """Formats the rate of an operation that takes this long, with three significant digits."""
+    return f"{float(f'{1e6 / microseconds:.3g}'):,.0f}" if microseconds > 0 else "n/a"
 
 
 def speed(libraries, library, figure):
-    """How many times as fast as the hand-written twin a library is, by a figure that is a time.
+    """How many times as fast as the baseline a library is, by a figure that is a time.
 
     NaN if the server does not report the figure, or if a library has saved work by losing locks."""
-    subject, twin = libraries[library], libraries[TWIN]
-    if subject[figure] == 0 or subject.get("lost") or twin.get("lost"):
+    subject, baseline = libraries[library], libraries[BASELINE]
+    if subject[figure] == 0 or subject.get("lost_leases") or baseline.get("lost_leases"):
         return math.nan
-    return twin[figure] / subject[figure]
+    return baseline[figure] / subject[figure]
 
 
 def spread(libraries, library, figure):
     """By which fraction speed() may differ in another run: half of its 90 % interval, by the bootstrap method."""
-    if library == TWIN or math.isnan(speed(libraries, library, figure)):
+    if library == BASELINE or math.isnan(speed(libraries, library, figure)):
         return 0
     generator = random.Random(0)
 
@@ -74,7 +86,7 @@ def spread(libraries, library, figure):
         values = [run[figure] for run in libraries[name].runs]
         return trimmed_mean(generator.choices(values, k=len(values)))
 
-    speeds = sorted(resampled_mean(TWIN) / (resampled_mean(library) or math.inf) for _ in range(400))
+    speeds = sorted(resampled_mean(BASELINE) / (resampled_mean(library) or math.inf) for _ in range(400))
     return (speeds[380] - speeds[20]) / 2 / (speed(libraries, library, figure) or math.inf)
 
 

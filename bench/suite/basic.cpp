@@ -128,7 +128,7 @@ bool add_stage(const std::string& title) {
         };
     };
     return add("basic_" + title, {},
-               {by_hand<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
+               {raw_hiredis<Baseline>(), {.name = "tranca", .make_client = make_client, .thread_safe = false}});
 }
 
 const bool stages = add_stage<basic::naive_lock, naive_baseline>("naive_lock") &&

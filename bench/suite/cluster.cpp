@@ -1,7 +1,7 @@
-// many_names on a Redis Cluster of three masters. `busiest_us` shows what the Cluster adds: its busiest node limits it.
+// 512 threads with separate locks on a Cluster of three masters, whose busiest node limits the throughput.
 //
-// And one contended name, on three and on six masters. A Cluster sends each notice to every node. `idlest_us` shows what
-// that costs a node that has no part in the lock. The twin polls, so it sends no notices.
+// The second workload contends for one lock on three and on six masters. A Cluster sends each Pub/Sub notification to
+// every node, and `min_node_cpu_us` shows what that costs a node without the lock. The baseline polls instead.
 
 #include "support/suite.hpp"
 
@@ -9,9 +9,9 @@ namespace tranca::bench {
 namespace {
 
 // Connects to the node that owns its key, and follows no redirect.
-class cluster_twin final : public lock {
+class cluster_baseline final : public lock {
 public:
-    cluster_twin(raw_connection& first_node, const std::string& name, const client_settings& settings)
+    cluster_baseline(raw_connection& first_node, const std::string& name, const client_settings& settings)
         : owner_(settings.servers[cluster_node_of(slot_of(first_node, "lock:" + name), settings.servers.size())]),
           lock_(owner_, name, settings) {}
 
@@ -28,21 +28,21 @@ private:
 };
 
 // Each lock opens its own connection, so the threads can share this client.
-library shared_cluster_twin() {
-    return {.name = "by_hand", .make_client = by_hand<cluster_twin>().make_client, .thread_safe = true};
+library shared_cluster_baseline() {
+    return {.name = "raw_hiredis", .make_client = raw_hiredis<cluster_baseline>().make_client, .thread_safe = true};
 }
 
 const bool three_nodes =
     add("cluster", {.threads = 512, .names = 512, .servers = deployment::cluster, .operations = 25'600},
-        {shared_cluster_twin(), tranca_mutex()});
+        {shared_cluster_baseline(), tranca_mutex()});
 
 bool add_broadcast(const std::string& name, deployment servers) {
     return add(name, {.threads = 4, .clients = 4, .servers = servers, .operations = 1'000},
-               {shared_cluster_twin(), tranca_mutex()});
+               {shared_cluster_baseline(), tranca_mutex()});
 }
 
-const bool broadcast =
-    add_broadcast("broadcast_3", deployment::cluster) && add_broadcast("broadcast_6", deployment::large_cluster);
+const bool broadcast = add_broadcast("cluster_pubsub_3", deployment::cluster) &&
+                       add_broadcast("cluster_pubsub_6", deployment::large_cluster);
 
 }  // namespace
 }  // namespace tranca::bench

@@ -8,9 +8,9 @@ namespace tranca::bench {
 namespace {
 
 // Writes to all servers before it reads any reply.
-class quorum_twin final : public lock {
+class quorum_baseline final : public lock {
 public:
-    quorum_twin(const std::string& name, const client_settings& settings)
+    quorum_baseline(const std::string& name, const client_settings& settings)
         : masters_(settings.servers.begin(), settings.servers.end()),
           key_("lock:" + name),
           ttl_(std::to_string(settings.lease.count())) {
@@ -49,8 +49,8 @@ private:
     std::string token_;
 };
 
-lock_factory make_quorum_twin(const client_settings& settings) {
-    return [settings](const std::string& name) { return std::make_unique<quorum_twin>(name, settings); };
+lock_factory make_quorum_baseline(const client_settings& settings) {
+    return [settings](const std::string& name) { return std::make_unique<quorum_baseline>(name, settings); };
 }
 
 lock_factory make_quorum_clients(const client_settings& settings) {
@@ -65,7 +65,7 @@ lock_factory make_quorum_clients(const client_settings& settings) {
 }
 
 const bool five_masters = add("quorum", {.servers = deployment::masters},
-                              {{"by_hand", make_quorum_twin, false}, {"tranca", make_quorum_clients}});
+                              {{"raw_hiredis", make_quorum_baseline, false}, {"tranca", make_quorum_clients}});
 
 }  // namespace
 }  // namespace tranca::bench

@@ -1,4 +1,4 @@
-// One client holds 2,000 locks and renews each twice a second. Read `server_us` and `client_us`: the time is fixed.
+// One client holds 2,000 locks and renews each twice a second. Read `server_cpu_us` and `client_cpu_us`: the time is fixed.
 
 #include <condition_variable>
 #include <map>
@@ -10,7 +10,7 @@
 namespace tranca::bench {
 namespace {
 
-// The twin's background thread. It renews all held locks in one pipeline, on a connection of its own.
+// The baseline's background thread. It renews all held locks in one pipeline, on a connection of its own.
 class renewer {
 public:
     explicit renewer(const client_settings& settings) : redis_(settings.servers.front()), lease_(settings.lease) {}
@@ -75,7 +75,7 @@ lock_factory make_renewing_client(const client_settings& settings) {
 
 const bool many_renewals = add_with_peers(
     "renewals", {.kind = pattern::renewals, .names = 2000, .lease = milliseconds{1500}, .operations = 4000},
-    {{"by_hand", make_renewing_client, false}, tranca_mutex()});
+    {{"raw_hiredis", make_renewing_client, false}, tranca_mutex()});
 
 }  // namespace
 }  // namespace tranca::bench

@@ -8,7 +8,7 @@
 namespace tranca::bench {
 namespace {
 
-// The twin of multi_mutex: two locks, always taken in the same order.
+// The baseline of multi_mutex: two locks, always taken in the same order.
 class two_locks final : public lock {
 public:
     two_locks(raw_connection& redis, const std::string& name, const client_settings& settings)
@@ -42,12 +42,12 @@ acquirable make_reader(const client& redis, const std::string& name, const clien
 }
 
 const bool uncontended =
-    add_with_peers("uncontended_mutex", {}, {by_hand<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off)}) &&
-    add("uncontended_semaphore", {.limit = 5}, {by_hand<script_semaphore>(), tranca_semaphore()}) &&
-    add("uncontended_multi_mutex", {}, {by_hand<two_locks>(), with_tranca("tranca", make_multi_mutex)}) &&
-    // The twin is a plain lock, so the ratio shows what sharing costs.
+    add_with_peers("uncontended_mutex", {}, {raw_hiredis<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off)}) &&
+    add("uncontended_semaphore", {.limit = 5}, {raw_hiredis<script_semaphore>(), tranca_semaphore()}) &&
+    add("uncontended_multi_mutex", {}, {raw_hiredis<two_locks>(), with_tranca("tranca", make_multi_mutex)}) &&
+    // The baseline is a plain lock, so the ratio shows what sharing costs.
     add("uncontended_shared_mutex", {},
-        {by_hand<set_nx_lock>(), with_tranca("tranca", make_writer), with_tranca("tranca_reader", make_reader)});
+        {raw_hiredis<set_nx_lock>(), with_tranca("tranca", make_writer), with_tranca("tranca_reader", make_reader)});
 
 }  // namespace
 }  // namespace tranca::bench

@@ -9,11 +9,12 @@
 #include <csignal>
 #include <system_error>
 
+#include "support/suite.hpp"
 #include "support/system.hpp"
 
 namespace tranca::bench {
 
-child_process::child_process(std::vector<std::string> arguments) {
+child_process::child_process(std::vector<std::string> arguments, std::FILE* error_output) {
     std::vector<char*> argv;
     for (auto& argument : arguments)
         argv.push_back(argument.data());
@@ -29,6 +30,7 @@ child_process::child_process(std::vector<std::string> arguments) {
         setpgid(0, 0);  // Ctrl-C is for the suite, which then ends its children in order
         dup2(sockets[1], STDIN_FILENO);
         dup2(sockets[1], STDOUT_FILENO);
+        if (error_output != nullptr) dup2(fileno(error_output), STDERR_FILENO);
         execvp(argv[0], argv.data());
         _exit(127);
     }
@@ -37,6 +39,7 @@ child_process::child_process(std::vector<std::string> arguments) {
 }
 
 child_process::~child_process() {
+    kill(-pid_, SIGKILL);  // Its process group, which may not exist yet.
     kill(pid_, SIGKILL);
     waitpid(pid_, nullptr, 0);
     std::fclose(socket_);
@@ -44,10 +47,27 @@ child_process::~child_process() {
 
 void child_process::write_line(const std::string& line) const { dprintf(fileno(socket_), "%s\n", line.c_str()); }
 
-std::optional<std::string> child_process::read_line() const {
+void child_process::set_read_timeout(std::chrono::seconds timeout) {
+    read_timeout_ = timeout;
+    const timeval value{timeout.count(), 0};
+    setsockopt(fileno(socket_), SOL_SOCKET, SO_RCVTIMEO, &value, sizeof value);
+}
+
+std::optional<std::string> child_process::read_line() {
     std::string line;
-    for (int character = 0; (character = std::fgetc(socket_)) != EOF; line += static_cast<char>(character))
+    for (auto deadline = clock::now() + read_timeout_; clock::now() < deadline;) {
+        const int character = std::fgetc(socket_);
         if (character == '\n') return line;
+        if (character != EOF) {
+            line += static_cast<char>(character);
+            continue;
+        }
+        if (std::feof(socket_) != 0 || interrupted() || (errno != EINTR && errno != EAGAIN)) return std::nullopt;
+        if (errno == EAGAIN) break;
+        std::clearerr(socket_);  // The suite was stopped and continued, as by Ctrl-Z.
+        deadline = clock::now() + read_timeout_;
+    }
+    has_timed_out_ = true;
     return std::nullopt;
 }
 

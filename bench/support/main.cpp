@@ -1,5 +1,6 @@
 // The program that bench/run starts. All its options are those of Google Benchmark.
-// If TRANCA_BENCH_RESULTS names a file, it runs all works one after another, and writes their JSON there.
+// If TRANCA_BENCH_RESULTS names a file, it runs the workloads one after another, and writes their JSON there.
+// --benchmark_filter then selects whole workloads.
 
 #include <sys/resource.h>
 
@@ -8,6 +9,7 @@
 #include <exception>
 #include <fstream>
 #include <iostream>
+#include <regex>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -21,7 +23,7 @@
 namespace tranca::bench {
 namespace {
 
-// The hand-written twin of many_waits needs more than the usual 1,024 descriptors.
+// The baseline of hand_over_1000_waiters needs more than the usual 1,024 descriptors.
 void raise_descriptor_limit() {
     rlimit limit{};
     getrlimit(RLIMIT_NOFILE, &limit);
@@ -93,9 +95,9 @@ public:
 
     bool ReportContext(const Context& context) override {
         if (std::exchange(has_begun_, true)) return true;
-        auto for_all_works = context;
-        for_all_works.name_field_width = 80;
-        return table_.ReportContext(for_all_works) && json_.ReportContext(for_all_works);
+        auto for_all_workloads = context;
+        for_all_workloads.name_field_width = 80;
+        return table_.ReportContext(for_all_workloads) && json_.ReportContext(for_all_workloads);
     }
 
     void ReportRuns(const std::vector<Run>& runs) override {
@@ -110,11 +112,18 @@ private:
     bool has_begun_ = false;
 };
 
-// The speed of a shared machine changes within minutes. So the libraries of a work are measured close together.
-void run_work_by_work(benchmark::BenchmarkReporter& table, const std::string& json_path) {
+// The speed of a shared machine changes within minutes, so the libraries of a workload are measured close together.
+void run_each_workload(benchmark::BenchmarkReporter& table, const std::string& json_path) {
+    const std::regex filter{benchmark::GetBenchmarkFilter()};
+    auto selected = workloads();
+    std::erase_if(selected, [&](const std::string& name) { return !std::regex_search(name, filter); });
+    if (selected.empty()) throw std::runtime_error("no workload matches the filter");
     joined_report report{table, json_path};
-    for (const auto& work : works())
-        benchmark::RunSpecifiedBenchmarks(&report, "^" + work + "/");
+    std::size_t completed = 0;
+    for (const auto& name : selected) {
+        set_progress(completed++, selected.size());
+        benchmark::RunSpecifiedBenchmarks(&report, "^" + name + "/");
+    }
 }
 
 int run_benchmarks() try {
@@ -122,7 +131,7 @@ int run_benchmarks() try {
     const char* const json_path = std::getenv("TRANCA_BENCH_RESULTS");
     if (json_path == nullptr) return benchmark::RunSpecifiedBenchmarks() > 0 ? 0 : 2;
     benchmark::ConsoleReporter table{benchmark::ConsoleReporter::OO_Tabular};
-    run_work_by_work(table, json_path);
+    run_each_workload(table, json_path);
     return 0;
 } catch (const std::exception&) {
     return report_current_exception();

@@ -14,14 +14,18 @@ meter::meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_
     created_ = take_snapshot();
 }
 
+meter::~meter() {
+    if (is_running_) state_.KeepRunningBatch(state_.max_iterations);
+}
+
 // The first call of KeepRunningBatch starts the timer and takes all iterations. The second finds none, and stops it.
 void meter::start() {
     started_ = take_snapshot();
-    state_.KeepRunningBatch(state_.max_iterations);
+    is_running_ = state_.KeepRunningBatch(state_.max_iterations);
 }
 
 void meter::stop() {
-    state_.KeepRunningBatch(state_.max_iterations);
+    is_running_ = state_.KeepRunningBatch(state_.max_iterations);
     stopped_ = take_snapshot();
 }
 
@@ -36,20 +40,20 @@ void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
     for (std::size_t i = 0; i < servers_.size(); ++i) {
         const auto& before = started_.servers[i];
         const auto& after = stopped_.servers[i];
-        const double server_us = (after.seconds - before.seconds) * 1e6 / count;
-        counters["server_us"] += server_us;
-        server_times_us.push_back(server_us);
+        const double server_cpu_us = (after.seconds - before.seconds) * 1e6 / count;
+        counters["server_cpu_us"] += server_cpu_us;
+        server_times_us.push_back(server_cpu_us);
         // One INFO of the meter lies between the two snapshots.
-        counters["requests"] += (after.reads - before.reads - 1) / count;
+        counters["socket_reads"] += (after.reads - before.reads - 1) / count;
         counters["commands"] += (after.commands - before.commands - 1) / count;
         counters["connections"] += after.connections - created_.servers[i].connections;
     }
     if (servers_.size() > 1) {
-        counters["busiest_us"] = std::ranges::max(server_times_us);
-        counters["idlest_us"] = std::ranges::min(server_times_us);
+        counters["max_node_cpu_us"] = std::ranges::max(server_times_us);
+        counters["min_node_cpu_us"] = std::ranges::min(server_times_us);
     }
-    counters["client_us"] = (stopped_.client_seconds - started_.client_seconds) * 1e6 / count;
-    counters["stolen"] = (stopped_.stolen - started_.stolen) / (stopped_.time - started_.time);
+    counters["client_cpu_us"] = (stopped_.client_seconds - started_.client_seconds) * 1e6 / count;
+    counters["steal_cores"] = (stopped_.stolen - started_.stolen) / (stopped_.time - started_.time);
 
     if (latencies_us.empty()) return;
     std::sort(latencies_us.begin(), latencies_us.end());

@@ -17,6 +17,7 @@ class meter final : public stopwatch {
 public:
     /// Connections count from here on. `client` is the process that uses the locks.
     meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client);
+    ~meter() override;
 
     /// All iterations of the state happen between start() and stop().
     void start() override;
@@ -51,6 +52,7 @@ private:
     outage_watch outage_watch_;  // connects first, so that the first snapshot counts its connections
     std::deque<basic::connection> servers_;
     clockid_t client_clock_;
+    bool is_running_ = false;
     snapshot created_;
     snapshot started_;
     snapshot stopped_;

@@ -1,5 +1,6 @@
 #include "support/peer.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <iterator>
 #include <set>
@@ -10,6 +11,27 @@
 
 namespace tranca::bench {
 namespace {
+
+// A peer that keeps hanging would otherwise cost one timeout for every workload.
+constexpr int max_timeouts = 2;
+
+std::chrono::seconds peer_timeout() {
+    const char* const seconds = std::getenv("TRANCA_BENCH_PEER_TIMEOUT");
+    return std::chrono::seconds{seconds != nullptr ? std::atoi(seconds) : 120};
+}
+
+constexpr std::size_t max_quoted_length = 2'000;
+
+// Returns the end of a peer's output without the password. It keeps only printable ASCII, because Google Benchmark
+// does not escape other bytes in its JSON.
+std::string sanitized(std::string text) {
+    if (const auto& password = servers_of(deployment::single).front().password; !password.empty())
+        for (auto found = text.find(password); found != text.npos; found = text.find(password, found + password.size()))
+            text.replace(found, password.size(), password.size(), '*');
+    std::ranges::replace_if(
+        text, [](char byte) { return byte != '\n' && (byte < ' ' || byte > '~'); }, ' ');
+    return text.substr(text.size() - std::min(text.size(), max_quoted_length));
+}
 
 const char* name_of(pattern kind) {
     if (kind == pattern::hand_overs) return "hand_overs";
@@ -29,7 +51,11 @@ pid_t peer::pid() { return process().pid(); }
 
 child_process& peer::process() {
     if (process_) return *process_;
-    process_.emplace(std::vector<std::string>{program_});
+    auto* const file = std::tmpfile();
+    if (file == nullptr) throw std::runtime_error("cannot create a temporary file");
+    error_output_.reset(file, [](std::FILE* opened) { std::fclose(opened); });
+    process_.emplace(std::vector<std::string>{program_}, file);
+    process_->set_read_timeout(peer_timeout());
     const auto& server = servers_of(deployment::single).front();
     for (const auto& line :
          {server.host, std::to_string(server.port), std::to_string(server.database), server.user, server.password})
@@ -58,17 +84,41 @@ outcome peer::run_workload(const trial& run, stopwatch& timer) {
     if (!(numbers >> result.overlaps >> result.lost >> result.most >> result.least))
         throw std::runtime_error(name() + " has sent no results");
     result.latencies_us.assign(std::istream_iterator<double>{numbers}, {});
+    if (!numbers.eof() || (work.kind != pattern::renewals && result.latencies_us.empty()))
+        throw std::runtime_error(name() + " has sent incomplete results");
     return result;
 }
 
 std::string peer::read_line() {
     if (auto line = process_->read_line()) return *line;
-    throw std::runtime_error(name() + " has ended");
+    if (!process_->has_timed_out()) throw std::runtime_error(name() + " has exited");
+    ++timeouts_;
+    throw std::runtime_error(fmt::format("{} did not respond within {} s", name(), peer_timeout().count()));
+}
+
+void peer::on_failure(const std::string& workload_name, const std::string& reason) {
+    process_.reset();
+    failures_[workload_name] = reason + "\n" + last_error_output();
+}
+
+std::optional<std::string> peer::failure_in(const std::string& workload_name) const {
+    if (failures_.contains(workload_name)) return failures_.at(workload_name);
+    if (timeouts_ >= max_timeouts) return fmt::format("skipped after {} timeouts", timeouts_);
+    return std::nullopt;
+}
+
+std::string peer::last_error_output() const {
+    if (!error_output_) return {};
+    auto* const file = error_output_.get();
+    std::string text(2 * max_quoted_length, ' ');  // More than is quoted, so that a password at the cut is recognized.
+    if (std::fseek(file, -std::ssize(text), SEEK_END) != 0) std::rewind(file);
+    text.resize(std::fread(text.data(), 1, text.size(), file));
+    return sanitized(std::move(text));
 }
 
 void peer::expect(const std::string& word) {
     if (const auto line = read_line(); line != word)
-        throw std::runtime_error(fmt::format("{} has sent '{}' instead of '{}'", name(), line, word));
+        throw std::runtime_error(fmt::format("{} has sent '{}' instead of '{}'", name(), sanitized(line), word));
 }
 
 std::list<peer>& peers() {

@@ -4,6 +4,8 @@
 
 #include <filesystem>
 #include <list>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -21,19 +23,29 @@ public:
     /// Starts the program at the first call. It then stays for all runs, so a JVM stays warm.
     [[nodiscard]] pid_t pid();
 
-    /// Throws std::runtime_error if the program ends or breaks the protocol.
+    /// Throws std::runtime_error if the program ends, hangs or breaks the protocol.
     [[nodiscard]] outcome run_workload(const trial& run, stopwatch& timer);
 
+    /// Records that a workload has failed, and kills the program so that the next workload starts a new one.
+    void on_failure(const std::string& workload_name, const std::string& reason);
+
+    /// Returns why a workload has failed or is skipped, followed by the program's error output.
+    [[nodiscard]] std::optional<std::string> failure_in(const std::string& workload_name) const;
+
 private:
+    [[nodiscard]] std::string last_error_output() const;
     child_process& process();
     std::string read_line();
     void expect(const std::string& word);
 
     std::filesystem::path program_;
+    std::shared_ptr<std::FILE> error_output_;
     std::optional<child_process> process_;
+    std::map<std::string, std::string> failures_;
+    int timeouts_ = 0;
 };
 
-/// One for each program in the folder that TRANCA_BENCH_PEERS names.
+/// One for each program in the directory that TRANCA_BENCH_PEERS names.
 [[nodiscard]] std::list<peer>& peers();
 
 }  // namespace tranca::bench

@@ -23,8 +23,9 @@ namespace {
 using namespace std::chrono_literals;
 
 std::atomic<bool> signal_received{false};
+std::string progress_label;
 
-std::set<std::string>& registered_works() {
+std::set<std::string>& registered_workloads() {
     static std::set<std::string> names;
     return names;
 }
@@ -35,9 +36,9 @@ void show_progress(const std::string& name) {
     static auto next_log_line = start;
     const auto now = clock::now();
     if (isatty(STDERR_FILENO) != 0) {
-        fmt::print(stderr, "\r\033[K{:4} s  {}", (now - start) / 1s, name);
+        fmt::print(stderr, "\r\033[K{}{:4} s  {}", progress_label, (now - start) / 1s, name);
     } else if (now >= next_log_line) {
-        fmt::print(stderr, "{:4} s  {}\n", (now - start) / 1s, name);
+        fmt::print(stderr, "{}{:4} s  {}\n", progress_label, (now - start) / 1s, name);
         next_log_line = now + 5s;
     }
 }
@@ -81,17 +82,34 @@ void measure(benchmark::State& state, trial run, pid_t client, const runner& run
     const auto renewals = run.work.kind == pattern::renewals ? timer.expiries_set() : 0;
     timer.report(renewals > 0 ? renewals : run.work.operations, result.latencies_us);
     if (run.work.threads > 1)
-        state.counters["most/least"] =
+        state.counters["fairness_max_min"] =
             static_cast<double>(result.most) / static_cast<double>(std::max<std::int64_t>(result.least, 1));
-    if (run.work.kind == pattern::renewals) state.counters["lost"] = static_cast<double>(result.lost);
+    if (run.work.kind == pattern::renewals) state.counters["lost_leases"] = static_cast<double>(result.lost);
     if (run.work.kind == pattern::hand_overs)
         state.SetIterationTime(std::accumulate(result.latencies_us.begin(), result.latencies_us.end(), 0.0) / 1e6);
 }
 
-benchmark::internal::Benchmark* add_workload(const std::string& name, const workload& work,
-                                             std::function<pid_t()> client, runner run_trial) {
+// A peer's failure is part of the results, whereas a failure of tranca or of a baseline ends the run.
+void measure_peer(peer& subject, const std::string& workload_name, benchmark::State& state, const trial& run) {
+    try {
+        if (!subject.failure_in(workload_name))
+            return measure(state, run, subject.pid(), std::bind_front(&peer::run_workload, &subject));
+    } catch (const std::runtime_error& failure) {
+        if (interrupted()) throw std::runtime_error("interrupted");
+        subject.on_failure(workload_name, failure.what());
+    }
+    // Google Benchmark asserts that all repetitions have the same number of iterations, even those that have failed.
+    if (state.iterations() == 0)
+        while (state.KeepRunningBatch(state.max_iterations)) {
+        }
+    state.SkipWithError(subject.failure_in(workload_name)->c_str());
+}
+
+benchmark::internal::Benchmark* add_workload(
+    const std::string& name, const workload& work,
+    const std::function<void(benchmark::State&, const trial&)>& measure_trial) {
     auto* registered = add_function(name, [=](benchmark::State& state, const std::string& prefix) {
-        measure(state, {work, servers_of(work.servers), prefix}, client(), run_trial);
+        measure_trial(state, {work, servers_of(work.servers), prefix});
     });
     if (work.operations > 0) registered->Iterations(work.operations);
     if (work.kind == pattern::hand_overs) {
@@ -106,17 +124,18 @@ benchmark::internal::Benchmark* add_workload(const std::string& name, const work
 
 bool add(const std::string& name, const workload& work, const std::vector<library>& libraries) {
     for (const auto& subject : libraries)
-        add_workload(name + "/" + subject.name, work, getpid,
-                     [subject](const trial& run, stopwatch& timer) { return run_workload(run, subject, timer); });
+        add_workload(name + "/" + subject.name, work, [subject](benchmark::State& state, const trial& planned) {
+            measure(state, planned, getpid(),
+                    [&](const trial& run, stopwatch& timer) { return run_workload(run, subject, timer); });
+        });
     return true;
 }
 
 bool add_with_peers(const std::string& name, const workload& work, const std::vector<library>& libraries) {
     add(name, work, libraries);
     for (auto& subject : peers()) {
-        auto* const registered = add_workload(
-            name + "/" + subject.name(), work, [&subject] { return subject.pid(); },
-            [&subject](const trial& run, stopwatch& timer) { return subject.run_workload(run, timer); });
+        auto* const registered =
+            add_workload(name + "/" + subject.name(), work, std::bind_front(measure_peer, std::ref(subject), name));
         // Its waiters poll, so each repetition takes half a minute.
         const bool has_many_waits = work.kind == pattern::hand_overs && work.names > 1;
         if (has_many_waits && subject.name() == "redis-plus-plus") registered->Repetitions(2);
@@ -138,11 +157,11 @@ benchmark::internal::Benchmark* add_function(const std::string& name,
         }
         clear_progress();
     };
-    registered_works().insert(name.substr(0, name.find('/')));
+    registered_workloads().insert(name.substr(0, name.find('/')));
     return benchmark::RegisterBenchmark(name.c_str(), run_once)->Unit(benchmark::kMicrosecond)->MeasureProcessCPUTime();
 }
 
-const std::set<std::string>& works() { return registered_works(); }
+const std::set<std::string>& workloads() { return registered_workloads(); }
 
 void stop_on_signals() {
     struct sigaction action {};
@@ -153,6 +172,10 @@ void stop_on_signals() {
 }
 
 bool interrupted() { return signal_received; }
+
+void set_progress(std::size_t completed, std::size_t total) {
+    progress_label = fmt::format("{:2}/{} workloads done ", completed, total);
+}
 
 void clear_progress() {
     if (isatty(STDERR_FILENO) != 0) fmt::print(stderr, "\r\033[K");

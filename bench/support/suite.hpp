@@ -3,9 +3,9 @@
 // Registers benchmarks with Google Benchmark. Every file in bench/suite includes this.
 //
 //     const bool eight_threads = add("eight_threads", {.threads = 8, .names = 8},
-//                                    {by_hand<set_nx_lock>(), tranca_mutex()});
+//                                    {raw_hiredis<set_nx_lock>(), tranca_mutex()});
 //
-// That makes eight_threads/by_hand and eight_threads/tranca. A run that breaks exclusion ends the program.
+// That makes eight_threads/raw_hiredis and eight_threads/tranca. A run that breaks exclusion ends the program.
 
 #include <functional>
 #include <set>
@@ -14,7 +14,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include "support/by_hand.hpp"
+#include "support/raw_hiredis.hpp"
 #include "support/with_tranca.hpp"
 #include "support/workload.hpp"
 
@@ -31,11 +31,14 @@ benchmark::internal::Benchmark* add_function(const std::string& name,
                                              std::function<void(benchmark::State&, const std::string& prefix)> run);
 
 /// The names of all benchmarks, each up to its first slash.
-[[nodiscard]] const std::set<std::string>& works();
+[[nodiscard]] const std::set<std::string>& workloads();
 
 /// After Ctrl-C no further run begins.
 void stop_on_signals();
 [[nodiscard]] bool interrupted();
+
+/// Sets how many workloads the progress line shows as completed.
+void set_progress(std::size_t completed, std::size_t total);
 
 /// Erases the progress line from the terminal.
 void clear_progress();

@@ -6,9 +6,9 @@
 
 #include <tranca/testing.hpp>
 
-#include "support/by_hand.hpp"
 #include "support/deadline.hpp"
 #include "support/market.hpp"
+#include "support/raw_hiredis.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {
@@ -57,7 +57,7 @@ TEST_F(Workload, HandOversFindALockThatDoesNotExclude) {
 }
 
 TEST_F(Workload, ThreadsCompleteExactlyTheOperationsAskedFor) {
-    const auto result = run({.threads = 4, .section = 10us, .operations = 401}, by_hand<wake_list_lock>());
+    const auto result = run({.threads = 4, .section = 10us, .operations = 401}, raw_hiredis<wake_list_lock>());
     EXPECT_EQ(result.overlaps, 0);
     EXPECT_EQ(result.latencies_us.size(), 401U);
     EXPECT_GT(result.most, 100);
@@ -66,7 +66,7 @@ TEST_F(Workload, ThreadsCompleteExactlyTheOperationsAskedFor) {
 
 TEST_F(Workload, RenewalsCountLocksThatWereNotRenewed) {
     const workload work{.kind = pattern::renewals, .names = 3, .lease = 30ms, .operations = 12};
-    EXPECT_EQ(run(work, by_hand<set_nx_lock>()).lost, 3);
+    EXPECT_EQ(run(work, raw_hiredis<set_nx_lock>()).lost, 3);
 }
 
 // A market in which two items were listed, and one of them was bought.

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -14,7 +15,7 @@ PROGRAM = sys.argv.pop(1)
 REPORT = Path(__file__).resolve().parent.parent / "report"
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(REPORT))
-from results import TWIN, load, undisturbed
+from results import BASELINE, load, undisturbed
 
 ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "REDIS_URL"}
 NEEDS_UNIT = "<float>s" in subprocess.run([PROGRAM, "--help"], capture_output=True, text=True).stdout
@@ -34,66 +35,73 @@ def run_suite(*arguments, **environment):
     return suite.returncode, output, errors
 
 
-def temporary_folder(add_cleanup):
-    folder = tempfile.TemporaryDirectory()
-    add_cleanup(folder.cleanup)
-    return Path(folder.name)
+def temporary_directory(add_cleanup):
+    directory = tempfile.TemporaryDirectory()
+    add_cleanup(directory.cleanup)
+    return Path(directory.name)
 
 
 class WholeSuite(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = temporary_folder(cls.addClassCleanup)
-        cls.path = cls.folder / "results.json"
-        status, output, errors = run_suite(".", "--benchmark_format=json", TMPDIR=str(cls.folder))
+        cls.directory = temporary_directory(cls.addClassCleanup)
+        cls.path = cls.directory / "results.json"
+        status, output, errors = run_suite(".", "--benchmark_format=json", TMPDIR=str(cls.directory))
         assert status == 0, errors
         cls.path.write_text(output)
         cls.results = load(cls.path)[1]
 
-    def test_every_work_has_a_twin(self):
+    def test_every_work_has_a_baseline(self):
         for work, libraries in self.results.items():
-            self.assertLessEqual({"watch"} if work.startswith("marketplace") else {TWIN, "tranca"}, libraries.keys())
+            self.assertLessEqual({"watch"} if work.startswith("marketplace") else {BASELINE, "tranca"}, libraries.keys())
 
     def test_basic_primitives_send_as_many_commands_as_their_baselines(self):
         steps = [work for work in self.results if work.startswith("basic")]
         self.assertEqual(len(steps), 6)
         for step in steps:
-            for counter in "requests", "commands":
-                self.assertEqual(self.results[step]["tranca"][counter], self.results[step][TWIN][counter], step)
+            for counter in "socket_reads", "commands":
+                self.assertEqual(self.results[step]["tranca"][counter], self.results[step][BASELINE][counter], step)
 
     def test_counters_are_exact(self):
-        twin = self.results["uncontended_mutex"][TWIN]
-        self.assertEqual((twin["requests"], twin["commands"], twin["connections"]), (2, 4, 1))
-        self.assertEqual(self.results["many_names"][TWIN]["connections"], 512)
-        self.assertEqual(self.results["many_waits"][TWIN]["connections"], 1001)
+        baseline = self.results["uncontended_mutex"][BASELINE]
+        self.assertEqual((baseline["socket_reads"], baseline["commands"], baseline["connections"]), (2, 4, 1))
+        self.assertEqual(self.results["separate_locks_512"][BASELINE]["connections"], 512)
+        self.assertEqual(self.results["hand_over_1000_waiters"][BASELINE]["connections"], 1001)
 
     def test_distant_server_adds_a_millisecond_to_each_round_trip(self):
-        for library in TWIN, "tranca":
-            self.assertGreater(self.results["distant_mutex"][library]["p50_us"], 2000)
+        for library in BASELINE, "tranca":
+            self.assertGreater(self.results["rtt_1ms_uncontended"][library]["p50_us"], 2000)
 
-    def test_summary_fits_one_screen(self):
-        lines = subprocess.check_output([REPORT / "summary", self.path], text=True).splitlines()
-        self.assertIn(len(lines), range(25, 41))
-        self.assertLessEqual(max(map(len, lines)), 100)
-
-    def test_summary_marks_disturbed_lines_and_keeps_its_width(self):
+    def test_summary_shows_absolute_figures_next_to_the_speedup(self):
         document = json.loads(self.path.read_text())
         for run in document["benchmarks"]:
-            run["stolen"] = 0.5
-        path = temporary_folder(self.addCleanup) / "disturbed.json"
+            micros = 100.0 if BASELINE in run["run_name"] else 50.0
+            run.update(real_time=micros, p50_us=micros, p99_us=100 * micros, mean_us=micros, steal_cores=0.0)
+        path = temporary_directory(self.addCleanup) / "known.json"
         path.write_text(json.dumps(document))
         summary = subprocess.check_output([REPORT / "summary", path], text=True)
-        self.assertIn("1/1 watch *", summary)
-        self.assertIn("one thread, mutex *", summary)
+        for label in "px_lock", "1 thread, mutex", "512 threads, separate locks":
+            self.assertRegex(summary, label + r" +20,000 +10,000 +2.00x")
+        self.assertRegex(summary, r"1,000 waiters +50.0 us +100 us +2.00x +5.00 ms +10.00 ms +2.00x")
         self.assertLessEqual(max(map(len, summary.splitlines())), 100)
 
+    def test_summary_marks_disturbed_lines(self):
+        document = json.loads(self.path.read_text())
+        for run in document["benchmarks"]:
+            run["steal_cores"] = 0.5
+        path = temporary_directory(self.addCleanup) / "disturbed.json"
+        path.write_text(json.dumps(document))
+        summary = subprocess.check_output([REPORT / "summary", path], text=True)
+        self.assertIn("1/1 WATCH *", summary)
+        self.assertIn("1 thread, mutex *", summary)
+
     def test_private_servers_leave_no_files(self):
-        self.assertEqual(list(self.folder.iterdir()), [self.path])
+        self.assertEqual(list(self.directory.iterdir()), [self.path])
 
 
 class GivenServer(unittest.TestCase):
     def setUp(self):
-        self.socket = temporary_folder(self.addCleanup) / "redis.sock"
+        self.socket = temporary_directory(self.addCleanup) / "redis.sock"
         command = ["redis-server", "--port", "0", "--unixsocket", self.socket, "--requirepass", "s3cret", "--save", ""]
         self.server = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
         self.addCleanup(self.server.kill)
@@ -139,10 +147,27 @@ class GivenServer(unittest.TestCase):
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
+    def test_violated_invariant_in_tranca_ends_the_run(self):
+        suite = self.start_long_run("^hand_over_1000_waiters/tranca/", "--benchmark_repetitions=100")
+        deadline = time.monotonic() + 300
+        while suite.poll() is None and time.monotonic() < deadline:
+            self.redis("FLUSHALL")
+            self.redis("CLIENT", "KILL", "TYPE", "pubsub")  # The waiters retry and find their locks free.
+        self.assertEqual(suite.returncode, 1)
+        self.assertIn("broken invariant", suite.stderr.read())
+
     def test_failure_to_read_the_counters_ends_the_run(self):
         suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_repetitions=10000")
         self.redis("ACL", "SETUSER", "default", "-info")
         self.assertEqual(suite.wait(60), 1)
+
+    def test_password_is_removed_from_the_output_of_a_peer(self):
+        program = temporary_directory(self.addCleanup) / "fake"
+        program.write_text("#!/bin/sh\necho error s3cret >&2; echo output s3cret; sleep 600\n")
+        program.chmod(0o755)
+        _, output, errors = run_suite("^hand_over/fake", REDIS_URL=self.url, TRANCA_BENCH_PEERS=str(program.parent))
+        self.assertIn("error ***", output)
+        self.assertNotIn("s3cret", output + errors)
 
     def test_wrong_password_is_not_printed(self):
         status, _, errors = run_suite(".", REDIS_URL=self.url.replace("s3cret", "mistaken"))
@@ -152,29 +177,54 @@ class GivenServer(unittest.TestCase):
 
 
 class Peer(unittest.TestCase):
-    def run_peer(self, results):
-        program = temporary_folder(self.addCleanup) / "fake"
-        program.write_text(
-            "#!/bin/sh\nfor line in 1 2 3 4 5 6; do read -r line; done; echo ready\n"
-            f"while read -r request; do echo start; read -r line; echo stop; read -r line; echo {results}; done\n"
-        )
+    HANDSHAKE = "for line in 1 2 3 4 5 6; do read -r line; done; echo ready;"
+    START = "for line in 1 2 3; do read -r line; done; echo start; read -r line;"
+    RUN = START + "echo stop; read -r line;"
+
+    def run_peer(self, script, **environment):
+        """Runs three workloads, and returns the results and the summary."""
+        program = temporary_directory(self.addCleanup) / "fake"
+        program.write_text(f"#!/bin/sh\n{script}\n")
         program.chmod(0o755)
-        return run_suite("hand_over/fake", "--benchmark_format=json", TRANCA_BENCH_PEERS=str(program.parent))
+        path = temporary_directory(self.addCleanup) / "results.json"
+        environment.update(TRANCA_BENCH_PEERS=str(program.parent), TRANCA_BENCH_RESULTS=str(path))
+        status, _, errors = run_suite("^(hand_over|separate_locks_8|uncontended_mutex)$", "--benchmark_repetitions=4", **environment)
+        self.assertEqual(status, 0, errors)
+        self.assertIn("0/3 workloads done", errors)
+        summary = subprocess.check_output([REPORT / "summary", path], text=True)
+        self.assertIn("1 thread, mutex", summary)
+        return load(path)[1], summary
 
     def test_latencies_become_counters(self):
-        _, output, _ = self.run_peer("0 0 0 0 30 10 20")
-        self.assertEqual(json.loads(output)["benchmarks"][0]["p50_us"], 20)
+        results, _ = self.run_peer(self.HANDSHAKE + 4 * (self.RUN + "echo 0 0 0 0 30 10 20;"))
+        self.assertEqual(results["hand_over"]["fake"]["p50_us"], 20)
 
-    def test_overlap_fails_the_run(self):
-        status, _, errors = self.run_peer("1 0 0 0 30")
-        self.assertEqual(status, 1)
-        self.assertIn("hand_over/fake: broken invariant", errors)
+    def test_crash_is_reported_with_its_error_output(self):
+        two_runs = self.HANDSHAKE + 2 * (self.RUN + "echo 0 0 0 0 30;")
+        for before in "", two_runs + self.START, two_runs + self.RUN:
+            results, summary = self.run_peer(before + r"printf 'out of memory\033\377' >&2")
+            self.assertIn('FAILED: fake in hand_over\n    fake has exited\n    out of memory', summary)
+            self.assertNotIn("fake", results["hand_over"])
+
+    def test_hang_is_reported(self):
+        _, summary = self.run_peer(self.HANDSHAKE + self.START + "sleep 600", TRANCA_BENCH_PEER_TIMEOUT="1")
+        self.assertEqual(summary.count("did not respond within 1 s"), 2, "it is restarted once")
+        self.assertIn("skipped after 2 timeouts", summary)
+
+    def test_invalid_output_is_reported(self):
+        for script in r"printf '\377\n'", "while printf .; do sleep 0.2; done", self.RUN + "echo 0 0 0 0":
+            _, summary = self.run_peer(self.HANDSHAKE + script, TRANCA_BENCH_PEER_TIMEOUT="1")
+            self.assertIn("FAILED: fake in hand_over", summary)
+
+    def test_violated_invariant_is_reported(self):
+        _, summary = self.run_peer(self.HANDSHAKE + self.RUN + "echo 1 0 0 0 30")
+        self.assertIn("broken invariant", summary)
 
 
 class BusyHost(unittest.TestCase):
     @staticmethod
     def kept(*stolen):
-        return [run["stolen"] for run in undisturbed([{"stolen": cores} for cores in stolen])]
+        return [run["steal_cores"] for run in undisturbed([{"steal_cores": cores} for cores in stolen])]
 
     def test_disturbed_repetitions_are_left_out(self):
         self.assertEqual(self.kept(0, 0.5, 0.04, 0, 0.06, 0), [0, 0.04, 0, 0])

@@ -1,4 +1,4 @@
-#include "support/by_hand.hpp"
+#include "support/raw_hiredis.hpp"
 
 #include <sys/random.h>
 #include <unistd.h>

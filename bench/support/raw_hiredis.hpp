@@ -1,9 +1,9 @@
 #pragma once
 
-// Locks as a good programmer writes them with hiredis alone: the twins that every ratio refers to.
+// The baselines of all ratios: locks as a careful programmer writes them with hiredis alone.
 //
-// Each thread has one blocking connection, and each acquire a new random token. There is no renewal, no fence, no time
-// limit and no recovery from a lost connection. A twin that only one benchmark needs is in the file of that benchmark.
+// Each thread has one blocking connection, and each acquire a new owner token. They have no renewal, fencing tokens,
+// timeouts or reconnection. A baseline that only one benchmark needs is in the file of that benchmark.
 
 #include <memory>
 #include <string>
@@ -78,15 +78,15 @@ private:
     std::string token_;
 };
 
-/// The library "by_hand" for a lock with a constructor like those above.
+/// The library "raw_hiredis" for a lock with a constructor like those above.
 template <class Lock>
-library by_hand() {
+library raw_hiredis() {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
         return [settings, redis = std::make_shared<raw_connection>(settings.servers.front())](const std::string& name) {
             return std::make_unique<Lock>(*redis, name, settings);
         };
     };
-    return {.name = "by_hand", .make_client = make_client, .thread_safe = false};
+    return {.name = "raw_hiredis", .make_client = make_client, .thread_safe = false};
 }
 
 }  // namespace tranca::bench

@@ -5,15 +5,15 @@
 namespace tranca::bench {
 namespace {
 
-const bool distant = add_with_peers("distant_mutex", {.servers = deployment::distant, .operations = 100},
-                                    {by_hand<set_nx_lock>(), tranca_mutex()}) &&
-                     add_with_peers("distant_one_name",
+const bool distant = add_with_peers("rtt_1ms_uncontended", {.servers = deployment::distant, .operations = 100},
+                                    {raw_hiredis<set_nx_lock>(), tranca_mutex()}) &&
+                     add_with_peers("rtt_1ms_contended",
                                     {.threads = 16,
                                      .clients = 16,
                                      .section = std::chrono::microseconds{10},
                                      .servers = deployment::distant,
                                      .operations = 400},
-                                    {by_hand<wake_list_lock>(), tranca_mutex()});
+                                    {raw_hiredis<wake_list_lock>(), tranca_mutex()});
 
 }  // namespace
 }  // namespace tranca::bench

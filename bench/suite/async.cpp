@@ -1,4 +1,4 @@
-// One thread with an event loop keeps 1,000 cycles in flight, each on a name of its own. The twin pipelines them on one
+// One thread with an event loop keeps 1,000 cycles in flight, each on a name of its own. The baseline pipelines them on one
 // connection.
 
 #include <poll.h>
@@ -22,9 +22,9 @@ void require_success(bool has_succeeded) {
     if (!has_succeeded) throw std::runtime_error("a free lock was refused, or lost");
 }
 
-class pipelined_twin {
+class pipelined_baseline {
 public:
-    pipelined_twin(const endpoint& server, const std::string& prefix) : redis_(server), prefix_("lock:" + prefix) {}
+    pipelined_baseline(const endpoint& server, const std::string& prefix) : redis_(server), prefix_("lock:" + prefix) {}
 
     void run(std::int64_t cycles) {
         for (std::size_t name = 0; name < names_in_flight && cycles-- > 0; ++name)
@@ -113,11 +113,11 @@ bool add_in_flight(const std::string& library_name) {
         timer.stop();
         timer.report(state.max_iterations, {});
     };
-    add_function("in_flight/" + library_name, measure_cycles)->Iterations(cycles_per_run)->UseRealTime();
+    add_function("async_in_flight/" + library_name, measure_cycles)->Iterations(cycles_per_run)->UseRealTime();
     return true;
 }
 
-const bool in_flight = add_in_flight<pipelined_twin>("by_hand") && add_in_flight<async_cycles>("tranca");
+const bool async_in_flight = add_in_flight<pipelined_baseline>("raw_hiredis") && add_in_flight<async_cycles>("tranca");
 
 }  // namespace
 }  // namespace tranca::bench
