@@ -1,4 +1,4 @@
-// A participant that is slow or stalled harms only itself. The promises have the numbers of detail/README.md.
+// A participant that is slow or stalled harms only itself. The promises have the numbers of docs/architecture.md.
 #include <tranca/detail/util/scope_exit.hpp>
 
 #include "contract/contract.hpp"

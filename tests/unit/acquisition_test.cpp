@@ -1,4 +1,4 @@
-// The rules of an acquisition, without a server, a thread or a clock. Rule numbers are those of detail/README.md.
+// The rules of an acquisition, without a server, a thread or a clock. Rule numbers are those of docs/architecture.md.
 #include <tranca/detail/net/connection.hpp>
 #include <tranca/detail/protocol/acquisition.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>

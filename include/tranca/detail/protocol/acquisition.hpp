@@ -6,7 +6,7 @@
 //     request ask = machine.next_request(channel, now);
 //     step next = machine.on_replies(replies, sent, now);       // or on_failure(), on_notice()
 //
-// It has no socket, thread or clock; runtime/driver.ipp does the I/O. The rules are those of detail/README.md.
+// It has no socket, thread or clock; runtime/driver.ipp does the I/O. The rules are those of docs/architecture.md.
 // One script takes the lock, waits in the queue, and recovers from a lost reply.
 //
 // Each call of it renews a grant, even if its reply never arrives. So after half a ttl without a reply, the machine
