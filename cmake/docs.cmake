@@ -21,6 +21,6 @@ set(DOXYGEN_IMAGE_PATH bench/published)
 set(DOXYGEN_QUIET YES)
 # Leaves out special members, what is there for the library itself, and links to pages that are not on the site.
 set(DOXYGEN_INPUT_FILTER
-    "sed -E 's/::inline v1//; /namespace v1/d; s/TRANCA_API //; /[(][)] noexcept = default/b; /operator=.*[{]$/b; /= default;|operator=\\(|&& other\\)|^    (explicit|.*nodiscard).*detail::/d; s/\\[([^]]*)\\]\\([^)]*\\.md\\)/\\1/g'")
+    "sed -E 's/::inline v2//; /namespace v2/d; s/TRANCA_API //; /[(][)] noexcept = default/b; /operator=.*[{]$/b; /= default;|operator=\\(|&& other\\)|^    (explicit|.*nodiscard).*detail::/d; s/\\[([^]]*)\\]\\([^)]*\\.md\\)/\\1/g'")
 set(DOXYGEN_WARN_AS_ERROR FAIL_ON_WARNINGS)
 doxygen_add_docs(docs include/tranca docs README.md)

@@ -16,7 +16,7 @@
 #include <tranca/inspect.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 class lock;
@@ -94,4 +94,4 @@ private:
     std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -32,18 +32,18 @@
 // coroutines: define ASIO_HAS_CO_AWAIT=1 then.
 #if !defined(TRANCA_BOOST_ASIO) && __has_include(<asio.hpp>)
 #include <asio.hpp>
-namespace tranca::inline v1::detail::net {
+namespace tranca::inline v2::detail::net {
 using namespace ::asio;
 }
 #else
 #include <boost/asio.hpp>
-namespace tranca::inline v1::detail::net {
+namespace tranca::inline v2::detail::net {
 using namespace ::boost::asio;
 using ::boost::system::system_error;
-}  // namespace tranca::inline v1::detail::net
+}  // namespace tranca::inline v2::detail::net
 #endif
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 
@@ -256,4 +256,4 @@ void async_with(const recursive_mutex&, milliseconds, auto&&) = delete;
 
 #endif  // coroutines
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

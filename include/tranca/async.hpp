@@ -28,7 +28,7 @@
 /// - An acquire that follows a release by the same client is not refused because that release is still on its way.
 /// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for
 ///   one command time limit. A guard that outlives its client waits, too: destroy the guards first.
-namespace tranca::inline v1::async {
+namespace tranca::inline v2::async {
 
 /// Runs a function on the event loop of the program. Called on a thread of the library. If it blocks, the later
 /// completions and events of its client wait, but no renewal does. Whatever a custom executor refers to must outlive
@@ -137,4 +137,4 @@ private:
     std::shared_ptr<state> state_;
 };
 
-}  // namespace tranca::inline v1::async
+}  // namespace tranca::inline v2::async

@@ -16,7 +16,7 @@
 #include <tranca/events.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 class client_state;
@@ -128,4 +128,4 @@ private:
     std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

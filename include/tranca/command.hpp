@@ -17,7 +17,7 @@
 
 struct redisReply;
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 class script;
@@ -181,4 +181,4 @@ private:
     std::unique_ptr<redisReply, freed_by_hiredis> memory_;
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -12,7 +12,7 @@
 #include <tranca/mutex.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -76,4 +76,4 @@ private:
     std::string announcements_;  // a key
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -11,7 +11,7 @@
 
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 /// How a TLS session is made. Certificate files are PEM. A new connection reads them again if they have changed.
 struct tls_options {
@@ -103,4 +103,4 @@ struct TRANCA_API endpoint {
     [[nodiscard]] std::string printable() const;
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -7,7 +7,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 
 /// What the caller should do about a failure. Every errc belongs to exactly one.
 ///
@@ -59,7 +59,7 @@ enum class errc {
     internal = 34,          ///< An unexpected exception occurred inside the library; what() includes its message.
 };
 
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca
 
 template <>

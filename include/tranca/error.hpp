@@ -11,7 +11,7 @@
 #include <tranca/errc.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 
 // The next two functions are exported so that a program and its shared libraries use the same category objects.
 
@@ -97,5 +97,5 @@ public:
     explicit lease_lost(const std::string& text) : error(errc::lease_lost, text) {}
 };
 
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -12,7 +12,7 @@
 
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 /// Something that happened to a lock. The views are valid during the call only.
 ///
@@ -121,4 +121,4 @@ private:
     std::vector<std::shared_ptr<group>> groups_;  // one for each name, and one for all other keys
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

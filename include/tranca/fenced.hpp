@@ -11,7 +11,7 @@
 
 #include <tranca/version.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -42,4 +42,4 @@ struct fenced_value {
 /// Reads a value, and refuses every older fence from now on. Throws as above. One round trip.
 [[nodiscard]] TRANCA_API fenced_value fenced_read(const client& redis, std::string_view resource, std::uint64_t fence);
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

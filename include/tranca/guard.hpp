@@ -15,7 +15,7 @@
 #include <tranca/options.hpp>
 #include <tranca/release_result.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 class lease;
@@ -153,4 +153,4 @@ private:
     std::atomic<clock::time_point> dropped_at_{(clock::time_point::max)()};
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

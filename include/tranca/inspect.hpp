@@ -16,7 +16,7 @@
 ///
 ///     for (const tranca::lock_state& lock : tranca::find_locks(redis))
 ///         if (lock.never_expires()) std::cout << lock.name << '\n';
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -88,4 +88,4 @@ TRANCA_API bool force_release(const client& redis, const lock_state& lock, const
 /// @throws error if SUBSCRIBE, or PUBLISH from a script, fails for a channel of this library.
 TRANCA_API void check_notifications(const endpoint& server);
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

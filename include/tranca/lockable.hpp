@@ -13,7 +13,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class shared_mutex;
 
@@ -116,4 +116,4 @@ private:
     std::vector<holder> holders_;  // the latest first
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -10,7 +10,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -43,4 +43,4 @@ public:
     multi_mutex(const client&&, std::span<const std::string>, const multi_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

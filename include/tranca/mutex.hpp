@@ -8,7 +8,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -64,4 +64,4 @@ public:
     bool force_release() const;
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

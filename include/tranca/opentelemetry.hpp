@@ -16,7 +16,7 @@
 
 #include <tranca/events.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 
@@ -137,4 +137,4 @@ private:
                            std::make_shared<detail::opentelemetry_instruments>());
 }
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

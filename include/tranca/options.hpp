@@ -18,7 +18,7 @@
 #include <tranca/detail/common/durations.hpp>
 #include <tranca/time.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 /// How a lease is kept.
 struct lease_options {
@@ -127,4 +127,4 @@ struct quorum_options {
     std::string label{};              ///< Shown to operators. Empty: "host:process id". One line of 200 bytes at most.
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

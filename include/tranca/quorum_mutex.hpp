@@ -13,7 +13,7 @@
 #include <tranca/client.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 namespace detail {
 template <class Container>
@@ -71,4 +71,4 @@ public:
     quorum_mutex(const Container&&, std::string_view, const quorum_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

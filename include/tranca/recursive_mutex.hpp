@@ -7,7 +7,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -39,4 +39,4 @@ public:
     recursive_mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -3,7 +3,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 
 /// The outcome of releasing a guard, in both tiers.
 enum class release_result {
@@ -14,5 +14,5 @@ enum class release_result {
     not_held,  ///< The guard is empty, was already released, or belongs to the parent process.
 };
 
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -8,7 +8,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -69,4 +69,4 @@ private:
     explicit semaphore(std::shared_ptr<const detail::lock> impl) noexcept : acquirable(std::move(impl)) {}
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

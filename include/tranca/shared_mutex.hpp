@@ -9,7 +9,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 class client;
 
@@ -92,4 +92,4 @@ public:
     }
 };
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

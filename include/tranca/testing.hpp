@@ -9,7 +9,7 @@
 #include <tranca/acquirable.hpp>
 
 /// For the unit tests of programs that use tranca: a lock without a server, and a server for one test.
-namespace tranca::testing::inline v1 {
+namespace tranca::testing::inline v2 {
 
 /// A lock in memory, for functions that take a `const tranca::acquirable&`. Simulates rare failures on demand.
 ///
@@ -72,4 +72,4 @@ private:
     int pid_ = -1;
 };
 
-}  // namespace tranca::testing::inline v1
+}  // namespace tranca::testing::inline v2

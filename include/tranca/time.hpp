@@ -8,7 +8,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 
 /// The clock of all leases and deadlines.
 using clock = std::chrono::steady_clock;
@@ -28,5 +28,5 @@ struct timespan : milliseconds {
     }
 };
 
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -11,7 +11,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v1 {
+namespace tranca::inline v2 {
 
 /// Acquires, runs `body(guard&)` or `body()`, releases, and returns what it returned. Throws what the body throws,
 /// lease_lost if the lease ended before the body did, and as acquirable::acquire(). `stop` ends only the wait.
@@ -40,4 +40,4 @@ decltype(auto) with(const acquirable& primitive, Body&& body, std::stop_token st
     }
 }
 
-}  // namespace tranca::inline v1
+}  // namespace tranca::inline v2

@@ -12,7 +12,7 @@
 #include <tranca/detail/basic/random_token.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// The base class of the six basic primitives. Each of them implements one attempt, try_claim(), and this class adds
@@ -119,5 +119,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
@@ -50,5 +50,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -16,7 +16,7 @@
 #include <tranca/detail/system/cached_process_id.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// A blocking connection to one Redis server, through a redisContext that it either owns or borrows.
@@ -173,5 +173,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

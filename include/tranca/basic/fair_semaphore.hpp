@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
@@ -69,5 +69,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/release_result.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
@@ -123,5 +123,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

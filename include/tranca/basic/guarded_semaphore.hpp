@@ -8,7 +8,7 @@
 #include <tranca/basic/px_lock.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. This is the
@@ -50,5 +50,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

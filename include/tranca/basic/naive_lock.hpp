@@ -8,7 +8,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
@@ -31,5 +31,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/time.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// The timeout for connecting and for each round trip, unless another one is configured.
@@ -62,5 +62,5 @@ struct helper_lock_options {
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -8,7 +8,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
@@ -38,5 +38,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

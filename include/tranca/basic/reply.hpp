@@ -11,7 +11,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Owns a redisReply and gives checked access to it. Replies are immutable and cheap to copy.
@@ -71,5 +71,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -8,7 +8,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace basic {
 
 /// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
@@ -40,5 +40,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -8,7 +8,7 @@
 #include <tranca/detail/basic/holder_store.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace detail {
 
 /// Produces the scores of permits, which are seconds since 1970 as in *Redis in Action*.
@@ -84,5 +84,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/errc.hpp>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace detail {
 
 /// What can help after an error.
@@ -145,5 +145,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -5,7 +5,7 @@
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
-namespace tranca::inline v1::async {
+namespace tranca::inline v2::async {
 
 namespace {
 
@@ -176,4 +176,4 @@ executor event_queue::executor() const {
     };
 }
 
-}  // namespace tranca::inline v1::async
+}  // namespace tranca::inline v2::async

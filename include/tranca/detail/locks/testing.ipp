@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/lock.hpp>
 #include <tranca/detail/system/host.hpp>
 
-namespace tranca::testing::inline v1 {
+namespace tranca::testing::inline v2 {
 
 // What a fake lock and its leases share.
 struct fake_lock::memory final : detail::lease_backend {
@@ -128,4 +128,4 @@ void temporary_redis::end() noexcept {
     std::filesystem::remove_all(directory_, ignored);
 }
 
-}  // namespace tranca::testing::inline v1
+}  // namespace tranca::testing::inline v2

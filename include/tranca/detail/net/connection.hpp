@@ -21,7 +21,7 @@
 
 struct redisReader;
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Turns bytes into replies. No I/O.
 class reply_parser {
@@ -113,4 +113,4 @@ private:
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
                                                   const endpoint& where);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -22,7 +22,7 @@
 #include <tranca/detail/net/replacement.hpp>
 #include <tranca/detail/protocol/notice.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 class notices {
 public:
@@ -120,4 +120,4 @@ private:
     std::atomic<bool> has_been_used_ = false;  // a waiter has asked for a subscription
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/scripts.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
@@ -224,4 +224,4 @@ void notices::unsubscribe_all() noexcept {
     lingering_.reset();
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -8,7 +8,7 @@
 #include <tranca/detail/util/threads.hpp>
 #include <tranca/endpoint.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 class stream {
 public:
@@ -56,4 +56,4 @@ private:
 /// stream(), and errc::tls_failed, also if the library was built without OpenSSL.
 [[nodiscard]] std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

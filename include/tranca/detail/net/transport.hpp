@@ -22,7 +22,7 @@
 #include <tranca/detail/net/poller_role.hpp>
 #include <tranca/detail/net/router.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// What a transport needs from the layer above it. None of these functions may block.
 class transport_owner {
@@ -189,4 +189,4 @@ private:
     std::optional<router> router_;  // Last, because its threads call request_poll().
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

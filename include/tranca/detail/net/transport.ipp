@@ -5,7 +5,7 @@
 
 #include <tranca/detail/protocol/protocol.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
@@ -519,4 +519,4 @@ void transport::repeat_or_finish_first(call_list& failed, clock::time_point now)
     delayed_.push(failed.pop());
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

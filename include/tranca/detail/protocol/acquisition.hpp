@@ -16,7 +16,7 @@
 #include <tranca/detail/protocol/notice.hpp>
 #include <tranca/detail/protocol/protocol.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Send the next request at this time, unless a notice comes first.
 struct ask_again {
@@ -126,4 +126,4 @@ private:
 /// The stamp of a request made at this time. Two requests of one token never have the same. Pure.
 [[nodiscard]] inline std::int64_t stamp_of(clock::time_point asked_at) { return asked_at.time_since_epoch().count(); }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
@@ -94,4 +94,4 @@ step acquisition::on_notice(const notice& received, clock::time_point now) {
     return granted{std::move(*result), lease_start};
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

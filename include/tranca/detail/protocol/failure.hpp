@@ -8,7 +8,7 @@
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// The same error, also in doubt if `is_unconfirmed`: an earlier try of the same command got no reply.
 [[nodiscard]] inline error in_doubt_if(const error& failure, bool is_unconfirmed) {
@@ -71,4 +71,4 @@ struct retry_policy {
     void on_success() noexcept { failures = 0; }
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

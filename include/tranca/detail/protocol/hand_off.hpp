@@ -8,7 +8,7 @@
 #include <tranca/detail/protocol/protocol.hpp>
 #include <tranca/detail/util/sha1.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 struct hand_off_offer {
     token owner;
@@ -33,4 +33,4 @@ struct hand_off_offer {
     return {token::of_text(owner), *weight};
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -11,7 +11,7 @@
 #include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// `prefix` + `name` as a key. An empty name is refused even if the prefix is not. No I/O.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);
@@ -38,4 +38,4 @@ void require_proper_hash_tag(std::string_view name);
 /// For people: "n1:6379", "[::1]:6379". Pure.
 [[nodiscard]] std::string printable(const endpoint::address& server);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

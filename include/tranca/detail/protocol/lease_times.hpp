@@ -18,7 +18,7 @@
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// A value; thread-safe.
 class lease_times {
@@ -108,4 +108,4 @@ void require_replicas(const replicas& wanted, milliseconds ttl);
 /// The label itself, or "host:process id" of the calling process for an empty one.
 [[nodiscard]] const std::string& label_or_default(const std::string& label);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

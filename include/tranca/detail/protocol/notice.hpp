@@ -6,7 +6,7 @@
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 struct notice {
     token owner;
@@ -24,4 +24,4 @@ struct notice {
     return notice{token::of_text(owner), *stamp, std::string{fence}};
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

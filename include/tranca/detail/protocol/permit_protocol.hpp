@@ -5,7 +5,7 @@
 
 #include <tranca/detail/protocol/protocol.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 enum class permit_role { weighted, reader, writer, upgrade };
 
@@ -56,4 +56,4 @@ private:
 /// Reads the reply to a downgrade: the reader's fence. Empty: the lease is gone. Throws errc::protocol.
 [[nodiscard]] std::optional<std::uint64_t> read_downgrade(const reply_view& received);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -16,7 +16,7 @@
 #include <tranca/detail/protocol/scripts.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// What a waiter asks the server to keep in the queue.
 struct ticket {
@@ -154,4 +154,4 @@ private:
     std::array<std::string, 4> keys_;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

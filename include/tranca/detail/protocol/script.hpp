@@ -9,7 +9,7 @@
 
 #include <tranca/detail/protocol/key.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// A Lua script and the SHA-1 by which the server knows it. The library's scripts are in src/lua.
 class script {
@@ -68,4 +68,4 @@ private:
 /// Does any command change the meaning of later ones on its connection, as SELECT, MULTI and SUBSCRIBE do?
 [[nodiscard]] bool changes_connection(const request& commands);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -2,7 +2,7 @@
 
 #include <tranca/detail/protocol/failure.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Counts the results on the keys of a lock; see result_of().
 struct tally {
@@ -26,4 +26,4 @@ struct tally {
     [[nodiscard]] std::optional<std::int64_t> result() const noexcept;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

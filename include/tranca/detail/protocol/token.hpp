@@ -9,7 +9,7 @@
 
 #include <tranca/error.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Identifies a holder: the second in which it asked for the lock, and 96 random bits from the operating system. One
 /// for each acquisition.
@@ -57,4 +57,4 @@ private:
     std::array<char, size> digits_{};
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

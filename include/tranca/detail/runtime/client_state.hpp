@@ -7,7 +7,7 @@
 #include <tranca/detail/net/transport.hpp>
 #include <tranca/detail/util/internals.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 class io_loop;
 class queue_registry;
@@ -85,4 +85,4 @@ private:
     per_process<of_process> state_;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

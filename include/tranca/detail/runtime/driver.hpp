@@ -10,7 +10,7 @@
 #include <tranca/detail/protocol/acquisition.hpp>
 #include <tranca/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// What the token of a driver is for.
 enum class token_use : std::uint8_t {
@@ -101,4 +101,4 @@ private:
     bool has_reported_outage_ = false;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

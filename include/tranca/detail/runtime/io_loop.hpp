@@ -16,7 +16,7 @@
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 class lease;
 class io_loop;
@@ -192,4 +192,4 @@ struct due_lease {
 /// that lost its data gets the lock again. For the I/O thread.
 void renew(const std::vector<due_lease>& due, lease_time now);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

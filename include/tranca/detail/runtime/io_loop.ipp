@@ -4,7 +4,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
@@ -277,4 +277,4 @@ clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     return sleeps_until_ = until;
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -15,7 +15,7 @@
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// What an acquisition has got.
 struct holding {
@@ -236,4 +236,4 @@ private:
     std::optional<retirement> retirement_;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

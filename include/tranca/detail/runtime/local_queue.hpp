@@ -14,7 +14,7 @@
 #include <tranca/command.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 class lease;
 class protocol;
@@ -106,4 +106,4 @@ private:
     std::size_t created_since_cleanup_ = 0;                                    // since unused queues were last erased
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

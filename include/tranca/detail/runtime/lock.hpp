@@ -7,7 +7,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Null: taken until the deadline, or stopped. Throws error.
 using acquired_lease = task<std::shared_ptr<lease>>;
@@ -71,4 +71,4 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

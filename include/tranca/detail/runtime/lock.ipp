@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/replication.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 namespace {
 
@@ -173,4 +173,4 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     return held;
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -8,7 +8,7 @@
 #include <tranca/detail/runtime/lock_context.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// For how long a caller waits for replies.
 ///
@@ -83,4 +83,4 @@ reply run_idempotent(const std::shared_ptr<client_state>& client, request comman
 /// The same on a connection of its own, for the user's values. They may be large, and must not delay the locks.
 reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -15,7 +15,7 @@
 
 #include <tranca/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// The checks of one client. Thread-safe.
 class server_checks {
@@ -60,4 +60,4 @@ std::int64_t read_rights(const lock_context& lock, call& probe);
 /// False also before the check. No I/O.
 [[nodiscard]] bool allows_plain_fences(const lock_context& lock, std::size_t index);
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -6,7 +6,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Unlike a std::thread::id, it is never used again.
 [[nodiscard]] std::uint64_t this_thread_number() noexcept;
@@ -32,4 +32,4 @@ private:
     std::size_t added_since_cleanup_ = 0;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

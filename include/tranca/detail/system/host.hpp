@@ -23,7 +23,7 @@
 #include <system_error>
 
 namespace tranca {
-inline namespace v1 {
+inline namespace v2 {
 namespace detail::os {
 
 /// Reads a monotonic clock that keeps running while the machine is suspended, if the platform has one.
@@ -61,5 +61,5 @@ namespace detail::os {
 }
 
 }  // namespace detail::os
-}  // namespace v1
+}  // namespace v2
 }  // namespace tranca

@@ -12,14 +12,14 @@
 #include <afunix.h>
 #include <ws2tcpip.h>
 
-namespace tranca::inline v1::detail::os {
+namespace tranca::inline v2::detail::os {
 
 [[nodiscard]] inline SOCKET native_socket(int descriptor) noexcept { return static_cast<SOCKET>(descriptor); }
 
 /// Call it before any function of Winsock.
 void start_sockets() noexcept;
 
-}  // namespace tranca::inline v1::detail::os
+}  // namespace tranca::inline v2::detail::os
 
 #else
 
@@ -34,7 +34,7 @@ void start_sockets() noexcept;
 
 #include <cerrno>
 
-namespace tranca::inline v1::detail::os {
+namespace tranca::inline v2::detail::os {
 
 [[nodiscard]] inline int native_socket(int descriptor) noexcept { return descriptor; }
 
@@ -51,6 +51,6 @@ inline void start_sockets() noexcept {}
 /// the server. So this moves such a descriptor. It passes -1 on.
 [[nodiscard]] int above_standard_streams(int descriptor) noexcept;
 
-}  // namespace tranca::inline v1::detail::os
+}  // namespace tranca::inline v2::detail::os
 
 #endif

@@ -12,7 +12,7 @@
 
 #include <tranca/detail/topology/query.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 struct cluster_answer {
     slot_map map;
@@ -51,4 +51,4 @@ private:
     std::map<address, clock::time_point> demoted_until_;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

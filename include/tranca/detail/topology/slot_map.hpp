@@ -9,7 +9,7 @@
 
 #include <tranca/detail/protocol/key.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// A node names another one instead of running a command: MOVED for all later commands, ASK for this one only.
 struct redirect {
@@ -91,4 +91,4 @@ private:
     std::vector<number> owners_ = std::vector<number>(cluster_slots);
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -6,7 +6,7 @@
 
 #include <tranca/error.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Throws errc::invalid_argument with a formatted text.
 template <class... Values>
@@ -37,4 +37,4 @@ template <class... Values>
     return no_memory();
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -9,7 +9,7 @@
 #include <memory>
 #include <mutex>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Remembers the process that made it. Each copy of the library in a process, as in a plug-in, counts the forks that it
 /// has seen. So a mark refers to the counter of the copy that made it.
@@ -74,4 +74,4 @@ private:
 [[nodiscard]] int open_socket(int family);
 void close_socket(int descriptor) noexcept;
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

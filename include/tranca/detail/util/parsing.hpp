@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Removes and returns the text before the first character that is in `ends`; all of it if there is none.
 [[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
@@ -32,4 +32,4 @@ template <class Number>
     return value;
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// A queue of shared objects, linked through their member `next_in_list`, so that adding one cannot fail. Each can be
 /// in one list.
@@ -84,4 +84,4 @@ private:
     std::size_t size_ = 0;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Where a coroutine stores what it returns.
 template <class T>
@@ -91,4 +91,4 @@ struct detached {
     std::coroutine_handle<> frame;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

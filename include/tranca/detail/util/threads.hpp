@@ -16,7 +16,7 @@
 #include <tranca/detail/util/exceptions.hpp>
 #include <tranca/detail/util/fork_safety.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 /// Starts a thread as os::start_thread() does. If the calling thread has a lower priority or fewer processors than the
 /// main thread, the new one gets those of the main thread, where the system allows that.
@@ -153,4 +153,4 @@ private:
     std::thread thread_;
 };
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail

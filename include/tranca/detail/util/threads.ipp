@@ -5,7 +5,7 @@
 
 #include <tranca/error.hpp>
 
-namespace tranca::inline v1::detail {
+namespace tranca::inline v2::detail {
 
 namespace {
 
@@ -75,4 +75,4 @@ void interrupt::wait_until(clock::time_point when) const {
     }
 }
 
-}  // namespace tranca::inline v1::detail
+}  // namespace tranca::inline v2::detail
