@@ -1,4 +1,4 @@
-# tranca_bench: the program that bench/run starts. A new benchmark is a new file in suite/; nothing changes here.
+# Builds tranca_bench, the program that bench/run starts. New files in suite/ are picked up automatically.
 
 find_package(benchmark QUIET)
 if(NOT benchmark_FOUND)
@@ -11,7 +11,7 @@ if(NOT benchmark_FOUND)
   return()
 endif()
 
-# Only the release build measures; the others check that it compiles and works.
+# Only the release build is used for measurements, so the others skip optimization to compile faster.
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" AND PROJECT_IS_TOP_LEVEL)
   add_compile_options(-O0 -g1)
 endif()
@@ -38,7 +38,7 @@ add_executable(tranca_bench support/main.cpp ${suite})
 target_link_libraries(tranca_bench PRIVATE tranca_bench_support)
 tranca_warnings(tranca_bench)
 
-# Not find_package: the package file of redis++ ends the configuration where hiredis has none, as on Debian 12.
+# find_package() is avoided because the CMake package of redis++ fails fatally if hiredis has none, as on Debian 12.
 find_path(REDIS_PLUS_PLUS_INCLUDE_DIR sw/redis++/patterns/redlock.h)
 find_library(REDIS_PLUS_PLUS_LIBRARY redis++)
 if(REDIS_PLUS_PLUS_INCLUDE_DIR AND REDIS_PLUS_PLUS_LIBRARY)

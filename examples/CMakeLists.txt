@@ -1,8 +1,8 @@
-# The examples: one short program for each task. tests/system/examples runs them, and checks what they print.
+# Builds one program from each source file. tests/system/examples runs them and checks their output.
 file(GLOB examples CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" *.cpp)
 list(TRANSFORM examples REPLACE "[.]cpp$" "")
 
-# Debian's libasio-dev; the library itself does not need it.
+# Only asio_server needs standalone Asio (libasio-dev on Debian).
 find_path(ASIO_INCLUDE_DIR asio.hpp)
 if(ASIO_INCLUDE_DIR)
   tranca_asio_sources(asio_server.cpp)
@@ -10,7 +10,7 @@ else()
   list(REMOVE_ITEM examples asio_server)
 endif()
 
-# These call the operating system.
+# These examples use Linux or POSIX system calls directly.
 if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
   list(REMOVE_ITEM examples failure_modes)
 endif()

@@ -1,7 +1,7 @@
-// A server of one thread: many connections buy the same item, one after another, and nobody blocks the others. SIGTERM
-// ends it: waits end at once, a sale that has begun is finished.
+// A single-threaded Asio server whose coroutines wait for locks without blocking the event loop. Twenty customers buy
+// the same item concurrently, and a mutex serializes the sales. SIGTERM stops the event loop.
 //
-//     asio_server [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     asio_server [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <chrono>
 #include <csignal>
@@ -24,15 +24,15 @@ using asio::ip::tcp;
 namespace {
 
 int sold = 0;
-int at_once = 0;
-int most_at_once = 0;
+int concurrent = 0;
+int max_concurrent = 0;
 
 awaitable<void> pause(std::chrono::microseconds time) {
     asio::steady_timer timer{co_await asio::this_coro::executor, time};
     co_await timer.async_wait(use_awaitable);
 }
 
-// Each line names an item. The reply is "sold" or "busy".
+// Reads one item name per line, and replies "sold" or "busy".
 awaitable<void> serve(tcp::socket socket, const tranca::client& redis) {
     std::string input;
     for (;;) {
@@ -40,9 +40,9 @@ awaitable<void> serve(tcp::socket socket, const tranca::client& redis) {
         const tranca::mutex item{redis, "example:item:" + input.substr(0, size - 1)};
         input.erase(0, size);
         const bool done = co_await tranca::async_with(item, 5s, [](tranca::async::guard&) -> awaitable<void> {
-            most_at_once = std::max(most_at_once, ++at_once);
-            co_await pause(200us);  // the sale; meanwhile the thread serves others
-            --at_once;
+            max_concurrent = std::max(max_concurrent, ++concurrent);
+            co_await pause(200us);  // Simulates the sale. Meanwhile the thread serves other connections.
+            --concurrent;
             ++sold;
         });
         const std::string reply = done ? "sold\n" : "busy\n";
@@ -69,9 +69,9 @@ awaitable<void> buy(tcp::endpoint server, int times) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
-    redis.command("PING");  // without a server the program ends here
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    redis.command("PING");  // Fails early if Redis is unreachable.
 
     asio::io_context loop{1};
     tcp::acceptor acceptor{loop, {asio::ip::make_address("127.0.0.1"), 0}};
@@ -80,18 +80,18 @@ int main(int argc, char** argv) try {
     asio::signal_set signals{loop, SIGTERM};
     signals.async_wait([&](std::error_code, int) { loop.stop(); });
 
-    // The customers; usually they are other programs.
+    // Simulate the customers, which would normally be separate programs.
     constexpr int customers = 20;
-    int left = customers;
+    int remaining = customers;
     for (int i = 0; i < customers; ++i)
         asio::co_spawn(loop, buy(acceptor.local_endpoint(), 5), [&](const std::exception_ptr& failure) {
             if (failure) std::rethrow_exception(failure);
-            if (--left == 0) std::raise(SIGTERM);
+            if (--remaining == 0) std::raise(SIGTERM);
         });
     loop.run();
 
     std::cout << "sold: " << sold << '\n';
-    std::cout << "most at once: " << most_at_once << '\n';
+    std::cout << "max concurrent sales: " << max_concurrent << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

@@ -1,6 +1,6 @@
-// A worker that ends well on SIGTERM: waits end at once, work that has begun is finished, every lock is released.
+// Graceful shutdown on SIGTERM: pending acquires are canceled, work in progress finishes, and every lock is released.
 //
-//     end_on_sigterm [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     end_on_sigterm [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <atomic>
 #include <chrono>
@@ -20,17 +20,17 @@ using namespace std::chrono_literals;
 
 namespace {
 
-std::atomic<int> begun{0};
+std::atomic<int> started{0};
 std::atomic<int> finished{0};
 
-// Works in turns with everybody else who wants the lock, until it is asked to stop.
-void work_in_turns(const tranca::mutex& lock, const std::stop_token& stop) {
+// Repeatedly acquires the lock and does one unit of work, until a stop is requested.
+void run_worker(const tranca::mutex& lock, const std::stop_token& stop) {
     tranca::guard held;
     for (;;) {
-        held.release();                         // or the next line waits for the lock that this very guard holds
-        held = lock.try_acquire_for(1h, stop);  // empty after a stop request; acquire(stop) would throw errc::stopped
+        held.release();                         // Otherwise the next line would wait for this thread's own lock.
+        held = lock.try_acquire_for(1h, stop);  // Returns an empty guard after a stop request.
         if (!held) return;
-        ++begun;
+        ++started;
         std::this_thread::sleep_for(20ms);
         ++finished;
     }
@@ -39,29 +39,29 @@ void work_in_turns(const tranca::mutex& lock, const std::stop_token& stop) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    // First of all, because threads inherit it: SIGTERM interrupts nobody and waits for sigwait().
+    // Block SIGTERM before any thread starts. Threads inherit the signal mask, so only sigwait() will receive it.
     sigset_t signals;
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     const tranca::mutex lock{redis, "example:press"};
 
-    redis.command("PING");  // without a server the program ends here
+    redis.command("PING");  // Fails early if Redis is unreachable.
 
     std::vector<std::jthread> workers;
     for (int i = 0; i < 3; ++i)
         workers.emplace_back([&](const std::stop_token& stop) {
             try {
-                work_in_turns(lock, stop);
+                run_worker(lock, stop);
             } catch (const std::exception& failure) {
                 std::cerr << failure.what() << '\n';
             }
         });
 
-    // Here the program sends it to itself; usually systemd, Kubernetes or an operator does.
+    // Simulate a shutdown request from systemd, Kubernetes or an operator.
     const std::jthread sender{[] {
         std::this_thread::sleep_for(200ms);
         kill(getpid(), SIGTERM);
@@ -71,9 +71,9 @@ int main(int argc, char** argv) try {
     sigwait(&signals, &received);
     for (auto& worker : workers)
         worker.request_stop();
-    workers.clear();  // waits for them
+    workers.clear();  // Joins the threads.
 
-    std::cout << "unfinished: " << begun - finished << '\n';
+    std::cout << "unfinished: " << started - finished << '\n';
     std::cout << "still held: " << (lock.inspect().held() ? "yes" : "no") << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {

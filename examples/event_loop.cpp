@@ -1,7 +1,7 @@
-// Locks in a program with an event loop of its own, here poll(): it never waits for Redis. epoll, libuv, libevent, GLib
-// and Qt watch a descriptor just as well.
+// Acquires semaphore permits from a poll() event loop without blocking it. The same approach works with epoll, libuv,
+// libevent, GLib and Qt, because the loop only has to watch one file descriptor.
 //
-//     event_loop [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     event_loop [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <algorithm>
 #include <chrono>
@@ -21,39 +21,39 @@ using namespace std::chrono_literals;
 namespace {
 
 struct call {
-    tranca::clock::time_point ends;
+    tranca::clock::time_point end_time;
     tranca::async::guard permit;
 };
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     const tranca::semaphore calls{redis, "example:calls", 5};
-    redis.command("PING");  // without a server the program ends here
+    redis.command("PING");  // Fails early if Redis is unreachable.
 
     tranca::async::event_queue events;
     std::vector<call> running;
-    std::size_t most = 0;
-    int left = 20;
-    for (int i = 0; i < left; ++i)
+    std::size_t max_concurrent = 0;
+    int remaining = 20;
+    for (int i = 0; i < remaining; ++i)
         tranca::async::acquire(calls, 5s, events.executor(),
                                [&](std::exception_ptr failure, tranca::async::guard held) {
                                    if (failure) std::rethrow_exception(failure);
                                    if (!held) throw std::runtime_error{"no permit within 5 seconds"};
                                    running.push_back({tranca::clock::now() + 2ms, std::move(held)});
-                                   most = std::max(most, running.size());
+                                   max_concurrent = std::max(max_concurrent, running.size());
                                });
 
-    while (left > 0) {
+    while (remaining > 0) {
         pollfd watched{.fd = events.descriptor(), .events = POLLIN, .revents = 0};
         if (poll(&watched, 1, 1) > 0) events.run();
-        // A guard that ends here releases its permit, and the loop goes on at once.
-        left -= static_cast<int>(
-            std::erase_if(running, [](const call& each) { return each.ends <= tranca::clock::now(); }));
+        // Destroying an async guard releases its permit in the background, so the loop does not block.
+        remaining -= static_cast<int>(
+            std::erase_if(running, [](const call& each) { return each.end_time <= tranca::clock::now(); }));
     }
-    std::cout << "most at once: " << most << '\n';
+    std::cout << "max concurrent calls: " << max_concurrent << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

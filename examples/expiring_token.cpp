@@ -1,8 +1,8 @@
-// A lock that outlives the passwords of its account, as with the tokens of ElastiCache IAM or Azure Entra.
+// Keeps a lock while short-lived credentials rotate, as the access tokens of ElastiCache IAM and Azure Entra do.
 //
-//     expiring_token [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     expiring_token [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 //
-// The program plays the token service itself, so its account must be allowed to run ACL. Its tokens last a second.
+// The program simulates the token service, so it needs permission to run ACL. Each access token lasts one second.
 
 #include <chrono>
 #include <cstdlib>
@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Stands for the SDK of a cloud. Each new token makes the earlier ones invalid.
+// Simulates a cloud provider's SDK. Each new access token invalidates the earlier ones.
 class token_service {
 public:
     explicit token_service(const std::string& url) : admin_{url} { admin_.command("PING"); }
@@ -26,7 +26,7 @@ public:
         try {
             admin_.command("ACL", "DELUSER", "example");
         } catch (const tranca::error&) {
-            // Redis is gone, and so is the account.
+            // Cleanup is best effort, because a destructor must not throw.
         }
     }
 
@@ -36,7 +36,7 @@ public:
         return {.user = "example", .password = token, .expires_at = std::chrono::system_clock::now() + 1s};
     }
 
-    // As a provider does for maintenance.
+    // Forces a reconnect, as a provider does during maintenance.
     void close_connections() { admin_.command("CLIENT", "KILL", "USER", "example"); }
 
 private:
@@ -47,15 +47,15 @@ private:
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const std::string url = given != nullptr ? given : "redis://localhost:6379";
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    const std::string url = custom_url != nullptr ? custom_url : "redis://localhost:6379";
     const auto tokens = std::make_shared<token_service>(url);
 
     const tranca::client redis{url, {.credentials = [tokens] { return tokens->next_token(); }}};
 
     const tranca::mutex backup{redis, "example:backup"};
     auto held = backup.acquire();
-    std::this_thread::sleep_for(1500ms);  // the first token has expired
+    std::this_thread::sleep_for(1500ms);  // Lets the first access token expire.
     tokens->close_connections();
     std::cout << "after a new token and a reconnect: " << (held.extend() ? "still held" : "lost") << '\n';
     return held.release() == tranca::release_result::released ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -31,7 +31,7 @@ namespace {
 
 constexpr std::chrono::milliseconds short_ttl = 500ms, long_ttl = 10min;
 
-// Stops this process with all its threads, as a suspended virtual machine or a full swap would.
+// Stops this process with all its threads, as a suspended virtual machine or heavy swapping would.
 void stop_here() { ::kill(::getpid(), SIGSTOP); }
 
 // Stops this process after it has sent its next write, before it reads the reply. Redis holds that write back until
@@ -45,7 +45,8 @@ void stop_after_next_write(tranca::client& redis) {
     }}.detach();
 }
 
-// A clock that stops this process. A fair_semaphore reads it after it has drawn a number, before it asks for its rank.
+// Returns a clock that stops this process after a fair_semaphore has incremented its counter, but before it has read
+// its rank.
 wall_clock stop_before_ranking(tranca::client& redis) {
     return [&redis] {
         if (redis.command("EXISTS", "demo:counter").integer() == 1) stop_here();
@@ -105,7 +106,7 @@ std::string crash_while_holding(tranca::client& redis, const acquirable& a, cons
 // Scenario 2.
 std::string crash_after_first_command(tranca::client& redis, const acquirable& a) {
     const auto work = [&] {
-        a.acquire().release();  // the first acquire also checks the user's permissions
+        a.acquire().release();  // Warms up, because the first acquire also checks ACL permissions.
         stop_after_next_write(redis);
         return !a.acquire().empty();
     };
@@ -151,7 +152,7 @@ std::string slow_clock(connection& redis) {
     return count_holders(!!a, !!b);
 }
 
-// Scenarios 5 and 6. `enter_a` stops half way.
+// Scenarios 5 and 6. `enter_a` stops the process in the middle of its acquire.
 std::string pause_while_entering(tranca::client& redis, std::chrono::seconds pause, const auto& enter_a,
                                  const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
@@ -209,7 +210,7 @@ int main() try {
     std::cout << "6. A is paused for one second while it acquires. Then B tries.\n";
     const tranca::semaphore semaphore{redis, "demo", 1, {.lease = {.ttl = long_ttl}}};
     const auto enter_semaphore = [&] {
-        semaphore.acquire().release();  // the first acquire also checks the user's permissions
+        semaphore.acquire().release();  // Warms up, because the first acquire also checks ACL permissions.
         stop_after_next_write(redis);
         return semaphore.acquire();
     };

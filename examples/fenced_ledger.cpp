@@ -1,8 +1,8 @@
-// The mutex, and a fencing number that the resource checks: a holder that slept past its lease cannot write any more.
+// Protects a write with a fencing token, so that a holder that was paused beyond its lease cannot overwrite newer data.
 //
-//     fenced_ledger [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     fenced_ledger [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 //
-// The one that sleeps is this thread; who takes over is another client, as on another machine.
+// Two clients stand in for two machines. The lease of the first one expires, and the second one takes over.
 
 #include <chrono>
 #include <cstdint>
@@ -17,40 +17,41 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Adds to a total, unless a newer holder of the lock has read or written it.
-bool add(const tranca::client& redis, std::uint64_t fence, int amount) {
-    const auto found = tranca::fenced_read(redis, "example:ledger", fence);
+// Adds to the total. Returns false if a newer holder of the lock has already read or written it.
+bool add(const tranca::client& redis, std::uint64_t fencing_token, int amount) {
+    const auto found = tranca::fenced_read(redis, "example:ledger", fencing_token);
     if (found.refused) return false;
     const int total = std::stoi(found.value.value_or("0")) + amount;
-    return tranca::fenced_write(redis, "example:ledger", fence, std::to_string(total));
+    return tranca::fenced_write(redis, "example:ledger", fencing_token, std::to_string(total));
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const std::string url = given != nullptr ? given : "redis://localhost:6379";
-    tranca::client here{url};
-    tranca::client elsewhere{url};
-    here.command("DEL", "example:ledger");
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    const std::string url = custom_url != nullptr ? custom_url : "redis://localhost:6379";
+    tranca::client client_a{url};
+    tranca::client client_b{url};
+    client_a.command("DEL", "example:ledger");
 
-    // Never renewed, so that it is lost when this thread sleeps; by default it would be, every ttl / 3.
-    const tranca::mutex mine{here, "example:ledger", {.lease = {.ttl = 200ms, .renew_every = 0ms}, .label = "sleeper"}};
-    const tranca::mutex theirs{elsewhere, "example:ledger", {.label = "successor"}};
+    // Disable renewal to simulate a paused process. By default, the lease is renewed every third of its TTL.
+    const tranca::mutex lock_a{
+        client_a, "example:ledger", {.lease = {.ttl = 200ms, .renew_every = 0ms}, .label = "sleeper"}};
+    const tranca::mutex lock_b{client_b, "example:ledger", {.label = "successor"}};
 
-    auto sleeper = mine.acquire();
-    std::cout << "held by " << mine.inspect().label() << '\n';
-    std::cout << "first write: " << (add(here, *sleeper.fence(), 1) ? "done" : "refused") << '\n';
+    auto sleeper = lock_a.acquire();
+    std::cout << "held by " << lock_a.inspect().label() << '\n';
+    std::cout << "first write: " << (add(client_a, *sleeper.fence(), 1) ? "accepted" : "rejected") << '\n';
 
-    auto successor = theirs.acquire();  // waits, without polling, until the sleeper's lease has ended
-    std::cout << "held by " << theirs.inspect().label() << '\n';
-    std::cout << "the fence grew: " << (*successor.fence() > *sleeper.fence() ? "yes" : "no") << '\n';
-    std::cout << "successor's write: " << (add(elsewhere, *successor.fence(), 10) ? "done" : "refused") << '\n';
+    auto successor = lock_b.acquire();  // Waits until the sleeper's lease has expired.
+    std::cout << "held by " << lock_b.inspect().label() << '\n';
+    std::cout << "fencing token increased: " << (*successor.fence() > *sleeper.fence() ? "yes" : "no") << '\n';
+    std::cout << "successor's write: " << (add(client_b, *successor.fence(), 10) ? "accepted" : "rejected") << '\n';
 
     std::cout << "sleeper's guard is valid: " << (sleeper ? "yes" : "no") << '\n';
-    std::cout << "sleeper's late write: " << (add(here, *sleeper.fence(), 1) ? "done" : "refused") << '\n';
+    std::cout << "sleeper's late write: " << (add(client_a, *sleeper.fence(), 1) ? "accepted" : "rejected") << '\n';
 
-    here.command("DEL", "example:ledger");
+    client_a.command("DEL", "example:ledger");
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

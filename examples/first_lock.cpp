@@ -8,7 +8,7 @@ int main(int argc, char** argv) try {
     const tranca::mutex invoices{redis, "invoices"};
     const tranca::guard held = invoices.acquire();  // Renewed in the background until the end of the scope.
     std::cout << "nobody else writes invoices now\n";
-} catch (const tranca::error& failure) {  // such as when Redis cannot be reached
+} catch (const tranca::error& failure) {  // For example, Redis is unreachable.
     std::cerr << failure.what() << '\n';
     return 1;
 }

@@ -1,7 +1,7 @@
-// A cap: at most five lines in use for one account. A call takes one, a conference three. With too few free, it is
-// refused at once.
+// Limits one customer to five phone lines with a semaphore. A call needs one permit and a conference needs three.
+// The permits are numbered, so that each holder knows which lines are its own.
 //
-//     five_at_a_time [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     five_at_a_time [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <cstdlib>
 #include <exception>
@@ -14,10 +14,10 @@
 
 namespace {
 
-// Puts one through, if there is room.
-void put_through(const tranca::semaphore& lines, const std::string& who, std::vector<tranca::guard>& running) {
+// Starts a call if enough lines are free, without waiting. The call lasts as long as its guard stays in `running`.
+void start_call(const tranca::semaphore& lines, const std::string& caller, std::vector<tranca::guard>& running) {
     auto held = lines.try_acquire();
-    std::cout << who << (held ? ": put through on line" : ": refused");
+    std::cout << caller << (held ? ": connected on line" : ": busy");
     if (held) {
         for (const auto number : held.permit_numbers())
             std::cout << ' ' << number;
@@ -29,18 +29,18 @@ void put_through(const tranca::semaphore& lines, const std::string& who, std::ve
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     const tranca::semaphore calls{redis, "example:calls:acme", 5, {.numbered = true}};
     const tranca::semaphore conferences = calls.weighted(3);
 
     std::vector<tranca::guard> running;
     for (int call = 1; call <= 3; ++call)
-        put_through(calls, "call " + std::to_string(call), running);
-    put_through(conferences, "conference", running);  // two lines are free
-    running.pop_back();                               // one hangs up: its guard gives the line back
-    put_through(conferences, "conference", running);
-    put_through(calls, "call 4", running);
+        start_call(calls, "call " + std::to_string(call), running);
+    start_call(conferences, "conference", running);  // Fails, because only two lines are free.
+    running.pop_back();                              // Call 3 hangs up, and its guard releases the line.
+    start_call(conferences, "conference", running);
+    start_call(calls, "call 4", running);
     std::cout << "free: " << calls.available() << '\n';
 
     running.clear();

@@ -1,6 +1,6 @@
-// Leader election: one process plans the work, the others stand by and know where it is.
+// Leader election: one process leads, while the others stand by and can look up the leader's address.
 //
-//     leader [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     leader [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <chrono>
 #include <cstdlib>
@@ -16,15 +16,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Every machine calls this with its own address. One of them plans, until it is stopped or loses its lock.
-void stand_for_election(const tranca::client& redis, const std::string& address, const std::stop_token& stop) try {
+// Every machine calls this with its own address. The winner leads until it is stopped or loses its lock.
+void run_candidate(const tranca::client& redis, const std::string& address, const std::stop_token& stop) try {
     const tranca::elector planner{redis, "example:planner", address, {.ttl = 5s}};
-    planner.run(stop, [&](const tranca::term& mine, const std::stop_token& over) {
-        std::cout << mine.address << " plans\n";
-        while (!over.stop_requested())
-            std::this_thread::sleep_for(1ms);  // send orders with mine.number: who gets them refuses smaller numbers
+    planner.run(stop, [&](const tranca::term& term, const std::stop_token& term_ended) {
+        std::cout << term.address << " is the leader\n";
+        while (!term_ended.stop_requested())
+            std::this_thread::sleep_for(1ms);  // Real work would use term.number as its fencing token.
     });
-} catch (const tranca::error& failure) {  // it would end the program: this is a thread of its own
+} catch (const tranca::error& failure) {  // An exception that escaped this thread would terminate the program.
     std::cerr << failure.what() << '\n';
 }
 
@@ -37,20 +37,19 @@ void wait_for(const tranca::elector& planner, const std::string& address) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    const tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     const tranca::elector planner{redis, "example:planner", ""};
-    static_cast<void>(planner.leader());  // without a server the program ends here
+    static_cast<void>(planner.leader());  // Fails early if Redis is unreachable.
 
-    // Two threads in place of two machines.
+    // Two threads stand in for two machines.
     const auto candidate = [&](const std::string& address) {
-        return std::jthread{
-            [&redis, address](const std::stop_token& stop) { stand_for_election(redis, address, stop); }};
+        return std::jthread{[&redis, address](const std::stop_token& stop) { run_candidate(redis, address, stop); }};
     };
     auto first = candidate("10.0.0.1:8080");
     wait_for(planner, "10.0.0.1:8080");
     const auto second = candidate("10.0.0.2:8080");
-    first = {};  // stops it: the other one follows at once
+    first = {};  // Stops the first candidate, so the second one takes over immediately.
     wait_for(planner, "10.0.0.2:8080");
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {

@@ -1,9 +1,9 @@
-// One of many machines does a job at a time that all of them know; the others skip it.
+// Runs a scheduled job once, although every machine starts it.
 //
-//     nightly_job [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     nightly_job [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 //
-// The clocks of the machines differ. A short job may be done before the last machine asks. If its lock were released
-// then, the last machine would find it free, and do the job again.
+// Because of clock skew, a short job may finish before the last machine starts it. If the lock were released right
+// away, that machine would run the job again, so release_after() keeps the lock for a minimum time.
 
 #include <chrono>
 #include <cstdlib>
@@ -18,31 +18,31 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Every machine calls this at two o'clock by its own clock. Returns whether this machine did the job.
+// Every machine calls this at 02:00 by its own clock. Returns whether this machine ran the job.
 bool run_nightly_job(const tranca::client& redis) {
     const tranca::mutex tonight{redis, "example:nightly"};
     auto held = tonight.try_acquire();
-    if (!held) return false;  // another machine does the job, or has just done it
+    if (!held) return false;  // Another machine is running the job, or has just finished it.
 
     std::cout << "the job runs\n";
 
-    held.release_after(1min);  // stays taken for a minute from its start, so that a late clock finds it taken
+    held.release_after(1min);  // Keeps the lock until one minute after it was acquired.
     return true;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    const tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
 
     const bool first = run_nightly_job(redis);
-    std::this_thread::sleep_for(500ms);  // the other machine's clock is so much behind
+    std::this_thread::sleep_for(500ms);  // Simulates a second machine whose clock is behind.
     const bool second = run_nightly_job(redis);
-    std::cout << "first machine: " << (first ? "did it" : "skipped it") << '\n';
-    std::cout << "second machine: " << (second ? "did it" : "skipped it") << '\n';
+    std::cout << "first machine: " << (first ? "ran it" : "skipped it") << '\n';
+    std::cout << "second machine: " << (second ? "ran it" : "skipped it") << '\n';
 
-    // So that this example can be run again at once.
+    // Clean up, so that the example can be run again immediately.
     tranca::mutex{redis, "example:nightly"}.force_release();
     return first && !second ? EXIT_SUCCESS : EXIT_FAILURE;
 } catch (const std::exception& failure) {

@@ -1,6 +1,6 @@
-// Many readers or one writer: a price that all tills read at once, and that one of them refreshes when it is missing.
+// A read-write lock around a cached price. Readers run concurrently, and one upgrades to a writer on a cache miss.
 //
-//     price_list [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     price_list [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <chrono>
 #include <cstdlib>
@@ -17,24 +17,25 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// The price, refreshed by the first who finds it missing. What a till does, here in a thread.
+// Returns the cached price, and refreshes it first if it is missing.
 std::string price(tranca::client& redis, const tranca::shared_mutex& prices) {
     for (;;) {
-        auto held = prices.shared().acquire();  // beside the other tills
-        const auto known = redis.command("GET", "example:price");
-        if (!known.is_nil()) return std::string{known.text()};
+        auto held = prices.shared().acquire();
+        const auto cached = redis.command("GET", "example:price");
+        if (!cached.is_nil()) return std::string{cached.text()};
 
-        // Still missing when it is the writer: nobody was in between.
-        if (prices.try_upgrade_for(held, 5s) != tranca::upgrade_result::upgraded) continue;  // let go, and look again
+        // No other writer can get in before a successful upgrade, so the price is then still missing. Only one reader
+        // can wait for an upgrade, because two would deadlock. The others release their read locks and start over.
+        if (prices.try_upgrade_for(held, 5s) != tranca::upgrade_result::upgraded) continue;
         redis.command("SET", "example:price", "12.50");
         redis.command("INCR", "example:refreshes");
     }
 }
 
-void open_tills(const std::string& url, int count) {
-    std::vector<std::jthread> tills;
+void run_readers(const std::string& url, int count) {
+    std::vector<std::jthread> readers;
     for (int i = 0; i < count; ++i)
-        tills.emplace_back([&url] {
+        readers.emplace_back([&url] {
             tranca::client redis{url};
             if (price(redis, tranca::shared_mutex{redis, "example:prices"}) != "12.50") std::abort();
         });
@@ -43,20 +44,21 @@ void open_tills(const std::string& url, int count) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const std::string url = given != nullptr ? given : "redis://localhost:6379";
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    const std::string url = custom_url != nullptr ? custom_url : "redis://localhost:6379";
     tranca::client redis{url};
     redis.command("DEL", "example:price", "example:refreshes");
 
-    open_tills(url, 5);
-    std::cout << "five tills, refreshed " << redis.command("GET", "example:refreshes").text() << " time\n";
+    run_readers(url, 5);
+    std::cout << "five readers, refreshed " << redis.command("GET", "example:refreshes").text() << " time\n";
 
     const tranca::shared_mutex prices{redis, "example:prices"};
     auto writer = prices.acquire();
-    std::cout << "beside a writer: " << (prices.shared().try_acquire().empty() ? "nobody" : "a reader") << '\n';
+    std::cout << "read lock while a writer holds it: " << (prices.shared().try_acquire().empty() ? "busy" : "acquired")
+              << '\n';
     if (!prices.downgrade(writer)) throw tranca::lease_lost("the price list");
     const auto reader = prices.shared().acquire();
-    std::cout << "with one fence for both: " << (writer.fence() == reader.fence() ? "a reader" : "nobody") << '\n';
+    std::cout << "readers share a fencing token: " << (writer.fence() == reader.fence() ? "yes" : "no") << '\n';
 
     tranca::lockable list{prices};
     const std::shared_lock reading{list};

@@ -1,8 +1,8 @@
-// A lock that stands on several masters: a majority of them grants it.
+// Redlock: a lock that is held when a majority of independent Redis masters have granted it.
 //
-//     quorum_of_masters [URL...]     or REDIS_URL; redis://localhost:6379 if neither is given
+//     quorum_of_masters [URL...]     The default is $REDIS_URL, or else redis://localhost:6379.
 //
-// With one URL it is a quorum of one, which is enough to see how it is used; give three, of three independent masters.
+// One URL is enough to try the API. Pass the URLs of at least three masters to tolerate the failure of one.
 
 #include <cstdint>
 #include <cstdlib>
@@ -19,16 +19,16 @@ int main(int argc, char** argv) try {
     for (int i = 1; i < argc; ++i)
         masters.emplace_back(argv[i]);
     if (masters.empty()) {
-        const char* const given = std::getenv("REDIS_URL");
-        masters.emplace_back(given != nullptr ? given : "redis://localhost:6379");
+        const char* const custom_url = std::getenv("REDIS_URL");
+        masters.emplace_back(custom_url != nullptr ? custom_url : "redis://localhost:6379");
     }
 
     const tranca::quorum_mutex report{std::span<const tranca::client>{masters}, "example:report"};
     const auto held = report.acquire();
-    std::cout << "a majority has it: " << (report.inspect().held() ? "yes" : "no") << '\n';
+    std::cout << "held on a majority: " << (report.inspect().held() ? "yes" : "no") << '\n';
 
-    const tranca::quorum_mutex theirs{std::span<const tranca::client>{masters}, "example:report"};
-    std::cout << "somebody else meanwhile: " << (theirs.try_acquire().empty() ? "busy" : "held") << '\n';
+    const tranca::quorum_mutex competitor{std::span<const tranca::client>{masters}, "example:report"};
+    std::cout << "competing acquire: " << (competitor.try_acquire().empty() ? "busy" : "held") << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

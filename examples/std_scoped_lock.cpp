@@ -1,8 +1,8 @@
-// The standard's own guards: std::scoped_lock over two locks, and require() before the step that matters.
+// Uses two distributed locks with std::scoped_lock, through the tranca::lockable adapter.
 //
-//     std_scoped_lock [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     std_scoped_lock [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 //
-// std::scoped_lock cannot detect that a lease ran out while it was held. require() can.
+// std::scoped_lock cannot detect that a lease has expired, so call require() right before the critical write.
 
 #include <chrono>
 #include <cstdlib>
@@ -17,31 +17,31 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Sells one piece; throws lease_lost, before anything is sold, if the work took longer than the ttl.
-void sell(tranca::client& redis, tranca::lockable& stock, tranca::lockable& till, std::chrono::milliseconds work) {
-    const std::scoped_lock both{stock, till};
+// Sells one item. Throws lease_lost, without selling anything, if either lease expired during the work.
+void sell(tranca::client& redis, tranca::lockable& stock, tranca::lockable& checkout, std::chrono::milliseconds work) {
+    const std::scoped_lock both{stock, checkout};
     std::this_thread::sleep_for(work);
 
     stock.require();
-    till.require();
+    checkout.require();
     redis.command("DECR", "example:stock");
 }
 
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
-    // Never renewed, so that the second sale below is too slow; by default the work may take as long as it likes.
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
+    // Disable renewal, so that the second sale outlasts its lease. By default, work may take longer than the TTL.
     const tranca::mutex_options options{.lease = {.ttl = 1s, .renew_every = 0ms}};
     tranca::lockable stock{tranca::mutex{redis, "example:stock", options}};
-    tranca::lockable till{tranca::mutex{redis, "example:till", options}};
+    tranca::lockable checkout{tranca::mutex{redis, "example:checkout", options}};
     redis.command("SET", "example:stock", 2);
 
-    sell(redis, stock, till, 1ms);
+    sell(redis, stock, checkout, 1ms);
     std::cout << "sold, " << redis.command("GET", "example:stock").text() << " left\n";
     try {
-        sell(redis, stock, till, 1200ms);
+        sell(redis, stock, checkout, 1200ms);
     } catch (const tranca::lease_lost&) {
         std::cout << "too slow, still " << redis.command("GET", "example:stock").text() << " left\n";
     }

@@ -1,8 +1,8 @@
-// A transfer: one call locks both accounts, so there is no order to agree on, and no deadlock.
+// Transfers money under a multi_mutex, which locks both balances atomically and so needs no lock ordering.
 //
-//     transfer_at_once [URL]        or REDIS_URL; redis://localhost:6379 if neither is given
+//     transfer_at_once [URL]        The default is $REDIS_URL, or else redis://localhost:6379.
 //
-// Money goes around in a ring of three, all at once.
+// Three threads transfer in a cycle, which could deadlock if each acquired its two locks one after the other.
 
 #include <chrono>
 #include <cstdlib>
@@ -21,12 +21,13 @@ int funds(tranca::client& redis, const std::string& account) {
     return std::stoi(std::string{redis.command("GET", account).text()});
 }
 
-// False: not enough money, or the accounts were busy for too long.
+// Returns false if the funds are insufficient, or if the locks stay busy for five seconds.
 bool transfer(tranca::client& redis, const std::string& from, const std::string& to, int amount) {
     const tranca::multi_mutex accounts{redis, {from, to}};
     const auto held = accounts.try_acquire_for(5s);
     if (!held || funds(redis, from) < amount) return false;
-    if (!held) throw tranca::lease_lost("transfer from " + from + " to " + to);  // right before the step that matters
+    // Check again right before the write, because the lease may have been lost during the read.
+    if (!held) throw tranca::lease_lost("transfer from " + from + " to " + to);
     redis.command("MSET", from, funds(redis, from) - amount, to, funds(redis, to) + amount);
     return true;
 }
@@ -34,8 +35,8 @@ bool transfer(tranca::client& redis, const std::string& from, const std::string&
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379"};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379"};
     const std::string ana = "example:account:ana", rui = "example:account:rui", eva = "example:account:eva";
     redis.command("MSET", ana, 100, rui, 100, eva, 100);
 

@@ -1,4 +1,4 @@
-// How a program's own tests reach what seldom happens to a lock, without a server.
+// Unit-tests application code without a server. A fake_lock simulates a busy lock, a lost lease and an outage.
 
 #include <cstdlib>
 #include <exception>
@@ -10,33 +10,33 @@
 
 namespace {
 
-enum class result { written, taken, unfinished, no_redis };
+enum class result { written, busy, unfinished, unavailable };
 
-// Takes any lock or semaphore.
+// The code under test takes an acquirable, so it accepts a real lock or semaphore as well as the fake.
 result write_invoices(const tranca::acquirable& lock, int count, const std::function<void(int)>& write) try {
     const auto held = lock.try_acquire();
-    if (!held) return result::taken;
+    if (!held) return result::busy;
     for (int i = 0; i < count; ++i) {
         if (!held) return result::unfinished;
         write(i);
     }
     return result::written;
 } catch (const tranca::error&) {
-    return result::no_redis;
+    return result::unavailable;
 }
 
-void expect(const char* what, bool is_right) { std::cout << what << ": " << (is_right ? "right" : "WRONG") << '\n'; }
+void expect(const char* what, bool passed) { std::cout << what << ": " << (passed ? "passed" : "FAILED") << '\n'; }
 
 void test_write_invoices() {
     using state = tranca::testing::fake_lock::state;
     const tranca::testing::fake_lock lock;
     const auto write = [](int) {};
     expect("free", write_invoices(lock, 3, write) == result::written);
-    expect("lost on the way", write_invoices(lock, 3, [&](int) { lock.expire(); }) == result::unfinished);
+    expect("lease lost", write_invoices(lock, 3, [&](int) { lock.expire(); }) == result::unfinished);
     lock.set(state::taken);
-    expect("taken", write_invoices(lock, 3, write) == result::taken);
+    expect("busy", write_invoices(lock, 3, write) == result::busy);
     lock.set(state::silent);
-    expect("no reply", write_invoices(lock, 3, write) == result::no_redis);
+    expect("no reply", write_invoices(lock, 3, write) == result::unavailable);
 }
 
 }  // namespace

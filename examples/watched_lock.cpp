@@ -1,6 +1,6 @@
-// Counters for everything that happens to locks, and a loss that is reported while the work runs.
+// Stops work when its lock is lost, by checking the lost() stop token, and counts lock events for monitoring.
 //
-//     watched_lock [URL]         or REDIS_URL; redis://localhost:6379 if neither is given
+//     watched_lock [URL]         The default is $REDIS_URL, or else redis://localhost:6379.
 
 #include <chrono>
 #include <cstdlib>
@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Works until done or until the lock is lost; returns whether it got to the end.
+// Simulates work that checks for lock loss. Returns false if the lock was lost before the work finished.
 bool work(const tranca::guard& held, std::chrono::milliseconds length) {
     const std::stop_token lost = held.lost();
     const auto end = tranca::clock::now() + length;
@@ -28,25 +28,25 @@ bool work(const tranca::guard& held, std::chrono::milliseconds length) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const char* const given = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
-    const tranca::counters numbers;
-    tranca::client redis{given != nullptr ? given : "redis://localhost:6379", {.on_event = numbers}};
+    const char* const custom_url = argc > 1 ? argv[1] : std::getenv("REDIS_URL");
+    const tranca::counters metrics;
+    tranca::client redis{custom_url != nullptr ? custom_url : "redis://localhost:6379", {.on_event = metrics}};
     const tranca::mutex report{redis, "example:report", {.lease = {.ttl = 1s}}};
 
     {
         const auto held = report.acquire();
-        std::cout << "longer than the ttl, renewed meanwhile: " << (work(held, 1500ms) ? "done" : "lost") << '\n';
+        std::cout << "work that outlasts the TTL: " << (work(held, 1500ms) ? "done" : "lost") << '\n';
     }
     {
         const auto held = report.acquire();
-        const auto watched = held.lost();  // from here on a loss is counted before it is reported
-        report.force_release();            // what an operator may do
-        std::cout << "taken away: " << (work(held, 10s) ? "done" : "lost") << '\n';
+        const auto watched = held.lost();  // Ensures that the loss is counted before work() sees it.
+        report.force_release();            // Simulates an operator who runs `tranca break`.
+        std::cout << "work after a forced release: " << (work(held, 10s) ? "done" : "lost") << '\n';
     }
 
     using kind = tranca::event::kind;
-    std::cout << "acquired " << numbers.count(kind::acquired) << ", lost " << numbers.count(kind::lease_lost) << '\n';
-    std::cout << "renewed: " << (numbers.count(kind::renewed) >= 2 ? "several times" : "too rarely") << '\n';
+    std::cout << "acquired " << metrics.count(kind::acquired) << ", lost " << metrics.count(kind::lease_lost) << '\n';
+    std::cout << "renewed: " << (metrics.count(kind::renewed) >= 2 ? "several times" : "too rarely") << '\n';
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

@@ -1,4 +1,4 @@
-# The library: the .ipp files of include/tranca/detail, compiled. The list of its files is that of include/tranca/src.hpp.
+# Compiles the client tier from the .ipp files that include/tranca/src.hpp lists.
 
 set(include "${PROJECT_SOURCE_DIR}/include/tranca")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${include}/src.hpp")
@@ -33,7 +33,7 @@ if(TRANCA_WITH_TLS)
   target_compile_definitions(tranca PRIVATE TRANCA_WITH_TLS=1)
 endif()
 
-# Most of the time goes into the headers: compiled at once, the library takes a third of it, and the compiler can inline more.
+# Parsing headers dominates the build, so a unity build takes a third of the time and also allows more inlining.
 # The macros of OpenSSL stay in their own source, and so do the scripts, so that changing one rebuilds quickly.
 set_target_properties(tranca PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 set_source_files_properties("${include}/detail/net/tls.ipp" "${include}/detail/protocol/scripts.ipp"

@@ -1,4 +1,4 @@
-// RedMutex of redis-plus-plus as a peer; see README.md. It runs the workloads of the suite's own code.
+// Benchmarks the RedMutex of redis-plus-plus, using the suite's workload code. README.md describes the protocol.
 
 #include <algorithm>
 #include <atomic>
@@ -45,10 +45,11 @@ lock_factory make_client(const client_settings& settings) {
     server.password = where.password;
     if (!where.user.empty()) server.user = where.user;
     const sw::redis::ConnectionPoolOptions pool{
-        .size = static_cast<std::size_t>(std::min(settings.threads, 16))};  // more are no faster
+        .size = static_cast<std::size_t>(std::min(settings.threads, 16))};  // A larger pool is no faster.
     const auto redis = std::make_shared<sw::redis::Redis>(server, pool);
     const auto watcher = std::make_shared<sw::redis::LockWatcher>();
-    const auto ttl = settings.lease * 2 / 3;  // it renews twice per ttl, the others three times
+    // RedMutex renews twice per TTL instead of three times, so a shorter TTL gives it the same renewal interval.
+    const auto ttl = settings.lease * 2 / 3;
     return [=](const std::string& name) { return std::make_unique<red_mutex>(redis, watcher, name, ttl); };
 }
 
@@ -79,15 +80,15 @@ endpoint read_server() {
 }
 
 trial parse_request(const std::string& line, const endpoint& server) {
-    trial run{.work = {}, .servers = {server}, .name_prefix = {}};
+    trial run{.spec = {}, .servers = {server}, .name_prefix = {}};
     std::string kind;
     int section_us = 0;
     int lease_ms = 0;
-    std::istringstream{line} >> kind >> run.work.threads >> run.work.clients >> run.work.names >> section_us >>
-        lease_ms >> run.work.operations >> run.name_prefix;
-    run.work.kind = kind == "cycles" ? pattern::cycles : kind == "renewals" ? pattern::renewals : pattern::hand_overs;
-    run.work.section = std::chrono::microseconds{section_us};
-    run.work.lease = milliseconds{lease_ms};
+    std::istringstream{line} >> kind >> run.spec.threads >> run.spec.clients >> run.spec.names >> section_us >>
+        lease_ms >> run.spec.operations >> run.name_prefix;
+    run.spec.kind = kind == "cycles" ? pattern::cycles : kind == "renewals" ? pattern::renewals : pattern::hand_overs;
+    run.spec.section = std::chrono::microseconds{section_us};
+    run.spec.lease = milliseconds{lease_ms};
     return run;
 }
 
@@ -97,14 +98,15 @@ trial parse_request(const std::string& line, const endpoint& server) {
 int main() {
     using namespace tranca::bench;
     auto server = read_server();
-    read_line();  // the prefix for a warm-up
+    read_line();  // The warm-up key prefix is not needed.
     std::cout << "ready" << std::endl;
     while (std::getline(std::cin, server.host)) {
         server.port = static_cast<std::uint16_t>(std::stoi(read_line()));
         const auto request = read_line();
         remote_stopwatch timer;
         const outcome result = run_workload(parse_request(request, server), {"", make_client}, timer);
-        std::cout << result.overlaps << ' ' << result.lost << ' ' << result.most << ' ' << result.least;
+        std::cout << result.overlaps << ' ' << result.lost << ' ' << result.max_per_thread << ' '
+                  << result.min_per_thread;
         for (const double latency : result.latencies_us)
             std::cout << ' ' << latency;
         std::cout << std::endl;

@@ -1,4 +1,4 @@
-"""Reads the JSON of Google Benchmark, for the scripts beside this file."""
+"""Loads and aggregates Google Benchmark's JSON output for the report scripts."""
 
 import json
 import math
@@ -9,26 +9,26 @@ BASELINE = "raw_hiredis"
 
 
 def trimmed_mean(values):
-    """The mean without the lowest and the highest tenth.
+    """Returns the mean without the lowest and the highest tenth.
 
-    Not the median: a run is either fast or slow, depending on whether client and server share a core."""
+    The median is unstable because run times are bimodal, depending on whether client and server share a core."""
     dropped = max(len(values) // 10, 1) if len(values) > 2 else 0
     return statistics.fmean(sorted(values)[dropped : len(values) - dropped])
 
 
 def is_disturbed(run):
-    """Has the host of a virtual machine taken more than a twentieth of a core during this repetition?"""
+    """Returns whether CPU steal exceeded 5% of a core during this repetition."""
     return run.get("steal_cores", 0) > 0.05
 
 
 def undisturbed(runs):
-    """The repetitions that count. If too few are undisturbed: the least disturbed third, and at least three."""
+    """Drops the disturbed repetitions, but always keeps the least disturbed third, and at least three."""
     least_disturbed = sorted(runs, key=lambda run: run.get("steal_cores", 0))[: max(len(runs) // 3, 3)]
     return [run for run in runs if not is_disturbed(run) or run in least_disturbed]
 
 
-class Figures(dict):
-    """The trimmed mean of each figure of one benchmark. `runs` has the repetitions that count."""
+class Metrics(dict):
+    """The trimmed mean of each metric of one benchmark. `runs` holds the repetitions that were kept."""
 
     def __init__(self, all_runs):
         self.runs = undisturbed(all_runs)
@@ -40,7 +40,7 @@ class Figures(dict):
 
 
 def load(path):
-    """Returns the context, results[workload][library][figure], and the error messages as failures[workload, library]."""
+    """Returns the context, results[workload][library][metric], and error messages as failures[workload, library]."""
     with open(path, encoding="utf-8") as file:
         document = json.load(file)
     repetitions, failures = {}, {}
@@ -53,7 +53,7 @@ def load(path):
     results = {}
     for (workload, library), runs in repetitions.items():
         if (workload, library) not in failures:
-            results.setdefault(workload, {})[library] = Figures(runs)
+            results.setdefault(workload, {})[library] = Metrics(runs)
     return document["context"], results, failures
 
 
@@ -66,28 +66,28 @@ def per_second(microseconds):
     return f"{float(f'{1e6 / microseconds:.3g}'):,.0f}" if microseconds > 0 else "n/a"
 
 
-def speed(libraries, library, figure):
-    """How many times as fast as the baseline a library is, by a figure that is a time.
+def speed(libraries, library, metric):
+    """Returns a library's speedup over the baseline. The metric must be a duration.
 
-    NaN if the server does not report the figure, or if a library has saved work by losing locks."""
+    The result is NaN if the server does not report the metric, or if a library has saved work by losing locks."""
     subject, baseline = libraries[library], libraries[BASELINE]
-    if subject[figure] == 0 or subject.get("lost_leases") or baseline.get("lost_leases"):
+    if subject[metric] == 0 or subject.get("lost_leases") or baseline.get("lost_leases"):
         return math.nan
-    return baseline[figure] / subject[figure]
+    return baseline[metric] / subject[metric]
 
 
-def spread(libraries, library, figure):
-    """By which fraction speed() may differ in another run: half of its 90 % interval, by the bootstrap method."""
-    if library == BASELINE or math.isnan(speed(libraries, library, figure)):
+def spread(libraries, library, metric):
+    """Returns the relative half-width of the 90% bootstrap confidence interval of speed()."""
+    if library == BASELINE or math.isnan(speed(libraries, library, metric)):
         return 0
     generator = random.Random(0)
 
     def resampled_mean(name):
-        values = [run[figure] for run in libraries[name].runs]
+        values = [run[metric] for run in libraries[name].runs]
         return trimmed_mean(generator.choices(values, k=len(values)))
 
     speeds = sorted(resampled_mean(BASELINE) / (resampled_mean(library) or math.inf) for _ in range(400))
-    return (speeds[380] - speeds[20]) / 2 / (speed(libraries, library, figure) or math.inf)
+    return (speeds[380] - speeds[20]) / 2 / (speed(libraries, library, metric) or math.inf)
 
 
 def machine(context):

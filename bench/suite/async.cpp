@@ -1,5 +1,5 @@
-// One thread with an event loop keeps 1,000 cycles in flight, each on a name of its own. The baseline pipelines them on one
-// connection.
+// A single-threaded event loop keeps 1,000 acquire/release cycles in flight, each on a separate lock. The baseline
+// pipelines them on one connection.
 
 #include <poll.h>
 #include <unistd.h>
@@ -15,11 +15,11 @@
 namespace tranca::bench {
 namespace {
 
-constexpr std::size_t names_in_flight = 1'000;
+constexpr std::size_t locks_in_flight = 1'000;
 constexpr std::int64_t cycles_per_run = 20'000;
 
 void require_success(bool has_succeeded) {
-    if (!has_succeeded) throw std::runtime_error("a free lock was refused, or lost");
+    if (!has_succeeded) throw std::runtime_error("an uncontended lock was busy or was lost");
 }
 
 class pipelined_baseline {
@@ -27,7 +27,7 @@ public:
     pipelined_baseline(const endpoint& server, const std::string& prefix) : redis_(server), prefix_("lock:" + prefix) {}
 
     void run(std::int64_t cycles) {
-        for (std::size_t name = 0; name < names_in_flight && cycles-- > 0; ++name)
+        for (std::size_t name = 0; name < locks_in_flight && cycles-- > 0; ++name)
             send_acquire(prefix_ + std::to_string(name));
         while (!sent_.empty()) {
             auto answered = std::move(sent_.front());
@@ -67,12 +67,12 @@ class async_cycles {
 public:
     async_cycles(const endpoint& server, const std::string& prefix) : redis_(server) {
         const mutex_options options{.lease = {.ttl = std::chrono::seconds{120}}};
-        for (std::size_t name = 0; name < names_in_flight; ++name)
+        for (std::size_t name = 0; name < locks_in_flight; ++name)
             locks_.emplace_back(redis_, prefix + std::to_string(name), options);
     }
 
     void run(std::int64_t cycles) {
-        not_begun_ = unfinished_ = cycles;
+        not_started_ = unfinished_ = cycles;
         for (const auto& next : locks_)
             begin_cycle(next);
         for (pollfd entry{events_.descriptor(), POLLIN, 0}; unfinished_ > 0; events_.run())
@@ -81,7 +81,7 @@ public:
 
 private:
     void begin_cycle(const mutex& subject) {
-        if (not_begun_-- <= 0) return;
+        if (not_started_-- <= 0) return;
         async::acquire(subject, std::chrono::seconds{60}, executor_,
                        [this, &subject](const std::exception_ptr& failure, async::guard held) {
                            if (failure) std::rethrow_exception(failure);
@@ -97,7 +97,7 @@ private:
     std::vector<mutex> locks_;
     async::event_queue events_;
     const async::executor executor_ = events_.executor();
-    std::int64_t not_begun_ = 0;
+    std::int64_t not_started_ = 0;
     std::int64_t unfinished_ = 0;
 };
 
@@ -107,7 +107,7 @@ bool add_in_flight(const std::string& library_name) {
         const auto& servers = servers_of(deployment::single);
         meter timer{state, servers, getpid()};
         Cycles cycles{servers.front(), prefix};
-        cycles.run(1);  // connects and loads scripts
+        cycles.run(1);  // Connects and loads the scripts before timing starts.
         timer.start();
         cycles.run(state.max_iterations);
         timer.stop();

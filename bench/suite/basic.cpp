@@ -29,7 +29,7 @@ private:
     }
 };
 
-// What the baselines of the three semaphores share. They have no contenders, so they need not handle a refusal.
+// Base class of the three semaphore baselines. They run uncontended, so they need not handle a full semaphore.
 class semaphore_baseline : public lock {
 public:
     semaphore_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
@@ -40,7 +40,7 @@ public:
                                      "return redis.call('ZREM', KEYS[1], ARGV[1])")) {}
 
 protected:
-    // The book's scores are seconds of the client's wall clock.
+    // As in "Redis in Action", scores are the client's wall-clock time in seconds.
     static std::string seconds_ago(milliseconds time) {
         const auto time_point = std::chrono::system_clock::now() - time;
         return fmt::format("{:.6f}", std::chrono::duration<double>(time_point.time_since_epoch()).count());

@@ -8,7 +8,7 @@
 namespace tranca::bench {
 namespace {
 
-// Connects to the node that owns its key, and follows no redirect.
+// A lock that connects directly to the node that owns its key, and does not follow redirects.
 class cluster_baseline final : public lock {
 public:
     cluster_baseline(raw_connection& first_node, const std::string& name, const client_settings& settings)

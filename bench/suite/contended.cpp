@@ -1,15 +1,15 @@
-// Many threads want the same name: how often is it granted, and how evenly?
+// Measures throughput and fairness when 16 threads contend for one lock.
 
 #include "support/suite.hpp"
 
 namespace tranca::bench {
 namespace {
 
-// Long enough that the check of exclusion sees two holders.
+// The critical section is long enough for the mutual exclusion check to detect overlapping holders.
 constexpr std::chrono::microseconds section{10};
 
 const bool contended_mutex =
-    // A client for each thread, like 16 processes.
+    // One client per thread simulates 16 processes.
     add_with_peers("contended_mutex", {.threads = 16, .clients = 16, .section = section},
                    {raw_hiredis<wake_list_lock>(), tranca_mutex()}) &&
     add_with_peers("contended_mutex_one_client", {.threads = 16, .section = section},

@@ -1,4 +1,4 @@
-// The time from one client's release until another client has the lock.
+// Measures handover latency, which is the time from one client's release until a waiting client holds the lock.
 
 #include "support/suite.hpp"
 
@@ -13,7 +13,7 @@ const bool many_waiters =
     add_with_peers("hand_over_1000_waiters", {.kind = pattern::hand_overs, .names = 1000, .operations = 1000},
                    {raw_hiredis<wake_list_lock>(), tranca_mutex()});
 
-// A ticket lasts 10 s at most. A waiter that wants a much longer lease needs one more round trip to extend it.
+// A waiter's ticket becomes its first lease and lasts at most 10 s, so a much longer TTL costs an extra round trip.
 const bool long_lease =
     add("hand_over_long_lease", {.kind = pattern::hand_overs, .lease = std::chrono::minutes{2}, .operations = 100},
         {raw_hiredis<wake_list_lock>(), tranca_mutex()});

@@ -1,7 +1,8 @@
 // The marketplace of "Redis in Action", tables 6.1 to 6.3. Sellers list items while buyers buy random ones.
 //
-// A run lasts TRANCA_BENCH_MARKET_SECONDS (default: 1; the book: 60). Money and items are audited after each run.
-// `listed`, `bought` and `retries` are per second. The latencies last from picking an item until owning one.
+// A run lasts TRANCA_BENCH_MARKET_SECONDS (1 by default, 60 in the book), after which money and items are audited.
+// The counters `listed`, `bought` and `retries` are rates per second. Latency is the time from picking an item until a
+// purchase succeeds.
 
 #include <unistd.h>
 
@@ -38,7 +39,7 @@ void buy(const std::stop_token& stop, participant& buyer) {
         if (!offer) offer = buyer.user.pick_offer();
         if (!offer) {
             sleep_before_retry();
-            start = clock::now();  // the time in an empty market is not a wait for a trade
+            start = clock::now();  // Time spent in an empty market does not count as latency.
             continue;
         }
         const auto result = buyer.user.buy(*offer);
@@ -51,7 +52,7 @@ void buy(const std::stop_token& stop, participant& buyer) {
     }
 }
 
-// Returns for how many seconds the market was open.
+// Runs the sellers and buyers, and returns the elapsed time in seconds.
 double trade(std::list<participant>& participants) {
     const char* seconds = std::getenv("TRANCA_BENCH_MARKET_SECONDS");
     const auto start = clock::now();
@@ -74,7 +75,7 @@ void report_trades(benchmark::State& state, meter& timer, const std::list<partic
         state.counters["retries"] += static_cast<double>(member.user.record().retries) / seconds;
         waits_us.insert(waits_us.end(), member.waits_us.begin(), member.waits_us.end());
     }
-    if (waits_us.empty()) waits_us.push_back(seconds * 1e6);  // the buyers have waited for the whole run
+    if (waits_us.empty()) waits_us.push_back(seconds * 1e6);  // The buyers were starved for the whole run.
     const auto purchases = static_cast<double>(waits_us.size());
     state.counters["mean_us"] = std::accumulate(waits_us.begin(), waits_us.end(), 0.0) / purchases;
     state.SetIterationTime(seconds / purchases);

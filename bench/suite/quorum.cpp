@@ -7,7 +7,7 @@
 namespace tranca::bench {
 namespace {
 
-// Writes to all servers before it reads any reply.
+// A minimal Redlock that queries the masters in parallel, by writing to all of them before it reads any reply.
 class quorum_baseline final : public lock {
 public:
     quorum_baseline(const std::string& name, const client_settings& settings)
@@ -57,7 +57,7 @@ lock_factory make_quorum_clients(const client_settings& settings) {
     const auto masters = std::make_shared<std::vector<client>>();
     for (const auto& server : settings.servers)
         masters->emplace_back(server);
-    // The default time limit of 50 ms is too short for a busy machine.
+    // The default timeout of 50 ms is too short for a busy machine.
     const quorum_options options{.lease = {.ttl = settings.lease}, .time_limit = settings.lease / 10};
     return [=](const std::string& name) {
         return std::make_unique<tranca_lock<>>(quorum_mutex{*masters, name, options});

@@ -1,4 +1,5 @@
-// One client holds 2,000 locks and renews each twice a second. Read `server_cpu_us` and `client_cpu_us`: the time is fixed.
+// One client holds 2,000 locks and renews each twice a second. The elapsed time is fixed, so the meaningful results are
+// `server_cpu_us` and `client_cpu_us`.
 
 #include <condition_variable>
 #include <map>
@@ -10,7 +11,7 @@
 namespace tranca::bench {
 namespace {
 
-// The baseline's background thread. It renews all held locks in one pipeline, on a connection of its own.
+// The baseline's background thread, which renews all held locks in one pipeline on a dedicated connection.
 class renewer {
 public:
     explicit renewer(const client_settings& settings) : redis_(settings.servers.front()), lease_(settings.lease) {}
@@ -44,7 +45,7 @@ private:
     raw_connection redis_;
     milliseconds lease_;
     std::mutex mutex_;
-    std::map<std::string, std::string> tokens_;  // by key
+    std::map<std::string, std::string> tokens_;  // Maps each lock's key to its owner token.
     std::jthread thread_{[this](const std::stop_token& stop) { run(stop); }};
 };
 

@@ -1,5 +1,5 @@
-// 512 threads of one process, each with a name of its own: how many cycles one client and one server can do.
-// And 8 such threads, which are too few to fill a pipeline.
+// Each thread of one process uses a separate lock. With 512 threads, this measures the peak throughput of one client
+// and one server. With 8 threads, there are too few concurrent requests to benefit much from pipelining.
 
 #include "support/suite.hpp"
 

@@ -1,4 +1,4 @@
-// One thread acquires and releases a lock that nobody else wants: the cost of each primitive.
+// Measures the base cost of each primitive, with one thread that acquires and releases an uncontended lock.
 
 #include <tranca/multi_mutex.hpp>
 #include <tranca/shared_mutex.hpp>
@@ -45,7 +45,7 @@ const bool uncontended =
     add_with_peers("uncontended_mutex", {}, {raw_hiredis<set_nx_lock>(), tranca_mutex(), tranca_mutex(fencing::off)}) &&
     add("uncontended_semaphore", {.limit = 5}, {raw_hiredis<script_semaphore>(), tranca_semaphore()}) &&
     add("uncontended_multi_mutex", {}, {raw_hiredis<two_locks>(), with_tranca("tranca", make_multi_mutex)}) &&
-    // The baseline is a plain lock, so the ratio shows what sharing costs.
+    // The baseline is a plain mutex, so the ratio shows the overhead of a read-write lock.
     add("uncontended_shared_mutex", {},
         {raw_hiredis<set_nx_lock>(), with_tranca("tranca", make_writer), with_tranca("tranca_reader", make_reader)});
 

@@ -26,8 +26,8 @@ child_process::child_process(std::vector<std::string> arguments, std::FILE* erro
     for (const int socket : sockets)
         fcntl(socket, F_SETFD, FD_CLOEXEC);
     if (pid_ == 0) {
-        end_with_parent();
-        setpgid(0, 0);  // Ctrl-C is for the suite, which then ends its children in order
+        exit_with_parent();
+        setpgid(0, 0);  // Ctrl-C must reach only the suite, which still needs its servers to clean up.
         dup2(sockets[1], STDIN_FILENO);
         dup2(sockets[1], STDOUT_FILENO);
         if (error_output != nullptr) dup2(fileno(error_output), STDERR_FILENO);
@@ -39,7 +39,7 @@ child_process::child_process(std::vector<std::string> arguments, std::FILE* erro
 }
 
 child_process::~child_process() {
-    kill(-pid_, SIGKILL);  // Its process group, which may not exist yet.
+    kill(-pid_, SIGKILL);  // The process group may not exist yet, so the process is also killed directly.
     kill(pid_, SIGKILL);
     waitpid(pid_, nullptr, 0);
     std::fclose(socket_);
@@ -64,7 +64,7 @@ std::optional<std::string> child_process::read_line() {
         }
         if (std::feof(socket_) != 0 || interrupted() || (errno != EINTR && errno != EAGAIN)) return std::nullopt;
         if (errno == EAGAIN) break;
-        std::clearerr(socket_);  // The suite was stopped and continued, as by Ctrl-Z.
+        std::clearerr(socket_);  // The suite was suspended and resumed, for example with Ctrl-Z.
         deadline = clock::now() + read_timeout_;
     }
     has_timed_out_ = true;

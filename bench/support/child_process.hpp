@@ -1,6 +1,7 @@
 #pragma once
 
-// A program that the suite starts: a redis-server or a peer. It ends with this object, or when the suite is killed.
+// Runs a redis-server, a peer or the relay as a child process. The child is killed by the destructor and, on Linux,
+// when the suite dies.
 
 #include <sys/types.h>
 
@@ -14,8 +15,8 @@ namespace tranca::bench {
 
 class child_process {
 public:
-    /// Looks the program up in PATH. Its standard input and output are connected to this object.
-    /// Its standard error goes to `error_output` if that is given.
+    /// Starts a program from PATH, with its standard input and output connected to this object. Standard error is
+    /// redirected to `error_output` unless that is null.
     explicit child_process(std::vector<std::string> arguments, std::FILE* error_output = nullptr);
     ~child_process();
     child_process(const child_process&) = delete;
@@ -27,10 +28,10 @@ public:
 
     void set_read_timeout(std::chrono::seconds timeout);
 
-    /// Returns whether the last read_line() has failed because of that timeout.
+    /// Returns whether a call to read_line() has timed out.
     [[nodiscard]] bool has_timed_out() const { return has_timed_out_; }
 
-    /// Returns the next line of output, or nothing if the program has ended or timed out, or after Ctrl-C.
+    /// Returns the next line of output, or std::nullopt if the program has exited or timed out, or after Ctrl-C.
     [[nodiscard]] std::optional<std::string> read_line();
 
 private:

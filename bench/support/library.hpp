@@ -1,6 +1,6 @@
 #pragma once
 
-// What a workload needs from a lock library. tranca, the hand-written locks and redis-plus-plus implement it.
+// The interface between a workload and a lock library, implemented for tranca, the baselines and redis-plus-plus.
 
 #include <chrono>
 #include <functional>
@@ -17,27 +17,27 @@ class lock {
 public:
     virtual ~lock() = default;
 
-    /// Waits for as long as it takes.
+    /// Blocks until the lock is acquired.
     virtual void acquire() = 0;
 
-    /// False: the lease had ended before.
+    /// Releases the lock, and returns false if its lease had already expired.
     virtual bool release() = 0;
 };
 
 struct client_settings {
     std::vector<endpoint> servers;
-    milliseconds lease;  ///< A library that renews does so three times per lease.
-    int limit;           ///< The permits of a semaphore.
-    int threads;         ///< How many share the client.
+    milliseconds lease;  ///< The TTL. Libraries with automatic renewal renew three times per TTL.
+    int limit;           ///< The number of permits of a semaphore.
+    int threads;         ///< The number of threads that share the client.
 };
 
-/// One client of a library. It makes a lock for each name, and outlives its locks.
+/// One client of a library, which creates locks by name and must outlive them.
 using lock_factory = std::function<std::unique_ptr<lock>(const std::string& name)>;
 
 struct library {
     std::string name;
     std::function<lock_factory(const client_settings&)> make_client;
-    bool thread_safe = true;  ///< False: each thread gets a client of its own, whatever the workload says.
+    bool thread_safe = true;  ///< If false, each thread gets its own client regardless of workload::clients.
 };
 
 }  // namespace tranca::bench

@@ -1,6 +1,7 @@
-// The program that bench/run starts. All its options are those of Google Benchmark.
-// If TRANCA_BENCH_RESULTS names a file, it runs the workloads one after another, and writes their JSON there.
-// --benchmark_filter then selects whole workloads.
+// The benchmark program that bench/run starts, which accepts the options of Google Benchmark.
+//
+// If TRANCA_BENCH_RESULTS is set, the workloads run one after another and their results are written to that file as
+// JSON. In that mode, --benchmark_filter selects whole workloads.
 
 #include <sys/resource.h>
 
@@ -143,11 +144,11 @@ int run_benchmarks() try {
 int main(int argc, char** argv) try {
     using namespace tranca::bench;
     if (argc == 2 && argv[1] == relay_option) run_relay();
-    own_program = argv[0];
+    program_path = argv[0];
     benchmark::Initialize(&argc, argv);
     if (benchmark::ReportUnrecognizedArguments(argc, argv)) return 2;
 
-    // The threads of a workload catch nothing: if a server is gone, the suite cannot go on.
+    // Workload threads do not catch exceptions, because the suite cannot continue without its servers.
     std::set_terminate(abort_with_current_exception);
     std::signal(SIGPIPE, SIG_IGN);
     stop_on_signals();

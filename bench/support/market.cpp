@@ -11,13 +11,13 @@
 namespace tranca::bench {
 namespace {
 
-// KEYS market, inventory   ARGV item, offer, price
+// KEYS: market, inventory. ARGV: item, offer, price.
 constexpr std::string_view list_in_one_script = R"lua(
 if redis.call('SREM', KEYS[2], ARGV[1]) == 0 then return 0 end
 return redis.call('ZADD', KEYS[1], ARGV[3], ARGV[2])
 )lua";
 
-// KEYS market, buyer's account, seller's account, buyer's inventory   ARGV item, offer
+// KEYS: market, buyer's hash, seller's hash, buyer's inventory. ARGV: item, offer.
 constexpr std::string_view purchase_in_one_script = R"lua(
 local price = redis.call('ZSCORE', KEYS[1], ARGV[2])
 if not price or tonumber(price) > tonumber(redis.call('HGET', KEYS[2], 'funds')) then return 0 end
@@ -27,7 +27,7 @@ redis.call('SADD', KEYS[4], ARGV[1])
 return redis.call('ZREM', KEYS[1], ARGV[2])
 )lua";
 
-std::string item_name(const std::string& maker, std::int64_t serial) { return fmt::format("{}-{}", maker, serial); }
+std::string item_name(const std::string& creator, std::int64_t serial) { return fmt::format("{}-{}", creator, serial); }
 std::string item_of(std::string_view offer) { return std::string(offer.substr(0, offer.find('.'))); }
 std::string seller_of(const std::string& offer) { return offer.substr(offer.find('.') + 1); }
 std::int64_t number_in(const basic::reply& text) { return std::stoll(text.text()); }
@@ -40,7 +40,7 @@ bool try_commit(basic::connection& redis, const std::vector<basic::connection::a
 }
 
 void require(bool invariant, const std::string& violation) {
-    if (!invariant) throw std::runtime_error("broken invariant: " + violation);
+    if (!invariant) throw std::runtime_error("invariant violated: " + violation);
 }
 
 void audit_money(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
@@ -53,23 +53,23 @@ void audit_money(basic::connection& redis, const market_keys& keys, const std::v
 void audit_items(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {
     std::unordered_set<std::string> missing;
     for (const auto& record : ledgers)
-        for (std::int64_t serial = 0; serial < record.made; ++serial)
+        for (std::int64_t serial = 0; serial < record.created; ++serial)
             missing.insert(item_name(record.user, serial));
 
-    const auto account_for = [&missing](const basic::reply& members) {
+    const auto mark_found = [&missing](const basic::reply& members) {
         for (std::size_t i = 0; i < members.size(); ++i) {
             const auto item = item_of(members[i].text());
-            require(missing.erase(item) == 1, item + " is in two places, or was never made");
+            require(missing.erase(item) == 1, item + " is in two places, or was never created");
         }
     };
-    account_for(redis.command({"ZRANGE", keys.market(), "0", "-1"}));
+    mark_found(redis.command({"ZRANGE", keys.market(), "0", "-1"}));
     for (const auto& record : ledgers) {
         const auto inventory = redis.command({"SMEMBERS", keys.inventory(record.user)});
-        account_for(inventory);
-        require(std::cmp_equal(inventory.size(), record.made - record.listed + record.bought),
+        mark_found(inventory);
+        require(std::cmp_equal(inventory.size(), record.created - record.listed + record.bought),
                 "the inventory of " + record.user + " does not match its trades");
     }
-    require(missing.empty(), fmt::format("{} items are nowhere", missing.size()));
+    require(missing.empty(), fmt::format("{} items are missing", missing.size()));
 }
 
 }  // namespace
@@ -85,10 +85,10 @@ trader::trader(const endpoint& where, market_keys keys, protection mode, const s
 }
 
 void trader::list_item() {
-    if (record_.listed == record_.made) {
+    if (record_.listed == record_.created) {
         std::vector<std::string> add_items{"SADD", keys_.inventory(record_.user)};
         for (int i = 0; i < 100; ++i)
-            add_items.push_back(item_name(record_.user, record_.made++));
+            add_items.push_back(item_name(record_.user, record_.created++));
         redis_->command({add_items.begin(), add_items.end()});
     }
     if (try_listing(item_name(record_.user, record_.listed), std::to_string(1 + record_.listed % 100)))
@@ -151,7 +151,7 @@ trader::purchase trader::try_purchase(const std::string& offer) {
     return is_done ? purchase::done : purchase::retry;
 }
 
-// The guard is empty if the mode has no lock.
+// Returns an empty guard in the modes that use no lock.
 basic::guard trader::lock_for(const std::string& offer) const {
     if (mode_ != protection::market_lock && mode_ != protection::item_lock) return {};
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;

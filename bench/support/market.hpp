@@ -1,6 +1,6 @@
 #pragma once
 
-// The marketplace of "Redis in Action", sections 4.4 and 6.2, with the book's keys behind a prefix:
+// The marketplace of "Redis in Action", sections 4.4 and 6.2. It uses the book's keys, with a prefix added:
 //
 //     market:           sorted set of ITEM.SELLER, scored by price
 //     inventory:USER    set of items
@@ -16,12 +16,12 @@
 
 namespace tranca::bench {
 
-/// What keeps two trades from interfering.
+/// The concurrency control that keeps trades from interfering with each other.
 enum class protection {
-    watch,        ///< WATCH and MULTI; a trade is tried again if somebody interfered. The book's table 6.1.
-    market_lock,  ///< One basic::px_lock for the market. Table 6.2.
-    item_lock,    ///< One basic::px_lock for each item. Table 6.3.
-    script,       ///< Each trade is one Lua script. Not in the book.
+    watch,        ///< WATCH and MULTI, with a retry after each conflict (table 6.1 of the book).
+    market_lock,  ///< One basic::px_lock for the whole market (table 6.2).
+    item_lock,    ///< One basic::px_lock per item (table 6.3).
+    script,       ///< One Lua script per trade (not in those tables).
 };
 
 struct market_keys {
@@ -32,13 +32,13 @@ struct market_keys {
     [[nodiscard]] std::string account(const std::string& user) const { return prefix + "users:" + user; }
 };
 
-/// What one user has done. The audit compares it with the data in Redis.
+/// A client-side record of one user's trades, which the audit compares with the data in Redis.
 struct ledger {
     std::string user;
-    std::int64_t made = 0;  ///< The user has made the items USER-0, USER-1, and so on.
+    std::int64_t created = 0;  ///< The number of items created, which are named USER-0, USER-1, and so on.
     std::int64_t listed = 0;
     std::int64_t bought = 0;
-    std::int64_t retries = 0;  ///< Of purchases.
+    std::int64_t retries = 0;  ///< The number of purchases that were aborted by a conflict.
 };
 
 /// One user of the market, with its own connection. Not thread-safe.
@@ -46,18 +46,18 @@ class trader {
 public:
     static constexpr std::int64_t opening_funds = 1'000'000'000'000;
 
-    /// Opens the user's account.
+    /// Connects to the server and gives the user its opening funds.
     trader(const endpoint& where, market_keys keys, protection mode, const std::string& user);
 
-    /// Puts the next item of the inventory on the market. Makes more items if the inventory is empty.
+    /// Puts the next item of the inventory on the market, after creating more items if all have been listed.
     void list_item();
 
-    /// A random member of the market, ITEM.SELLER. Empty: the market is empty.
+    /// Returns a random offer in the form ITEM.SELLER, or std::nullopt if the market is empty.
     [[nodiscard]] std::optional<std::string> pick_offer();
 
     enum class purchase { done, gone, retry };
 
-    /// One attempt to buy.
+    /// Makes one attempt to buy an offer.
     purchase buy(const std::string& offer);
 
     [[nodiscard]] const ledger& record() const { return record_; }
@@ -75,7 +75,7 @@ private:
     std::string purchase_script_;
 };
 
-/// Throws std::runtime_error unless the money adds up, and every item that was made is in exactly one place.
+/// Throws std::runtime_error unless the total funds are unchanged and every item is in exactly one place.
 void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);
 
 void remove_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers);

@@ -7,10 +7,7 @@
 namespace tranca::bench {
 
 meter::meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client)
-    : state_(state),
-      outage_watch_(servers),
-      servers_(connect_to_all(servers)),
-      client_clock_(processor_clock_of(client)) {
+    : state_(state), outage_watchdog_(servers), servers_(connect_to_all(servers)), client_clock_(cpu_clock_of(client)) {
     created_ = take_snapshot();
 }
 
@@ -18,7 +15,7 @@ meter::~meter() {
     if (is_running_) state_.KeepRunningBatch(state_.max_iterations);
 }
 
-// The first call of KeepRunningBatch starts the timer and takes all iterations. The second finds none, and stops it.
+// The first call to KeepRunningBatch() starts the timer and consumes all iterations, so the second one stops it.
 void meter::start() {
     started_ = take_snapshot();
     is_running_ = state_.KeepRunningBatch(state_.max_iterations);
@@ -29,8 +26,8 @@ void meter::stop() {
     stopped_ = take_snapshot();
 }
 
-std::int64_t meter::expiries_set() const {
-    return stopped_.servers.front().expiries_set - started_.servers.front().expiries_set;
+std::int64_t meter::pexpire_calls() const {
+    return stopped_.servers.front().pexpire_calls - started_.servers.front().pexpire_calls;
 }
 
 void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
@@ -43,7 +40,7 @@ void meter::report(std::int64_t operations, std::vector<double> latencies_us) {
         const double server_cpu_us = (after.seconds - before.seconds) * 1e6 / count;
         counters["server_cpu_us"] += server_cpu_us;
         server_times_us.push_back(server_cpu_us);
-        // One INFO of the meter lies between the two snapshots.
+        // The meter's own INFO command is subtracted.
         counters["socket_reads"] += (after.reads - before.reads - 1) / count;
         counters["commands"] += (after.commands - before.commands - 1) / count;
         counters["connections"] += after.connections - created_.servers[i].connections;
@@ -74,12 +71,12 @@ meter::snapshot meter::take_snapshot() {
                                   .reads = number("total_reads_processed"),
                                   .commands = number("total_commands_processed"),
                                   .connections = number("total_connections_received"),
-                                  .expiries_set = calls("pexpire") + calls("pexpireat")});
+                                  .pexpire_calls = calls("pexpire") + calls("pexpireat")});
     }
     timespec time{};
     clock_gettime(client_clock_, &time);
     result.client_seconds = static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) / 1e9;
-    result.stolen = stolen_time();
+    result.stolen = steal_time();
     result.time = clock::now();
     return result;
 }

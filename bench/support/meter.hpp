@@ -15,16 +15,17 @@ namespace tranca::bench {
 
 class meter final : public stopwatch {
 public:
-    /// Connections count from here on. `client` is the process that uses the locks.
+    /// Starts counting new connections. `client` is the process whose CPU time is measured.
     meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client);
     ~meter() override;
 
-    /// All iterations of the state happen between start() and stop().
+    /// Starts the timer. All iterations of the benchmark must run between start() and stop().
     void start() override;
     void stop() override;
 
-    /// How often the first server has executed PEXPIRE or PEXPIREAT between start() and stop(). Zero if it does not say.
-    [[nodiscard]] std::int64_t expiries_set() const;
+    /// Returns how many PEXPIRE and PEXPIREAT commands the first server executed between start() and stop(), or zero if
+    /// it does not report command statistics.
+    [[nodiscard]] std::int64_t pexpire_calls() const;
 
     /// Sets the counters, most of them per operation.
     void report(std::int64_t operations, std::vector<double> latencies_us);
@@ -36,7 +37,7 @@ private:
         double reads;
         double commands;
         double connections;
-        std::int64_t expiries_set;
+        std::int64_t pexpire_calls;
     };
 
     struct snapshot {
@@ -49,7 +50,7 @@ private:
     [[nodiscard]] snapshot take_snapshot();
 
     benchmark::State& state_;
-    outage_watch outage_watch_;  // connects first, so that the first snapshot counts its connections
+    outage_watchdog outage_watchdog_;  // Connects before the first snapshot, so its connections are not reported.
     std::deque<basic::connection> servers_;
     clockid_t client_clock_;
     bool is_running_ = false;

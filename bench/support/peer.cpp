@@ -39,9 +39,9 @@ const char* name_of(pattern kind) {
 }
 
 std::list<peer> find_peers() {
-    const char* folder = std::getenv("TRANCA_BENCH_PEERS");
-    if (folder == nullptr) return {};
-    const std::set<std::filesystem::path> programs(std::filesystem::directory_iterator{folder}, {});
+    const char* directory = std::getenv("TRANCA_BENCH_PEERS");
+    if (directory == nullptr) return {};
+    const std::set<std::filesystem::path> programs(std::filesystem::directory_iterator{directory}, {});
     return {programs.begin(), programs.end()};
 }
 
@@ -66,11 +66,11 @@ child_process& peer::process() {
 }
 
 outcome peer::run_workload(const trial& run, stopwatch& timer) {
-    const auto& work = run.work;
+    const auto& spec = run.spec;
     process().write_line(run.servers.front().host);
     process().write_line(std::to_string(run.servers.front().port));
-    process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(work.kind), work.threads, work.clients,
-                                     work.names, work.section.count(), work.lease.count(), work.operations,
+    process().write_line(fmt::format("{} {} {} {} {} {} {} {}", name_of(spec.kind), spec.threads, spec.clients,
+                                     spec.names, spec.section.count(), spec.lease.count(), spec.operations,
                                      run.name_prefix));
     expect("start");
     timer.start();
@@ -81,11 +81,11 @@ outcome peer::run_workload(const trial& run, stopwatch& timer) {
 
     outcome result;
     std::istringstream numbers{read_line()};
-    if (!(numbers >> result.overlaps >> result.lost >> result.most >> result.least))
-        throw std::runtime_error(name() + " has sent no results");
+    if (!(numbers >> result.overlaps >> result.lost >> result.max_per_thread >> result.min_per_thread))
+        throw std::runtime_error(name() + " sent no results");
     result.latencies_us.assign(std::istream_iterator<double>{numbers}, {});
-    if (!numbers.eof() || (work.kind != pattern::renewals && result.latencies_us.empty()))
-        throw std::runtime_error(name() + " has sent incomplete results");
+    if (!numbers.eof() || (spec.kind != pattern::renewals && result.latencies_us.empty()))
+        throw std::runtime_error(name() + " sent incomplete results");
     return result;
 }
 
@@ -118,7 +118,7 @@ std::string peer::last_error_output() const {
 
 void peer::expect(const std::string& word) {
     if (const auto line = read_line(); line != word)
-        throw std::runtime_error(fmt::format("{} has sent '{}' instead of '{}'", name(), sanitized(line), word));
+        throw std::runtime_error(fmt::format("{} sent '{}' instead of '{}'", name(), sanitized(line), word));
 }
 
 std::list<peer>& peers() {

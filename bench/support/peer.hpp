@@ -1,6 +1,6 @@
 #pragma once
 
-// Another lock library, measured in a process of its own. bench/peers/README.md describes the protocol.
+// A peer is another lock library, measured in a separate process. bench/peers/README.md describes the protocol.
 
 #include <filesystem>
 #include <list>
@@ -20,10 +20,10 @@ public:
 
     [[nodiscard]] std::string name() const { return program_.filename(); }
 
-    /// Starts the program at the first call. It then stays for all runs, so a JVM stays warm.
+    /// Returns the process ID, starting the program if necessary. The process is reused so that a JVM stays warm.
     [[nodiscard]] pid_t pid();
 
-    /// Throws std::runtime_error if the program ends, hangs or breaks the protocol.
+    /// Runs a workload in the peer. Throws std::runtime_error if the program exits, hangs or violates the protocol.
     [[nodiscard]] outcome run_workload(const trial& run, stopwatch& timer);
 
     /// Records that a workload has failed, and kills the program so that the next workload starts a new one.
@@ -45,7 +45,7 @@ private:
     int timeouts_ = 0;
 };
 
-/// One for each program in the directory that TRANCA_BENCH_PEERS names.
+/// Returns a peer for each program in the directory given by TRANCA_BENCH_PEERS.
 [[nodiscard]] std::list<peer>& peers();
 
 }  // namespace tranca::bench

@@ -21,14 +21,14 @@ raw_connection::raw_connection(const endpoint& where)
     if (where.database != 0) call({"SELECT", std::to_string(where.database)});
 }
 
-void raw_connection::send(command words) {
-    constexpr std::size_t most_words = 16;
-    std::array<const char*, most_words> starts{};
-    std::array<std::size_t, most_words> sizes{};
+void raw_connection::send(command arguments) {
+    constexpr std::size_t max_arguments = 16;
+    std::array<const char*, max_arguments> starts{};
+    std::array<std::size_t, max_arguments> sizes{};
     std::size_t count = 0;
-    for (const auto word : words) {
-        starts.at(count) = word.data();
-        sizes.at(count++) = word.size();
+    for (const auto argument : arguments) {
+        starts.at(count) = argument.data();
+        sizes.at(count++) = argument.size();
     }
     redisAppendCommandArgv(context_.get(), static_cast<int>(count), starts.data(), sizes.data());
     ++outstanding_;
@@ -48,8 +48,8 @@ reply raw_connection::receive() {
     return result;
 }
 
-reply raw_connection::call(command words) {
-    send(words);
+reply raw_connection::call(command arguments) {
+    send(arguments);
     while (outstanding_ > 1)
         receive();
     return receive();

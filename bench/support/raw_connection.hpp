@@ -6,7 +6,7 @@
 //     redis.send({"SET", "a", "1"});                  // pipelined with the next command
 //     const auto value = redis.call({"GET", "a"});    // returns the last reply
 //
-// Every failure throws std::runtime_error, and so does an error reply. Not thread-safe. No TLS.
+// Failures and error replies throw std::runtime_error. The class is not thread-safe and does not support TLS.
 
 #include <hiredis/hiredis.h>
 
@@ -24,20 +24,20 @@ class raw_connection {
 public:
     using command = std::initializer_list<std::string_view>;
 
-    /// Connects, logs in and selects the database.
+    /// Connects, authenticates and selects the database.
     explicit raw_connection(const endpoint& where);
 
     /// Appends a command to the output buffer.
-    void send(command words);
+    void send(command arguments);
 
     /// Writes the output buffer to the socket.
     void flush();
 
-    /// Returns the oldest reply that was not read yet.
+    /// Waits for the next reply and returns it.
     reply receive();
 
-    /// Sends a command, reads all outstanding replies, and returns the last one. One round trip.
-    reply call(command words);
+    /// Sends a command, reads all outstanding replies, and returns the last one. Takes one round trip.
+    reply call(command arguments);
 
     /// Loads a Lua script, and returns its hash for EVALSHA.
     [[nodiscard]] std::string load(std::string_view script);
@@ -45,7 +45,7 @@ public:
 private:
     [[noreturn]] void throw_failure() const;
 
-    std::string url_;  // without the password
+    std::string url_;  // Used in error messages, so it omits the password.
     std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
     int outstanding_ = 0;
 };

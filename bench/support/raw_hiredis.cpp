@@ -13,7 +13,7 @@
 namespace tranca::bench {
 namespace {
 
-// KEYS lock, wake list   ARGV token
+// KEYS: lock, wake list. ARGV: owner token.
 constexpr std::string_view delete_and_wake = R"lua(
 if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
 redis.call('DEL', KEYS[1], KEYS[2])
@@ -21,7 +21,7 @@ redis.call('RPUSH', KEYS[2], '')
 return redis.call('PEXPIRE', KEYS[2], '1000')
 )lua";
 
-// KEYS holders   ARGV token, limit, ttl
+// KEYS: holders. ARGV: owner token, limit, TTL.
 constexpr std::string_view count_and_insert = R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)

@@ -1,9 +1,9 @@
 #pragma once
 
-// The baselines of all ratios: locks as a careful programmer writes them with hiredis alone.
+// The baselines against which speedups are computed, which are minimal but correct locks written in raw hiredis.
 //
-// Each thread has one blocking connection, and each acquire a new owner token. They have no renewal, fencing tokens,
-// timeouts or reconnection. A baseline that only one benchmark needs is in the file of that benchmark.
+// Each thread has one blocking connection, and each acquire uses a new owner token. There is no renewal, fencing token,
+// timeout or reconnection. A baseline that only one benchmark needs is defined in that benchmark's file.
 
 #include <memory>
 #include <string>
@@ -17,13 +17,13 @@ namespace tranca::bench {
 inline constexpr std::string_view compare_and_delete =
     "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
-/// 128 random bits in hexadecimal.
+/// Returns an owner token of 128 random bits in hexadecimal.
 [[nodiscard]] std::string random_token();
 
-/// The time between the attempts of a waiter that polls: 1 ms, as in the book.
+/// Sleeps for the polling interval, which is 1 ms as in "Redis in Action".
 void sleep_before_retry();
 
-/// SET NX PX, and a script that compares and deletes. A waiter polls.
+/// A lock that acquires with SET NX PX and releases with a Lua check-and-delete. Waiters poll.
 class set_nx_lock : public lock {
 public:
     set_nx_lock(raw_connection& redis, const std::string& name, const client_settings& settings);
@@ -32,7 +32,7 @@ public:
     bool release() override;
 
 protected:
-    /// One attempt with `token_`.
+    /// Makes one attempt to acquire the lock with `token_`.
     virtual bool try_acquire();
 
     raw_connection& redis_;
@@ -44,7 +44,7 @@ private:
     std::string release_script_;
 };
 
-/// The same lock without polling: a waiter blocks on a list, and a release pushes to that list.
+/// A variant of set_nx_lock whose waiters block on a list instead of polling. Each release pushes to that list.
 class wake_list_lock final : public lock {
 public:
     wake_list_lock(raw_connection& redis, const std::string& name, const client_settings& settings);
@@ -61,7 +61,7 @@ private:
     std::string token_;
 };
 
-/// A semaphore: one script expires, counts and inserts holders in a sorted set. A waiter polls.
+/// A semaphore that expires, counts and inserts holders in a sorted set with one script. Waiters poll.
 class script_semaphore final : public lock {
 public:
     script_semaphore(raw_connection& redis, const std::string& name, const client_settings& settings);
@@ -78,7 +78,7 @@ private:
     std::string token_;
 };
 
-/// The library "raw_hiredis" for a lock with a constructor like those above.
+/// Wraps a baseline as the library "raw_hiredis". `Lock` needs the same constructor parameters as set_nx_lock.
 template <class Lock>
 library raw_hiredis() {
     const auto make_client = [](const client_settings& settings) -> lock_factory {

@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::chrono::milliseconds round_trip{1};
 
-// Prints its port.
+// Listens on an ephemeral port, and prints that port for the parent process.
 int listen_on_loopback() {
     const int listener = socket(AF_INET, SOCK_STREAM, 0);
     sockaddr_in address{};
@@ -30,7 +30,7 @@ int listen_on_loopback() {
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     socklen_t size = sizeof address;
     auto* const generic = reinterpret_cast<sockaddr*>(&address);
-    const int on = 1;  // accepted sockets inherit the option
+    const int on = 1;  // Accepted sockets inherit TCP_NODELAY.
     if (setsockopt(listener, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 || bind(listener, generic, size) != 0 ||
         listen(listener, SOMAXCONN) != 0 || getsockname(listener, generic, &size) != 0)
         throw std::system_error(errno, std::generic_category(), "the relay cannot listen");
@@ -38,7 +38,7 @@ int listen_on_loopback() {
     return listener;
 }
 
-// Blocks. If the socket has failed, its next read says so.
+// Blocks until everything is sent. Errors are ignored because the next read from the socket reports them.
 void send_all(int socket, std::string_view bytes) {
     for (ssize_t sent = 0; !bytes.empty() && (sent = send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL)) > 0;)
         bytes.remove_prefix(static_cast<std::size_t>(sent));
@@ -46,7 +46,7 @@ void send_all(int socket, std::string_view bytes) {
 
 class relay_loop {
 public:
-    // Port 0: `host` is the path of a Unix socket.
+    // If `port` is 0, `host` is the path of a Unix socket.
     relay_loop(std::string host, int port) : host_(std::move(host)), port_(port) {}
 
     void run_once() {
@@ -74,7 +74,7 @@ private:
         else poll_for(sockets_, std::max(replies_.front().due - clock::now(), clock::duration{}));
     }
 
-    // False: either side has closed.
+    // Returns false if either side has closed its connection.
     bool forward(const pollfd& client, const pollfd& server) {
         if (client.revents != 0) {
             const auto request = receive(client.fd);
@@ -111,7 +111,8 @@ private:
 
     const std::string host_;
     const int port_;
-    std::vector<pollfd> sockets_{{listen_on_loopback(), POLLIN, 0}};  // then a client and its server, for each
+    // The listener comes first, followed by a client socket and a server socket for each connection.
+    std::vector<pollfd> sockets_{{listen_on_loopback(), POLLIN, 0}};
     std::deque<delayed_reply> replies_;
     std::array<char, 65'536> buffer_{};
 };
@@ -123,7 +124,7 @@ relay::relay(const endpoint& server) : where_(server) {
     process_.write_line(is_unix ? server.path : server.host);
     process_.write_line(std::to_string(is_unix ? 0 : server.port));
     const auto port = process_.read_line();
-    if (!port) throw std::runtime_error("the relay does not start");
+    if (!port) throw std::runtime_error("the relay failed to start");
     where_.kind = endpoint::transport::tcp;
     where_.path.clear();
     where_.host = "127.0.0.1";

@@ -1,6 +1,6 @@
 #pragma once
 
-// Makes a server distant, without root: a process in between that delays all replies and notices by a millisecond.
+// A TCP proxy that simulates network latency without root privileges, by delaying all data from the server by 1 ms.
 
 #include <string_view>
 
@@ -10,26 +10,26 @@
 
 namespace tranca::bench {
 
-/// The suite starts itself with this option as the relay. So its work does not count as the client's.
+/// The option that starts this program as the relay. A separate process keeps its CPU time apart from the client's.
 inline constexpr std::string_view relay_option = "--relay";
 
-/// How to start this program; main() sets it.
-inline std::string own_program;
+/// The path of this program, which main() sets.
+inline std::string program_path;
 
 class relay {
 public:
-    /// Throws std::runtime_error if it does not start.
+    /// Starts a relay to `server`, and throws std::runtime_error on failure.
     explicit relay(const endpoint& server);
 
-    /// The same server, through the relay.
+    /// Returns the endpoint that reaches the server through the relay.
     [[nodiscard]] const endpoint& where() const { return where_; }
 
 private:
-    child_process process_{{own_program, std::string{relay_option}}};
+    child_process process_{{program_path, std::string{relay_option}}};
     endpoint where_;
 };
 
-/// The main() of the relay's process.
+/// The entry point of the relay process.
 [[noreturn]] void run_relay();
 
 }  // namespace tranca::bench

@@ -25,17 +25,17 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t hash_slots = 16'384;
 
-// A busy machine must not make a request fail.
+// Raises the timeouts so that requests do not fail on a busy machine.
 endpoint with_long_timeouts(endpoint where) {
     where.connect_timeout = where.command_timeout = 60s;
     return where;
 }
 
-class private_server {
+class temporary_server {
 public:
-    explicit private_server(bool in_cluster) {
+    explicit temporary_server(bool in_cluster) {
         if (mkdtemp(directory_.data()) == nullptr) throw std::runtime_error("cannot create " + directory_);
-        // Below the ports of outgoing connections, also with the 10,000 that a Cluster adds for its bus.
+        // This range stays below the ephemeral ports, even with the offset of 10,000 for the Cluster bus.
         std::uniform_int_distribution<std::uint16_t> ports{10'000, 22'000};
         std::random_device random;
         for (int attempt = 0; attempt < 20; ++attempt) {
@@ -43,10 +43,10 @@ public:
             if (start(in_cluster)) return;
         }
         std::filesystem::remove_all(directory_);
-        throw std::runtime_error("redis-server does not start: " + last_log_line_);
+        throw std::runtime_error("redis-server failed to start: " + last_log_line_);
     }
 
-    ~private_server() {
+    ~temporary_server() {
         process_.reset();
         std::error_code ignored;
         std::filesystem::remove_all(directory_, ignored);
@@ -56,7 +56,7 @@ public:
     [[nodiscard]] pid_t pid() const { return process_->pid(); }
 
 private:
-    // False: the server has ended, probably because its port is taken.
+    // Returns false if the server exits during startup, which usually means that its port is in use.
     bool start(bool in_cluster) {
         process_.emplace(std::vector<std::string>{"redis-server", "--bind", where_.host, "--port",
                                                   std::to_string(where_.port), "--dir", directory_, "--save", "",
@@ -75,15 +75,15 @@ private:
     std::string last_log_line_ = "is it installed?";
 };
 
-std::list<private_server>& private_servers() {
-    static std::list<private_server> running;
+std::list<temporary_server>& temporary_servers() {
+    static std::list<temporary_server> running;
     return running;
 }
 
 std::vector<endpoint> start_servers(std::size_t count, bool in_cluster) {
     std::vector<endpoint> servers;
     while (servers.size() < count)
-        servers.push_back(private_servers().emplace_back(in_cluster).where());
+        servers.push_back(temporary_servers().emplace_back(in_cluster).where());
     return servers;
 }
 
@@ -99,8 +99,7 @@ std::vector<endpoint> single_server() {
 void await_cluster(basic::connection& node) {
     const auto deadline = clock::now() + 120s;
     while (node.command({"CLUSTER", "INFO"}).text().find("cluster_state:ok") == std::string_view::npos) {
-        if (clock::now() > deadline)
-            throw std::runtime_error("the nodes of the private Cluster do not find each other");
+        if (clock::now() > deadline) throw std::runtime_error("timed out waiting for the temporary Cluster to form");
         std::this_thread::sleep_for(20ms);
     }
 }
@@ -121,14 +120,14 @@ std::vector<endpoint> start_cluster(std::size_t size) {
     return servers;
 }
 
-// A server that is still there may close an idle connection, too.
+// A healthy server may also close an idle connection, so only a failed reconnect counts as an outage.
 void reconnect_if_closed(basic::connection& idle) try {
     auto& context = idle.connect();
     if (!detail::os::wait_until_readable(context.fd, 0ms)) return;
     detail::hiredis::invalidate(context);
     idle.connect();
 } catch (const std::exception& failure) {
-    abort_suite(fmt::format("a server is gone: {}", failure.what()));
+    abort_suite(fmt::format("a server is unreachable: {}", failure.what()));
 }
 
 }  // namespace
@@ -149,8 +148,8 @@ const std::vector<endpoint>& servers_of(deployment kind) {
     static const auto single = single_server();
     if (kind == deployment::single) return single;
     static const relay link{single.front()};
-    static const std::vector distant{link.where()};
-    return distant;
+    static const std::vector relayed{link.where()};
+    return relayed;
 }
 
 basic::connection_options basic_options(const endpoint& server) {
@@ -180,7 +179,7 @@ std::string info_field(std::string_view info, std::string_view name) {
 }
 
 std::optional<pid_t> process_of(const endpoint& server) {
-    for (const auto& running : private_servers())
+    for (const auto& running : temporary_servers())
         if (running.where().host == server.host && running.where().port == server.port) return running.pid();
     return std::nullopt;
 }
@@ -208,7 +207,7 @@ void abort_suite(std::string_view reason) {
     std::_Exit(1);
 }
 
-outage_watch::outage_watch(const std::vector<endpoint>& servers) : connections_(connect_to_all(servers)) {
+outage_watchdog::outage_watchdog(const std::vector<endpoint>& servers) : connections_(connect_to_all(servers)) {
     thread_ = std::jthread{[this](const std::stop_token& stop) {
         std::mutex mutex;
         std::condition_variable_any timer;

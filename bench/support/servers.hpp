@@ -1,9 +1,10 @@
 #pragma once
 
-// The servers under test. Each deployment starts when a benchmark first needs it, and ends with the program.
+// The servers under test. Each deployment is started on first use and stopped when the program exits.
 //
-// Private servers listen on loopback TCP and store nothing on disk. REDIS_URL replaces the single server. That server
-// may hold other data: the suite never flushes or configures it, and the names of its locks contain key_prefix().
+// Temporary servers listen on loopback TCP and have persistence disabled. If REDIS_URL is set, it replaces the single
+// server. That server may hold other data, because the suite never flushes or reconfigures it, and all of the suite's
+// keys contain key_prefix().
 
 #include <sys/types.h>
 
@@ -22,13 +23,13 @@ namespace tranca::bench {
 
 enum class deployment {
     single,         ///< One server.
-    distant,        ///< The same server, with a round trip that is a millisecond longer.
+    rtt_1ms,        ///< The single server behind a relay that adds 1 ms to each round trip.
     masters,        ///< Five independent servers, for a quorum.
     cluster,        ///< A Redis Cluster of three masters.
-    large_cluster,  ///< One of six.
+    large_cluster,  ///< A Redis Cluster of six masters.
 };
 
-/// Throws std::runtime_error if a server does not start, or if the suite cannot use REDIS_URL.
+/// Returns the servers of a deployment. Throws std::runtime_error if one fails to start or REDIS_URL is unsupported.
 [[nodiscard]] const std::vector<endpoint>& servers_of(deployment kind);
 
 /// Converts the address, credentials and timeouts of a single server for the basic tier.
@@ -36,29 +37,29 @@ enum class deployment {
 
 [[nodiscard]] std::deque<basic::connection> connect_to_all(const std::vector<endpoint>& servers);
 
-/// The value of one field in the reply to INFO. Empty if the field is missing.
+/// Returns the value of a field in an INFO reply, or an empty string if the field is missing.
 [[nodiscard]] std::string info_field(std::string_view info, std::string_view name);
 
-/// The process id of a private server. Empty for any other server.
+/// Returns the process ID of a temporary server, or std::nullopt for any other server.
 [[nodiscard]] std::optional<pid_t> process_of(const endpoint& server);
 
-/// The index of the server that owns a hash slot, in a Cluster of so many nodes.
+/// Returns the index of the server that owns a hash slot in a Cluster with `nodes` masters.
 [[nodiscard]] std::size_t cluster_node_of(std::size_t slot, std::size_t nodes);
 
-/// Part of every key. Each start of the program has its own.
+/// Returns the random string that is part of every key created by this process.
 [[nodiscard]] const std::string& key_prefix();
 
 /// Deletes the keys that contain key_prefix() from the single server.
 void remove_own_keys();
 
-/// Ends the program from any thread, without cleaning up.
+/// Prints the reason and exits without cleaning up. May be called from any thread.
 [[noreturn]] void abort_suite(std::string_view reason);
 
-/// While it exists, the program ends if a server closes its connection and accepts no new one: acquire() would wait
-/// for ever. It sends no request, so it does not notice a server that only hangs.
-class outage_watch {
+/// A watchdog that aborts the suite if a server goes down, because acquire() would otherwise wait forever. It sends no
+/// requests, which would distort the counters, and therefore cannot detect a server that hangs.
+class outage_watchdog {
 public:
-    explicit outage_watch(const std::vector<endpoint>& servers);
+    explicit outage_watchdog(const std::vector<endpoint>& servers);
 
 private:
     std::deque<basic::connection> connections_;

@@ -30,7 +30,7 @@ std::set<std::string>& registered_workloads() {
     return names;
 }
 
-// A terminal gets one line that is overwritten. A log gets a line every five seconds.
+// Updates a single line on a terminal, and otherwise prints at most one line every five seconds.
 void show_progress(const std::string& name) {
     static const auto start = clock::now();
     static auto next_log_line = start;
@@ -45,47 +45,47 @@ void show_progress(const std::string& name) {
 
 bool is_steady_run() { return std::getenv("TRANCA_BENCH_STEADY") != nullptr; }
 
-// The host of a virtual machine is busy for seconds at a time. Waits for the end of that, for five seconds at most.
+// Waits up to five seconds for CPU steal to stop, since it tends to come in bursts of a few seconds.
 void wait_for_quiet_host() {
     for (int attempt = 0; attempt < 50; ++attempt) {
-        const auto before = stolen_time();
+        const auto before = steal_time();
         std::this_thread::sleep_for(100ms);
-        if (stolen_time() == before) return;
+        if (steal_time() == before) return;
     }
 }
 
 using runner = std::function<outcome(const trial&, stopwatch&)>;
 
-// Left alone, the system puts one thread and its server on one core in some runs, which makes those much faster.
-// Only for `bench/run --steady`: on a busy machine a process must be able to leave its core.
-std::optional<processor_split> separate_if_one_thread(const trial& run, pid_t client) {
+// Pins a single-threaded client and its server to separate CPUs. Otherwise the scheduler sometimes puts both on one
+// core, which makes those runs much faster. Only `bench/run --steady` does this, as pinning hurts on a busy machine.
+std::optional<cpu_pinning> pin_if_single_threaded(const trial& run, pid_t client) {
     if (!is_steady_run()) return std::nullopt;
     const auto server = process_of(run.servers.front());
-    if (run.work.kind != pattern::cycles || run.work.threads > 1 || run.servers.size() > 1 || !server)
+    if (run.spec.kind != pattern::cycles || run.spec.threads > 1 || run.servers.size() > 1 || !server)
         return std::nullopt;
-    return std::make_optional<processor_split>(*server, client);
+    return std::make_optional<cpu_pinning>(*server, client);
 }
 
 void measure(benchmark::State& state, trial run, pid_t client, const runner& run_trial) {
-    run.work.operations = state.max_iterations;
-    const auto separation = separate_if_one_thread(run, client);
+    run.spec.operations = state.max_iterations;
+    const auto pinning = pin_if_single_threaded(run, client);
     meter timer{state, run.servers, client};
     const auto start = clock::now();
     const outcome result = run_trial(run, timer);
 
-    // No lock excludes a holder that was paused beyond its lease, as by Ctrl-Z.
-    const bool lease_has_expired = result.lost > 0 && clock::now() - start >= run.work.lease;
+    // Overlaps are expected if a holder was paused for longer than its lease, for example with Ctrl-Z.
+    const bool lease_has_expired = result.lost > 0 && clock::now() - start >= run.spec.lease;
     if (result.overlaps > 0 && !lease_has_expired)
-        throw std::runtime_error(fmt::format("broken invariant: {} grants of a lock that was full", result.overlaps));
+        throw std::runtime_error(fmt::format("invariant violated: {} overlapping acquisitions", result.overlaps));
 
-    // A library whose timer is late does fewer renewals than were planned.
-    const auto renewals = run.work.kind == pattern::renewals ? timer.expiries_set() : 0;
-    timer.report(renewals > 0 ? renewals : run.work.operations, result.latencies_us);
-    if (run.work.threads > 1)
-        state.counters["fairness_max_min"] =
-            static_cast<double>(result.most) / static_cast<double>(std::max<std::int64_t>(result.least, 1));
-    if (run.work.kind == pattern::renewals) state.counters["lost_leases"] = static_cast<double>(result.lost);
-    if (run.work.kind == pattern::hand_overs)
+    // The actual renewals are counted, because a library whose timer runs late performs fewer than planned.
+    const auto renewals = run.spec.kind == pattern::renewals ? timer.pexpire_calls() : 0;
+    timer.report(renewals > 0 ? renewals : run.spec.operations, result.latencies_us);
+    if (run.spec.threads > 1)
+        state.counters["fairness_max_min"] = static_cast<double>(result.max_per_thread) /
+                                             static_cast<double>(std::max<std::int64_t>(result.min_per_thread, 1));
+    if (run.spec.kind == pattern::renewals) state.counters["lost_leases"] = static_cast<double>(result.lost);
+    if (run.spec.kind == pattern::hand_overs)
         state.SetIterationTime(std::accumulate(result.latencies_us.begin(), result.latencies_us.end(), 0.0) / 1e6);
 }
 
@@ -106,13 +106,13 @@ void measure_peer(peer& subject, const std::string& workload_name, benchmark::St
 }
 
 benchmark::internal::Benchmark* add_workload(
-    const std::string& name, const workload& work,
+    const std::string& name, const workload& spec,
     const std::function<void(benchmark::State&, const trial&)>& measure_trial) {
     auto* registered = add_function(name, [=](benchmark::State& state, const std::string& prefix) {
-        measure_trial(state, {work, servers_of(work.servers), prefix});
+        measure_trial(state, {spec, servers_of(spec.servers), prefix});
     });
-    if (work.operations > 0) registered->Iterations(work.operations);
-    if (work.kind == pattern::hand_overs) {
+    if (spec.operations > 0) registered->Iterations(spec.operations);
+    if (spec.kind == pattern::hand_overs) {
         registered->UseManualTime();
     } else {
         registered->UseRealTime();
@@ -122,22 +122,22 @@ benchmark::internal::Benchmark* add_workload(
 
 }  // namespace
 
-bool add(const std::string& name, const workload& work, const std::vector<library>& libraries) {
+bool add(const std::string& name, const workload& spec, const std::vector<library>& libraries) {
     for (const auto& subject : libraries)
-        add_workload(name + "/" + subject.name, work, [subject](benchmark::State& state, const trial& planned) {
+        add_workload(name + "/" + subject.name, spec, [subject](benchmark::State& state, const trial& planned) {
             measure(state, planned, getpid(),
                     [&](const trial& run, stopwatch& timer) { return run_workload(run, subject, timer); });
         });
     return true;
 }
 
-bool add_with_peers(const std::string& name, const workload& work, const std::vector<library>& libraries) {
-    add(name, work, libraries);
+bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries) {
+    add(name, spec, libraries);
     for (auto& subject : peers()) {
         auto* const registered =
-            add_workload(name + "/" + subject.name(), work, std::bind_front(measure_peer, std::ref(subject), name));
-        // Its waiters poll, so each repetition takes half a minute.
-        const bool has_many_waits = work.kind == pattern::hand_overs && work.names > 1;
+            add_workload(name + "/" + subject.name(), spec, std::bind_front(measure_peer, std::ref(subject), name));
+        // The waiters of redis-plus-plus poll, so each repetition of this workload takes half a minute.
+        const bool has_many_waits = spec.kind == pattern::hand_overs && spec.names > 1;
         if (has_many_waits && subject.name() == "redis-plus-plus") registered->Repetitions(2);
     }
     return true;
@@ -166,7 +166,7 @@ const std::set<std::string>& workloads() { return registered_workloads(); }
 void stop_on_signals() {
     struct sigaction action {};
     action.sa_handler = [](int) { signal_received = true; };
-    action.sa_flags = static_cast<int>(SA_RESETHAND);  // a second signal ends the program at once
+    action.sa_flags = static_cast<int>(SA_RESETHAND);  // A second signal terminates the program immediately.
     for (const int number : {SIGINT, SIGTERM, SIGHUP})
         sigaction(number, &action, nullptr);
 }

@@ -5,7 +5,7 @@
 //     const bool eight_threads = add("eight_threads", {.threads = 8, .names = 8},
 //                                    {raw_hiredis<set_nx_lock>(), tranca_mutex()});
 //
-// That makes eight_threads/raw_hiredis and eight_threads/tranca. A run that breaks exclusion ends the program.
+// This registers eight_threads/raw_hiredis and eight_threads/tranca. A mutual exclusion violation aborts the suite.
 
 #include <functional>
 #include <set>
@@ -21,19 +21,19 @@
 namespace tranca::bench {
 
 /// Registers NAME/LIBRARY for each library. Returns true, so that it can initialize a variable.
-bool add(const std::string& name, const workload& work, const std::vector<library>& libraries);
+bool add(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
-/// The same, and NAME/PEER for each peer of `bench/run --peers`. Only for a mutex on a single server.
-bool add_with_peers(const std::string& name, const workload& work, const std::vector<library>& libraries);
+/// Calls add(), and also registers NAME/PEER for each peer. The workload must use a mutex on a single server.
+bool add_with_peers(const std::string& name, const workload& spec, const std::vector<library>& libraries);
 
-/// Registers a benchmark that is not a workload. Each run gets a new prefix for its keys.
+/// Registers a benchmark with its own measurement loop. Each run receives a unique prefix for its keys.
 benchmark::internal::Benchmark* add_function(const std::string& name,
                                              std::function<void(benchmark::State&, const std::string& prefix)> run);
 
-/// The names of all benchmarks, each up to its first slash.
+/// Returns the names of all registered workloads, without the /LIBRARY suffix.
 [[nodiscard]] const std::set<std::string>& workloads();
 
-/// After Ctrl-C no further run begins.
+/// Installs signal handlers that stop the suite after the current run, so that it can delete its keys.
 void stop_on_signals();
 [[nodiscard]] bool interrupted();
 

@@ -16,75 +16,74 @@ namespace tranca::bench {
 
 #ifdef __linux__
 
-static std::vector<std::size_t> allowed_processors() {
+static std::vector<std::size_t> allowed_cpus() {
     cpu_set_t allowed{};
     sched_getaffinity(0, sizeof allowed, &allowed);
-    std::vector<std::size_t> processors;
-    for (std::size_t processor = 0; processor < CPU_SETSIZE; ++processor)
-        if (CPU_ISSET(processor, &allowed)) processors.push_back(processor);
-    return processors;
+    std::vector<std::size_t> cpus;
+    for (std::size_t cpu = 0; cpu < CPU_SETSIZE; ++cpu)
+        if (CPU_ISSET(cpu, &allowed)) cpus.push_back(cpu);
+    return cpus;
 }
 
-// For all its threads. A failure only makes the figures vary more.
-static void allow_processors(pid_t process, std::span<const std::size_t> processors) {
+// Sets the CPU affinity of all threads of a process. Failures are ignored because they only add noise.
+static void set_affinity(pid_t process, std::span<const std::size_t> cpus) {
     cpu_set_t allowed{};
-    for (const auto processor : processors)
-        CPU_SET(processor, &allowed);
+    for (const auto cpu : cpus)
+        CPU_SET(cpu, &allowed);
     std::error_code failure;
     for (std::filesystem::directory_iterator thread{"/proc/" + std::to_string(process) + "/task", failure};
          thread != end(thread); thread.increment(failure))
         sched_setaffinity(std::stoi(thread->path().filename()), sizeof allowed, &allowed);
 }
 
-std::chrono::duration<double> stolen_time() {
+std::chrono::duration<double> steal_time() {
     std::ifstream statistics{"/proc/stat"};
-    statistics.ignore(3);  // "cpu", then: user, nice, system, idle, iowait, irq, softirq, steal
+    statistics.ignore(3);  // "cpu" is followed by user, nice, system, idle, iowait, irq, softirq and steal.
     double ticks = 0;
     for (int field = 0; field < 8; ++field)
         statistics >> ticks;
     return std::chrono::duration<double>{statistics ? ticks / static_cast<double>(sysconf(_SC_CLK_TCK)) : 0};
 }
 
-void end_with_parent() { prctl(PR_SET_PDEATHSIG, SIGKILL); }
+void exit_with_parent() { prctl(PR_SET_PDEATHSIG, SIGKILL); }
 void use_precise_timers() { prctl(PR_SET_TIMERSLACK, 1); }
 
-void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> limit) {
-    const timespec time{.tv_sec = 0, .tv_nsec = limit ? limit->count() : 0};
-    ppoll(sockets.data(), sockets.size(), limit ? &time : nullptr, nullptr);
+void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> timeout) {
+    const timespec time{.tv_sec = 0, .tv_nsec = timeout ? timeout->count() : 0};
+    ppoll(sockets.data(), sockets.size(), timeout ? &time : nullptr, nullptr);
 }
 
 #else
 
-static std::vector<std::size_t> allowed_processors() { return {}; }
-static void allow_processors(pid_t, std::span<const std::size_t>) {}
+static std::vector<std::size_t> allowed_cpus() { return {}; }
+static void set_affinity(pid_t, std::span<const std::size_t>) {}
 
-std::chrono::duration<double> stolen_time() { return {}; }
-void end_with_parent() {}
+std::chrono::duration<double> steal_time() { return {}; }
+void exit_with_parent() {}
 void use_precise_timers() {}
 
-void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> limit) {
-    const auto time = limit ? static_cast<int>(*limit / std::chrono::milliseconds{1}) : -1;
+void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> timeout) {
+    const auto time = timeout ? static_cast<int>(*timeout / std::chrono::milliseconds{1}) : -1;
     poll(sockets.data(), static_cast<nfds_t>(sockets.size()), time);
 }
 
 #endif
 
-processor_split::processor_split(pid_t server, pid_t client)
-    : server_(server), client_(client), processors_(allowed_processors()) {
-    if (processors_.size() < 2) return;
-    allow_processors(server_, std::span{processors_}.first(1));
-    allow_processors(client_, std::span{processors_}.subspan(1));
+cpu_pinning::cpu_pinning(pid_t server, pid_t client) : server_(server), client_(client), cpus_(allowed_cpus()) {
+    if (cpus_.size() < 2) return;
+    set_affinity(server_, std::span{cpus_}.first(1));
+    set_affinity(client_, std::span{cpus_}.subspan(1));
 }
 
-processor_split::~processor_split() {
-    allow_processors(server_, processors_);
-    allow_processors(client_, processors_);
+cpu_pinning::~cpu_pinning() {
+    set_affinity(server_, cpus_);
+    set_affinity(client_, cpus_);
 }
 
-clockid_t processor_clock_of(pid_t process) {
+clockid_t cpu_clock_of(pid_t process) {
     clockid_t result = CLOCK_PROCESS_CPUTIME_ID;
 #ifdef __APPLE__
-    if (process != getpid()) throw std::runtime_error("macOS has no clock for the processor time of a peer");
+    if (process != getpid()) throw std::runtime_error("macOS cannot measure the CPU time of a peer");
 #else
     clock_getcpuclockid(process, &result);
 #endif

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the suite needs, and Linux, macOS and FreeBSD do differently.
+// Platform-specific helpers for Linux, macOS and FreeBSD.
 
 #include <poll.h>
 #include <sys/types.h>
@@ -13,33 +13,34 @@
 
 namespace tranca::bench {
 
-/// On Linux, kills this process when its parent ends.
-void end_with_parent();
+/// On Linux, arranges for this process to be killed when its parent exits.
+void exit_with_parent();
 
-/// On Linux, makes the timers of this thread punctual. By default one may be 50 us late.
+/// On Linux, minimizes the timer slack of this thread, which is 50 us by default.
 void use_precise_timers();
 
-/// As poll(). `limit` must be below a second; without it, it waits for ever. Only Linux does not round it down.
-void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> limit);
+/// Calls poll() with a timeout of less than a second, or with none if `timeout` is empty. Platforms other than Linux
+/// round the timeout down to milliseconds.
+void poll_for(std::span<pollfd> sockets, std::optional<std::chrono::nanoseconds> timeout);
 
-/// On Linux, while it exists, a server has one processor and a client all others. Does nothing if there is only one.
-class processor_split {
+/// Pins a server to one CPU and a client to all others for the lifetime of this object. Has no effect on a single CPU
+/// or on platforms other than Linux.
+class cpu_pinning {
 public:
-    processor_split(pid_t server, pid_t client);
-    ~processor_split();
-    processor_split(const processor_split&) = delete;
+    cpu_pinning(pid_t server, pid_t client);
+    ~cpu_pinning();
+    cpu_pinning(const cpu_pinning&) = delete;
 
 private:
     pid_t server_;
     pid_t client_;
-    std::vector<std::size_t> processors_;  // on which this process could run before
+    std::vector<std::size_t> cpus_;  // The original affinity of this process.
 };
 
-/// The steal time of this virtual machine, summed over all processors. It grows in steps of 10 ms. Zero on other
-/// systems than Linux.
-[[nodiscard]] std::chrono::duration<double> stolen_time();
+/// Returns the steal time summed over all CPUs, with a resolution of 10 ms, or zero on platforms other than Linux.
+[[nodiscard]] std::chrono::duration<double> steal_time();
 
-/// Throws on macOS for any process but this one.
-[[nodiscard]] clockid_t processor_clock_of(pid_t process);
+/// Returns the CPU-time clock of a process. On macOS, throws std::runtime_error for any process but this one.
+[[nodiscard]] clockid_t cpu_clock_of(pid_t process);
 
 }  // namespace tranca::bench

@@ -1,6 +1,6 @@
 #pragma once
 
-// The primitives of tranca as libraries for a workload.
+// Adapts tranca's primitives to the `library` interface that workloads use.
 //
 //     with_tranca("tranca", [](const client& redis, const std::string& name, const client_settings& settings) {
 //         return semaphore{redis, name, settings.limit};
@@ -36,7 +36,7 @@ private:
 
 using primitive_factory = std::function<acquirable(const client&, const std::string& name, const client_settings&)>;
 
-/// Several servers in the settings are taken for the nodes of a Cluster.
+/// Wraps a primitive as a library. If the settings list several servers, they are treated as a Cluster.
 inline library with_tranca(std::string label, const primitive_factory& make_primitive) {
     const auto make_client = [make_primitive](const client_settings& settings) -> lock_factory {
         auto where = settings.servers.front();

@@ -25,10 +25,10 @@ struct lock_set {
         const int client_count = subject.thread_safe ? count.clients : count.threads;
         for (int i = 0; i < client_count; ++i)
             clients.push_back(
-                subject.make_client({run.servers, run.work.lease, run.work.limit, count.threads / client_count}));
+                subject.make_client({run.servers, run.spec.lease, run.spec.limit, count.threads / client_count}));
         for (int i = 0; i < count.locks; ++i) {
             const auto& make_lock = clients[static_cast<std::size_t>(i % client_count)];
-            locks.push_back(make_lock(run.name_prefix + std::to_string(i % run.work.names)));
+            locks.push_back(make_lock(run.name_prefix + std::to_string(i % run.spec.names)));
         }
     }
 
@@ -36,15 +36,16 @@ struct lock_set {
     std::vector<std::unique_ptr<lock>> locks;
 };
 
-// A thread for each lock. Together they complete the cycles of the workload, so an unfair lock shows in their shares.
+// Runs one thread per lock object. The threads share one budget of operations, so an unfair lock results in uneven
+// counts per thread.
 class cycle_threads {
 public:
-    cycle_threads(const workload& work, const lock_set& contenders)
-        : work_(work),
-          holders_(static_cast<std::size_t>(work.names)),
+    cycle_threads(const workload& spec, const lock_set& contenders)
+        : spec_(spec),
+          holders_(static_cast<std::size_t>(spec.names)),
           latencies_us_(contenders.locks.size()),
-          ready_(work.threads),
-          finished_(work.threads) {
+          ready_(spec.threads),
+          finished_(spec.threads) {
         started_ = start_.get_future();
         timer_stopped_ = stop_.get_future();
         for (std::size_t i = 0; i < contenders.locks.size(); ++i)
@@ -61,10 +62,10 @@ public:
     outcome join() {
         stop_.set_value();
         threads_.clear();
-        outcome result{.overlaps = overlaps_, .lost = lost_, .least = work_.operations};
+        outcome result{.overlaps = overlaps_, .lost = lost_, .min_per_thread = spec_.operations};
         for (const auto& latencies : latencies_us_) {
-            result.most = std::max<std::int64_t>(result.most, std::ssize(latencies));
-            result.least = std::min<std::int64_t>(result.least, std::ssize(latencies));
+            result.max_per_thread = std::max<std::int64_t>(result.max_per_thread, std::ssize(latencies));
+            result.min_per_thread = std::min<std::int64_t>(result.min_per_thread, std::ssize(latencies));
             result.latencies_us.insert(result.latencies_us.end(), latencies.begin(), latencies.end());
         }
         return result;
@@ -73,30 +74,30 @@ public:
 private:
     void contend(lock& subject, std::size_t thread) {
         auto& holders = holders_[thread % holders_.size()];
-        cycle(subject, holders);  // connects and loads scripts
+        cycle(subject, holders);  // Connects and loads the scripts before timing starts.
         ready_.count_down();
         started_.wait();
-        while (begun_++ < work_.operations) {
+        while (begun_++ < spec_.operations) {
             const auto start = clock::now();
             cycle(subject, holders);
             latencies_us_[thread].push_back(microseconds_of(clock::now() - start));
         }
         finished_.count_down();
-        timer_stopped_.wait();  // ending 512 threads takes milliseconds, which are not the lock's
+        timer_stopped_.wait();  // Exiting 512 threads takes milliseconds, which must not be measured.
     }
 
     void cycle(lock& subject, std::atomic<int>& holders) {
         subject.acquire();
-        if (++holders > work_.limit) ++overlaps_;
-        for (const auto end = clock::now() + work_.section; clock::now() < end;) {
+        if (++holders > spec_.limit) ++overlaps_;
+        for (const auto end = clock::now() + spec_.section; clock::now() < end;) {
         }
         --holders;
         if (!subject.release()) ++lost_;
     }
 
-    const workload& work_;
-    std::vector<std::atomic<int>> holders_;          // of each name
-    std::vector<std::vector<double>> latencies_us_;  // of each thread
+    const workload& spec_;
+    std::vector<std::atomic<int>> holders_;          // Indexed by lock name.
+    std::vector<std::vector<double>> latencies_us_;  // Indexed by thread.
     std::atomic<std::int64_t> begun_{0};
     std::atomic<std::int64_t> overlaps_{0};
     std::atomic<std::int64_t> lost_{0};
@@ -105,15 +106,15 @@ private:
     std::latch finished_;
     std::shared_future<void> timer_stopped_;
     std::vector<std::jthread> threads_;
-    // After an exception these are destroyed first, which ends the waits of the threads before they are joined.
+    // The promises are declared last so that, after an exception, their destruction wakes the threads before the join.
     std::promise<void> start_;
     std::promise<void> stop_;
 };
 
 outcome run_cycles(const trial& run, const library& subject, stopwatch& timer) {
     const lock_set contenders{
-        run, subject, {.locks = run.work.threads, .clients = run.work.clients, .threads = run.work.threads}};
-    cycle_threads threads{run.work, contenders};
+        run, subject, {.locks = run.spec.threads, .clients = run.spec.clients, .threads = run.spec.threads}};
+    cycle_threads threads{run.spec, contenders};
     timer.start();
     threads.run();
     timer.stop();
@@ -133,7 +134,7 @@ void hand_over_each_lock(const lock_set& holders, const lock_set& waiters, outco
             waiter.release();
         });
     }
-    std::this_thread::sleep_for(5ms + 500us * grants.size());  // the waiters reach the server
+    std::this_thread::sleep_for(5ms + 500us * grants.size());  // Gives the waiters time to reach the server.
 
     for (std::size_t i = 0; i < grants.size(); ++i) {
         const auto released = clock::now();
@@ -146,27 +147,27 @@ void hand_over_each_lock(const lock_set& holders, const lock_set& waiters, outco
 }
 
 outcome run_hand_overs(const trial& run, const library& subject, stopwatch& timer) {
-    const int names = run.work.names;
+    const int names = run.spec.names;
     const lock_set holders{run, subject, {.locks = names, .clients = 1, .threads = 1}};
     const lock_set waiters{run, subject, {.locks = names, .clients = 1, .threads = names}};
     outcome result;
     timer.start();
-    while (std::ssize(result.latencies_us) < run.work.operations)
+    while (std::ssize(result.latencies_us) < run.spec.operations)
         hand_over_each_lock(holders, waiters, result);
     timer.stop();
     return result;
 }
 
 outcome run_renewals(const trial& run, const library& subject, stopwatch& timer) {
-    const lock_set holders{run, subject, {.locks = run.work.names, .clients = 1, .threads = 1}};
+    const lock_set holders{run, subject, {.locks = run.spec.names, .clients = 1, .threads = 1}};
     for (const auto& holder : holders.locks)
         holder->acquire();
 
-    // The half interval keeps the renewals of the last locks away from both ends of the measurement.
-    const auto interval = run.work.lease / 3;
+    // Waiting half an interval keeps the bursts of renewals away from the start and end of the measurement.
+    const auto interval = run.spec.lease / 3;
     std::this_thread::sleep_for(interval / 2);
     timer.start();
-    std::this_thread::sleep_for(interval * (run.work.operations / run.work.names));
+    std::this_thread::sleep_for(interval * (run.spec.operations / run.spec.names));
     timer.stop();
 
     outcome result;
@@ -178,8 +179,8 @@ outcome run_renewals(const trial& run, const library& subject, stopwatch& timer)
 }  // namespace
 
 outcome run_workload(const trial& run, const library& subject, stopwatch& timer) {
-    if (run.work.kind == pattern::hand_overs) return run_hand_overs(run, subject, timer);
-    if (run.work.kind == pattern::renewals) return run_renewals(run, subject, timer);
+    if (run.spec.kind == pattern::hand_overs) return run_hand_overs(run, subject, timer);
+    if (run.spec.kind == pattern::renewals) return run_renewals(run, subject, timer);
     return run_cycles(run, subject, timer);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The three patterns in which the suite uses locks. The peers in Go and Java implement the same three.
+// Defines the three access patterns of the benchmarks. The Go and Java peers reimplement them and must be kept in sync.
 
 #include <chrono>
 #include <cstdint>
@@ -13,7 +13,7 @@
 namespace tranca::bench {
 
 enum class pattern {
-    /// `threads` threads acquire and release. One operation is one acquire with its release, by any thread.
+    /// Each thread acquires and releases in a loop. One operation is an acquire and its release, by any thread.
     cycles,
     /// One client holds `names` locks, and a thread of a second client waits for each. The first client releases them
     /// one by one. One operation lasts from the start of a release until the waiter has the lock.
@@ -24,24 +24,24 @@ enum class pattern {
 
 struct workload {
     pattern kind = pattern::cycles;
-    int threads = 1;                                ///< Only for cycles.
-    int clients = 1;                                ///< Only for cycles: thread i uses client i % clients.
-    int names = 1;                                  ///< In cycles, thread i uses name i % names.
-    int limit = 1;                                  ///< How many threads may hold one name at the same time.
-    std::chrono::microseconds section{0};           ///< Only for cycles: how long a holder computes.
-    milliseconds lease = std::chrono::seconds{10};  ///< tranca's default.
+    int threads = 1;                                ///< The number of threads (cycles only).
+    int clients = 1;                                ///< Thread i uses client i % clients (cycles only).
+    int names = 1;                                  ///< The number of separate locks. Thread i uses lock i % names.
+    int limit = 1;                                  ///< The number of threads that may hold a lock at once.
+    std::chrono::microseconds section{0};           ///< The time spent in the critical section (cycles only).
+    milliseconds lease = std::chrono::seconds{10};  ///< The TTL, which defaults to the same value as in tranca.
     deployment servers = deployment::single;
-    std::int64_t operations = 0;  ///< A multiple of `names`. 0, only for cycles: Google Benchmark chooses.
+    std::int64_t operations = 0;  ///< A multiple of `names`, or 0 to let Google Benchmark choose (cycles only).
 };
 
 /// One run of a workload.
 struct trial {
-    workload work;  ///< With the number of operations.
+    workload spec;  ///< The workload, with its number of operations filled in.
     std::vector<endpoint> servers;
-    std::string name_prefix;  ///< No earlier run has used it.
+    std::string name_prefix;  ///< A prefix for lock names that is unique to this run.
 };
 
-/// A run calls start() after its preparation, and stop() before it cleans up.
+/// The timer of a run, which calls start() after its setup and stop() before its cleanup.
 class stopwatch {
 public:
     virtual ~stopwatch() = default;
@@ -50,10 +50,10 @@ public:
 };
 
 struct outcome {
-    std::int64_t overlaps = 0;  ///< Grants while the lock had no room.
-    std::int64_t lost = 0;      ///< Leases that ended before their release.
-    std::int64_t most = 0;      ///< The operations of the thread that completed the most.
-    std::int64_t least = 0;     ///< The operations of the thread that completed the fewest.
+    std::int64_t overlaps = 0;        ///< The number of acquisitions that exceeded the limit of holders.
+    std::int64_t lost = 0;            ///< The number of leases that expired before their release.
+    std::int64_t max_per_thread = 0;  ///< The largest number of operations that one thread completed.
+    std::int64_t min_per_thread = 0;  ///< The smallest number of operations that one thread completed.
     std::vector<double> latencies_us{};
 };
 

@@ -1,4 +1,4 @@
-// The suite's checks find a lock that does not exclude, and a market whose money or items are wrong.
+// Tests that the benchmarks detect mutual exclusion violations, and inconsistent money or items in the marketplace.
 
 #include <gmock/gmock.h>
 
@@ -34,39 +34,39 @@ lock_factory make_broken_client(const client_settings&) {
 
 class Workload : public ::testing::Test {
 protected:
-    outcome run(const workload& work, const library& subject) {
+    outcome run(const workload& spec, const library& subject) {
         no_stopwatch timer;
-        return run_workload({work, {endpoint::parse(server_.url())}, "test:"}, subject, timer);
+        return run_workload({spec, {endpoint::parse(server_.url())}, "test:"}, subject, timer);
     }
 
-    // The threads of one run may happen to run one after another.
-    bool finds_overlaps(const workload& work) {
-        return testing::eventually(60s, [&] { return run(work, {"broken", make_broken_client}).overlaps > 0; });
+    // Retries because the scheduler may happen to run the threads sequentially, in which case nothing overlaps.
+    bool finds_overlaps(const workload& spec) {
+        return testing::eventually(60s, [&] { return run(spec, {"broken", make_broken_client}).overlaps > 0; });
     }
 
 private:
     testing::temporary_redis server_;
 };
 
-TEST_F(Workload, CyclesFindALockThatDoesNotExclude) {
+TEST_F(Workload, CyclesDetectMutualExclusionViolation) {
     EXPECT_TRUE(finds_overlaps({.threads = 4, .section = 10us, .operations = 2000}));
 }
 
-TEST_F(Workload, HandOversFindALockThatDoesNotExclude) {
+TEST_F(Workload, HandOversDetectMutualExclusionViolation) {
     EXPECT_TRUE(finds_overlaps({.kind = pattern::hand_overs, .operations = 10}));
 }
 
-TEST_F(Workload, ThreadsCompleteExactlyTheOperationsAskedFor) {
+TEST_F(Workload, CompletesExactlyTheRequestedOperations) {
     const auto result = run({.threads = 4, .section = 10us, .operations = 401}, raw_hiredis<wake_list_lock>());
     EXPECT_EQ(result.overlaps, 0);
     EXPECT_EQ(result.latencies_us.size(), 401U);
-    EXPECT_GT(result.most, 100);
-    EXPECT_LE(result.least, 100);
+    EXPECT_GT(result.max_per_thread, 100);
+    EXPECT_LE(result.min_per_thread, 100);
 }
 
 TEST_F(Workload, RenewalsCountLocksThatWereNotRenewed) {
-    const workload work{.kind = pattern::renewals, .names = 3, .lease = 30ms, .operations = 12};
-    EXPECT_EQ(run(work, raw_hiredis<set_nx_lock>()).lost, 3);
+    const workload spec{.kind = pattern::renewals, .names = 3, .lease = 30ms, .operations = 12};
+    EXPECT_EQ(run(spec, raw_hiredis<set_nx_lock>()).lost, 3);
 }
 
 // A market in which two items were listed, and one of them was bought.
@@ -93,22 +93,22 @@ protected:
     trader buyer_{where_, keys_, protection::item_lock, "buyer"};
 };
 
-TEST_F(MarketAudit, FindsMoneyThatAppears) {
+TEST_F(MarketAudit, DetectsChangeInTotalFunds) {
     redis_.command({"HINCRBY", keys_.account("seller"), "funds", "1"});
     expect_violation("funds has changed by 1");
 }
 
-TEST_F(MarketAudit, FindsAnItemThatWasSoldAndIsStillOffered) {
+TEST_F(MarketAudit, DetectsSoldItemThatIsStillListed) {
     redis_.command({"ZADD", keys_.market(), "1", "seller-0.seller"});
     expect_violation("seller-0 is in two places");
 }
 
-TEST_F(MarketAudit, FindsAnItemThatDisappears) {
+TEST_F(MarketAudit, DetectsMissingItem) {
     redis_.command({"ZREM", keys_.market(), "seller-1.seller"});
-    expect_violation("1 items are nowhere");
+    expect_violation("1 items are missing");
 }
 
-TEST_F(MarketAudit, FindsAnItemThatMovesWithoutATrade) {
+TEST_F(MarketAudit, DetectsItemMovedWithoutTrade) {
     redis_.command({"SMOVE", keys_.inventory("seller"), keys_.inventory("buyer"), "seller-2"});
     expect_violation("does not match its trades");
 }

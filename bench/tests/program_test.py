@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""program_test.py PROGRAM: runs tranca_bench as a whole, with runs that are too short to measure anything."""
+"""program_test.py PROGRAM: tests tranca_bench end to end, with runs that are too short to measure anything."""
 
 import json
 import os
@@ -51,16 +51,17 @@ class WholeSuite(unittest.TestCase):
         cls.path.write_text(output)
         cls.results = load(cls.path)[1]
 
-    def test_every_work_has_a_baseline(self):
-        for work, libraries in self.results.items():
-            self.assertLessEqual({"watch"} if work.startswith("marketplace") else {BASELINE, "tranca"}, libraries.keys())
+    def test_every_workload_has_a_baseline(self):
+        for workload, libraries in self.results.items():
+            expected = {"watch"} if workload.startswith("marketplace") else {BASELINE, "tranca"}
+            self.assertLessEqual(expected, libraries.keys())
 
     def test_basic_primitives_send_as_many_commands_as_their_baselines(self):
-        steps = [work for work in self.results if work.startswith("basic")]
-        self.assertEqual(len(steps), 6)
-        for step in steps:
+        stages = [workload for workload in self.results if workload.startswith("basic")]
+        self.assertEqual(len(stages), 6)
+        for stage in stages:
             for counter in "socket_reads", "commands":
-                self.assertEqual(self.results[step]["tranca"][counter], self.results[step][BASELINE][counter], step)
+                self.assertEqual(self.results[stage]["tranca"][counter], self.results[stage][BASELINE][counter], stage)
 
     def test_counters_are_exact(self):
         baseline = self.results["uncontended_mutex"][BASELINE]
@@ -68,7 +69,7 @@ class WholeSuite(unittest.TestCase):
         self.assertEqual(self.results["separate_locks_512"][BASELINE]["connections"], 512)
         self.assertEqual(self.results["hand_over_1000_waiters"][BASELINE]["connections"], 1001)
 
-    def test_distant_server_adds_a_millisecond_to_each_round_trip(self):
+    def test_relay_adds_a_millisecond_to_each_round_trip(self):
         for library in BASELINE, "tranca":
             self.assertGreater(self.results["rtt_1ms_uncontended"][library]["p50_us"], 2000)
 
@@ -95,11 +96,11 @@ class WholeSuite(unittest.TestCase):
         self.assertIn("1/1 WATCH *", summary)
         self.assertIn("1 thread, mutex *", summary)
 
-    def test_private_servers_leave_no_files(self):
+    def test_temporary_servers_leave_no_files(self):
         self.assertEqual(list(self.directory.iterdir()), [self.path])
 
 
-class GivenServer(unittest.TestCase):
+class ExternalServer(unittest.TestCase):
     def setUp(self):
         self.socket = temporary_directory(self.addCleanup) / "redis.sock"
         command = ["redis-server", "--port", "0", "--unixsocket", self.socket, "--requirepass", "s3cret", "--save", ""]
@@ -121,7 +122,7 @@ class GivenServer(unittest.TestCase):
             self.assertIsNone(suite.poll())
         return suite
 
-    def test_only_other_keys_remain(self):
+    def test_removes_only_its_own_keys(self):
         status, output, errors = run_suite("basic|uncontended|marketplace_1_1", REDIS_URL=self.url)
         self.assertEqual(status, 0, errors)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
@@ -133,30 +134,30 @@ class GivenServer(unittest.TestCase):
         self.assertEqual(suite.wait(60), 130)
         self.assertEqual(self.redis("KEYS", "*"), "market:")
 
-    def test_server_that_dies_ends_the_run(self):
+    def test_server_crash_aborts_the_run(self):
         suite = self.start_long_run("marketplace")
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
-    def test_server_that_dies_ends_a_wait_of_tranca(self):
+    def test_server_crash_aborts_a_blocked_acquire(self):
         suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_min_time=300" + "s" * NEEDS_UNIT)
-        # The server is to die during a wait, not during a release, which is retried for a minute.
+        # The server must die during a wait, because a release would be retried for a minute.
         while not self.redis("PUBSUB", "CHANNELS"):
             self.redis("EVAL", TAKE_OVER_THE_LOCKS, "0")
             self.assertIsNone(suite.poll())
         self.server.kill()
         self.assertEqual(suite.wait(60), 1)
 
-    def test_violated_invariant_in_tranca_ends_the_run(self):
+    def test_violated_invariant_in_tranca_aborts_the_run(self):
         suite = self.start_long_run("^hand_over_1000_waiters/tranca/", "--benchmark_repetitions=100")
         deadline = time.monotonic() + 300
         while suite.poll() is None and time.monotonic() < deadline:
             self.redis("FLUSHALL")
             self.redis("CLIENT", "KILL", "TYPE", "pubsub")  # The waiters retry and find their locks free.
         self.assertEqual(suite.returncode, 1)
-        self.assertIn("broken invariant", suite.stderr.read())
+        self.assertIn("invariant violated", suite.stderr.read())
 
-    def test_failure_to_read_the_counters_ends_the_run(self):
+    def test_failure_to_read_the_counters_aborts_the_run(self):
         suite = self.start_long_run("uncontended_mutex/tranca/", "--benchmark_repetitions=10000")
         self.redis("ACL", "SETUSER", "default", "-info")
         self.assertEqual(suite.wait(60), 1)
@@ -208,7 +209,7 @@ class Peer(unittest.TestCase):
 
     def test_hang_is_reported(self):
         _, summary = self.run_peer(self.HANDSHAKE + self.START + "sleep 600", TRANCA_BENCH_PEER_TIMEOUT="1")
-        self.assertEqual(summary.count("did not respond within 1 s"), 2, "it is restarted once")
+        self.assertEqual(summary.count("did not respond within 1 s"), 2, "the peer should be restarted once")
         self.assertIn("skipped after 2 timeouts", summary)
 
     def test_invalid_output_is_reported(self):
@@ -218,7 +219,7 @@ class Peer(unittest.TestCase):
 
     def test_violated_invariant_is_reported(self):
         _, summary = self.run_peer(self.HANDSHAKE + self.RUN + "echo 1 0 0 0 30")
-        self.assertIn("broken invariant", summary)
+        self.assertIn("invariant violated", summary)
 
 
 class BusyHost(unittest.TestCase):

@@ -1,17 +1,17 @@
 #pragma once
 
-// Locks for Asio: async_acquire() takes any completion token, and async_with() runs a coroutine under a lock.
-//
-// Guarantees
-// - A handler runs on its own executor. A handler without one does not compile.
-// - A cancelled operation fails with asio::error::operation_aborted, and holds nothing.
-// - async_with() starts its body only while the lease lasts, also on an io_context with several threads.
-// - The loop may be destroyed during an operation. That ends the wait, destroys the handler and releases the lock.
-// - The client may be destroyed during an operation. A wait then fails with errc::stopped.
-//
-// Asio's own rules apply
-// - On a loop with several threads, emit a cancellation on the strand of the coroutine that it cancels.
-// - A cancellation_signal must exist for as long as its coroutine can run.
+/// @file
+/// Integration with standalone Asio and Boost.Asio.
+///
+/// Standalone Asio is used if it is installed, unless you define `TRANCA_BOOST_ASIO`. With Asio 1.22 and clang, also
+/// define `ASIO_HAS_CO_AWAIT=1`, because that version does not detect clang's coroutine support.
+///
+/// The event loop and the client may be destroyed in either order while an operation is pending. Destroying the loop
+/// ends the wait, destroys the handler and releases the lock, and destroying the client fails the wait with
+/// errc::stopped.
+///
+/// Asio's usual cancellation rules apply. On a multithreaded loop, emit a cancellation on the strand of the coroutine
+/// that it cancels, and keep a `cancellation_signal` alive for as long as its coroutine can run.
 
 #include <tranca/detail/common/require_cxx20.hpp>
 
@@ -28,8 +28,6 @@
 #include <tranca/async.hpp>
 #include <tranca/error.hpp>
 
-// Prefers standalone Asio. Define TRANCA_BOOST_ASIO to use Boost.Asio. Asio 1.22 does not know that clang has
-// coroutines: define ASIO_HAS_CO_AWAIT=1 then.
 #if !defined(TRANCA_BOOST_ASIO) && __has_include(<asio.hpp>)
 #include <asio.hpp>
 namespace tranca::inline v2::detail::net {
@@ -47,14 +45,14 @@ namespace tranca::inline v2 {
 
 namespace detail {
 
-// Owns the operations of an event loop that wait for a lock. It destroys their handlers with the loop, as Asio does,
-// because a coroutine may refer to objects that do not outlive the loop.
+// Owns the pending acquire operations of an event loop. Like Asio's own services, it destroys their handlers together
+// with the loop, because a coroutine may refer to objects that do not outlive the loop.
 class asio_operations final : public net::execution_context::service {
 public:
     using key_type = asio_operations;
     static inline net::execution_context::id id{};
 
-    // A thread of the library posts to the loop only under `mutex`, and only while the loop is open.
+    // Library threads post to the loop only while they hold `mutex` and the loop is open.
     struct state {
         std::mutex mutex;
         bool is_open = true;
@@ -81,7 +79,7 @@ private:
     }
 
     void shutdown() noexcept override {
-        std::unordered_map<const void*, std::shared_ptr<void>> abandoned;  // destroyed after the unlock
+        std::unordered_map<const void*, std::shared_ptr<void>> abandoned;  // Destroyed after the mutex is unlocked.
         const std::lock_guard lock{state_->mutex};
         state_->is_open = false;
         abandoned.swap(state_->waiting);
@@ -90,7 +88,7 @@ private:
     std::shared_ptr<state> state_{std::make_shared<state>()};
 };
 
-// Asks twice, with different defaults. Only a handler with its own executor gives the same type both times.
+// Queries the executor with two different fallbacks. The types match only if the handler has an executor of its own.
 template <class Handler>
 inline constexpr bool has_executor =
     std::is_same_v<net::associated_executor_t<Handler>,
@@ -104,10 +102,10 @@ struct asio_operation {
         : work(net::get_associated_executor(on_completion)), handler(std::move(on_completion)) {}
     asio_operation(const asio_operation&) = delete;
     asio_operation& operator=(const asio_operation&) = delete;
-    ~asio_operation() { stop.request_stop(); }  // the loop was destroyed: nobody waits any more
+    ~asio_operation() { stop.request_stop(); }  // Ends the wait if the loop is destroyed first.
 
     void complete(std::exception_ptr failure, async::guard held) {
-        if (stop.stop_requested()) {  // the cancellation may have come after the grant
+        if (stop.stop_requested()) {  // The cancellation may have arrived after the grant.
             held = {};
             failure = std::make_exception_ptr(net::system_error{net::error::operation_aborted});
         }
@@ -115,7 +113,7 @@ struct asio_operation {
         std::move(on_completion)(std::move(failure), std::move(held));
     }
 
-    net::executor_work_guard<executor_type> work;  // the loop runs until it completes
+    net::executor_work_guard<executor_type> work;  // Keeps the loop running until the operation completes.
     Handler handler;
     std::stop_source stop;
 };
@@ -126,10 +124,11 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
     auto slot = net::get_associated_cancellation_slot(handler);
     const auto operation = std::make_shared<asio_operation<Handler>>(std::move(handler));
     const auto operations = asio_operations::of(operation->work.get_executor());
-    // We never clear the slot, because its signal may be destroyed first. So its handler must not refer to the loop.
+    // The slot is never cleared, because its signal may be destroyed first. Its handler must therefore not refer to the
+    // loop.
     if (slot.is_connected())
         slot.assign([stop = operation->stop](net::cancellation_type) mutable { stop.request_stop(); });
-    // The loop owns the operation. Its address is valid only while `waiting` has it.
+    // The loop owns the operation, so this address is valid only while it is in `waiting`.
     auto* const address = operation.get();
     {
         const std::lock_guard lock{operations->mutex};
@@ -155,14 +154,30 @@ void begin_asio_operation(Handler handler, const acquirable& primitive, millisec
 
 }  // namespace detail
 
-/// Acquires any lock or semaphore. Takes any completion token of Asio: use_awaitable, deferred, use_future, a callback.
+/// Acquires any lock or semaphore as an Asio asynchronous operation.
 ///
-///     tranca::async::guard held = co_await tranca::async_acquire(invoices, 5s, asio::use_awaitable);
-///     tranca::async_acquire(invoices, 5s, asio::bind_executor(loop, callback));
+/// @code
+/// #include <tranca/asio.hpp>
 ///
-/// Completes with `void(std::exception_ptr, tranca::async::guard)`. An empty guard without an exception means that the
-/// lock was taken until the deadline. A cancellation of any type releases what was granted meanwhile, and completes
-/// with a system_error of operation_aborted. See tranca::async::acquire().
+/// asio::io_context loop;
+/// const tranca::mutex invoices{redis, "invoices"};
+/// const auto on_acquired = [](std::exception_ptr failure, tranca::async::guard held) {
+///     if (failure) std::rethrow_exception(failure);
+///     if (held) do_work();
+/// };
+/// tranca::async_acquire(invoices, 5s, asio::bind_executor(loop, on_acquired));
+/// loop.run();
+/// @endcode
+///
+/// The completion signature is `void(std::exception_ptr, tranca::async::guard)`. An empty guard without an exception
+/// means that the lock stayed busy until the timeout. A cancellation of any type completes the operation with a
+/// `system_error` for `operation_aborted`, and releases the lock if it has been granted in the meantime.
+///
+/// @param primitive The lock or semaphore to acquire.
+/// @param wait The timeout. Zero or less makes a single attempt, and `milliseconds::max()` waits indefinitely.
+/// @param token A completion token such as `use_awaitable`, `deferred` or `use_future`, or a callback. The handler runs
+///     on its associated executor, and a handler without one does not compile.
+/// @return the result that the completion token defines.
 template <class Token>
 auto async_acquire(const acquirable& primitive, milliseconds wait, Token&& token) {
     return detail::net::async_initiate<Token, void(std::exception_ptr, async::guard)>(
@@ -172,7 +187,7 @@ auto async_acquire(const acquirable& primitive, milliseconds wait, Token&& token
         token, primitive, wait);
 }
 
-/// A coroutine is no thread, so it cannot own a recursive_mutex.
+/// Deleted because a recursive_mutex is owned by a thread, and an asynchronous operation is not tied to one.
 void async_acquire(const recursive_mutex&, milliseconds, auto&&) = delete;
 
 #if defined(ASIO_HAS_CO_AWAIT) || defined(BOOST_ASIO_HAS_CO_AWAIT)
@@ -189,11 +204,11 @@ namespace detail {
 struct body_context {
     explicit body_context(const net::any_io_executor& executor) : strand(executor) {}
 
-    net::strand<net::any_io_executor> strand;  // must not outlive the loop
+    net::strand<net::any_io_executor> strand;  // Must not outlive the loop.
     net::cancellation_signal signal;
 };
 
-// Runs on the strand, after co_spawn() has connected the signal. So it cannot miss a loss.
+// Runs on the strand after co_spawn() has connected the signal, so that the loss of the lease cannot be missed.
 template <class Body>
 net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_ptr<body_context> context) {
     // Accept every type of cancellation: the caller's coroutine has already filtered them.
@@ -211,16 +226,34 @@ net::awaitable<void> run_while_held(Body& body, async::guard& held, std::shared_
 
 }  // namespace detail
 
-/// Acquires, runs the coroutine `body(tranca::async::guard&)` on a strand, and releases without waiting. Returns false
-/// if the lock was taken until the deadline. Throws what the body throws.
+/// Runs a coroutine while holding a lock, and then releases the lock in the background.
 ///
-///     bool done = co_await tranca::async_with(invoices, 5s, [&](auto& held) -> asio::awaitable<void> {
-///         co_await write(held.fence());
-///     });
+/// @code
+/// #include <tranca/asio.hpp>
 ///
-/// When the lease is lost, async_with() cancels what the body waits for, and throws lease_lost. It posts that
-/// before the key can expire, but an overloaded loop runs it late: check `held`, or pass its fence, before a write.
-/// Cancelling async_with() ends the wait with operation_aborted, or cancels the body.
+/// asio::io_context loop;
+/// const tranca::mutex invoices{redis, "invoices"};
+/// const auto body = [](tranca::async::guard& held) -> asio::awaitable<void> {
+///     write_to_storage(*held.fence());
+///     co_return;
+/// };
+/// auto done = asio::co_spawn(loop, tranca::async_with(invoices, 5s, body), asio::use_future);
+/// loop.run();
+/// done.get();  // Rethrows a failure.
+/// @endcode
+///
+/// The body starts only if the lease is still valid, even on a multithreaded loop. If the lease is lost later, the
+/// operation that the body is awaiting is canceled. That cancellation is posted before the key can expire, but an
+/// overloaded loop may run it late, so check the guard before each write or pass the fencing token along.
+///
+/// Canceling async_with() ends the wait with `operation_aborted`, or cancels the body if it has started.
+///
+/// @param primitive The lock or semaphore to acquire.
+/// @param wait The timeout for acquiring, as for async_acquire().
+/// @param body A coroutine that takes a `tranca::async::guard&`. It runs on a strand.
+/// @return true if the body ran, or false if the lock stayed busy until the timeout.
+/// @throws lease_lost if the lease is lost before the body finishes. Otherwise, exceptions from the body propagate.
+/// @throws error if acquiring fails.
 template <std::invocable<async::guard&> Body>
 detail::net::awaitable<bool> async_with(acquirable primitive, milliseconds wait, Body body) {
     namespace net = detail::net;
@@ -229,7 +262,7 @@ detail::net::awaitable<bool> async_with(acquirable primitive, milliseconds wait,
     const auto context = std::make_shared<detail::body_context>(co_await net::this_coro::executor);
     const net::cancellation_state caller_state = co_await net::this_coro::cancellation_state;
     auto caller_slot = caller_state.slot();
-    // A weak pointer, since the caller's signal owns this handler and may outlive the loop.
+    // The pointer is weak because the caller's signal owns this handler and may outlive the loop.
     if (caller_slot.is_connected())
         caller_slot.assign([weak_context = std::weak_ptr{context}](net::cancellation_type type) {
             if (const auto target = weak_context.lock())
@@ -242,12 +275,12 @@ detail::net::awaitable<bool> async_with(acquirable primitive, milliseconds wait,
     } catch (...) {
         failure = std::current_exception();
     }
-    if (!held && held.lost().stop_requested()) throw lease_lost("the lease ended before the work it protected");
+    if (!held && held.lost().stop_requested()) throw lease_lost("the lease ended before the protected work finished");
     if (failure) std::rethrow_exception(failure);
     co_return true;
 }
 
-/// See async_acquire().
+/// Deleted because a recursive_mutex is owned by a thread, and a coroutine is not tied to one.
 void async_with(const recursive_mutex&, milliseconds, auto&&) = delete;
 
 #if defined(__GNUC__) && !defined(__clang__)

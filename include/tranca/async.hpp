@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Non-blocking acquire and release for any event loop or coroutine library.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <coroutine>
@@ -12,72 +15,123 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/recursive_mutex.hpp>
 
-/// Locks for programs that must not block: for any event loop, and for any coroutine. With Asio see tranca/asio.hpp.
+/// Non-blocking operations for any event loop or coroutine library. If you use Asio, see asio.hpp instead.
 ///
-///     tranca::async::event_queue events;                       // poll its descriptor() with the program's others
-///     tranca::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, auto held) {
-///         if (held) work(std::move(held));
-///     });
+/// @code
+/// #include <poll.h>
 ///
-/// Guarantees
-/// - Completions run on the caller's executor, never on a thread of the library. Each operation completes once.
-/// - A stop request ends a wait. A lock that was granted at the same time is released before the completion runs.
-/// - The client's destructor posts all pending completions, except those of acquires and repeated releases that start
-///   after it has begun.
-/// - One thread serves all waits of a client.
-/// - An acquire that follows a release by the same client is not refused because that release is still on its way.
-/// - A guard's destructor does not block. The destructor of the client waits until its releases were sent, at most for
-///   one command time limit. A guard that outlives its client waits, too: destroy the guards first.
+/// const tranca::mutex invoices{redis, "invoices"};
+/// tranca::async::event_queue events;
+/// tranca::async::acquire(invoices, 5s, events.executor(), [](std::exception_ptr failure, tranca::async::guard held) {
+///     if (failure) std::rethrow_exception(failure);
+///     if (held) do_work();
+/// });
+///
+/// pollfd ready{events.descriptor(), POLLIN, 0};  // Normally, your event loop watches this descriptor.
+/// if (poll(&ready, 1, -1) == 1) events.run();
+/// @endcode
+///
+/// A single I/O thread serves all waits of a client. Each operation completes exactly once, on the caller's executor.
+/// An acquire that follows a release by the same client never finds the lock busy just because that release is still in
+/// flight.
+///
+/// The client's destructor posts all pending completions, except those of acquires and repeated releases that start
+/// after destruction has begun. It also waits for up to endpoint::command_timeout until background releases have been
+/// sent. Destroy guards before their client, because a guard that outlives it has to block in the same way.
 namespace tranca::inline v2::async {
 
-/// Runs a function on the event loop of the program. Called on a thread of the library. If it blocks, the later
-/// completions and events of its client wait, but no renewal does. Whatever a custom executor refers to must outlive
-/// the client, whereas an event_queue or an Asio loop may also be destroyed first.
+/// A function that schedules its argument on the application's event loop.
+///
+/// The executor is called on a library thread. If it blocks, it delays the client's later completions and events, but
+/// not lease renewal. Anything that a custom executor refers to must outlive the client, whereas an event_queue or an
+/// Asio loop may be destroyed first.
 using executor = std::function<void(std::function<void()>)>;
 
-/// As tranca::guard, but its destructor does not block: the I/O thread of the client sends the release.
-class TRANCA_API [[nodiscard("a guard that is dropped releases at once")]] guard : private tranca::guard {
+/// A guard whose destructor does not block, because the client's I/O thread sends the release.
+///
+/// The accessors and the thread safety are those of tranca::guard.
+class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard : private tranca::guard {
 public:
-    /// Holds nothing.
+    /// Creates an empty guard.
     guard() noexcept = default;
-    /// Takes over what a thread has acquired. No I/O.
+
+    /// Takes over the lock of a blocking guard, without contacting Redis.
     explicit guard(tranca::guard held) noexcept : tranca::guard(std::move(held)) {}
+
+    /// Takes over the lock of another guard, which becomes empty.
     guard(guard &&) noexcept = default;
+
+    /// Releases the current lock in the background, and takes over that of `other`.
     guard& operator=(guard&& other) noexcept;
+
+    /// Guards cannot be copied.
     guard(const guard&) = delete;
+
+    /// Guards cannot be copied.
     guard& operator=(const guard&) = delete;
+
+    /// Calls release().
     ~guard() { release(); }
 
+    /// Returns whether the lock is held and its lease is still valid.
     using tranca::guard::operator bool;
+
+    /// Returns true if the guard never acquired anything, or was moved from.
     using tranca::guard::empty;
+
+    /// Returns the fencing token, if the lock has one.
     using tranca::guard::fence;
+
+    /// Returns a stop token that is triggered when the lease is lost.
     using tranca::guard::lost;
+
+    /// Returns the numbers of the permits of a numbered semaphore.
     using tranca::guard::permit_numbers;
+
+    /// Returns the number of replicas that acknowledged the grant.
     using tranca::guard::replicas;
+
+    /// Returns the time at which the guard turns false unless the lease is renewed.
     using tranca::guard::safe_until;
 
-    /// Releases it in the background. Blocks only if its client was destroyed.
+    /// Releases the lock in the background. This blocks only if the client has been destroyed.
     void release() noexcept { release_in_background(); }
 
-    /// Releases it in the background; then `where` runs done(result).
-    /// Throws errc::no_resources, and keeps the lock, if no thread is left to call `where`.
+    /// Releases the lock in the background, and reports the outcome.
+    ///
+    /// @param where The executor on which `done` runs.
+    /// @param done Receives the outcome.
+    /// @throws error with errc::no_resources if the callback thread cannot be started. The lock is then still held.
     void release(executor where, std::function<void(release_result)> done);
 
-    /// Converts it to a tranca::guard, whose destructor may block. No I/O.
+    /// Moves the lock into a tranca::guard, whose destructor may block. This does not contact Redis.
     [[nodiscard]] tranca::guard to_blocking()&& noexcept { return std::move(*this); }
 };
 
-/// `failure` is null unless the acquire failed with an error. An empty guard: taken until the deadline, or stopped.
+/// The completion handler of acquire(). `failure` is null unless the operation failed. If it is null and the guard is
+/// empty, the lock stayed busy until the timeout or the wait was canceled.
 using completion = std::function<void(std::exception_ptr failure, guard held)>;
 
-/// Acquires any lock or semaphore. Waits for as long as `wait`: zero or less is one attempt, milliseconds::max() no
-/// limit. Returns at once. Throws errc::no_resources if no thread or descriptor is left.
+/// Starts to acquire a lock or semaphore, and returns immediately.
+///
+/// @param primitive The lock or semaphore to acquire.
+/// @param wait The timeout. Zero or less makes a single attempt, and `milliseconds::max()` waits indefinitely.
+/// @param where The executor on which `done` runs.
+/// @param done Receives the guard or the failure.
+/// @param stop Cancels the wait. A lock that is granted at the same moment is released before `done` runs.
+/// @throws error with errc::no_resources if a thread or file descriptor cannot be created, or with
+///     errc::invalid_argument if `primitive` refers to a recursive_mutex.
 TRANCA_API void acquire(const acquirable& primitive, milliseconds wait, executor where, completion done,
                         std::stop_token stop = {});
 
-/// The same for a coroutine, which `where` resumes. Returns the guard, and throws the failure.
+/// Acquires a lock or semaphore in a coroutine, as in `co_await tranca::async::acquire(lock, 5s, executor)`.
 ///
-///     tranca::async::guard held = co_await tranca::async::acquire(invoices, 5s, events.executor());
+/// @param primitive The lock or semaphore to acquire.
+/// @param wait The timeout. Zero or less makes a single attempt, and `milliseconds::max()` waits indefinitely.
+/// @param where The executor on which the coroutine resumes.
+/// @param stop Cancels the wait.
+/// @return an awaitable that yields the guard or throws the failure. The guard is empty if the lock stayed busy or the
+///     wait was canceled.
 [[nodiscard]] inline auto acquire(const acquirable& primitive, milliseconds wait, executor where,
                                   std::stop_token stop = {}) {
     struct awaitable {
@@ -90,7 +144,7 @@ TRANCA_API void acquire(const acquirable& primitive, milliseconds wait, executor
 
         [[nodiscard]] bool await_ready() const noexcept { return false; }
         void await_suspend(std::coroutine_handle<> waiting) {
-            // Once acquire() has begun, the coroutine may run on another thread and destroy this.
+            // Once acquire() has begun, the coroutine may resume on another thread and destroy this object.
             auto post = std::move(where);
             async::acquire(
                 acquirable{primitive}, wait, std::move(post),
@@ -109,27 +163,38 @@ TRANCA_API void acquire(const acquirable& primitive, milliseconds wait, executor
     return awaitable{primitive, wait, std::move(where), std::move(stop)};
 }
 
-/// A completion or a coroutine is no thread, so it cannot own a recursive_mutex.
+/// Deleted because a recursive_mutex is owned by a thread, and an asynchronous operation is not tied to one.
 void acquire(const recursive_mutex&, milliseconds, auto&&...) = delete;
 
-/// Queues completions for any event loop that can watch a descriptor: poll(), epoll, libuv, libevent, GLib, Qt. A child
-/// after fork() needs its own.
+/// Queues completions for any event loop that can watch a file descriptor, such as epoll, libuv, libevent, GLib or Qt.
+///
+/// This class is thread-safe. After fork(), the child process must create its own queue.
 class TRANCA_API event_queue {
 public:
-    /// Throws errc::no_resources if no descriptor is left.
+    /// Creates an empty queue.
+    /// @throws error with errc::no_resources if the process has run out of file descriptors.
     event_queue();
+
+    /// Discards the pending completions, which releases their locks.
     ~event_queue();
+
+    /// Queues cannot be copied or moved.
     event_queue(const event_queue&) = delete;
+
+    /// Queues cannot be copied or moved.
     event_queue& operator=(const event_queue&) = delete;
 
-    /// Readable while completions are waiting.
+    /// Returns a file descriptor that is readable while completions are pending. Do not read from it or close it.
     [[nodiscard]] int descriptor() const noexcept;
 
-    /// Runs them, and returns how many there were. Throws what one of them throws; the others then wait for the next
-    /// call.
+    /// Runs the completions that are currently pending, on the calling thread. If one of them throws, the exception
+    /// propagates and the rest stay queued for the next call.
+    ///
+    /// @return the number of completions that ran.
     std::size_t run();
 
-    /// For acquire(). May outlive the queue: completions are dropped then, and their guards release.
+    /// Returns an executor that adds completions to this queue. It may outlive the queue, in which case completions are
+    /// discarded and their locks are released.
     [[nodiscard]] async::executor executor() const;
 
 private:

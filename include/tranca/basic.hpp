@@ -1,14 +1,18 @@
 #pragma once
 
-// The basic tier: a thin hiredis connection and the six locks and semaphores of "Redis in Action", chapter 6.
-// It is header-only C++17, needs only hiredis, and starts no threads. See docs/basic.md.
+/// @file
+/// Includes the whole basic tier.
+
+/// @namespace tranca::basic
+/// The basic tier, which consists of a thin hiredis connection and the six locks and semaphores of *Redis in Action*,
+/// chapter 6. It is header-only C++17, needs only hiredis, and starts no threads.
 
 #include <tranca/detail/common/require_cxx17.hpp>
 
 #include <tranca/basic/connection.hpp>
 #include <tranca/basic/guard.hpp>
 
-// Best read in this order, because each stage fixes a failure mode of the one before it.
+// Read these in order, because each stage fixes a failure mode of the one before it.
 // clang-format off
 #include <tranca/basic/naive_lock.hpp>
 #include <tranca/basic/timeout_lock.hpp>

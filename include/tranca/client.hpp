@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// The Redis client that all locks and semaphores of the client tier use.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <chrono>
@@ -22,83 +25,113 @@ namespace detail {
 class client_state;
 }
 
-/// An account on the server.
+/// The credentials with which a connection authenticates.
 struct credentials {
-    std::string user{};                                                 ///< Empty: that of the endpoint.
-    std::string password{};                                             ///< Or a token. Empty: no AUTH is sent.
-    std::optional<std::chrono::system_clock::time_point> expires_at{};  ///< Empty: never.
+    /// The ACL user, or empty to use the one in the endpoint.
+    std::string user{};
+
+    /// The password or access token, or empty to skip authentication.
+    std::string password{};
+
+    /// The time at which the credentials expire, or empty if they never do.
+    std::optional<std::chrono::system_clock::time_point> expires_at{};
 };
 
-/// How a client behaves. Time limits are in the URL; see endpoint.
+/// Configures a client. Timeouts are part of the endpoint or its URL.
 ///
-///     const tranca::counters numbers;
-///     tranca::client redis{"redis://localhost", {.on_event = numbers, .max_idle_connections = 4}};
+/// @code
+/// const tranca::counters metrics;
+/// tranca::client monitored{url, {.on_event = metrics, .max_idle_connections = 4}};
+/// @endcode
 struct client_options {
-    /// Called for every event, such as a failure in a destructor; see event and is_failure(). Once the client, its
+    /// Receives every event, including failures that cannot be thrown; see event and is_failure(). Once the client, its
     /// locks and its guards are destroyed, no call is running or will start, and events that were still queued are
     /// dropped. The last of those destructors waits for calls on other threads, so do not hold anything that the
     /// handler needs.
     std::function<void(const event&)> on_event{};
-    /// How many connections for command(), fenced values and `replicas` stay open. Others are closed a second
-    /// after their last use.
+
+    /// The number of idle connections that stay in the pool for client::command(), fenced values and the `replicas`
+    /// option. Any others are closed one second after their last use.
     std::size_t max_idle_connections = 16;
-    /// A connection that was idle for longer is not used again: firewalls and load balancers forget such connections
-    /// silently.
+
+    /// The idle time after which a connection is no longer reused, because firewalls and load balancers silently drop
+    /// idle connections.
     timespan max_idle_time{milliseconds{60'000}};
-    /// Fences still grow if the server's clock is set back by less than this. The server keeps the last fence of a name
-    /// for that long, in about 250 bytes. A quorum_mutex always keeps it for 15 minutes. A semaphore's recorded limit
-    /// also outlasts its last lease by this time; see semaphore.
+
+    /// The largest backward step of the server's clock across which fencing tokens still increase.
+    ///
+    /// The server remembers the last fencing token of each lock for this long, which takes about 250 bytes, except that
+    /// a quorum_mutex always uses 15 minutes. A semaphore's recorded limit also outlasts its last lease by this time.
     timespan max_clock_setback{milliseconds{30'000}};
-    /// For passwords that change, such as IAM or Entra tokens. It replaces the endpoint's password, but not that of the
-    /// sentinels. It is called for each new connection, on a thread of its own, and never twice at the same time.
-    /// Open connections are replaced without a gap after three quarters of the time until `expires_at`.
-    /// If it is slow or throws, the last credentials are tried. A call may still run after the client is destroyed.
+
+    /// Provides rotating credentials, such as IAM or Entra tokens, in place of endpoint::password.
+    ///
+    /// The function is called for each new connection, on a separate thread and never concurrently. If it is slow or
+    /// throws, the previous credentials are tried. Open connections are replaced without interruption after three
+    /// quarters of the time until `expires_at`. A call may still be running after the client has been destroyed.
     std::function<tranca::credentials()> credentials{};
-    /// Like `credentials`, but for the sentinels. It replaces endpoint::sentinel_password.
+
+    /// Provides rotating credentials in place of endpoint::sentinel_password, in the same way as `credentials`.
     std::function<tranca::credentials()> sentinel_credentials{};
 };
 
-/// The connections to Redis that locks share. Most processes need one client.
+/// Manages the Redis connections and background threads that locks share. Most processes need only one client.
 ///
-///     tranca::client redis{"redis://localhost:6379"};
-///     tranca::mutex invoices{redis, "invoices"};
-///     redis.command("PING");
-///     tranca::client watched{"redis-sentinel://s1,s2,s3/mymaster"};   // finds the master, and follows a failover
-///     tranca::client all{"redis-cluster://n1,n2,n3"};                  // finds the node of each key
+/// @code
+/// tranca::client redis{url};  // For example, "redis://localhost:6379" or "redis-cluster://n1,n2,n3".
+/// redis.command("PING");      // Optional, but detects a wrong address or password early.
+/// const tranca::mutex invoices{redis, "invoices"};
+/// @endcode
 ///
-/// Guarantees
-/// - Any number of threads may use it, but not while it is moved.
-/// - All locks, threads and waiters share two connections for each server: one for requests, one for notices.
-///   Only command(), transaction(), find_locks(), fenced values and the `replicas` option open more.
-/// - Destroying it ends all waits with errc::stopped. Guards that are still held can be released afterwards.
-///   For that reason, a lock that is made from a temporary client does not compile.
-/// - The destructor passes every pending completion to its executor before it returns, so it must not be called while
-///   holding anything that an executor or event handler needs. It may be called from within either.
-/// - Its threads have ended once it is destroyed, together with its locks and guards. Only a name look-up or a call of
-///   client_options::credentials may go on. A plug-in that contains tranca stays mapped after dlclose().
-/// - A child made by fork() uses new connections, and leaves those of its parent alone.
-/// - Waits, renewals and releases follow a failover of Sentinel or Cluster, and a change of a server's DNS name.
+/// **Connections.** The client connects on first use. All locks share two connections per server, one for requests and
+/// one for Pub/Sub notifications. Only command(), transaction(), find_locks(), fenced values and the `replicas` option
+/// open more. After fork(), the child opens new connections and leaves those of its parent alone.
 ///
-/// Not guaranteed
-/// - That the server exists: the first command finds out.
-/// - Service while a hash slot of a Cluster moves. Its locks are kept, but waits and releases are retried until then.
-/// - Exclusion over a failover. The new master may lack the last grants, and an old master that is cut off continues to
-///   grant to clients that reach it. Fences still grow; see also the `replicas` option of each lock.
+/// **Failover.** Waits, renewals and releases follow a Sentinel or Cluster failover and a change of the server's DNS
+/// record. While a Cluster hash slot migrates, its locks are kept, but waits and releases may have to retry until the
+/// migration ends. Mutual exclusion is not guaranteed across a failover, because the new master may lack the latest
+/// grants, and a partitioned old master keeps granting locks to the clients that reach it. Fencing tokens still
+/// increase unless the new master's clock is behind, and the `replicas` option reduces the risk.
+///
+/// **Thread safety.** Any number of threads may use a client concurrently, except while it is being moved.
 class TRANCA_API client {
 public:
-    /// Takes the URL of an endpoint. Throws errc::invalid_url or errc::invalid_argument. No I/O.
+    /// Creates a client from a URL, without connecting.
+    ///
+    /// @param url The address and connection settings, in the format that endpoint describes.
+    /// @param options The event handler, credential providers and other settings.
+    /// @throws error with errc::invalid_url for a malformed URL, or errc::invalid_argument for an invalid setting.
     explicit client(std::string_view url, client_options options = {});
 
-    /// Throws errc::invalid_argument. No I/O.
+    /// Creates a client from an endpoint, without connecting.
+    ///
+    /// @param where The address and connection settings.
+    /// @param options The event handler, credential providers and other settings.
+    /// @throws error with errc::invalid_argument for an invalid setting.
     explicit client(endpoint where, client_options options = {});
 
+    /// Takes over another client, whose locks and guards keep working.
     client(client&&) noexcept = default;
+
+    /// Shuts this client down as the destructor does, and takes over `other`.
     client& operator=(client&& other) noexcept;
+
+    /// Ends all waits with errc::stopped. Guards that are still held can be released afterward.
+    ///
+    /// The destructor passes every pending completion to its executor before it returns, so do not call it while
+    /// holding anything that an executor or event handler needs. It may be called from within either.
+    ///
+    /// The background threads have ended once the client, its locks and its guards are all destroyed. Only DNS
+    /// resolution or a call of client_options::credentials may still be running. A plugin that contains tranca stays
+    /// mapped after dlclose().
     ~client();
 
     /// Runs one command on a pooled connection, in one round trip. It is not repeated if its reply is lost.
     ///
     /// In a Cluster, the first key selects the node, and a command without a key goes to the node of hash slot 0.
+    ///
+    /// @param arguments The name of the command, followed by its arguments.
+    /// @return the reply.
     /// @throws error for an error reply or a failed connection; `in_doubt()` tells whether the command may have run.
     ///         Commands that change the state of a connection, such as SELECT, MULTI, WATCH and SUBSCRIBE, are rejected
     ///         with errc::invalid_argument before anything is sent.
@@ -107,25 +140,34 @@ public:
         return run(request{arguments...});
     }
 
-    /// The same for a request made before.
+    /// Runs a prepared request in the same way as command().
+    ///
+    /// @param command A request with exactly one command.
+    /// @return the reply.
+    /// @throws error as command() does, or with errc::invalid_argument for any other number of commands.
     reply run(const request& command);
 
-    /// Runs commands between MULTI and EXEC, and returns the replies to them. Throws error replies. One round
-    /// trip. In a Cluster all keys must share a slot. Rejects the same commands as command().
+    /// Runs commands atomically between MULTI and EXEC, in one round trip.
+    ///
+    /// @param commands The commands to run. In a Cluster, all their keys must be in the same hash slot.
+    /// @return an array with one reply per command.
+    /// @throws error as command() does.
     reply transaction(const request& commands);
 
-    /// The settings it was made with.
+    /// Returns the endpoint with which the client was created.
     [[nodiscard]] const endpoint& where() const noexcept;
 
-    /// The last known server. With Sentinel: the master found last; in a Cluster: the node of
-    /// `slot_key`. Without a host: not known yet. No I/O.
+    /// Returns the last known server, such as the current Sentinel master, without contacting Redis.
+    ///
+    /// @param slot_key In a Cluster, the key whose node to return.
+    /// @return an endpoint for that single server. Its host is empty if the server has not been discovered yet.
     [[nodiscard]] endpoint server(std::string_view slot_key = {}) const;
 
 private:
     friend struct detail::internals;
 
     std::shared_ptr<detail::client_state> state_;
-    std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
+    std::shared_ptr<void> event_scope_;  // See client_state::open_event_scope().
 };
 
 }  // namespace tranca::inline v2

@@ -1,6 +1,7 @@
 #pragma once
 
-// Keys, and the requests and replies of commands that you send yourself: see client::command().
+/// @file
+/// Redis keys, and the requests and replies of commands that the application sends through a client.
 
 #include <tranca/detail/common/require_cxx20.hpp>
 
@@ -24,71 +25,80 @@ class script;
 class token;
 }  // namespace detail
 
-/// The name of something in Redis: any bytes, used as they are. It does not convert to or from a string, so that it
-/// cannot be confused with a token.
+/// A binary-safe Redis key. It does not convert implicitly to or from a string, so that it cannot be confused with an
+/// owner token. Any number of threads may read a key concurrently.
 ///
-///     tranca::key name{"lock:invoice 7%"};
-///     name.printable();   // lock:invoice 7%  - for error texts: short, with unusual bytes escaped
+/// @code
+/// const tranca::key name{"lock:invoices"};
+/// redis.command("PTTL", name);
+/// @endcode
 class TRANCA_API key {
 public:
-    /// The longest key accepted, in bytes; Redis takes more, but a longer lock name is surely a mistake.
+    /// The maximum length of a key in bytes. Redis allows more, but a longer lock name is almost certainly a mistake.
     static constexpr std::size_t max_size = std::size_t{1} << 20;
 
-    /// Throws errc::invalid_argument if `bytes` is empty or longer than max_size. No I/O.
+    /// Creates a key that consists of exactly these bytes.
+    /// @throws error with errc::invalid_argument if `bytes` is empty or longer than max_size.
     explicit key(std::string bytes);
 
-    /// As it is in Redis. No I/O.
+    /// Returns the key as it is stored in Redis.
     [[nodiscard]] std::string_view bytes() const noexcept { return bytes_; }
 
-    /// For people: odd bytes in hexadecimal, shortened to about 100 characters. No I/O.
+    /// Formats the key for messages, with unprintable bytes escaped and a length of at most 100 characters.
     [[nodiscard]] std::string printable() const;
 
+    /// Compares two keys byte by byte.
     friend bool operator==(const key&, const key&) = default;
 
 private:
     std::string bytes_;
 };
 
-/// The types of a command's arguments: text, whole numbers, keys and milliseconds.
+/// A type that can be an argument of a command: a string, an integer, a key or a duration in milliseconds.
 template <class T>
 concept request_argument = (std::convertible_to<const T&, std::string_view> && !std::same_as<T, std::nullptr_t>) ||
                            (std::integral<T> && !std::same_as<T, bool>) || std::same_as<T, key> ||
                            std::same_as<T, detail::token> || std::derived_from<T, std::chrono::milliseconds>;
 
-/// One command for Redis or a pipeline of several. Arguments may hold any bytes. Not thread-safe; no I/O.
+/// One or more encoded Redis commands, whose arguments are binary-safe. This class is not thread-safe.
 ///
-///     tranca::request one{"SET", name, token, "NX", "PX", 10'000};
-///     tranca::request two{"GET", "a"};
-///     two.add("PTTL", "a");                  // a pipeline: two commands, one write
+/// @code
+/// tranca::request commands{"INCR", "visits"};
+/// commands.add("PEXPIRE", "visits", 10'000);
+/// redis.transaction(commands);
+/// @endcode
 class TRANCA_API request {
 public:
+    /// Creates a request without any commands.
     request() = default;
 
-    /// One command, as `request{"GET", "a"}`.
+    /// Creates a request with one command, from its name followed by its arguments.
     template <request_argument... Arguments>
         requires(sizeof...(Arguments) > 0)
     explicit request(const Arguments&... arguments) { add(arguments...); }
 
-    /// Appends a command.
+    /// Appends a command, given as its name followed by its arguments, and returns this request.
     template <request_argument... Arguments>
         requires(sizeof...(Arguments) > 0)
     request& add(const Arguments&... arguments) { return add_all(std::array{std::string_view{text_of(arguments)}...}); }
 
-    /// Appends a command whose number of arguments is known at run time only. Throws errc::invalid_argument if there
-    /// are none: the server would not reply.
+    /// Appends a command whose number of arguments is known only at run time, and returns this request.
+    /// @throws error with errc::invalid_argument if `arguments` is empty, because the server would not reply.
     request& add_all(std::span<const std::string_view> arguments);
 
-    /// Appends the commands of another request.
+    /// Appends the commands of another request, and returns this request.
     request& add_request(const request& other);
 
-    /// How many commands there are.
+    /// Returns the number of commands.
     [[nodiscard]] std::size_t size() const noexcept { return size_; }
 
-    /// What goes over the wire.
+    /// Returns the commands in the Redis wire format, RESP.
     [[nodiscard]] std::string_view bytes() const noexcept { return buffer_; }
 
-    /// For people: a command's name and its key, as in `SET "lock:a"`; never another argument, since those may be
-    /// tokens or passwords. For MULTI it is the command that follows.
+    /// Describes a command for messages by its name and key, as in `SET "lock:a"`. Other arguments are omitted because
+    /// they may be owner tokens or passwords.
+    ///
+    /// @param index The zero-based position of the command. For MULTI, the command after it is described.
     [[nodiscard]] std::string describe(std::size_t index = 0) const;
 
 private:
@@ -102,55 +112,69 @@ private:
 
     std::string buffer_;  // The commands, encoded in RESP.
     std::size_t size_ = 0;
-    const detail::script* script_ = nullptr;  // set if script::call() made the first command
+    const detail::script* script_ = nullptr;  // Set if script::call() created the first command.
 };
 
-/// Points to a reply or to an element of one. As cheap to copy as a pointer; no I/O.
+/// A non-owning view of a reply or of one of its elements. It is as cheap to copy as a pointer, and must not outlive
+/// the reply. Any number of threads may read it concurrently.
 class TRANCA_API reply_view {
 public:
-    /// The types of the Redis protocol.
-    enum class kind { nil, integer, text, status, error, array };
+    /// The reply types of the Redis protocol.
+    enum class kind {
+        nil,      ///< No value, as for a missing key.
+        integer,  ///< A signed 64-bit integer.
+        text,     ///< A bulk string.
+        status,   ///< A simple string, such as "OK".
+        error,    ///< An error message.
+        array,    ///< A sequence of replies.
+    };
 
-    /// Its type.
+    /// Returns the type of the reply.
     [[nodiscard]] kind type() const noexcept;
 
-    /// Nothing was there.
+    /// Returns whether the reply is nil, as for a missing key.
     [[nodiscard]] bool is_nil() const noexcept { return type() == kind::nil; }
 
-    /// The server refused the command; text() says why.
+    /// Returns whether the reply is an error, whose message is text().
     [[nodiscard]] bool is_error() const noexcept { return type() == kind::error; }
 
-    /// True for the status reply "OK".
+    /// Returns whether the reply is the status "OK".
     [[nodiscard]] bool is_ok() const noexcept;
 
-    /// The number; throws errc::protocol if this is not an integer reply.
+    /// Returns the value of an integer reply.
+    /// @throws error with errc::protocol for any other type.
     [[nodiscard]] std::int64_t integer() const;
 
-    /// The bytes of a text, status or error reply; throws errc::protocol for any other kind.
+    /// Returns the bytes of a string, status or error reply.
+    /// @throws error with errc::protocol for any other type.
     [[nodiscard]] std::string_view text() const;
 
-    /// How many elements an array has; throws errc::protocol if this is not an array.
+    /// Returns the number of elements of an array.
+    /// @throws error with errc::protocol for any other type.
     [[nodiscard]] std::size_t size() const;
 
-    /// An element of an array; throws errc::protocol if there is none.
+    /// Returns an element of an array.
+    /// @throws error with errc::protocol if the reply is not an array or `index` is out of range.
     [[nodiscard]] reply_view operator[](std::size_t index) const;
 
 protected:
-    /// `raw` must outlive it.
+    /// Creates a view of `raw`, which must outlive it.
     explicit reply_view(const redisReply* raw) noexcept : raw_(raw) {}
 
 private:
     const redisReply* raw_;
 };
 
-/// A reply of Redis, and the memory it lives in. Move-only.
+/// Owns a reply from Redis. A reply is move-only, and any number of threads may read it concurrently.
 ///
-///     auto value = redis.command("GET", "a");
-///     if (!value.is_nil()) use(value.text());
+/// @code
+/// const tranca::reply value = redis.command("GET", "greeting");
+/// if (!value.is_nil()) do_work(value.text());
+/// @endcode
 ///
-/// Asking for the wrong kind throws errc::protocol. The kinds of RESP3 are read as those of RESP2: maps and sets are
-/// arrays, doubles and big numbers text, booleans integers, null is nil. Pushes are skipped. A reply_view must not
-/// outlive its reply.
+/// An accessor throws an error with errc::protocol if the reply has another type. RESP3 types are mapped to those of
+/// RESP2, so maps and sets become arrays, doubles and big numbers become strings, booleans become integers, and null
+/// becomes nil. Push messages are skipped.
 class TRANCA_API reply : public reply_view {
 public:
     /// Returns the bytes of a string, status or error reply, which stay valid for as long as this object.
@@ -167,6 +191,8 @@ public:
         reply_view::operator=(reply_view::operator[](index));
         return std::move(*this);
     }
+
+    /// Deleted because the element could not take over the memory of a const temporary, and would dangle.
     reply operator[](std::size_t index) const&& = delete;
 
 private:
@@ -174,11 +200,11 @@ private:
 
     explicit reply(redisReply* raw) noexcept : reply_view(raw), memory_(raw) {}
 
-    struct freed_by_hiredis {
+    struct hiredis_deleter {
         void operator()(redisReply* raw) const noexcept;
     };
 
-    std::unique_ptr<redisReply, freed_by_hiredis> memory_;
+    std::unique_ptr<redisReply, hiredis_deleter> memory_;
 };
 
 }  // namespace tranca::inline v2

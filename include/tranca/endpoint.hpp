@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Server addresses, connection settings and their URL format.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <compare>
@@ -13,93 +16,156 @@
 
 namespace tranca::inline v2 {
 
-/// How a TLS session is made. Certificate files are PEM. A new connection reads them again if they have changed.
+/// Configures TLS. All files are in PEM format, and a new connection reloads them if they have changed.
 struct tls_options {
-    std::string ca_file{};       ///< Trusted authorities; empty (with ca_directory empty): those of the system.
-    std::string ca_directory{};  ///< The same as a directory of hashed names.
-    std::string certificate{};   ///< Our own certificate, where the server asks for one.
-    std::string private_key{};   ///< The key of `certificate`.
-    std::string server_name{};   ///< For SNI and the name check; empty: the host.
-    bool verify = true;          ///< Off only for tests: anybody can then pretend to be the server.
+    /// The trusted CA certificates. If this and `ca_directory` are empty, the system's trust store is used.
+    std::string ca_file{};
+
+    /// A directory of trusted CA certificates with OpenSSL's hashed file names.
+    std::string ca_directory{};
+
+    /// The client certificate, for servers that require mutual TLS.
+    std::string certificate{};
+
+    /// The private key of the client certificate.
+    std::string private_key{};
+
+    /// The name for SNI and host name verification, or empty to use the host.
+    std::string server_name{};
+
+    /// Whether to verify the server's certificate. Disable this only in tests, because it allows impersonation.
+    bool verify = true;
 };
 
-/// Where Redis is, an account on it, and the time limits for talking to it.
+/// The address of a Redis deployment, together with the credentials and timeouts for connecting to it.
 ///
-///     cache.example.com:6379  or  tcp://cache.example.com:6379                 the same as with redis://
-///     redis://worker:p%40ss@cache.example.com:6380/5?command_timeout=200ms     one server
-///     rediss://cache.example.com?ca_file=/etc/ssl/redis-ca.pem                 with TLS
-///     unix:///run/redis/redis.sock?db=2                                        a socket
-///     redis-sentinel://worker:p%40ss@s1.example.com,s2.example.com:26380/mymaster/5
-///     redis-cluster://worker:p%40ss@n1.example.com,n2.example.com:7000
+/// Either assign the fields directly, or parse one of these URL forms:
 ///
-/// Options in the URL: db, client_name, password_file, and connect_timeout, command_timeout and check_every with their
-/// unit (`500ms`, `2s`); with TLS (rediss://, rediss-sentinel://, rediss-cluster://) ca_file, ca_directory,
-/// certificate, private_key, server_name and verify (yes or no); with Sentinel or Cluster address_map; with Sentinel
-/// sentinel_user, sentinel_password, sentinel_password_file and sentinel_timeout.
+/// @verbatim
+/// redis://worker:p%40ss@cache.example.com:6380/5?command_timeout=200ms     a single server
+/// cache.example.com:6379  or  tcp://cache.example.com:6379                 equivalent to redis://
+/// rediss://cache.example.com?ca_file=/etc/ssl/redis-ca.pem                 TLS
+/// unix:///run/redis/redis.sock?db=2                                        a Unix socket
+/// redis-sentinel://worker:p%40ss@s1.example.com,s2.example.com:26380/mymaster/5
+/// redis-cluster://worker:p%40ss@n1.example.com,n2.example.com:7000
+/// @endverbatim
 ///
-/// User and password are percent-encoded, and so is an @ anywhere else; a plus stays a plus. No password appears in any
-/// text. Nothing is looked up here: the first command finds out whether the host exists.
+/// A URL accepts the following query parameters. Durations need a unit, as in `500ms` or `2s`.
+/// - Any URL: `db`, `client_name`, `password_file`, `connect_timeout`, `command_timeout` and `check_every`.
+/// - TLS (`rediss`, `rediss-sentinel` and `rediss-cluster`): `ca_file`, `ca_directory`, `certificate`, `private_key`,
+///   `server_name` and `verify` (`yes` or `no`).
+/// - Sentinel and Cluster: `address_map`.
+/// - Sentinel: `sentinel_user`, `sentinel_password`, `sentinel_password_file` and `sentinel_timeout`.
+///
+/// Percent-encode the user, the password, and an at sign anywhere else. A plus sign is not decoded as a space.
+/// Passwords never appear in messages.
+///
+/// An endpoint is a plain value that performs no I/O, so an unknown host is detected only by the first command.
 struct TRANCA_API endpoint {
-    /// How a server is reached.
-    enum class transport { tcp, tls, unix_socket };
-
-    /// How the servers are found.
-    enum class deployment {
-        single,    ///< One server, at `host` and `port` or `path`.
-        sentinel,  ///< `seeds` are sentinels, who know the master.
-        cluster,   ///< `seeds` are some nodes of a Redis Cluster, who know the others.
+    /// The type of connection to a server.
+    enum class transport {
+        tcp,          ///< Unencrypted TCP.
+        tls,          ///< TLS over TCP.
+        unix_socket,  ///< A Unix domain socket.
     };
 
-    /// One server or sentinel.
-    struct address {
-        std::string host{};      ///< Name or address; IPv6 without brackets.
-        std::uint16_t port = 0;  ///< Required. Usually 6379, of a sentinel 26379.
+    /// The type of deployment, which determines how servers are discovered.
+    enum class deployment {
+        single,    ///< One server, at `host` and `port` or `path`.
+        sentinel,  ///< A master that is discovered through the sentinels in `seeds`.
+        cluster,   ///< A Redis Cluster that is discovered through the nodes in `seeds`.
+    };
 
+    /// The network address of a server or sentinel.
+    struct address {
+        std::string host{};      ///< A host name or an IP address. Write IPv6 addresses without brackets.
+        std::uint16_t port = 0;  ///< The TCP port, which is required. It is usually 6379, or 26379 for a sentinel.
+
+        /// Orders addresses by host and then by port.
         friend auto operator<=>(const address&, const address&) = default;
     };
 
-    transport kind = transport::tcp;  ///< Decides which of the other members count.
-    std::string host = "127.0.0.1";   ///< Name or address; IPv6 without brackets. Only of a single server.
-    std::uint16_t port = 6379;        ///< Only of a single server.
-    std::string path{};               ///< Of the socket; only for unix_socket.
-    std::string user{};               ///< ACL user; empty: the default user.
-    std::string password{};           ///< Verbatim; empty: no AUTH is sent.
-    std::string password_file{};      ///< Its first line replaces `password`. It is read for each new connection.
-    int database = 0;                 ///< SELECTed on every connection, also on reconnects. A Cluster has only 0.
-    std::string client_name{};        ///< CLIENT SETNAME; empty: not sent. Must be printable ASCII without spaces.
-    timespan connect_timeout{milliseconds{1'000}};  ///< For the socket, TLS and the handshake commands together.
-    timespan command_timeout{milliseconds{1'000}};  ///< From sending a command to its reply.
-    tls_options tls{};                              ///< Only for transport::tls.
+    /// The type of connection, which determines which other fields apply.
+    transport kind = transport::tcp;
 
-    deployment servers = deployment::single;  ///< One server, Sentinel or Cluster.
-    std::vector<address> seeds{};     ///< Sentinels or Cluster nodes. A DNS name stands for all of its addresses.
-    std::string master_name{};        ///< As in the sentinels' `sentinel monitor NAME ...`.
-    std::string sentinel_user{};      ///< ACL user on the sentinels; empty: the default user.
-    std::string sentinel_password{};  ///< Of the sentinels; empty: no AUTH is sent to them.
+    /// The host name or IP address of a single server. Write IPv6 addresses without brackets.
+    std::string host = "127.0.0.1";
+
+    /// The TCP port of a single server.
+    std::uint16_t port = 6379;
+
+    /// The path of the socket, for transport::unix_socket.
+    std::string path{};
+
+    /// The ACL user, or empty for the default user.
+    std::string user{};
+
+    /// The password without percent-encoding, or empty to skip authentication.
+    std::string password{};
+
+    /// A file whose first line replaces `password`. It is read for each new connection.
+    std::string password_file{};
+
+    /// The database that every connection selects. A Cluster has only database 0.
+    int database = 0;
+
+    /// The name for CLIENT SETNAME, in printable ASCII without spaces, or empty to set none.
+    std::string client_name{};
+
+    /// The total timeout for connecting, the TLS handshake and setup commands such as AUTH.
+    timespan connect_timeout{milliseconds{1'000}};
+
+    /// The timeout from sending a command to receiving its reply.
+    timespan command_timeout{milliseconds{1'000}};
+
+    /// The TLS settings, for transport::tls.
+    tls_options tls{};
+
+    /// Selects a single server, Sentinel or Cluster.
+    deployment servers = deployment::single;
+
+    /// The sentinels or Cluster nodes to contact first. A DNS name stands for all of its addresses.
+    std::vector<address> seeds{};
+
+    /// The name under which the sentinels monitor the master.
+    std::string master_name{};
+
+    /// The ACL user on the sentinels, or empty for the default user.
+    std::string sentinel_user{};
+
+    /// The password of the sentinels, or empty to skip authentication with them.
+    std::string sentinel_password{};
+
     /// How long one sentinel may take to connect and reply. A whole round of discovery ends after connect_timeout or
     /// command_timeout, whichever is longer.
     timespan sentinel_timeout{milliseconds{500}};
+
     /// How long a route stays trusted without a reply. After that, an acquire first confirms it with the sentinels,
     /// the Cluster or DNS. A client that is in use also polls its sentinels at this interval, and a Cluster or DNS at
     /// five times this interval. With 0, the client looks for its server only after a failure or for a new connection.
     timespan check_every{milliseconds{1'000}};
+
     /// A file whose first line replaces `sentinel_password`. It is read for each new connection.
     std::string sentinel_password_file{};
+
     /// Translates the addresses that sentinels and Cluster nodes announce, for Docker, NAT and port forwarding. A key
     /// with port 0 matches every port of its host, and a value with port 0 keeps the announced port. TLS verifies the
     /// translated host. In a URL: `address_map=172.17.0.2:6379=localhost:7000,redis-1=localhost`.
     std::map<address, address> address_map{};
 
-    /// Reads a URL. Throws errc::invalid_url or errc::invalid_argument; the text never holds the password. No I/O.
+    /// Parses a URL in one of the forms that the class description lists.
+    /// @throws error with errc::invalid_url for a malformed URL, or errc::invalid_argument for an invalid setting. The
+    ///     message never contains the password.
     [[nodiscard]] static endpoint parse(std::string_view url);
 
-    /// Throws errc::invalid_argument if a member is out of range. No I/O.
+    /// Checks that all fields are valid. The constructor of client does this too.
+    /// @throws error with errc::invalid_argument for an invalid field.
     void validate() const;
 
-    /// Returns the same settings for one announced server, such as a Cluster node. Applies `address_map`. No I/O.
+    /// Returns a copy of these settings for one announced server, such as a Cluster node, with `address_map` applied.
     [[nodiscard]] endpoint at(const address& server) const;
 
-    /// For people: "redis://worker@host:6380/5", without any password. No I/O.
+    /// Formats the endpoint for messages, as a URL without any password.
     [[nodiscard]] std::string printable() const;
 };
 

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// The exceptions of both tiers.
+
 #include <tranca/detail/common/require_cxx17.hpp>
 
 #include <memory>
@@ -17,14 +20,14 @@ inline namespace v2 {
 
 /// Converts an error_kind to std::error_condition, which calls this function implicitly.
 [[nodiscard]] TRANCA_API inline std::error_condition make_error_condition(error_kind kind) noexcept {
-    static const std::error_category& category = detail::lasting_instance<detail::kind_category>();
+    static const std::error_category& category = detail::immortal_instance<detail::kind_category>();
     return {static_cast<int>(kind), category};
 }
 
 /// Returns the category of `errc`, whose name is "tranca".
 [[nodiscard]] TRANCA_API inline const std::error_category& error_category() noexcept {
     static const std::error_category& category =
-        detail::lasting_instance<detail::errc_category>(make_error_condition(error_kind::temporary).category());
+        detail::immortal_instance<detail::errc_category>(make_error_condition(error_kind::temporary).category());
     return category;
 }
 
@@ -47,53 +50,67 @@ inline namespace v2 {
 #ifndef __cpp_impl_three_way_comparison  // C++20 derives these from the above.
 /// Negates the corresponding equality test.
 [[nodiscard]] inline bool operator!=(const std::error_code& code, errc reason) noexcept { return !(code == reason); }
+
 /// Negates the corresponding equality test.
 [[nodiscard]] inline bool operator!=(const std::error_code& code, error_kind kind) noexcept { return !(code == kind); }
 #endif
 
-/// May the failed command have taken effect? A type instead of a bool, so that call sites can be read.
-enum class effect { none, in_doubt };
+/// Indicates whether a failed command may have taken effect.
+enum class effect {
+    none,      ///< The command had no effect.
+    in_doubt,  ///< The command may have run, for example because only its reply was lost.
+};
 
-/// The exception that everything in this library throws.
+/// The exception with which both tiers report failures.
 ///
-///     try { lock.acquire(); }
-///     catch (const tranca::error& failure) { if (failure.in_doubt()) check_the_ledger(); }
+/// @code
+/// #include <iostream>
 ///
-/// Guarantees
-/// - A lock that is taken is never an exception: the try_ forms return an empty guard.
-/// - Each text names the operation and the key or option. None has a password or a token.
+/// const tranca::mutex invoices{redis, "invoices"};
+/// try {
+///     if (auto held = invoices.try_acquire()) do_work();
+/// } catch (const tranca::error& failure) {
+///     if (!failure.temporary()) throw;
+///     std::cerr << "will retry later: " << failure.what() << std::endl;
+/// }
+/// @endcode
 ///
-/// Not guaranteed
-/// - That a command which failed had no effect. Ask in_doubt().
+/// A busy lock is not an error, and is reported as an empty guard instead. The message names the operation and the key
+/// or option, and never contains a password or an owner token. A failed command may still have taken effect, which
+/// in_doubt() indicates. Any number of threads may read an error concurrently.
 class TRANCA_API error : public std::system_error {
 public:
-    /// `text` says what was being done and to which key or option.
+    /// Creates an error.
+    ///
+    /// @param code The cause.
+    /// @param text A description of the operation, including the key or option that it involved.
+    /// @param outcome Whether the command may have taken effect.
     error(errc code, const std::string& text, effect outcome = effect::none)
         : std::system_error(make_error_code(code), detail::without_code_message(code, text)),
           text_(std::make_shared<const std::string>(detail::without_code_message(code, text))),
           outcome_(outcome) {}
 
-    /// True if the command may have taken effect although no reply was seen. No I/O.
+    /// Returns whether the command may have taken effect despite the failure.
     [[nodiscard]] bool in_doubt() const noexcept { return outcome_ == effect::in_doubt; }
 
-    /// True whenever a retry may help: `code() == error_kind::temporary`. No I/O.
+    /// Returns whether a retry may succeed. This is equivalent to `code() == error_kind::temporary`.
     [[nodiscard]] bool temporary() const noexcept { return code() == error_kind::temporary; }
 
-    /// What was being done, to which key, and why it failed, without code().message(). No I/O.
+    /// Returns the message without the generic description of the error code that what() appends.
     [[nodiscard]] const std::string& text() const noexcept { return *text_; }
 
-    /// The same as `code()`, as our own enumeration. No I/O.
+    /// Returns the error code as an errc, for example for a switch statement.
     [[nodiscard]] errc reason() const noexcept { return static_cast<errc>(code().value()); }
 
 private:
-    std::shared_ptr<const std::string> text_;  // shared, so that copying an exception cannot throw
+    std::shared_ptr<const std::string> text_;  // Shared, so that copying an exception cannot throw.
     effect outcome_;
 };
 
-/// Thrown when work ran longer than the lease that protected it.
+/// The exception that is thrown when a lease ends before the work that it protects.
 class TRANCA_API lease_lost : public error {
 public:
-    /// `text`: whose lease it was.
+    /// Creates an error with errc::lease_lost and the message `text`.
     explicit lease_lost(const std::string& text) : error(errc::lease_lost, text) {}
 };
 

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Events and Prometheus metrics for monitoring locks.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <chrono>
@@ -14,102 +17,137 @@
 
 namespace tranca::inline v2 {
 
-/// Something that happened to a lock. The views are valid during the call only.
+/// An event that a client reports to client_options::on_event. Its string views are valid only during that call.
 ///
-///     tranca::client redis{url, {.on_event = [](const tranca::event& e) {
-///         if (is_failure(e.type)) log(to_string(e.type), e.key, e.detail);
-///     }}};
+/// @code
+/// #include <iostream>
 ///
-/// Guarantees
-/// - A handler only observes: setting one changes no request and no result.
-/// - Each event is reported once at most, and never while the library holds a lock. No text has a password or a token.
+/// const auto log_failures = [](const tranca::event& e) {
+///     if (is_failure(e.type)) std::cerr << to_string(e.type) << " " << e.key << ": " << e.detail << std::endl;
+/// };
+/// tranca::client monitored{url, {.on_event = log_failures}};
+/// @endcode
 ///
-/// Not guaranteed
-/// - A particular thread: callbacks must be thread-safe. What on_event throws is dropped.
-/// - That a slow callback delays nothing. It delays the call that reports the event, or else the later events of its
-///   client. Unless the event is a failure, it also delays asynchronous completions. It delays no renewal or lost().
+/// Installing a handler does not change any request or result. Each event is reported at most once, never while the
+/// library holds an internal mutex, and without passwords or owner tokens.
+///
+/// The handler may run on any thread, so it must be thread-safe. Its exceptions are ignored. A slow handler delays
+/// either the call that reports the event or the client's later events. Unless the event is a failure, it also delays
+/// asynchronous completions. It never delays lease renewal or guard::lost().
 struct event {
-    /// What happened. The numbers never change; versions add more.
+    /// The type of an event. The numeric values are stable, but later versions may add more.
     enum class kind {
-        // Failures that cannot be thrown.
-        release_expired = 0,   ///< A release found nothing: the lease had ended before.
-        release_taken = 1,     ///< A release found another owner's key, and left it alone.
-        release_unknown = 2,   ///< A release was not confirmed; at the latest the key expires after its ttl.
-        lease_lost = 3,        ///< A lease ended, or was found ended, while its guard still held it; `detail` says why.
-        renewal_refused = 4,   ///< The server refuses to renew a lease. Reported once for each reason in a row.
-        waits_for_itself = 5,  ///< No longer reported since version 2.0.
-        server_unavailable = 6,  ///< A wait without a deadline goes on in an outage. Once for each wait and outage.
-        // Everything else.
-        asked = 7,      ///< A caller asks for a lock. One of the next four follows, with the time it took in `elapsed`.
-        acquired = 8,   ///< It was granted.
-        busy = 9,       ///< Another owner held it until the deadline, or the caller stopped.
-        failed = 10,    ///< The acquire failed, and nothing is held; `detail` says why.
-        in_doubt = 11,  ///< The acquire failed, and it is not known whether it took effect.
-        released = 12,  ///< The holder released or abandoned it within its lease; `elapsed` is how long it was held.
-        renewed = 13,   ///< A lease was renewed in the background.
-        /// A failure: background work or an executor threw the exception in `detail`. `key` may be empty.
+        /// A release found that the lease had already expired.
+        release_expired = 0,
+        /// A release found that the key belongs to another owner, and left it alone.
+        release_taken = 1,
+        /// Redis did not confirm a release, so the lock may remain until its TTL expires.
+        release_unknown = 2,
+        /// A lease was lost while its guard still held it. `detail` contains the reason.
+        lease_lost = 3,
+        /// A renewal failed with a permanent error. Consecutive failures for the same reason are reported once.
+        renewal_refused = 4,
+        /// This event is no longer reported since version 2.0.
+        waits_for_itself = 5,
+        /// A wait without a deadline is continuing through an outage. This is reported once per wait and outage.
+        server_unavailable = 6,
+        /// An acquire has started. It is followed by `acquired`, `busy`, `failed` or `in_doubt`.
+        asked = 7,
+        /// The lock was acquired.
+        acquired = 8,
+        /// The lock stayed busy until the deadline, or the wait was canceled.
+        busy = 9,
+        /// The acquire failed without taking the lock. `detail` contains the reason.
+        failed = 10,
+        /// The acquire failed, and it is not known whether it took effect.
+        in_doubt = 11,
+        /// The holder released or abandoned the lock while its lease was valid.
+        released = 12,
+        /// A lease was renewed in the background.
+        renewed = 13,
+        /// Background work or an executor threw the exception that `detail` describes. `key` may be empty.
         background_error = 14,
-        /// A master was replaced, hash slots have moved, or a DNS name leads elsewhere; see `detail`. `key` is empty.
+        /// A master was replaced, hash slots moved, or a DNS record changed, as `detail` describes. `key` is empty.
         topology_changed = 15,
-        /// A failure: the sentinels, the Cluster or DNS stopped answering. Reported once per outage; `key` is empty.
+        /// The sentinels, the Cluster or DNS stopped responding. This is reported once per outage, and `key` is empty.
         discovery_failed = 16,
     };
 
-    kind type;                            ///< Says which of the other members count.
-    std::string_view key;                 ///< Of the lock.
-    std::string_view detail{};            ///< The reason of a failure.
-    std::chrono::nanoseconds elapsed{0};  ///< How long it took.
-    /// When the lock was acquired. The same in all events of one hold.
+    /// The type of the event, which determines which other fields are set.
+    kind type;
+
+    /// The Redis key of the lock.
+    std::string_view key;
+
+    /// The reason for a failure, or a description of a topology change.
+    std::string_view detail{};
+
+    /// The wait time for the outcome of an acquire, or the hold time for a release.
+    std::chrono::nanoseconds elapsed{0};
+
+    /// The time at which the lock was acquired, which is identical in all events of one acquisition.
     clock::time_point since{};
 };
 
-/// True for the failures that cannot be thrown. A program should log them. Pure.
+/// Returns whether an event reports a failure that cannot be thrown, and should therefore be logged. This is false for
+/// `failed` and `in_doubt`, because the caller receives those as exceptions.
 [[nodiscard]] TRANCA_API bool is_failure(event::kind type) noexcept;
 
-/// The name of a kind, for logs: "release_expired". Pure.
+/// Returns the name of an event type for logging, such as "release_expired".
 [[nodiscard]] TRANCA_API std::string_view to_string(event::kind type) noexcept;
 
-/// For dashboards: counts events, waiters and held locks, and measures wait and hold times.
+/// An event handler that counts events, waiters and held locks, and measures wait and hold times.
 ///
-///     const tranca::counters numbers;
-///     tranca::client redis{"redis://localhost:6379", {.on_event = numbers}};     // all copies share their counts
-///     answer_scrape(numbers.prometheus());
+/// @code
+/// #include <iostream>
 ///
-/// Guarantees
-/// - Counting never blocks and never allocates. Several clients may share one object.
+/// const tranca::counters metrics;
+/// tranca::client monitored{url, {.on_event = metrics}};
+/// std::cout << metrics.prometheus();
+/// @endcode
 ///
-/// Not guaranteed
-/// - Metrics per key. Pass key prefixes as `groups` to get metrics per group.
-/// - A consistent snapshot: one metric may already count an event that another does not.
-/// - held() and longest_hold() beyond 4,096 holds at once in a group.
-/// - Correct gauges after fork(): a child also counts its parent's waiters and holds.
+/// This class is thread-safe, and recording an event never blocks or allocates. Copies share their counts, and several
+/// clients may use the same object.
+///
+/// **Limits**
+/// - Metrics are kept per group of keys rather than per key.
+/// - Readings are not an atomic snapshot, so one metric may include an event that another does not yet.
+/// - held() and longest_hold() track at most 4,096 concurrent holders per group.
+/// - After fork(), the child's gauges still include the waiters and holders of its parent.
 class TRANCA_API counters {
 public:
-    /// A key belongs to the first group whose name it begins with, such as "lock:invoices"; otherwise to "other".
-    /// Without groups no number has a group. Throws errc::invalid_argument for a name that is repeated, that is
-    /// "other", or has a quote, a backslash or a new line.
+    /// Creates a set of metrics that start at zero.
+    ///
+    /// @param groups Key prefixes such as "lock:invoices". A key is counted under the first prefix that matches, or
+    ///     under "other" if none does. If the list is empty, the metrics have no `group` label.
+    /// @throws error with errc::invalid_argument if a prefix is repeated, is "other", or contains a double quote, a
+    ///     backslash or a newline.
     explicit counters(std::vector<std::string> groups = {});
 
-    /// Counts the event. Thread-safe.
-    void operator()(const event& happening) const noexcept;
+    /// Records an event.
+    void operator()(const event& reported) const noexcept;
 
-    /// How many events of this kind there were.
+    /// Returns the number of events of this type in all groups.
     [[nodiscard]] std::uint64_t count(event::kind type) const noexcept;
 
-    /// How many callers are waiting for a lock now.
+    /// Returns the number of callers that are currently waiting for a lock.
     [[nodiscard]] std::uint64_t waiting() const noexcept;
 
-    /// How many locks are held now.
+    /// Returns the number of locks that are currently held.
     [[nodiscard]] std::uint64_t held() const noexcept;
 
-    /// For how long the oldest of them has been held; zero if there is none.
+    /// Returns how long the oldest current holder has held its lock, or zero if no lock is held.
     [[nodiscard]] std::chrono::nanoseconds longest_hold() const noexcept;
 
-    /// The text format of Prometheus, version 0.0.4: the counter `<prefix>_events_total{kind="acquired"}`, the gauges
-    /// `<prefix>_waiting`, `<prefix>_held` and `<prefix>_longest_hold_seconds`, the histograms `<prefix>_wait_seconds`
-    /// (of callers that got the lock) and `<prefix>_hold_seconds` (of locks that were released), each with the label
-    /// `group` if there are groups. Throws errc::invalid_argument for a prefix that is not made of letters, digits and
-    /// _, or begins with a digit.
+    /// Formats the metrics in the Prometheus text format, version 0.0.4.
+    ///
+    /// The metrics are the counter `events_total` with the label `kind`, the gauges `waiting`, `held` and
+    /// `longest_hold_seconds`, and the histograms `wait_seconds` (for successful acquires) and `hold_seconds` (for
+    /// released locks). Each also has the label `group` if groups are configured.
+    ///
+    /// @param prefix The string that is prepended to each metric name, followed by an underscore.
+    /// @throws error with errc::invalid_argument unless `prefix` consists of letters, digits and underscores and does
+    ///     not start with a digit.
     [[nodiscard]] std::string prometheus(std::string_view prefix = "tranca") const;
 
 private:
@@ -118,7 +156,7 @@ private:
     [[nodiscard]] std::uint64_t sum(const auto& number) const noexcept;
 
     std::vector<std::string> names_;
-    std::vector<std::shared_ptr<group>> groups_;  // one for each name, and one for all other keys
+    std::vector<std::shared_ptr<group>> groups_;  // One per name, followed by one for all other keys.
 };
 
 }  // namespace tranca::inline v2

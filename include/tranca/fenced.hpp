@@ -1,6 +1,7 @@
 #pragma once
 
-// A value in Redis that refuses holders who have lost their lock. It also shows how any other resource can do that.
+/// @file
+/// Values in Redis that check fencing tokens, so that a holder that has lost its lock cannot overwrite newer data.
 
 #include <tranca/detail/common/require_cxx20.hpp>
 
@@ -15,31 +16,56 @@ namespace tranca::inline v2 {
 
 class client;
 
-/// What a fenced read found.
+/// The result of fenced_read().
 struct fenced_value {
-    bool refused = false;                ///< The resource has a newer fence: the reader has lost its lock.
-    std::optional<std::string> value{};  ///< Empty if nothing was ever written.
+    bool refused = false;                ///< True if a newer fencing token was seen, so the lock has been lost.
+    std::optional<std::string> value{};  ///< The value, or empty if there is none or the read was rejected.
 };
 
-/// Writes a value, unless a newer fence has read or written it. False: refused, and nothing was changed.
+/// Writes a value, unless a holder with a newer fencing token has read or written it.
 ///
-///     auto held = invoices.acquire();
-///     auto total = tranca::fenced_read(redis, "ledger", *held.fence());      // from now on no older holder can write
-///     tranca::fenced_write(redis, "ledger", *held.fence(), change(total));   // false: a later holder was here
+/// @code
+/// const tranca::mutex invoices{redis, "invoices"};
+/// const tranca::guard held = invoices.acquire();
+/// const auto found = tranca::fenced_read(redis, "total", *held.fence());
+/// const auto total = std::to_string(std::stoi(found.value.value_or("0")) + 1);
+/// if (found.refused || !tranca::fenced_write(redis, "total", *held.fence(), total))
+///     throw tranca::lease_lost{"a newer holder has accessed the total"};
+/// @endcode
 ///
-/// Older fences are refused on reads too, because a holder that is overtaken between its read and its write loses an
-/// update. The value is kept in a hash with the fields `fence` and `value`. Throws error; errc::wrong_type for another
-/// kind of key. One round trip on a connection of its own, so a large value delays no lock. Safe to repeat.
+/// The call is idempotent and thread-safe. It takes one round trip on a separate connection, so that a large value does
+/// not delay any lock.
 ///
-/// The same in SQL, for a table `ledger(id, fence, value)`. A statement that changes or finds no row was refused:
+/// Other resources can apply the same technique. In these SQL statements for a table `ledger(id, fence, value)`, the
+/// fencing token is stale if no row matches:
 ///
-///     UPDATE ledger SET fence = :fence                   WHERE id = :id AND fence <= :fence;   -- before reading
-///     SELECT value FROM ledger                           WHERE id = :id AND fence  = :fence;
-///     UPDATE ledger SET fence = :fence, value = :value   WHERE id = :id AND fence <= :fence;
+/// @verbatim
+/// UPDATE ledger SET fence = :fence                   WHERE id = :id AND fence <= :fence;   -- before reading
+/// SELECT value FROM ledger                           WHERE id = :id AND fence  = :fence;
+/// UPDATE ledger SET fence = :fence, value = :value   WHERE id = :id AND fence <= :fence;
+/// @endverbatim
+///
+/// Source: Martin Kleppmann, *How to do distributed locking* (2016).
+///
+/// @param redis The client to use.
+/// @param resource The Redis key, which holds a hash with the fields `fence` and `value`.
+/// @param fence The caller's fencing token, from guard::fence().
+/// @param value The bytes to store.
+/// @return true on success, or false if the fencing token is stale, in which case nothing is changed.
+/// @throws error if Redis is unavailable, or with errc::wrong_type if the key holds another type of value.
 [[nodiscard]] TRANCA_API bool fenced_write(const client& redis, std::string_view resource, std::uint64_t fence,
                                            std::string_view value);
 
-/// Reads a value, and refuses every older fence from now on. Throws as above. One round trip.
+/// Reads a value, and makes it reject all older fencing tokens from now on. Takes one round trip.
+///
+/// A read has to record its fencing token, because otherwise a previous holder could still write between the caller's
+/// read and write, and that update would be lost.
+///
+/// @param redis The client to use.
+/// @param resource The Redis key, as for fenced_write().
+/// @param fence The caller's fencing token, from guard::fence().
+/// @return the value, or a result with fenced_value::refused set if the fencing token is stale.
+/// @throws error as fenced_write() does.
 [[nodiscard]] TRANCA_API fenced_value fenced_read(const client& redis, std::string_view resource, std::uint64_t fence);
 
 }  // namespace tranca::inline v2

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// The RAII guard of the client tier.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <atomic>
@@ -23,112 +26,159 @@ class lease;
 
 /// Holds a lock or a permit, and releases it at the end of the scope.
 ///
-///     tranca::guard held = invoices.acquire();
-///     work();
-///     if (held) commit();                       // false once the lease has expired, and from then on
+/// @code
+/// const tranca::mutex invoices{redis, "invoices"};
+/// const tranca::guard held = invoices.acquire();
+/// do_work();
+/// if (held) write_to_storage(*held.fence());  // Once the lease is lost, the guard stays false.
+/// @endcode
 ///
-/// Guarantees
-/// - lost() is requested before the key can expire, even if Redis hangs or the callbacks of other leases are slow.
-/// - Time in which the machine was suspended counts. `if (held)` knows at once, lost() within a quarter of a second.
-/// - No slow thread, callback or value keeps the lease from being renewed.
-/// - The destructor never throws, and takes at most as long as command_timeout.
+/// The lease is renewed in the background, where slow application threads, callbacks and commands cannot delay it. If
+/// renewal fails, the guard turns false and the lost() stop token is triggered before the key can expire, even if Redis
+/// hangs or the callbacks of other leases are slow. Time during which the machine is suspended counts against the
+/// lease. After it resumes, `if (held)` detects an expiry immediately, and lost() does so within 250 ms.
 ///
-/// Not guaranteed
-/// - Exclusion for a process that is paused between `if (held)` and the next line. Pass fence() to the resource, and
-///   let the resource refuse smaller numbers.
+/// A process can always be paused between `if (held)` and the next statement. To be safe against that, pass fence() to
+/// the protected resource, and make the resource reject smaller fencing tokens.
 ///
-/// To hold it longer, call extend(ttl). Do not acquire it again: `held = lock.acquire()` waits for `held` itself,
-/// unless it is a recursive_mutex.
-/// Thread-safe, except for moving and destroying. Any thread may release it.
-class TRANCA_API [[nodiscard("a guard that is dropped releases at once")]] guard {
+/// Call extend() to prolong a lease. Except with a recursive_mutex, `held = lock.acquire()` deadlocks, because it waits
+/// for the lock that `held` still holds.
+///
+/// A guard is move-only. All operations except moving and destroying it are thread-safe, and any thread may release it.
+/// The const member functions never contact Redis.
+class TRANCA_API [[nodiscard("discarding a guard releases the lock immediately")]] guard {
 public:
-    /// Holds nothing.
+    /// Creates an empty guard.
     guard() noexcept = default;
+
+    /// Takes over the lock of `other`, which becomes empty.
     guard(guard && other) noexcept;
+
+    /// Releases the current lock, and takes over that of `other`.
     guard& operator=(guard&& other) noexcept;
+
+    /// Guards cannot be copied.
     guard(const guard&) = delete;
+
+    /// Guards cannot be copied.
     guard& operator=(const guard&) = delete;
 
-    /// Releases, unless nothing is left to release. Up to one round trip.
+    /// Releases the lock if necessary, in at most one round trip and within endpoint::command_timeout. A failure is
+    /// reported as an event and never thrown.
     ~guard();
 
-    /// True while it is held and the lease lasts. No I/O.
+    /// Returns whether the lock is held and its lease is still valid.
     [[nodiscard]] explicit operator bool() const& noexcept;
-    explicit operator bool() const&& = delete;  // give the guard a name: a temporary one releases at once
 
-    /// True if it has acquired nothing: the lock was taken, the wait was stopped, or it was moved from. No I/O.
+    /// Deleted because a temporary guard would release the lock before the protected code runs.
+    explicit operator bool() const&& = delete;  // To keep the lock, give the guard a name.
+
+    /// Returns true if the guard never acquired anything, for example because the lock was busy, or was moved from.
     [[nodiscard]] bool empty() const noexcept { return lease_ == nullptr; }
 
-    /// True if it was released or abandoned, or never held anything. No I/O.
+    /// Returns true if the lock was released or abandoned, or if the guard is empty.
     [[nodiscard]] bool is_released() const noexcept;
 
     /// Returns when `if (held)` turns false unless the lease is renewed. For a guard that is already false, returns
-    /// when that happened. No I/O.
+    /// when that happened.
     [[nodiscard]] clock::time_point safe_until() const noexcept;
 
-    /// Requested when the lease is lost, but not by a release. Its callbacks run on a thread of the library, or in the
-    /// call that finds the loss, such as extend(). They may destroy the guard if no other thread is using it. No I/O.
+    /// Returns a stop token that is triggered when the lease is lost, but not when it is released.
+    ///
+    /// Stop callbacks run on a library thread, or in the call that detects the loss, such as extend(). They may destroy
+    /// the guard if no other thread is using it.
     [[nodiscard]] std::stop_token lost() const noexcept;
 
-    /// Larger for every later holder. Empty: the primitive has none, or has several names. No I/O.
+    /// Returns the fencing token, a number that increases with every holder of the lock.
+    ///
+    /// @return the fencing token, or std::nullopt if the guard is empty, fencing is off, the semaphore is not numbered,
+    ///     or the lock is a multi_mutex with several names.
     [[nodiscard]] std::optional<std::uint64_t> fence() const noexcept;
 
-    /// The fence of one name of a multi_mutex, without its prefix. Empty: the lock has no such name. No I/O.
+    /// Returns the fencing token for one name of a multi_mutex.
+    ///
+    /// @param name The name without the key prefix.
+    /// @return the fencing token, or std::nullopt if the lock does not include this name.
     [[nodiscard]] std::optional<std::uint64_t> fence(std::string_view name) const noexcept;
 
-    /// The numbers of the permits of a numbered semaphore. No I/O.
+    /// Returns the numbers of the permits held from a numbered semaphore, or an empty span for any other primitive.
     [[nodiscard]] std::span<const std::int64_t> permit_numbers() const noexcept;
 
-    /// How many replicas acknowledged the grant. Zero without the option `replicas`. No I/O.
+    /// Returns the number of replicas that acknowledged the grant, which is zero without the `replicas` option.
     [[nodiscard]] std::int64_t replicas() const noexcept;
 
-    /// Starts the lease anew. False: it is lost for good. Throws error if Redis is unavailable; the lease then runs on
-    /// as it was. It never shortens the key's ttl. One round trip; a quorum_mutex waits for its `time_limit`.
+    /// Resets the lease to its full TTL, but never shortens it. This takes one round trip, for which a quorum_mutex
+    /// waits up to quorum_options::time_limit.
+    ///
+    /// @return true on success, or false if the lock is no longer held.
+    /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
     bool extend();
 
-    /// The same with a longer ttl, once. No renewal shortens it again. If the holder crashes, others wait that long.
+    /// Extends the lease once by a longer TTL, for example before a step that may freeze the process. If the holder
+    /// crashes, other clients have to wait for that long.
     ///
-    ///     if (held.extend(10min)) run_a_step_that_may_freeze_the_process();
+    /// @code
+    /// const tranca::mutex invoices{redis, "invoices"};
+    /// tranca::guard held = invoices.acquire();
+    /// if (held.extend(10min)) do_work();
+    /// @endcode
     ///
-    /// A shorter TTL counts as the lock's own, and the margin grows in proportion. Every later renewal covers the rest
-    /// of this TTL, but a failover can still lose the extension before the next renewal. The `replicas` option makes
-    /// that less likely, because the call then waits for them. Add one round trip for that, and one for a semaphore or
-    /// shared_mutex.
+    /// The safety margin grows in proportion to the TTL. Every later renewal covers the rest of the extension, but a
+    /// failover before the next renewal can lose it. The `replicas` option makes that less likely, at the cost of
+    /// another round trip. A semaphore or shared_mutex also needs an additional round trip.
     ///
-    /// @throws error as extend() does, errc::too_few_replicas, or errc::invalid_argument unless `ttl` is positive.
+    /// @param ttl The new TTL, counted from now. A value below the lock's own TTL is raised to that.
+    /// @return true on success, or false if the lock is no longer held.
+    /// @throws error if Redis is unavailable, with errc::too_few_replicas if the extension is not acknowledged, or with
+    ///     errc::invalid_argument unless `ttl` is positive.
     bool extend(milliseconds ttl);
 
-    /// Releases the lock in up to one round trip, and within command_timeout. After the result `unknown`, calling this
-    /// or release_after() again repeats the request of the first call.
+    /// Releases the lock in at most one round trip and within endpoint::command_timeout.
+    ///
+    /// @return the outcome. After release_result::unknown, calling this function or release_after() again repeats the
+    ///     request of the first call.
     release_result release() noexcept;
 
-    /// Releases without waiting for the reply, which saves the caller a round trip. A failure becomes an event.
+    /// Releases the lock without waiting for the reply, which saves the caller a round trip.
     ///
-    ///     held.release_in_background();
-    ///
-    /// Later acquires of the same client go behind it. Any other client may still find the lock taken, even one that
-    /// you notify afterwards. It waits only if its client was destroyed, since the process may end next.
+    /// A failure is reported as an event. Later acquires by the same client are ordered after the release, but another
+    /// client may still find the lock busy, even if you notify it after this call. The call blocks only if the client
+    /// has been destroyed, because the process may be about to exit.
     void release_in_background() noexcept;
 
-    /// Stops renewing without a release: the lock expires after its ttl. No I/O.
+    /// Stops renewing the lease without contacting Redis, so that the lock remains until its TTL expires.
     void abandon() noexcept;
 
-    /// As release(), but the lock stays taken until `time` after it was acquired. So other machines do not repeat a
-    /// short job. The guard is false before the request is sent. Waiters may find an early expiry up to 3 s late.
+    /// Gives up the guard but keeps the lock taken for a minimum time, so that other machines do not repeat a short
+    /// scheduled job.
+    ///
+    /// The guard turns false before the request is sent. If this shortens the TTL, waiters may detect the expiry up to
+    /// 3 s late.
+    ///
+    /// @param time The minimum hold time, counted from when the lock was acquired.
+    /// @return the outcome, as for release().
     release_result release_after(milliseconds time);
 
-    /// Gives a mutex or a semaphore's permits to another process, which passes the text to adopt() within `wait`.
+    /// Offers a mutex or semaphore permits to another process, without releasing them in between.
     ///
-    ///     jobs.push(held.hand_off(1min));                 // in the web process
-    ///     tranca::guard held = invoices.adopt(text);      // in the worker
+    /// @code
+    /// const tranca::mutex invoices{redis, "invoices"};
+    /// tranca::guard held = invoices.acquire();
+    /// const std::string offer = held.hand_off(1min);
     ///
-    /// The guard is false before the request is sent. Nothing that it has sent can change the lock afterwards.
-    /// Without an adopter the lock is free after `wait`. A wait longer than the TTL takes a second round trip, and if
-    /// that one fails, the offer may last for only one TTL.
+    /// if (tranca::guard adopted = invoices.adopt(offer)) do_work();  // Normally runs in another process.
+    /// @endcode
     ///
-    /// @return a string of about 50 ASCII characters.
-    /// @throws lease_lost if it was not held, errc::invalid_argument for any other kind of lock, or error if Redis is
-    ///         unavailable. The lock is then free at most one TTL after Redis has received the request.
+    /// The guard turns false before the request is sent, and none of its earlier requests can affect the lock
+    /// afterward. A wait longer than the TTL takes a second round trip, and if that one fails, the offer may last for
+    /// only one TTL.
+    ///
+    /// @param wait How long the offer lasts. If nobody adopts it in that time, the lock becomes free.
+    /// @return a string of about 50 ASCII characters to pass to mutex::adopt() or semaphore::adopt().
+    /// @throws lease_lost if the lock is not held.
+    /// @throws error with errc::invalid_argument for any other type of lock or unless `wait` is positive, or with
+    ///     another code if Redis is unavailable. In the last case, the lock is free at most one TTL after Redis
+    ///     receives the request.
     [[nodiscard]] std::string hand_off(milliseconds wait);
 
 private:
@@ -138,8 +188,8 @@ private:
     enum class share_state : std::uint8_t { held, being_dropped, dropped, last };
 
     struct drop_result {
-        bool must_end_lease;                               // it is the only guard, or the last one
-        release_result result = release_result::not_held;  // otherwise
+        bool must_end_lease;                               // True if no other guard shares the lease.
+        release_result result = release_result::not_held;  // The result to report if must_end_lease is false.
     };
 
     explicit guard(std::shared_ptr<detail::lease> held) noexcept;
@@ -148,7 +198,7 @@ private:
     [[nodiscard]] drop_result drop_share() noexcept;
 
     std::shared_ptr<detail::lease> lease_;
-    std::shared_ptr<void> event_scope_;  // see client_state::open_event_scope()
+    std::shared_ptr<void> event_scope_;  // See client_state::open_event_scope().
     std::atomic<share_state> share_ = share_state::held;
     std::atomic<clock::time_point> dropped_at_{(clock::time_point::max)()};
 };

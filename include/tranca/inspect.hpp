@@ -1,5 +1,15 @@
 #pragma once
 
+/// @file
+/// Functions for operators to list, inspect and forcibly release locks. All of them are thread-safe.
+///
+/// @code
+/// #include <iostream>
+///
+/// for (const tranca::lock_state& lock : tranca::find_locks(redis))
+///     if (lock.never_expires()) std::cout << lock.name << std::endl;
+/// @endcode
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <chrono>
@@ -12,77 +22,113 @@
 #include <tranca/endpoint.hpp>
 #include <tranca/options.hpp>
 
-/// Locks and semaphores as they are found on the server, for operators. They may have changed already.
-///
-///     for (const tranca::lock_state& lock : tranca::find_locks(redis))
-///         if (lock.never_expires()) std::cout << lock.name << '\n';
 namespace tranca::inline v2 {
 
 class client;
 
-/// A holder of a shared_mutex is a reader (shared) or a writer (exclusive).
-enum class lock_mode { shared, exclusive };
-
-/// One who holds a lock.
-struct lock_holder {
-    std::string label{};                      ///< Empty: it is not a tranca lock.
-    std::optional<milliseconds> remaining{};  ///< Until its lease ends, unless it is renewed. Empty: never.
-    /// When it asked for the lock, by its own clock. Empty: it is not a tranca lock.
-    std::optional<std::chrono::system_clock::time_point> since{};
-    lock_mode mode = lock_mode::exclusive;  ///< A reader of a shared_mutex: shared.
-    std::int64_t permits = 1;               ///< Of a semaphore.
-    std::vector<std::int64_t> numbers{};    ///< Of the permits of a numbered semaphore.
-    std::string token{};                    ///< Identifies it.
-    std::string key{};    ///< Which it holds. Only for a multi_mutex it may differ from lock_state::name.
-    std::string entry{};  ///< As it is stored in Redis, for force_release().
+/// The mode in which a lock is held.
+enum class lock_mode {
+    shared,     ///< The holder is a reader of a shared_mutex.
+    exclusive,  ///< The holder is a writer of a shared_mutex, or holds any other primitive.
 };
 
-/// A lock or semaphore.
+/// Describes one holder of a lock or semaphore.
+struct lock_holder {
+    /// The holder's label, or empty if the lock was taken by the basic tier or another library.
+    std::string label{};
+
+    /// The time until the lease expires unless it is renewed, or empty if the key has no TTL.
+    std::optional<milliseconds> remaining{};
+
+    /// The time at which the holder requested the lock, by its own clock. Only the client tier records this.
+    std::optional<std::chrono::system_clock::time_point> since{};
+
+    /// The mode, which is `shared` only for a reader of a shared_mutex.
+    lock_mode mode = lock_mode::exclusive;
+
+    /// The number of semaphore permits held.
+    std::int64_t permits = 1;
+
+    /// The permit numbers, for a numbered semaphore.
+    std::vector<std::int64_t> numbers{};
+
+    /// The owner token that identifies the holder.
+    std::string token{};
+
+    /// The key that is held. It can differ from lock_state::name only for a multi_mutex.
+    std::string key{};
+
+    /// The holder's raw entry in Redis, which force_release() needs.
+    std::string entry{};
+};
+
+/// A snapshot of a lock or semaphore, which may already be out of date when you read it.
 struct lock_state {
-    /// Which class of the library it belongs to.
-    enum class kind { mutex, semaphore, shared_mutex };
+    /// The type of primitive that a key represents.
+    enum class kind {
+        mutex,         ///< Any lock that is a string key, including those of other libraries.
+        semaphore,     ///< A tranca::semaphore.
+        shared_mutex,  ///< A tranca::shared_mutex.
+    };
 
-    std::string name;                    ///< The key.
-    kind type = kind::mutex;             ///< Another program's lock counts as a mutex.
-    std::vector<lock_holder> holders{};  ///< The first to expire first.
+    std::string name;                    ///< The Redis key, including its prefix.
+    kind type = kind::mutex;             ///< The type of primitive.
+    std::vector<lock_holder> holders{};  ///< The current holders, in the order in which their leases expire.
 
-    /// How many wait on the server. One that crashed counts for up to 20 s. The threads of one client that wait for a
-    /// mutex count as one, unless its fairness is strict.
+    /// The number of waiters that are queued on the server. A crashed waiter is counted for up to 20 s. All threads of
+    /// one client that wait for a mutex count as one waiter, unless the mutex uses fairness::strict.
     std::int64_t waiters = 0;
-    std::optional<std::int64_t> limit{};  ///< Of a semaphore.
+    std::optional<std::int64_t> limit{};  ///< The limit that the server has recorded for a semaphore.
 
-    /// Does anybody hold it?
+    /// Returns whether the lock has at least one holder.
     [[nodiscard]] bool held() const noexcept { return !holders.empty(); }
 
-    /// Nothing but a release frees it: somebody has taken it without a ttl.
+    /// Returns whether the lock is held without a TTL, so that only a release can free it.
     [[nodiscard]] bool never_expires() const noexcept { return held() && !holders.front().remaining; }
 
-    /// Of the first holder; empty if there is none.
+    /// Returns the label of the first holder, or an empty string if there is none.
     [[nodiscard]] std::string label() const { return held() ? holders.front().label : std::string{}; }
 
-    /// Until the first lease ends, unless it is renewed. Empty: never, or nobody holds it.
+    /// Returns the time until the first lease expires, or std::nullopt if the lock is free or has no TTL.
     [[nodiscard]] std::optional<milliseconds> remaining() const {
         return held() ? holders.front().remaining : std::nullopt;
     }
 };
 
-/// Every lock and semaphore that is held and whose key matches a glob pattern, sorted by name; in a Cluster those of
-/// all nodes. Does not block the server. Other string keys that match are listed as other programs' locks. Two round
-/// trips for each thousand keys.
+/// Lists the locks and semaphores that are currently held, on all nodes in the case of a Cluster.
+///
+/// This function uses SCAN, so it does not block the server, and takes two round trips per thousand keys.
+///
+/// @param redis The client to use.
+/// @param pattern A glob pattern for the keys. Any string key that matches is assumed to be a lock.
+/// @return the locks, sorted by key.
+/// @throws error if Redis is unavailable or rejects a command.
 [[nodiscard]] TRANCA_API std::vector<lock_state> find_locks(const client& redis, std::string_view pattern);
 
-/// The same for all locks and semaphores with the default prefixes.
+/// Lists the held locks and semaphores that use the default key prefixes, sorted by key.
+/// @throws error if Redis is unavailable or rejects a command.
 [[nodiscard]] TRANCA_API std::vector<lock_state> find_locks(const client& redis);
 
-/// The lock with this key, as find_locks() names it; see also acquirable::inspect(). Throws errc::wrong_type if the key
-/// holds something else. One round trip.
+/// Reads the state of a lock by its key, in one round trip. If you have a lock object, use acquirable::inspect().
+///
+/// @param redis The client to use.
+/// @param key The Redis key, including its prefix.
+/// @return a snapshot, which has no holders if the key does not exist.
+/// @throws error if Redis is unavailable, or with errc::wrong_type if the key does not hold a lock.
 [[nodiscard]] TRANCA_API lock_state inspect(const client& redis, std::string_view key);
 
-/// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
-/// Other holders are not affected. False: `holder` no longer held it. One round trip.
+/// Forcibly releases the lock of one holder, typically a dead one, in one round trip.
+///
+/// Other holders are not affected. If the holder is still alive, it detects the loss by its next renewal.
+///
+/// @param redis The client to use.
+/// @param lock A result of inspect() or find_locks().
+/// @param holder The element of `lock.holders` to remove.
+/// @return true on success, or false if that holder no longer held the lock.
+/// @throws error if Redis is unavailable or rejects a command.
 TRANCA_API bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder);
 
-/// Checks whether a server can notify waiters through Pub/Sub. If it cannot, they poll. Thread-safe.
+/// Checks whether a server can notify waiters through Pub/Sub. If it cannot, they poll.
 ///
 /// @param server A single server, such as client::server() returns. The check opens two connections of its own.
 /// @throws error if SUBSCRIBE, or PUBLISH from a script, fails for a channel of this library.

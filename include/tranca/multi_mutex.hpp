@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A distributed lock over several names at once.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <initializer_list>
@@ -14,32 +17,50 @@ namespace tranca::inline v2 {
 
 class client;
 
-/// Several names at once, all or nothing, across processes and machines that use the same Redis.
+/// Acquires several mutexes together, either all or none, and without deadlock regardless of the order of the names.
 ///
-///     tranca::multi_mutex both{redis, {"account:7", "account:9"}};
-///     tranca::guard held = both.acquire();      // no deadlock, in any order of the names
+/// @code
+/// const tranca::multi_mutex both{redis, {"wallet:7", "wallet:9"}};
+/// const tranca::guard held = both.acquire();
+/// write_to_storage("wallet:7", *held.fence("wallet:7"));
+/// @endcode
 ///
-/// Guarantees
-/// - Each name is the mutex of that name, and has its own fence: held.fence("account:7"). Their maximum is no fence.
-/// - If all names are free, it takes one round trip, also in a Cluster. The lock is lost as soon as one name is.
-/// - A waiter queues for one name after another, in their sorted order, so it does not starve.
+/// **Guarantees**
+/// - Each name is the tranca::mutex of that name, and the guard is lost as soon as any one of them is.
+/// - Each name has its own fencing token. Do not combine them, because their maximum is not a valid fencing token.
+/// - If all names are free, acquiring takes one round trip, even in a Cluster.
+/// - A waiter queues for one name after another in sorted order, so it does not starve.
 ///
-/// Not guaranteed
-/// - What no lease can guarantee: see mutex.
-/// - That a caller who does not get all names has taken none. A try gives them back at once. A waiter keeps the names
-///   before the one that it waits for: for up to half a second at first, and twice as long after each new start.
-///   It renews them itself, whatever its lease options. If its thread is stalled, they expire after a ttl.
+/// **Limits**
+/// - The limits of tranca::mutex apply.
+/// - An unsuccessful caller may hold some of the names temporarily. A single attempt releases them immediately. A
+///   waiter keeps those that sort before the one it is waiting for, initially for up to 500 ms, and twice as long each
+///   time it starts over. The waiting thread renews them regardless of the lease options, so they expire after one TTL
+///   if it stalls.
+///
+/// This class is thread-safe and cheap to copy.
 class TRANCA_API multi_mutex : public acquirable {
 public:
-    /// From 1 to 100 names; one given twice counts once. Throws errc::invalid_argument for a bad name or option. No
-    /// I/O.
+    /// Creates a handle to a fixed set of mutexes, without contacting Redis.
+    ///
+    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
+    /// @param names From 1 to 100 mutex names in any order. Duplicates are ignored.
+    /// @param options The settings for all names.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     multi_mutex(const client& redis, std::initializer_list<std::string_view> names, const multi_options& options = {});
-    // Give the client a name.
+
+    /// Deleted because a temporary client would be destroyed before this object could use it.
     multi_mutex(const client&&, std::initializer_list<std::string_view>, const multi_options& = {}) = delete;
 
-    /// The same for names that are known only at run time.
+    /// Creates a handle to a set of mutexes that is determined at run time, without contacting Redis.
+    ///
+    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
+    /// @param names From 1 to 100 mutex names in any order. Duplicates are ignored.
+    /// @param options The settings for all names.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     multi_mutex(const client& redis, std::span<const std::string> names, const multi_options& options = {});
-    // Give the client a name.
+
+    /// Deleted because a temporary client would be destroyed before this object could use it.
     multi_mutex(const client&&, std::span<const std::string>, const multi_options& = {}) = delete;
 };
 

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A distributed lock with lease renewal, FIFO waiting and fencing tokens.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <initializer_list>
@@ -12,55 +15,76 @@ namespace tranca::inline v2 {
 
 class client;
 
-/// A lock shared by processes and machines that use the same Redis.
+/// A distributed lock that has one holder at a time among all processes that use the same Redis.
 ///
-///     tranca::mutex invoices{redis, "invoices"};
-///     tranca::guard held = invoices.acquire();   // waits; released at the end of the scope
-///     if (held) commit();                        // false once the lease has expired
+/// @code
+/// const tranca::mutex invoices{redis, "invoices"};
+/// const tranca::guard held = invoices.acquire();  // Waits for the lock, and releases it at the end of the scope.
+/// write_to_storage(*held.fence());
+/// @endcode
 ///
-/// Guarantees
-/// - Acquire and release take one round trip each.
-/// - Waiters are served in the order of their arrival; see tranca::fairness. A release hands the lock to the next one.
-/// - A waiter that was killed delays nobody. A frozen one delays the others by one ttl, and by 10 s at most.
-/// - If a client gets no replies, a grant that it never saw blocks the others for two ttls at most.
-/// - The lease is renewed in the background. held.lost() is requested before the key can expire, even if Redis hangs.
-/// - held.fence() is larger for every later holder. Pass it to the resource, and let the resource refuse smaller
-///   numbers.
+/// **Guarantees**
+/// - An uncontended acquire and a release take one round trip each.
+/// - A release hands the lock to the next waiter in FIFO order, with the exceptions that tranca::fairness describes.
+/// - A waiter that was killed is skipped. A stalled one delays the others by one TTL, but by no more than 10 s.
+/// - If a client stops receiving replies, a grant that it never saw blocks the others for at most two TTLs.
+/// - The lease is renewed in the background. If that fails, the guard::lost() stop token is triggered before the key
+///   can expire, even if Redis hangs.
+/// - The fencing token, guard::fence(), increases with every holder.
 ///
-/// Not guaranteed
-/// - Exclusion for a process that is paused longer than its lease, or across a failover. The fence covers both.
-/// - Exclusion if the server's clock jumps forward: its keys expire early. The fence covers that, too.
-/// - A larger fence for a grant in the very millisecond in which its keys were lost, as by FLUSHALL.
-/// - Waiting without polling, if the account has no channels, or another program's SET NX PX lock has the key.
-/// - That such another program ever gets the lock while tranca's queue is not empty.
+/// **Limits**
+/// - There can be two holders if a process is paused for longer than its lease, after a failover, or if the server's
+///   clock jumps forward. A resource that rejects stale fencing tokens is protected in all three cases.
+/// - The fencing token may fail to increase for a grant in the same millisecond in which the keys were lost, for
+///   example to FLUSHALL.
+/// - Waiters poll if the ACL user has no Pub/Sub permissions, or if another program holds the key through SET NX PX.
+///   Such a program can starve while tranca's queue is not empty.
 ///
-/// On the server a name costs one key while it is held, and one for client_options::max_clock_setback.
+/// On the server, a mutex uses one key while it is held, and keeps its last fencing token in another for
+/// client_options::max_clock_setback.
+///
+/// This class is thread-safe and cheap to copy. It is not reentrant; see recursive_mutex.
+///
+/// Source: the SET NX PX pattern in the Redis documentation, extended with a queue and with fencing tokens as in Martin
+/// Kleppmann's *How to do distributed locking*.
 class TRANCA_API mutex : public acquirable {
 public:
-    /// Throws errc::invalid_argument for a bad name or option. No I/O.
+    /// Creates a handle to a mutex, without contacting Redis.
+    ///
+    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
+    /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
+    /// @param options The lease, fairness and other settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     mutex(const client& redis, std::string_view name, const mutex_options& options = {});
+
+    /// Deleted because a temporary client would be destroyed before this object could use it.
     mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;  // give the client a name
 
-    /// Several names need a tranca::multi_mutex.
+    /// Deleted because locking several names requires a multi_mutex.
     mutex(const client& redis, std::initializer_list<std::string_view> names,
           const mutex_options& options = {}) = delete;
 
-    /// Takes over what another process has given away by guard::hand_off(), and renews it as usual.
-    /// Its fence is larger.
+    /// Takes over a lock that another process has offered with guard::hand_off(), and issues a new fencing token.
     ///
-    ///     if (tranca::guard held = invoices.adopt(text)) finish_the_job();     // empty: too late, or already adopted
+    /// At most one adopter succeeds, except across a failover. The call takes one round trip, or three with the
+    /// `replicas` option. After a lost reply or a temporary failure, it retries for up to 10 s, but for less than the
+    /// TTL.
     ///
-    /// At most one adopter succeeds, except across a failover. It takes one round trip, or three with `replicas`.
-    /// After a lost reply or a temporary failure it retries for up to 10 s and less than the TTL, and then throws.
-    /// Such an error never releases the lock. Unless it is in_doubt(), the offer remains and can be adopted again.
-    /// Throws errc::invalid_argument for a text that is garbled or of another lock, and sends nothing then.
+    /// @param text The string that guard::hand_off() returned.
+    /// @return a guard that is renewed as usual, or an empty guard if the offer has expired or was already adopted.
+    /// @throws error with errc::invalid_argument, before anything is sent, if `text` is malformed or belongs to another
+    ///     lock, or with another code if the request fails. An error never releases the lock, and the offer can be
+    ///     adopted again unless error::in_doubt() is true.
     [[nodiscard]] guard adopt(std::string_view text) const;
 
-    /// For operators: releases the lock of a dead holder. A live holder notices the loss by its next renewal.
-    /// False: it was not held. Two round trips.
+    /// Forcibly releases the lock, typically because its holder is dead, in two round trips. If the holder is still
+    /// alive, it detects the loss by its next renewal.
     ///
     /// For 100 ms after a grant, the holder's process may still pass the mutex to another of its threads. That thread
     /// finds out at its next renewal, and a resource rejects it once it has seen a newer fencing token.
+    ///
+    /// @return true on success, or false if the lock was not held.
+    /// @throws error if Redis is unavailable or rejects a command.
     bool force_release() const;
 };
 

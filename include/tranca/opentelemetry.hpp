@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Reports lock events to OpenTelemetry. This is the only header that needs opentelemetry-cpp, version 1.9 or later.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <functional>
@@ -24,40 +27,41 @@ class opentelemetry_instruments final {
 public:
     opentelemetry_instruments() {
         using opentelemetry::metrics::ObserverResult;
-        events_ = meter_->CreateUInt64Counter("tranca.events", "What happened to locks, by kind.");
-        wait_ = meter_->CreateDoubleHistogram("tranca.wait", "How long callers waited until they got the lock.", "s");
-        hold_ = meter_->CreateDoubleHistogram("tranca.hold", "How long released locks had been held.", "s");
-        waiting_ = meter_->CreateInt64ObservableGauge("tranca.waiting", "How many callers wait for a lock.");
-        held_ = meter_->CreateInt64ObservableGauge("tranca.held", "How many locks are held.");
+        events_ = meter_->CreateUInt64Counter("tranca.events", "Number of lock events, by kind.");
+        wait_ = meter_->CreateDoubleHistogram("tranca.wait", "Time spent waiting for locks that were acquired.", "s");
+        hold_ = meter_->CreateDoubleHistogram("tranca.hold", "Time from acquiring a lock to releasing it.", "s");
+        waiting_ = meter_->CreateInt64ObservableGauge("tranca.waiting", "Number of callers waiting for a lock.");
+        held_ = meter_->CreateInt64ObservableGauge("tranca.held", "Number of locks currently held.");
         longest_ =
-            meter_->CreateDoubleObservableGauge("tranca.longest_hold", "How long the oldest has been held.", "s");
+            meter_->CreateDoubleObservableGauge("tranca.longest_hold", "Age of the oldest lock currently held.", "s");
         waiting_->AddCallback(
-            [](ObserverResult to, void* self) { observe<std::int64_t>(to, numbers_of(self).waiting()); }, this);
-        held_->AddCallback([](ObserverResult to, void* self) { observe<std::int64_t>(to, numbers_of(self).held()); },
+            [](ObserverResult to, void* self) { observe<std::int64_t>(to, counters_of(self).waiting()); }, this);
+        held_->AddCallback([](ObserverResult to, void* self) { observe<std::int64_t>(to, counters_of(self).held()); },
                            this);
         longest_->AddCallback(
-            [](ObserverResult to, void* self) { observe<double>(to, seconds(numbers_of(self).longest_hold())); }, this);
+            [](ObserverResult to, void* self) { observe<double>(to, seconds(counters_of(self).longest_hold())); },
+            this);
     }
 
     opentelemetry_instruments(const opentelemetry_instruments&) = delete;
     opentelemetry_instruments& operator=(const opentelemetry_instruments&) = delete;
 
-    /// Thread-safe.
-    void on(const event& happening) noexcept {
+    /// Records the metrics and the span for an event. This function is thread-safe.
+    void on(const event& reported) noexcept {
         using enum event::kind;
-        numbers_(happening);
-        events_->Add(1, {{"kind", view(to_string(happening.type))}});
-        switch (happening.type) {
-        case acquired: wait_->Record(seconds(happening.elapsed), opentelemetry::context::Context{}); [[fallthrough]];
-        case busy: return add_span("tranca.acquire", happening, true);
+        counters_(reported);
+        events_->Add(1, {{"kind", view(to_string(reported.type))}});
+        switch (reported.type) {
+        case acquired: wait_->Record(seconds(reported.elapsed), opentelemetry::context::Context{}); [[fallthrough]];
+        case busy: return add_span("tranca.acquire", reported, true);
         case failed:
-        case in_doubt: return add_span("tranca.acquire", happening, false);
+        case in_doubt: return add_span("tranca.acquire", reported, false);
         case released:
-            hold_->Record(seconds(happening.elapsed), opentelemetry::context::Context{});
-            return add_span("tranca.hold", happening, true);
+            hold_->Record(seconds(reported.elapsed), opentelemetry::context::Context{});
+            return add_span("tranca.hold", reported, true);
         case release_expired:
         case release_taken:
-        case release_unknown: return add_span("tranca.hold", happening, false);
+        case release_unknown: return add_span("tranca.hold", reported, false);
         default: return;
         }
     }
@@ -76,8 +80,8 @@ private:
         return std::chrono::duration<double>{time}.count();
     }
 
-    [[nodiscard]] static const counters& numbers_of(void* self) {
-        return static_cast<opentelemetry_instruments*>(self)->numbers_;
+    [[nodiscard]] static const counters& counters_of(void* self) {
+        return static_cast<opentelemetry_instruments*>(self)->counters_;
     }
 
     template <typename T>
@@ -86,20 +90,20 @@ private:
             static_cast<T>(value));
     }
 
-    // A span that ends now.
-    void add_span(std::string_view name, const event& happening, bool is_good) noexcept {
+    // Events are reported when an operation ends, so the start of the span is backdated.
+    void add_span(std::string_view name, const event& reported, bool succeeded) noexcept {
         opentelemetry::trace::StartSpanOptions options;
-        options.start_steady_time = opentelemetry::common::SteadyTimestamp{clock::now() - happening.elapsed};
+        options.start_steady_time = opentelemetry::common::SteadyTimestamp{clock::now() - reported.elapsed};
         options.start_system_time =
-            opentelemetry::common::SystemTimestamp{std::chrono::system_clock::now() - happening.elapsed};
+            opentelemetry::common::SystemTimestamp{std::chrono::system_clock::now() - reported.elapsed};
         const auto span = tracer_->StartSpan(
-            view(name), {{"tranca.key", view(happening.key)}, {"tranca.result", view(to_string(happening.type))}},
+            view(name), {{"tranca.key", view(reported.key)}, {"tranca.result", view(to_string(reported.type))}},
             options);
-        if (!is_good) span->SetStatus(opentelemetry::trace::StatusCode::kError, view(happening.detail));
+        if (!succeeded) span->SetStatus(opentelemetry::trace::StatusCode::kError, view(reported.detail));
         span->End();
     }
 
-    counters numbers_;
+    counters counters_;
     const shared<opentelemetry::trace::Tracer> tracer_ =
         opentelemetry::trace::Provider::GetTracerProvider()->GetTracer("tranca");
     const shared<opentelemetry::metrics::Meter> meter_ =
@@ -114,24 +118,27 @@ private:
 
 }  // namespace detail
 
-/// Reports the events of a client to OpenTelemetry. Needs opentelemetry-cpp 1.9 or newer; no other header of tranca
-/// does.
+/// Creates a thread-safe event handler that reports metrics and spans to OpenTelemetry.
 ///
-///     tranca::client redis{url, {.on_event = tranca::report_to_opentelemetry()}};
+/// <!-- compile-only: needs opentelemetry-cpp -->
+/// @code
+/// #include <tranca/opentelemetry.hpp>
 ///
-/// It uses the global providers that are set at this call.
+/// tranca::client monitored{url, {.on_event = tranca::report_to_opentelemetry()}};
+/// @endcode
 ///
-/// Metrics: the counter tranca.events (attribute `kind`), the histograms tranca.wait and tranca.hold in seconds, the
-/// gauges tranca.waiting, tranca.held and tranca.longest_hold. Spans, with the attribute `tranca.key`: tranca.acquire,
-/// a child of the caller's span, and tranca.hold, from the acquisition to the release. What failed has the status
-/// "error".
+/// The handler uses the global providers that are installed at the time of this call. It performs no I/O itself, but
+/// the SDK's processors run inside it, so use batching processors.
 ///
-/// Guarantees
-/// - It does no I/O of its own. The SDK's processors run inside it: use batching ones.
+/// The metrics are the counter `tranca.events` with the attribute `kind`, the histograms `tranca.wait` and
+/// `tranca.hold` in seconds, and the gauges `tranca.waiting`, `tranca.held` and `tranca.longest_hold`.
 ///
-/// Not guaranteed
-/// - A span for a hold that is never released, such as one of a process that crashed.
-/// - A parent for the spans of tranca::async: they are made on the client's I/O thread.
+/// The spans are `tranca.acquire`, which is a child of the caller's span, and `tranca.hold`, which lasts from the
+/// acquisition to the release. Both have the attributes `tranca.key` and `tranca.result`, and an error status if the
+/// operation failed. A lock that is never released has no hold span. The spans of asynchronous operations have no
+/// parent, because they are created on a library thread.
+///
+/// @return a handler for client_options::on_event.
 [[nodiscard]] inline std::function<void(const event&)> report_to_opentelemetry() {
     return std::bind_front(&detail::opentelemetry_instruments::on,
                            std::make_shared<detail::opentelemetry_instruments>());

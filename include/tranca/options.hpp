@@ -1,8 +1,11 @@
 #pragma once
 
-// The options of the client tier's locks and semaphores.
-//
-//     tranca::mutex invoices{redis, "invoices", {.lease = {.ttl = 5s}, .label = "billing"}};
+/// @file
+/// The options of the client tier's locks and semaphores, which their constructors validate.
+///
+/// @code
+/// const tranca::mutex invoices{redis, "invoices", {.lease = {.ttl = 5s}, .label = "billing"}};
+/// @endcode
 
 #include <tranca/detail/common/require_cxx20.hpp>
 
@@ -20,111 +23,168 @@
 
 namespace tranca::inline v2 {
 
-/// How a lease is kept.
+/// Configures the duration and renewal of a lease.
 struct lease_options {
-    /// How long Redis keeps the lock of a holder that crashed.
+    /// The time for which Redis keeps the lock without a renewal, and thus for which a crashed holder blocks others.
     timespan ttl{milliseconds{10'000}};
 
-    /// From one renewal to the next; 0: it is never renewed. Less than ttl - margin.
-    /// nullopt: ttl / 3, or (ttl - margin) / 2 if that would be too late.
-    /// To share a request, a renewal may come early: by less than a quarter of the interval, and less than 250 ms.
+    /// The interval between renewals, which must be less than `ttl - margin`. Zero disables renewal.
+    ///
+    /// The default is `ttl / 3`, or `(ttl - margin) / 2` if that would be too late. So that renewals can be batched,
+    /// one may be sent early by less than a quarter of the interval and less than 250 ms.
     std::optional<timespan> renew_every{};
 
-    /// The lease counts as lost this long before Redis may expire the key. nullopt: ttl / 10.
+    /// The safety margin by which the lease counts as lost before Redis can expire the key. The default is `ttl / 10`.
     std::optional<timespan> margin{};
 
-    /// For how long it is renewed in the background; 0: as long as it is held.
+    /// The hold time after which background renewal stops, so that a hung holder loses the lock. Zero means no limit.
     timespan max_hold{milliseconds{0}};
 };
 
-/// How many replicas must have stored a grant before its holder gets it.
+/// Makes an acquire wait until replicas have acknowledged the grant, so that a failover is less likely to lose it.
 ///
-///     tranca::mutex invoices{redis, "invoices", {.replicas = {.count = 1, .within = 50ms}}};
-///     auto held = invoices.acquire();      // held.replicas() of them have acknowledged it
+/// <!-- compile-only: needs a replica -->
+/// @code
+/// const tranca::mutex invoices{redis, "invoices", {.replicas = {.count = 1, .within = 50ms}}};
+/// const tranca::guard held = invoices.acquire();  // held.replicas() is at least 1.
+/// @endcode
 ///
-/// Guarantees
-/// - Each grant, adoption, upgrade and extension by a longer TTL is followed by WAIT (WAITAOF for `on_disk`).
-/// - A timed acquire retries that step until its deadline, and then undoes the grant and throws errc::too_few_replicas.
-///   acquire() has no deadline, so it waits until the replicas are back.
-/// - A grant that stays unacknowledged for a whole lease is released, and the wait continues at the back of the queue.
+/// Each grant, adoption, upgrade and extension by a longer TTL is followed by WAIT, or by WAITAOF for `on_disk`. This
+/// costs another round trip plus the replication delay, which can be a second with `appendfsync everysec`.
 ///
-/// Not guaranteed
-/// - That the lock outlives a failover: another replica may be promoted, and renewals are not waited for. It makes two
-///   holders rarer. Only the fence, checked by the resource, excludes them.
+/// A timed acquire retries that step until its deadline, and then undoes the grant and throws errc::too_few_replicas.
+/// An acquire without a deadline waits until the replicas are back. A grant that stays unacknowledged for a whole lease
+/// is released, and the wait continues at the back of the queue.
 ///
-/// It costs one more round trip and the time that the replicas take: up to a second for disks that are synced every
-/// second. WAITAOF needs Redis 7.2 and append-only files.
+/// A failover can still lose the lock, because a different replica may be promoted and renewals do not wait for
+/// replicas. Only a resource that checks fencing tokens is safe from two holders.
 struct replicas {
-    std::int64_t count = 0;              ///< 0: none.
-    timespan within{milliseconds{100}};  ///< The timeout of one WAIT; less than the TTL.
-    bool on_disk = false;                ///< They and the server itself must have synced it to their append-only files.
+    /// The number of replicas that must acknowledge a grant, from 0 to 1,000.
+    std::int64_t count = 0;
+
+    /// The timeout of one WAIT, which must be less than the TTL.
+    timespan within{milliseconds{100}};
+
+    /// Whether the master and those replicas must also sync the grant to their append-only files. Requires Redis 7.2.
+    bool on_disk = false;
 };
 
-/// Does each acquisition get a fencing number?
-enum class fencing { on, off };
+/// Selects whether each acquisition is issued a fencing token.
+enum class fencing {
+    on,   ///< guard::fence() returns a fencing token.
+    off,  ///< No fencing token is issued, so an uncontended acquire can be a single SET.
+};
 
-/// May a caller overtake the waiters of a mutex or a multi_mutex?
+/// Selects whether a caller may overtake the waiters of a mutex or multi_mutex.
 ///
-///     tranca::mutex press{redis, "press", {.fairness = tranca::fairness::strict}};
+/// @code
+/// const tranca::mutex printer{redis, "printer", {.fairness = tranca::fairness::strict}};
+/// @endcode
 ///
-/// Every lock serves its waiters in the order in which Redis received their requests. `bounded` has two exceptions:
-/// - A holder passes a mutex to a waiting thread of the same client without a round trip: up to 64 times, in 100 ms.
-/// - A new caller may overtake the waiters in the moment after a lease has expired without a release.
+/// Waiters acquire a lock in the order in which Redis received their requests. For higher throughput, `bounded` allows
+/// two exceptions:
+/// - A holder may pass a mutex to a waiting thread of the same client without a round trip, up to 63 times within
+///   100 ms.
+/// - A new caller may overtake the waiters immediately after a lease has expired without a release.
 ///
-/// With `strict` an uncontended acquire costs the server a script instead of three plain commands.
+/// With `strict`, an uncontended acquire runs a script on the server instead of three plain commands.
 enum class fairness {
-    bounded,  ///< With those two exceptions.
-    strict,   ///< First come, first served.
+    bounded,  ///< FIFO order with a bounded amount of overtaking.
+    strict,   ///< FIFO order without exceptions.
 };
 
-/// How a mutex or a recursive_mutex behaves. Bad values are refused when the mutex is made.
+/// Configures a mutex or recursive_mutex.
 struct mutex_options {
-    std::string prefix = "lock:";                           ///< The key is prefix + name.
-    lease_options lease{};                                  ///< Renewed every ttl / 3 by default.
-    tranca::fencing fencing = tranca::fencing::on;          ///< Off: an uncontended acquire is one plain SET.
-    tranca::fairness fairness = tranca::fairness::bounded;  ///< Strict: nobody overtakes.
-    tranca::replicas replicas{};                            ///< How many must have a grant before acquire returns.
-    std::string label{};  ///< Shown to operators. Empty: "host:process id". One line of 200 bytes at most.
+    /// The prefix that is prepended to the name to form the Redis key.
+    std::string prefix = "lock:";
+
+    /// The TTL and the renewal schedule.
+    lease_options lease{};
+
+    /// Whether each acquisition is issued a fencing token.
+    tranca::fencing fencing = tranca::fencing::on;
+
+    /// Whether a caller may overtake waiters.
+    tranca::fairness fairness = tranca::fairness::bounded;
+
+    /// The replica acknowledgments that an acquire waits for.
+    tranca::replicas replicas{};
+
+    /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
+    std::string label{};
 };
 
-/// How a semaphore behaves.
+/// Configures a semaphore.
 struct semaphore_options {
-    std::string prefix = "semaphore:";  ///< The key is prefix + name.
-    lease_options lease{};              ///< Renewed every ttl / 3 by default.
+    /// The prefix that is prepended to the name to form the Redis key.
+    std::string prefix = "semaphore:";
 
-    /// Gives each permit a number below the limit that no other holder has, and each grant a fencing number. It costs
-    /// the server more, and a waiter one more round trip.
+    /// The TTL and the renewal schedule.
+    lease_options lease{};
+
+    /// Gives each permit a number below the limit that no other holder has, and each grant a fencing token. This adds
+    /// load on the server and costs a waiter another round trip.
     bool numbered = false;
-    tranca::replicas replicas{};  ///< How many must have a grant before acquire returns.
-    std::string label{};          ///< Shown to operators. Empty: "host:process id". One line of 200 bytes at most.
+
+    /// The replica acknowledgments that an acquire waits for.
+    tranca::replicas replicas{};
+
+    /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
+    std::string label{};
 };
 
-/// How a shared_mutex behaves.
+/// Configures a shared_mutex.
 struct shared_options {
-    std::string prefix = "lock:";  ///< The key is prefix + name.
-    lease_options lease{};         ///< Renewed every ttl / 3 by default.
-    tranca::replicas replicas{};   ///< How many must have a grant before acquire returns.
-    std::string label{};           ///< Shown to operators. Empty: "host:process id". One line of 200 bytes at most.
+    /// The prefix that is prepended to the name to form the Redis key.
+    std::string prefix = "lock:";
+
+    /// The TTL and the renewal schedule.
+    lease_options lease{};
+
+    /// The replica acknowledgments that an acquire waits for.
+    tranca::replicas replicas{};
+
+    /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
+    std::string label{};
 };
 
-/// How a multi_mutex behaves.
+/// Configures a multi_mutex.
 struct multi_options {
-    std::string prefix = "lock:";                           ///< Each key is prefix + name.
-    lease_options lease{};                                  ///< Renewed every ttl / 3 by default.
-    tranca::fairness fairness = tranca::fairness::bounded;  ///< Strict: nobody overtakes.
-    tranca::replicas replicas{};                            ///< How many must have a grant before acquire returns.
-    std::string label{};  ///< Shown to operators. Empty: "host:process id". One line of 200 bytes at most.
+    /// The prefix that is prepended to each name to form its Redis key.
+    std::string prefix = "lock:";
+
+    /// The TTL and the renewal schedule.
+    lease_options lease{};
+
+    /// Whether a caller may overtake waiters.
+    tranca::fairness fairness = tranca::fairness::bounded;
+
+    /// The replica acknowledgments that an acquire waits for.
+    tranca::replicas replicas{};
+
+    /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
+    std::string label{};
 };
 
-/// How a quorum_mutex behaves.
+/// Configures a quorum_mutex.
 struct quorum_options {
-    std::string prefix = "lock:";                   ///< The key is prefix + name.
-    lease_options lease{};                          ///< Renewed every ttl / 3 by default.
-    tranca::fencing fencing = tranca::fencing::on;  ///< Off: an acquire is one plain SET.
-    std::optional<timespan>
-        time_limit{};  ///< How long to wait for the servers' replies; default: ttl / 20, from 1 to 50 ms.
-    std::optional<timespan> drift{};  ///< Taken off each lease for clocks that differ; default: ttl / 100 + 2 ms.
-    std::string label{};              ///< Shown to operators. Empty: "host:process id". One line of 200 bytes at most.
+    /// The prefix that is prepended to the name to form the Redis key.
+    std::string prefix = "lock:";
+
+    /// The TTL and the renewal schedule.
+    lease_options lease{};
+
+    /// Whether each acquisition is issued a fencing token.
+    tranca::fencing fencing = tranca::fencing::on;
+
+    /// The timeout for the masters' replies. The default is `ttl / 20`, clamped to between 1 and 50 ms.
+    std::optional<timespan> time_limit{};
+
+    /// The allowance for clock drift that is subtracted from each lease. The default is `ttl / 100` plus 2 ms.
+    std::optional<timespan> drift{};
+
+    /// Identifies the holder to operators, in one line of at most 200 bytes. The default is "hostname:pid".
+    std::string label{};
 };
 
 }  // namespace tranca::inline v2

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Redlock with fencing tokens.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <functional>
@@ -21,52 +24,67 @@ concept owns_clients =
     std::is_convertible_v<const Container&, std::span<const client>> && !std::is_trivially_destructible_v<Container>;
 }  // namespace detail
 
-/// A lock over several independent Redis masters, of which a minority may be down: Redlock, with a fencing number.
+/// A distributed lock over several independent Redis masters that tolerates the failure of a minority. It implements
+/// Redlock, and adds fencing tokens and a queue.
 ///
-///     tranca::quorum_mutex invoices{{a, b, c}, "invoices"};     // one client for each master
-///     tranca::guard held = invoices.acquire();
+/// <!-- compile-only: needs three independent masters -->
+/// @code
+/// const tranca::client a{"redis://redis-a"}, b{"redis://redis-b"}, c{"redis://redis-c"};
+/// const tranca::quorum_mutex invoices{{a, b, c}, "invoices"};
+/// const tranca::guard held = invoices.acquire();
+/// @endcode
 ///
-/// Guarantees
-/// - All masters are asked at once, and the first majority decides. A dead or slow master does not delay that majority.
-/// - held.fence() is larger for every later holder, whatever clocks and delays do, while the masters remember the last
-///   one. They do for 15 minutes. After that, or after they lose their data, it grows by the clocks of the clients.
-/// - A renewal puts the lock back on a master that has lost its data. Each waiter that gets there first gives the
-///   master back within a tenth of the ttl.
-/// - try_acquire() and extend() wait for replies for `time_limit`. A client's first acquire must also connect, and gets
-///   twice that limit for its check. A wait doubles the limit after each time-out, up to a quarter of the ttl.
-/// - Waiters queue on one master, on which all clients agree, and are served in the order of their arrival.
+/// **Guarantees**
+/// - Requests go to all masters in parallel and the first majority decides, so a dead or slow master does not delay it.
+/// - Fencing tokens increase regardless of clocks and delays while the masters remember the last one, which they do for
+///   15 minutes. After that, or after data loss, the increase depends on the clients' clocks.
+/// - A renewal restores the lock on a master that has lost its data. A waiter that takes that master first releases it
+///   within a tenth of the TTL.
+/// - try_acquire() and guard::extend() wait up to quorum_options::time_limit for replies. A client's first acquire also
+///   has to connect, and is allowed twice that time to check the server. A waiting acquire doubles the timeout whenever
+///   it expires, up to a quarter of the TTL.
+/// - Waiters queue in FIFO order on one master, on which all clients agree.
 ///
-/// Not guaranteed
-/// - What no lease can guarantee: see mutex. Clocks must run at equal rates.
-/// - A majority for an account that lacks rights on some of the masters: give it the same rights on all.
-/// - Exclusion if masters restart without their data while a lock is held. Keep them down for the longest ttl, or let
-///   them sync every write.
-/// - A strict order: a caller that tries all masters during a hand-over may overtake the first waiter. That waiter
-///   then queues on all masters, so it does not starve.
-/// - A prompt hand-over if the master with the queue freezes or has a stale key. Waiters try all masters every 3 s.
+/// **Limits**
+/// - The limits of tranca::mutex apply, and all clocks must run at about the same rate.
+/// - The ACL user needs the same permissions on all masters, because otherwise it may not reach a majority.
+/// - There can be two holders if masters restart without their data while the lock is held. Either keep a failed master
+///   down for the longest TTL, or use `appendfsync always`.
+/// - A new caller may overtake the first waiter while the lock changes hands. That waiter then queues on all masters,
+///   so it does not starve.
+/// - If the master with the queue stalls or has a stale key, waiters are delayed until they poll all masters, which
+///   they do every 3 s.
 ///
-/// After its last use each name takes about 250 bytes on each master for 15 minutes, unless fencing is off.
+/// Unless fencing is off, each lock occupies about 250 bytes on each master for 15 minutes after its last use.
 ///
-/// Source: Redis documentation, "Distributed locks"; tests/verify/models/m9_quorum_fence.pml shows how the fences grow.
+/// This class is thread-safe and cheap to copy.
+///
+/// Source: the Redis documentation, *Distributed Locks with Redis*. The fencing protocol is model-checked in
+/// tests/verify/models/quorum_fence.pml.
 class TRANCA_API quorum_mutex : public acquirable {
 public:
-    /// One for each master. Once the first client in this list is destroyed, acquiring throws errc::stopped.
+    /// A list with one client per master. Once the first client is destroyed, acquiring throws errc::stopped.
     using clients = std::vector<std::reference_wrapper<const client>>;
 
-    /// Throws errc::invalid_argument for no client, for the same server twice, for Sentinel or a Cluster, or for a bad
-    /// name or option. No I/O.
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param masters One client per master. The first one receives the lock's events.
+    /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
+    /// @param options The lease, timeout and other settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option, or if `masters` is empty, contains a
+    ///     server twice, or contains a Sentinel or Cluster client.
     quorum_mutex(const clients& masters, std::string_view name, const quorum_options& options = {});
 
-    /// The same for `{one, two, three}`.
+    /// Creates a handle from a braced list of clients, with the same requirements as the first constructor.
     quorum_mutex(std::initializer_list<std::reference_wrapper<const client>> masters, std::string_view name,
                  const quorum_options& options = {})
         : quorum_mutex(clients{masters}, name, options) {}
 
-    /// The same for a container of clients.
+    /// Creates a handle from a contiguous container of clients, with the same requirements as the first constructor.
     quorum_mutex(std::span<const client> masters, std::string_view name, const quorum_options& options = {})
         : quorum_mutex(clients{masters.begin(), masters.end()}, name, options) {}
 
-    /// Give the container a name: a temporary one destroys its clients.
+    /// Deleted because a temporary container would destroy its clients while the lock still needs them.
     template <detail::owns_clients Container>
     quorum_mutex(const Container&&, std::string_view, const quorum_options& = {}) = delete;
 };

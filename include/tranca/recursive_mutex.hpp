@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A reentrant distributed lock.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <string_view>
@@ -11,31 +14,41 @@ namespace tranca::inline v2 {
 
 class client;
 
-/// A mutex that the thread which holds it may acquire again. In Redis it is the tranca::mutex of the same name.
+/// A reentrant mutex, which the thread that holds it may acquire again. In Redis, it is the tranca::mutex of the same
+/// name, and it has the same guarantees and limits.
 ///
-///     tranca::recursive_mutex account{redis, "account:7"};
-///     tranca::guard outer = account.acquire();
-///     tranca::guard inner = account.acquire();     // at once, without a request; the last guard releases
+/// @code
+/// const tranca::recursive_mutex wallet{redis, "wallet:7"};
+/// const tranca::guard outer = wallet.acquire();
+/// const tranca::guard inner = wallet.acquire();  // Returns immediately, without contacting Redis.
+/// @endcode
 ///
-/// Guarantees
-/// - All that a mutex guarantees. It works with lockable.
-/// - The thread may also enter through another recursive_mutex of the same name and client. The first options stay.
-/// - Its guards share the lease, the fence and lost(). They may end in any order, and on any thread.
-/// - Only the last guard ends the lease. For the others, release_after() and abandon() are the same as release().
-/// - Entering a lease that was lost throws lease_lost. After its last guard has ended, the thread can acquire anew.
-/// - The owner is the thread that acquired it. No later thread is taken for it, and a child after fork() owns nothing.
+/// The owner is the thread that acquired the lock. Neither a later thread with the same ID nor a child process after
+/// fork() is mistaken for it. The owner may also reenter through a lockable, or through another recursive_mutex with
+/// the same name and client, in which case the options of the first acquisition still apply.
 ///
-/// Not guaranteed
-/// - Recursion through another client, a tranca::mutex, or another copy of the library, as in a plug-in.
-/// - Exclusion between fibers, such as those of Boost.Fiber. The library sees only their common thread, so a second
-///   fiber enters the first one's lock. Use a tranca::mutex with fibers.
-/// - A use by coroutines, which share and change threads. tranca::async and Asio refuse it when they are compiled.
-///   Through a reference to acquirable they throw errc::invalid_argument.
+/// Nested guards share the lease, the fencing token and the guard::lost() stop token, and may be released in any order
+/// and on any thread. Only the last one ends the lease, so for the others, guard::release_after() and guard::abandon()
+/// are equivalent to guard::release(). Reentering a lost lease throws lease_lost until all its guards are released.
+///
+/// **Limits**
+/// - The lock is not reentrant through another client, a tranca::mutex, or another copy of the library, as in a plugin.
+/// - Fibers on one thread, such as those of Boost.Fiber, do not exclude each other. Use a tranca::mutex with fibers.
+/// - Coroutines are not supported, because they share and switch threads. The asynchronous functions reject this class
+///   at compile time, or with errc::invalid_argument if it is passed as an acquirable.
+///
+/// This class is thread-safe and cheap to copy.
 class TRANCA_API recursive_mutex : public acquirable {
 public:
-    /// Throws errc::invalid_argument for a bad name or option. No I/O.
+    /// Creates a handle to a reentrant mutex, without contacting Redis.
+    ///
+    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
+    /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
+    /// @param options The lease, fairness and other settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     recursive_mutex(const client& redis, std::string_view name, const mutex_options& options = {});
-    // Give the client a name.
+
+    /// Deleted because a temporary client would be destroyed before this object could use it.
     recursive_mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;
 };
 

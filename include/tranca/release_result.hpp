@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// The outcome of releasing a lock.
+
 #include <tranca/version.hpp>
 
 namespace tranca {

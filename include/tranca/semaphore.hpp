@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A distributed counting semaphore.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <cstdint>
@@ -12,57 +15,79 @@ namespace tranca::inline v2 {
 
 class client;
 
-/// At most `limit` holders at a time, across processes and machines that use the same Redis.
+/// A distributed counting semaphore, which limits concurrency among all processes that use the same Redis.
 ///
-///     tranca::semaphore calls{redis, "calls:acme", 5};
-///     tranca::guard one = calls.acquire();
-///     tranca::guard three = calls.weighted(3).acquire();   // all or nothing
+/// @code
+/// const tranca::semaphore calls{redis, "api-calls", 5};
+/// const tranca::guard one = calls.acquire();
+/// const tranca::guard three = calls.weighted(3).acquire();  // Takes three permits atomically.
+/// @endcode
 ///
-/// Guarantees
-/// - Never more than the limit, whatever the clients' clocks say: the server counts.
-/// - Each holder has a lease of its own, which is renewed. One that crashes blocks its permits for its ttl.
-/// - Waiters are served in the order of their arrival, whatever their weights. A try fails while anybody waits.
-/// - The limit is recorded on the server. A client that declares another one is refused with errc::limit_differs.
+/// **Guarantees**
+/// - The server counts the permits, so the limit holds regardless of the clients' clocks.
+/// - Each holder has its own lease, which is renewed in the background. A crashed holder's permits expire with its TTL.
+/// - Waiters acquire in FIFO order regardless of their weights, so try_acquire() fails while anyone is waiting.
+/// - The server records the limit, and rejects a client that declares a different one with errc::limit_differs.
 ///
-/// Not guaranteed
-/// - What no lease can guarantee: see mutex.
-/// - That a recorded limit lasts. It expires client_options::max_clock_setback after the last lease would have ended,
-///   and at most twice that time after the last release.
-/// - That a killed waiter delays nobody. If it wanted several permits, smaller requests may wait up to 3 s longer.
-/// - A constant cost for numbered permits, because an attempt reads the numbers of all holders. With a thousand
-///   holders, that takes the server a few milliseconds.
+/// **Limits**
+/// - The limits of tranca::mutex apply.
+/// - The recorded limit expires client_options::max_clock_setback after the last lease would have ended, and at most
+///   twice that time after the last release.
+/// - If a waiter for several permits is killed, smaller requests behind it may wait up to 3 s longer.
+/// - An attempt on a numbered semaphore reads the numbers of all holders, which takes the server a few milliseconds for
+///   a thousand holders.
 ///
-/// On the server a name costs two keys while it is in use; two more if it has waiters.
+/// On the server, a semaphore uses two keys while it is in use, and two more while it has waiters.
+///
+/// This class is thread-safe and cheap to copy.
 class TRANCA_API semaphore : public acquirable {
 public:
-    /// Throws errc::invalid_argument for a bad name or option, or unless 0 < limit <= 2^31. No I/O.
+    /// Creates a handle to a semaphore, without contacting Redis.
+    ///
+    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
+    /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
+    /// @param limit The number of permits, from 1 to 2^31.
+    /// @param options The lease and other settings.
+    /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     semaphore(const client& redis, std::string_view name, std::int64_t limit, const semaphore_options& options = {});
-    // Give the client a name.
+
+    /// Deleted because a temporary client would be destroyed before this object could use it.
     semaphore(const client&&, std::string_view, std::int64_t, const semaphore_options& = {}) = delete;
 
-    /// The same semaphore, of which each acquisition takes `count` permits, at most 1,000. Throws
-    /// errc::invalid_argument. No I/O.
+    /// Returns a handle to the same semaphore that acquires several permits atomically. This does not contact Redis.
+    ///
+    /// @param count The number of permits per acquisition, from 1 to the smaller of limit() and 1,000.
+    /// @throws error with errc::invalid_argument if `count` is out of range.
     [[nodiscard]] semaphore weighted(std::int64_t count) const;
 
-    /// As declared by this object. No I/O.
+    /// Returns the limit that was passed to the constructor, which set_limit() does not change.
     [[nodiscard]] std::int64_t limit() const noexcept;
 
-    /// How many permits are free now. One round trip; the server lists all holders.
+    /// Returns the number of permits that are currently free. This takes one round trip, which reads all holders.
+    /// @throws error if Redis is unavailable or rejects a command.
     [[nodiscard]] std::int64_t available() const;
 
-    /// Takes over what another process has given away by guard::hand_off(), and renews it as usual.
-    /// It gets as many permits as were handed off. Numbered ones keep their numbers, and get a larger fence.
+    /// Takes over all the permits that another process has offered with guard::hand_off(). Numbered permits keep their
+    /// numbers and are issued a new fencing token.
     ///
-    ///     if (tranca::guard held = calls.adopt(text)) finish_the_job();     // empty: too late, or already adopted
+    /// At most one adopter succeeds, except across a failover. The call takes one round trip, or three with the
+    /// `replicas` option. After a lost reply or a temporary failure, it retries for up to 10 s, but for less than the
+    /// TTL.
     ///
-    /// At most one adopter succeeds, except across a failover. It takes one round trip, or three with `replicas`.
-    /// After a lost reply or a temporary failure it retries for up to 10 s and less than the TTL, and then throws.
-    /// Such an error never releases the lock. Unless it is in_doubt(), the offer remains and can be adopted again.
-    /// Throws errc::invalid_argument for a text that is garbled or of another lock, and sends nothing then.
+    /// @param text The string that guard::hand_off() returned.
+    /// @return a guard that is renewed as usual, or an empty guard if the offer has expired or was already adopted.
+    /// @throws error with errc::invalid_argument, before anything is sent, if `text` is malformed or belongs to another
+    ///     lock, or with another code if the request fails. An error never releases the lock, and the offer can be
+    ///     adopted again unless error::in_doubt() is true.
     [[nodiscard]] guard adopt(std::string_view text) const;
 
-    /// Changes the limit for everybody, until the semaphore has not been used for a day. Meanwhile the limits that
-    /// clients declare are not compared. Nobody loses a permit by it. One round trip.
+    /// Overrides the limit for all clients, in one round trip.
+    ///
+    /// The override lasts until the semaphore has been unused for a day, and the limits that clients declare are not
+    /// checked in the meantime. Lowering the limit does not revoke any permits.
+    ///
+    /// @param limit The new number of permits, from 1 to 2^31.
+    /// @throws error if Redis is unavailable, or with errc::invalid_argument if `limit` is out of range.
     void set_limit(std::int64_t limit) const;
 
 private:

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A distributed read-write lock.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <chrono>
@@ -13,74 +16,109 @@ namespace tranca::inline v2 {
 
 class client;
 
-/// How an upgrade went.
+/// The outcome of upgrading a read lock to the write lock.
 enum class upgrade_result {
-    upgraded,  ///< It is the writer now.
-    busy,      ///< Other readers are still in; it is a reader as before.
-    refused,   ///< Another reader waits to upgrade, or an earlier change was in doubt: release it, and acquire anew.
-    lost,      ///< The lease was lost.
+    /// The guard now holds the write lock.
+    upgraded,
+    /// Other readers remain or the wait was canceled. The guard still holds its read lock.
+    busy,
+    /// Another reader is already waiting to upgrade, or an earlier upgrade or downgrade has an unknown outcome. Release
+    /// the guard and acquire the write lock instead.
+    refused,
+    /// The guard no longer holds the lock.
+    lost,
 };
 
-/// The readers' side of a shared_mutex.
+/// A handle that acquires a shared_mutex for reading, as shared_mutex::shared() returns. This class is thread-safe and
+/// cheap to copy.
 class TRANCA_API shared_side : public acquirable {
 private:
     friend class shared_mutex;
     explicit shared_side(std::shared_ptr<const detail::lock> impl) noexcept : acquirable(std::move(impl)) {}
 };
 
-/// Many readers or one writer at a time, across processes and machines that use the same Redis.
+/// A distributed read-write lock, which admits either many readers or one writer. The inherited functions acquire it
+/// for writing, and those of shared() acquire it for reading.
 ///
-///     tranca::shared_mutex prices{redis, "prices"};
-///     tranca::guard reading = prices.shared().acquire();   // beside other readers
-///     tranca::guard writing = prices.acquire();            // alone
+/// @code
+/// const tranca::shared_mutex prices{redis, "prices"};
+/// {
+///     const tranca::guard reading = prices.shared().acquire();
+///     do_work();
+/// }  // Release the read lock first, because a writer waits for all readers, including this thread.
+/// const tranca::guard writing = prices.acquire();
+/// write_to_storage(*writing.fence());
+/// @endcode
 ///
-/// Guarantees
-/// - Each holder has a lease of its own, which is renewed.
-/// - Readers and writers are served in the order of their arrival, so neither starves. An upgrade goes first.
-/// - Upgrade and downgrade are atomic.
-/// - A writer's fence() is larger than all before. Readers whose holds overlap share a larger one: a resource that
-///   checks reads, too, refuses a late writer.
+/// **Guarantees**
+/// - Each holder has its own lease, which is renewed in the background.
+/// - Readers and writers acquire in FIFO order, so neither starves. An upgrade takes priority over the queue.
+/// - Upgrades and downgrades are atomic.
+/// - A writer's fencing token is larger than all earlier ones. Overlapping readers share one that is larger than the
+///   previous writer's, so a resource that also checks reads can reject a stale writer.
 ///
-/// Not guaranteed
-/// - What no lease can guarantee: see mutex.
-/// - A larger fence for a reader that joins others after a failover, if the new master has missed the last writer.
-/// - That a killed writer delays nobody. The readers behind it may wait up to 3 s longer.
-/// - That a downgrade lasts: a delayed upgrade request can undo it. Other readers then wait until the release.
-/// - Thread safety of concurrent upgrades or downgrades of one guard.
+/// **Limits**
+/// - The limits of tranca::mutex apply.
+/// - The key is a sorted set, so it cannot be shared with a mutex or another lock that uses a string key.
+/// - If a failover loses the last writer, a reader that joins existing readers may not get a larger fencing token.
+/// - If a waiting writer is killed, the readers behind it may wait up to 3 s longer.
+/// - A delayed upgrade request can undo a downgrade, in which case other readers have to wait until the release.
 ///
-/// On the server a name costs two keys while it is in use, and two more while somebody waits.
+/// On the server, the lock uses two keys while it is in use, and two more while it has waiters.
+///
+/// This class is thread-safe and cheap to copy, but one guard must not be upgraded or downgraded concurrently.
 class TRANCA_API shared_mutex : public acquirable {
 public:
-    /// Throws errc::invalid_argument for a bad name or option. No I/O.
+    /// Creates a handle to a read-write lock, without contacting Redis.
+    ///
+    /// @param redis The client to use. Acquiring fails with errc::stopped once it has been destroyed.
+    /// @param name A non-empty name, which is appended to the key prefix. Any braces must form a Cluster hash tag.
+    /// @param options The lease and other settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     shared_mutex(const client& redis, std::string_view name, const shared_options& options = {});
+
+    /// Deleted because a temporary client would be destroyed before this object could use it.
     shared_mutex(const client&&, std::string_view, const shared_options& = {}) = delete;  // give the client a name
 
-    /// The same lock for readers. No I/O.
+    /// Returns a handle that acquires this lock for reading.
     [[nodiscard]] shared_side shared() const;
 
-    /// Makes a writer's guard a reader's; a reader's stays as it is. False: it is lost. Throws errc::invalid_argument
-    /// for a guard of another lock or ttl, and error if Redis is unavailable: it then holds at least as a reader. One
-    /// round trip.
+    /// Atomically converts the write lock to a read lock, in one round trip.
+    ///
+    /// @param held A guard of this lock. If it is already a reader, it stays one.
+    /// @return true on success, or false if the guard no longer holds the lock.
+    /// @throws error with errc::invalid_argument if the guard has a different client, key or TTL, or with another code
+    ///     if Redis is unavailable. In the latter case, treat the guard as a reader.
     [[nodiscard]] bool downgrade(guard& held) const;
 
-    /// Makes a reader's guard the writer's if no other reader is in. Throws as downgrade(). Takes one round trip,
-    /// and another with `replicas`. A writer's guard stays as it is.
+    /// Atomically converts a read lock to the write lock if there are no other readers. This takes one round trip, and
+    /// another with the `replicas` option.
+    ///
+    /// @param held A guard of this lock. If it is already the writer, it is left unchanged.
+    /// @return the outcome.
+    /// @throws error as downgrade() does.
     [[nodiscard]] upgrade_result try_upgrade(guard& held) const {
         return try_upgrade_until(held, (clock::time_point::min)());
     }
 
-    /// The same, but waits for the other readers to leave. No new one enters meanwhile.
+    /// Upgrades a read lock, waiting a limited time for the other readers to leave. No new reader enters meanwhile.
+    ///
+    /// @param held A guard of this lock.
+    /// @param wait The timeout, which is rounded up to milliseconds. Zero or less makes a single attempt.
+    /// @param stop Cancels the wait.
+    /// @return the outcome.
+    /// @throws error as downgrade() does.
     template <class Rep, class Period>
     [[nodiscard]] upgrade_result try_upgrade_for(guard& held, std::chrono::duration<Rep, Period> wait,
                                                  const std::stop_token& stop = {}) const {
         return try_upgrade_until(held, detail::deadline_after(detail::ceil_milliseconds(wait)), stop);
     }
 
-    /// The same until `deadline`.
+    /// Upgrades a read lock as try_upgrade_for() does, but waits until `deadline`.
     [[nodiscard]] upgrade_result try_upgrade_until(guard& held, clock::time_point deadline,
                                                    const std::stop_token& stop = {}) const;
 
-    /// The same for any other clock.
+    /// Upgrades a read lock as try_upgrade_for() does, but waits until `deadline` on any clock.
     template <class Clock, class Duration>
     [[nodiscard]] upgrade_result try_upgrade_until(guard& held, std::chrono::time_point<Clock, Duration> deadline,
                                                    const std::stop_token& stop = {}) const {

@@ -1,15 +1,18 @@
 #pragma once
 
-// The compiled half of the library, for programs that do not link it: include this in one source file, link hiredis and
-// fmt.
-//
-//     #include <tranca/src.hpp>                                      // once
-//     c++ -std=c++20 program.cpp -lhiredis -lfmt -pthread
-//
-// For rediss:// define TRANCA_WITH_TLS=1 before it, and link ssl and crypto as well.
-// On Windows link bcrypt and ws2_32 as well. This header includes <winsock2.h> there: include it before <windows.h>, or
-// define WIN32_LEAN_AND_MEAN.
-// The library target of CMake compiles the same files, one by one.
+/// @file
+/// The implementation of the client tier, for programs that do not link the compiled library.
+///
+/// Include this header in exactly one source file, and link hiredis and fmt:
+///
+/// @verbatim
+/// c++ -std=c++20 program.cpp -lhiredis -lfmt -pthread
+/// @endverbatim
+///
+/// For TLS, define `TRANCA_WITH_TLS=1` first, and also link ssl and crypto. On Windows, also link bcrypt and ws2_32,
+/// and either include this header before `windows.h` or define `WIN32_LEAN_AND_MEAN`, because it includes `winsock2.h`.
+///
+/// The CMake library target compiles the same files separately.
 
 // <windows.h> may have defined these.
 #pragma push_macro("min")
@@ -41,12 +44,12 @@
 #include <tranca/detail/net/dns_discovery.ipp>
 #include <tranca/detail/net/endpoint.ipp>
 #include <tranca/detail/net/failover_listener.ipp>
-#include <tranca/detail/net/notices.ipp>
 #include <tranca/detail/net/pipeline.ipp>
 #include <tranca/detail/net/reply.ipp>
 #include <tranca/detail/net/router.ipp>
 #include <tranca/detail/net/sentinel_discovery.ipp>
 #include <tranca/detail/net/stream.ipp>
+#include <tranca/detail/net/subscriber.ipp>
 #include <tranca/detail/net/tls.ipp>
 #include <tranca/detail/net/transport.ipp>
 #include <tranca/detail/protocol/acquisition.ipp>

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A fake lock and a temporary Redis server for application tests.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <filesystem>
@@ -8,33 +11,47 @@
 
 #include <tranca/acquirable.hpp>
 
-/// For the unit tests of programs that use tranca: a lock without a server, and a server for one test.
+/// Helpers for testing programs that use tranca.
 namespace tranca::testing::inline v2 {
 
-/// A lock in memory, for functions that take a `const tranca::acquirable&`. Simulates rare failures on demand.
+/// An in-memory lock for unit tests of code that takes a `const tranca::acquirable&`. It needs no server, and simulates
+/// rare failures on demand.
 ///
-///     tranca::testing::fake_lock invoices;
-///     invoices.set(tranca::testing::fake_lock::state::silent);
-///     EXPECT_FALSE(write_invoices(invoices));                        // it must survive that Redis does not reply
+/// @code
+/// #include <cassert>
+/// #include <tranca/testing.hpp>
 ///
-/// One holder at a time, with a fence. Never expires by itself. Unlike a real lock, it is free at once after
-/// release_after() and abandon(): call set(state::taken) to keep it taken. Thread-safe.
+/// const tranca::testing::fake_lock invoices;
+/// const tranca::guard held = invoices.acquire();
+/// invoices.expire();
+/// assert(!held && held.lost().stop_requested());
+/// @endcode
+///
+/// The lock has one holder at a time, issues fencing tokens, and never expires by itself. Unlike a real lock, it is
+/// free immediately after guard::release_after() or guard::abandon(), so call `set(state::taken)` to keep it busy.
+///
+/// This class is thread-safe.
 class TRANCA_API fake_lock : public acquirable {
 public:
-    /// What a test wants it to be.
+    /// The situation to simulate.
     enum class state {
-        working,  ///< As a lock that nobody else wants.
-        taken,    ///< By another process: try_acquire() returns an empty guard, a wait goes on.
-        silent,   ///< Redis does not reply: acquiring throws errc::timeout, in doubt, and a release is unknown.
+        /// The lock works normally, and no other process wants it.
+        working,
+        /// Another process holds the lock, so try_acquire() returns an empty guard and a wait continues.
+        taken,
+        /// Redis does not reply. Acquiring throws errc::timeout with error::in_doubt() set, and releasing returns
+        /// release_result::unknown.
+        silent,
     };
 
+    /// Creates a free lock in the `working` state.
     fake_lock();
 
-    /// Sets the state. With `taken` or `silent` the holder loses the lock: held.lost() is requested before this
-    /// returns.
+    /// Changes the simulated situation. With `taken` or `silent`, the current holder loses the lock, and its
+    /// guard::lost() stop token is triggered before this function returns.
     void set(state now) const;
 
-    /// Its holder loses it, as if its key had expired. It is free then.
+    /// Makes the current holder lose the lock as if its key had expired, and resets the state to `working`.
     void expire() const;
 
 private:
@@ -45,30 +62,46 @@ private:
     std::shared_ptr<memory> memory_;
 };
 
-/// A redis-server without persistence, on a socket in a temporary directory. Ends with this object; on Linux also with
-/// the thread that made it. On Windows the constructor throws.
+/// Runs a redis-server without persistence on a Unix socket in a temporary directory.
 ///
-///     tranca::testing::temporary_redis server;
-///     tranca::client redis{server.url()};
+/// @code
+/// #include <tranca/testing.hpp>
+///
+/// const tranca::testing::temporary_redis server;
+/// tranca::client isolated{server.url()};
+/// isolated.command("PING");
+/// @endcode
+///
+/// The server stops when this object is destroyed, and on Linux also when the thread that created it exits. The
+/// accessors are thread-safe.
 class TRANCA_API temporary_redis {
 public:
-    /// `program`: a path, or a name that is looked up in PATH. Ready when this returns. Throws std::runtime_error.
+    /// Starts the server and waits until it accepts commands.
+    ///
+    /// @param program The path of the executable, or a name to search for in PATH.
+    /// @throws std::runtime_error if the server does not start within 10 s, and always on Windows.
     explicit temporary_redis(const std::string& program = "redis-server");
+
+    /// Kills the server and removes its directory, unless this object was inherited through fork().
     ~temporary_redis();
+
+    /// Servers cannot be copied or moved.
     temporary_redis(const temporary_redis&) = delete;
+
+    /// Servers cannot be copied or moved.
     temporary_redis& operator=(const temporary_redis&) = delete;
 
-    /// For tranca::client.
+    /// Returns the URL to pass to tranca::client.
     [[nodiscard]] std::string url() const;
 
-    /// The server's process id. Send SIGSTOP to freeze it, SIGCONT to resume it.
+    /// Returns the server's process ID. Send it SIGSTOP to simulate a hang, and SIGCONT to resume it.
     [[nodiscard]] int pid() const noexcept { return pid_; }
 
 private:
     void end() noexcept;
 
     std::filesystem::path directory_;
-    int owner_;  // the process that made it
+    int owner_;  // The ID of the process that started the server.
     int pid_ = -1;
 };
 

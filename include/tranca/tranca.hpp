@@ -1,7 +1,8 @@
 #pragma once
 
-// The whole client tier. The basic tier is in <tranca/basic.hpp>.
-// docs/reference.md describes the options, URLs, errors and permissions, and docs/format.md the keys in Redis.
+/// @file
+/// Includes the client tier, except for the optional asio.hpp, opentelemetry.hpp and testing.hpp. The basic tier is in
+/// basic.hpp.
 
 #include <tranca/acquirable.hpp>
 #include <tranca/async.hpp>

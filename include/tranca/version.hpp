@@ -1,26 +1,28 @@
 #pragma once
 
-// The version of the library. CHANGELOG.md lists the changes between versions.
-//
-//     #if TRANCA_VERSION >= 10200       // 1.2.0 or later
-//
-// All names are in the inline namespace tranca::v2. Do not declare them yourself.
+/// @file
+/// The version of the library.
 
 #include <tranca/detail/common/require_cxx17.hpp>
 #include <tranca/detail/system/visibility.hpp>
 
+/// The major version, which changes when compatibility is broken.
 #define TRANCA_VERSION_MAJOR 2
+/// The minor version, which changes when features are added.
 #define TRANCA_VERSION_MINOR 0
+/// The patch version, which changes for bug fixes.
 #define TRANCA_VERSION_PATCH 0
 
-/// The version as one number: major * 10000 + minor * 100 + patch.
+/// The version as one number for preprocessor conditions. For example, version 2.1.3 is 20103.
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
 
+/// Distributed locks and semaphores backed by Redis. All names are in a versioned inline namespace, so do not
+/// forward-declare them.
 namespace tranca {
 inline namespace v2 {
 namespace detail {
 
-// The one friend of the public classes; see detail/util/internals.hpp.
+// Gives the implementation access to the private members of the public classes; see detail/util/internals.hpp.
 struct internals;
 
 }  // namespace detail

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Runs a function while holding a lock.
+
 #include <tranca/detail/common/require_cxx20.hpp>
 
 #include <concepts>
@@ -13,12 +16,21 @@
 
 namespace tranca::inline v2 {
 
-/// Acquires, runs `body(guard&)` or `body()`, releases, and returns what it returned. Throws what the body throws,
-/// lease_lost if the lease ended before the body did, and as acquirable::acquire(). `stop` ends only the wait.
+/// Acquires a lock, calls a function, checks that the lease lasted until the end, and releases the lock.
 ///
-///     auto total = tranca::with(lock, [&](tranca::guard& held) { return sum(); });
+/// @code
+/// const tranca::mutex invoices{redis, "invoices"};
+/// tranca::with(invoices, [](tranca::guard& held) { write_to_storage(*held.fence()); });
+/// @endcode
 ///
-/// The body is not stopped when the lease is lost: give it the guard, and let it look at lost().
+/// The function is not interrupted if the lease is lost, so long-running work should check guard::lost().
+///
+/// @param primitive The lock or semaphore to acquire.
+/// @param body A function that takes either a `tranca::guard&` or no arguments. Its exceptions propagate.
+/// @param stop Cancels the wait for the lock, but not the function.
+/// @return the result of `body`.
+/// @throws lease_lost if the lease ended before `body` returned, unless `body` released the guard itself.
+/// @throws error as acquirable::acquire() does.
 template <class Body>
     requires std::invocable<Body, guard&> || std::invocable<Body>
 decltype(auto) with(const acquirable& primitive, Body&& body, std::stop_token stop = {}) {
@@ -28,7 +40,7 @@ decltype(auto) with(const acquirable& primitive, Body&& body, std::stop_token st
         else return std::invoke(std::forward<Body>(body));
     };
     const auto require_held = [&] {
-        if (!held && !held.is_released()) throw lease_lost("the lease ended before the work it protected");
+        if (!held && !held.is_released()) throw lease_lost("the lease ended before the protected work finished");
     };
     if constexpr (std::is_void_v<decltype(run())>) {
         run();

@@ -13,7 +13,7 @@ local holder = redis.call('GET', lock)
 if holder ~= offer and holder ~= adopter then
   return 0
 end
-extend_key(lock, '1')  -- This changes nothing, but lets a full server accept the next writes.
+extend_key(lock, '1')  -- This no-op write lets the following ones succeed at maxmemory.
 local fence = next_fence_id(fences, fence_ttl)  -- If this fails, the offer is still intact.
 if holder == offer then
   redis.call('SET', lock, adopter, 'PX', ttl)

@@ -1,4 +1,4 @@
--- Renews any number of mutexes. No key is ever shortened.
+-- Renews any number of mutexes, without ever reducing a TTL.
 --
 -- Keys:       the locks
 -- Arguments:  TTL, and the owner of each lock

@@ -1,9 +1,9 @@
 -- Releases a mutex and hands it to the next waiter, or withdraws the owner's ticket.
 --
 -- Keys:       lock, queue, tickets, fences
--- Arguments:  owner
+-- Arguments:  owner ("<owner token>-<label>")
 -- Returns:    1 if it was released, 0 if it was not held, or -1 if it has another owner.
---             The reply is {result, 'unfinished'} if another request must continue the hand-over.
+--             The reply is {result, 'unfinished'} if another request must continue the handover.
 --- @include reserved
 --- @include withdraw
 

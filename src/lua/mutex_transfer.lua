@@ -11,7 +11,7 @@ local owner, successor, ttl = unpack(ARGV)
 
 local holder = redis.call('GET', lock)
 if holder == owner then
-  redis.call('PEXPIRE', lock, ttl)  -- Before SET, because of maxmemory.
+  redis.call('PEXPIRE', lock, ttl)  -- At maxmemory, SET would fail as the first write.
   redis.call('SET', lock, successor, 'PX', ttl)
 elseif holder ~= successor then
   if queue_key then  -- The holder of a quorum may still be waiting on this master.

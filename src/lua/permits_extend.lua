@@ -13,7 +13,7 @@ local holders_key, ttl, now = KEYS[1], ARGV[1], server_time()
 for i = 2, #ARGV do
   local owner = ARGV[i]
   if holds(holders_key, owner, now) then
-    extend_key(holders_key, ttl)  -- Before ZADD, because of maxmemory.
+    extend_key(holders_key, ttl)  -- At maxmemory, ZADD would fail as the first write.
     for _, member in ipairs(members_of(owner)) do
       redis.call('ZADD', holders_key, 'GT', now + ttl, member)
     end

@@ -1,4 +1,4 @@
--- Tests a subscription by publishing from a script, as a hand-over does.
+-- Tests a subscription by publishing from a script, as a handover does.
 --
 -- Keys:       none
 -- Arguments:  channel, message

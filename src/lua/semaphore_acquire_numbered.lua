@@ -1,5 +1,5 @@
--- Acquires permits as semaphore_acquire.lua does, and then assigns the lowest free numbers to them. A hand-over only
--- reserves permits, so a waiter gets its numbers by repeating this request. The work grows with the number of holders.
+-- Acquires permits as semaphore_acquire.lua does, and then assigns the lowest free numbers to them. A handover only
+-- reserves permits, so a waiter gets its numbers by repeating this request. The cost grows with the number of holders.
 --
 -- Keys:       holders, queue, tickets, state
 -- Arguments:  pending owner, grace period of the state, declared limit, TTL, and for a waiter its stamp and channel.
@@ -55,7 +55,7 @@ end
 
 local holders = open_holders(KEYS[1], KEYS[4], grace)
 local queue = open_queue(KEYS[2], KEYS[3], holders.now)
-local is_waiting = redis.call('ZSCORE', queue.order, owner)  -- Then it has no numbers, which saves the search.
+local is_waiting = redis.call('ZSCORE', queue.order, owner)  -- A waiter has no numbers yet, so the search is skipped.
 local request = permit_request(holders, is_waiting and owner or find_owner(holders.key, owner), ttl, stamp, channel)
 local rejection = acquire_permits(holders, queue, request, tonumber(limit))
 local reply = rejection or reply_with_numbers(holders, request)

@@ -21,7 +21,7 @@ local numbers = numbers_of(holders, is_repeated and adopter or offer)
 if not numbers or not (is_repeated or holds(holders.key, offer, holders.now)) then
   return 0
 end
-extend_key(holders.key, '1')  -- This changes nothing, but lets a full server accept the next writes.
+extend_key(holders.key, '1')  -- This no-op write lets the following ones succeed at maxmemory.
 if not is_repeated then
   move_permits(holders, offer, numbers == '' and adopter or with_numbers(adopter, numbers), ttl)
 end

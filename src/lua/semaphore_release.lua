@@ -3,7 +3,7 @@
 -- Keys:       holders, queue, tickets, state
 -- Arguments:  owner, grace period of the state, declared limit
 -- Returns:    1 if they were released, or 0 if none were held.
---             The reply is {result, 'unfinished'} if another request must continue the hand-over.
+--             The reply is {result, 'unfinished'} if another request must continue the handover.
 --- @include find_owner
 --- @include state_expires_soon
 --- @include withdraw

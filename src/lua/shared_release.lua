@@ -3,7 +3,7 @@
 -- Keys:       holders, queue, tickets, state
 -- Arguments:  owner, grace period of the state
 -- Returns:    1 if it was released, or 0 if it was not held.
---             The reply is {result, 'unfinished'} if another request must continue the hand-over.
+--             The reply is {result, 'unfinished'} if another request must continue the handover.
 --- @include mode
 --- @include state_expires_soon
 --- @include withdraw

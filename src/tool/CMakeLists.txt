@@ -1,4 +1,4 @@
-# The command `tranca`: the same locks from a shell. Options by CLI11, JSON by nlohmann-json.
+# Builds and installs the `tranca` CLI with its man page and shell completions.
 
 add_executable(
   tranca_tool

@@ -23,61 +23,61 @@ namespace tranca::tool {
 
 namespace {
 
-// The answer to one question about a server, and what it means for the operator.
-struct offer {
+// The result of one check, with an optional explanation for the operator.
+struct finding {
     nlohmann::ordered_json value = "unknown";
     std::string note{};
 };
 
 struct server_report {
     std::string url;
-    std::vector<std::pair<std::string, offer>> offers{};
+    std::vector<std::pair<std::string, finding>> findings{};
 };
 
 struct audit_report {
-    offer locks{};  // how many are held
+    finding locks{};  // The number of held locks.
     std::vector<server_report> servers{};
     std::vector<std::string> problems{};
 };
 
-offer check_notices(const endpoint& server) try {
+finding check_pubsub(const endpoint& server) try {
     check_notifications(server);
     return {"notices"};
 } catch (const error& failure) {
     if (failure.reason() == errc::no_permission)
-        return {"polling", "for notices the account needs &tranca:* +@pubsub +@scripting"};
+        return {"polling", "for Pub/Sub notifications, the ACL user needs &tranca:* +@pubsub +@scripting"};
     if (is_unsupported(failure))
         return {"polling", "notifications need SUBSCRIBE and PUBLISH on the channels tranca:*"};
     return {.note = failure.what()};
 }
 
-offer check_wait(const endpoint& server) try {
+finding check_wait(const endpoint& server) try {
     client{server}.command("WAIT", 0, 1);
     return {"yes"};
 } catch (const error& failure) {
-    if (failure.reason() == errc::no_permission) return {"no", "for the option `replicas` the ACL user needs +wait"};
-    if (is_unsupported(failure)) return {"no", "leave out the option `replicas`"};
+    if (failure.reason() == errc::no_permission) return {"no", "for the `replicas` option, the ACL user needs +wait"};
+    if (is_unsupported(failure)) return {"no", "the `replicas` option cannot be used"};
     return {.note = failure.what()};
 }
 
-// The fields of INFO. A server or a proxy may lack any of them, or the command.
+// Reads the fields of INFO. A managed server or a proxy may omit any of them, or not support the command at all.
 class server_info {
 public:
     explicit server_info(const endpoint& server) {
         try {
             text_ = client{server}.command("INFO").text();
         } catch (const error& failure) {
-            reason_ = failure.reason() == errc::no_permission ? "the account needs +info" : "INFO does not work here";
+            reason_ = failure.reason() == errc::no_permission ? "the ACL user needs +info" : "INFO is not available";
         }
     }
 
-    [[nodiscard]] offer eviction() const {
+    [[nodiscard]] finding eviction() const {
         const auto policy = field("maxmemory_policy");
         if (policy.empty()) return {.note = reason_ + "; make sure that maxmemory-policy is noeviction"};
         return {escape(policy)};
     }
 
-    [[nodiscard]] offer connections_left() const {
+    [[nodiscard]] finding connections_left() const {
         const auto limit = number("maxclients");
         const auto in_use = number("connected_clients");
         if (!limit || !in_use) return {.note = reason_};
@@ -100,10 +100,10 @@ private:
     }
 
     std::string text_;
-    std::string reason_ = "INFO does not tell";  // why a field is missing
+    std::string reason_ = "not reported by INFO";  // Shown when a field is missing.
 };
 
-// One unused name for each master, because each node of a Cluster has its own accounts.
+// Returns an unused lock name for each master. Every master is probed because Cluster nodes do not share their ACLs.
 std::map<endpoint::address, std::string> probe_names(const client& redis, const std::string& prefix,
                                                      std::string_view kind) {
     const int candidates = redis.where().servers == endpoint::deployment::cluster ? 5'000 : 1;
@@ -126,7 +126,7 @@ public:
         const auto mutex_names = probe_names(redis_, mutex_prefix_, "mutex");
         for (const auto& server : servers) {
             const auto name = servers.size() == 1 ? mutex_names.begin() : mutex_names.find({server.host, server.port});
-            check_server(server, name == mutex_names.end() ? offer{} : check_fences(name->second));
+            check_server(server, name == mutex_names.end() ? finding{} : check_fencing(name->second));
         }
         check_other_primitives();
         return std::move(report_);
@@ -140,11 +140,11 @@ private:
         report_.locks = {locks.size()};
         for (const auto& lock : locks)
             if (lock.never_expires())
-                add_problem(escape(lock.name) + " never expires: if its holder has crashed, it stays taken");
+                add_problem(escape(lock.name) + " never expires: it stays locked forever if its holder crashes");
     } catch (const error& failure) {
         if (!is_unsupported(failure)) throw;
-        redis_.command("EXISTS", mutex_prefix_ + "a");  // throws if nothing at all works
-        report_.locks.note = "without SCAN, locks that never expire are not found";
+        redis_.command("EXISTS", mutex_prefix_ + "a");  // Throws if the cause is an outage rather than a missing SCAN.
+        report_.locks.note = "cannot search for locks without a TTL, because SCAN is not available";
     }
 
     [[nodiscard]] std::vector<endpoint> masters() const {
@@ -155,33 +155,34 @@ private:
         return servers;
     }
 
-    [[nodiscard]] std::optional<error> failure_of_mutex(const std::string& name, fencing fences) const try {
-        static_cast<void>(mutex{redis_, name, {.prefix = mutex_prefix_, .fencing = fences}}.try_acquire());
+    [[nodiscard]] std::optional<error> probe_mutex(const std::string& name, fencing mode) const try {
+        static_cast<void>(mutex{redis_, name, {.prefix = mutex_prefix_, .fencing = mode}}.try_acquire());
         return std::nullopt;
     } catch (const error& failure) {
         return failure;
     }
 
-    offer check_fences(const std::string& name) {
-        const auto failure = failure_of_mutex(name, fencing::on);
+    finding check_fencing(const std::string& name) {
+        const auto failure = probe_mutex(name, fencing::on);
         if (!failure) return {"yes"};
-        const bool works_without = !failure_of_mutex(name, fencing::off);
-        if (works_without && failure->reason() == errc::server)
-            return {"no", "a mutex needs streams for them; use --no-fence, or fencing::off"};
+        const bool works_without_fencing = !probe_mutex(name, fencing::off);
+        if (works_without_fencing && failure->reason() == errc::server)
+            return {"no", "the fencing tokens of a mutex require Redis streams; use --no-fence or fencing::off"};
         add_problem(failure->what());
-        if (works_without && failure->reason() == errc::no_permission) return {"no", "the account needs +xadd"};
+        if (works_without_fencing && failure->reason() == errc::no_permission)
+            return {"no", "the ACL user needs +xadd"};
         return {};
     }
 
-    void check_server(const endpoint& server, offer fences) {
+    void check_server(const endpoint& server, finding fencing_support) {
         const server_info info{server};
         const auto eviction = info.eviction();
-        if (eviction.value != "noeviction" && eviction.value != offer{}.value)
-            add_problem(fmt::format("maxmemory-policy is {}: {} may remove locks that are held; use noeviction",
+        if (eviction.value != "noeviction" && eviction.value != finding{}.value)
+            add_problem(fmt::format("maxmemory-policy is {}: {} may evict locks that are held; use noeviction",
                                     eviction.value.get<std::string>(), server.printable()));
         report_.servers.push_back({server.printable(),
-                                   {{"waiting", check_notices(server)},
-                                    {"fences", std::move(fences)},
+                                   {{"waiting", check_pubsub(server)},
+                                    {"fences", std::move(fencing_support)},
                                     {"WAIT", check_wait(server)},
                                     {"eviction", eviction},
                                     {"connections_left", info.connections_left()}}});
@@ -203,38 +204,38 @@ private:
     audit_report report_;
 };
 
-void add_offer(nlohmann::ordered_json& object, const std::string& topic, const offer& answer) {
-    object[topic] = answer.value;
-    if (!answer.note.empty()) object[topic + "_note"] = escape_message(answer.note);
+void add_finding(nlohmann::ordered_json& object, const std::string& topic, const finding& result) {
+    object[topic] = result.value;
+    if (!result.note.empty()) object[topic + "_note"] = escape_message(result.note);
 }
 
 void print_json(const audit_report& report) {
     nlohmann::ordered_json root;
     for (const auto& server : report.servers) {
         nlohmann::ordered_json entry{{"url", escape_message(server.url)}};
-        for (const auto& [topic, answer] : server.offers)
-            add_offer(entry, topic, answer);
+        for (const auto& [topic, result] : server.findings)
+            add_finding(entry, topic, result);
         root["servers"].push_back(std::move(entry));
     }
-    add_offer(root, "locks_held", report.locks);
+    add_finding(root, "locks_held", report.locks);
     root["problems"] = report.problems;
     std::cout << root.dump(2) << '\n';
 }
 
-// For example "waiting: polling (for notices the account needs ...)".
-void print_offer(std::string topic, const offer& answer) {
+// Prints a line such as "eviction: unknown (the ACL user needs +info; ...)".
+void print_finding(std::string topic, const finding& result) {
     std::ranges::replace(topic, '_', ' ');
-    std::cout << topic << ": " << (answer.value.is_string() ? answer.value.get<std::string>() : answer.value.dump());
-    std::cout << (answer.note.empty() ? "" : " (" + escape_message(answer.note) + ")") << '\n';
+    std::cout << topic << ": " << (result.value.is_string() ? result.value.get<std::string>() : result.value.dump());
+    std::cout << (result.note.empty() ? "" : " (" + escape_message(result.note) + ")") << '\n';
 }
 
 void print_text(const audit_report& report) {
     for (const auto& server : report.servers) {
         std::cout << escape_message(server.url) << '\n';
-        for (const auto& [topic, answer] : server.offers)
-            print_offer("    " + topic, answer);
+        for (const auto& [topic, result] : server.findings)
+            print_finding("    " + topic, result);
     }
-    print_offer("locks held", report.locks);
+    print_finding("locks held", report.locks);
     for (const auto& problem : report.problems)
         std::cout << "problem: " << problem << '\n';
 }

@@ -39,9 +39,9 @@ void die_with_parent(pid_t parent) noexcept {
 }
 
 // Has no effect if this process is not permitted to use real-time priority.
-void use_real_time_priority(bool is_on) noexcept {
-    const sched_param parameters{.sched_priority = is_on ? 1 : 0};
-    ::sched_setscheduler(0, is_on ? SCHED_FIFO : SCHED_OTHER, &parameters);
+void use_real_time_priority(bool enable) noexcept {
+    const sched_param parameters{.sched_priority = enable ? 1 : 0};
+    ::sched_setscheduler(0, enable ? SCHED_FIFO : SCHED_OTHER, &parameters);
 }
 
 template <class Number>
@@ -66,7 +66,8 @@ void export_number(const char* variable, const std::optional<Number>& number) {
         const auto number = static_cast<int>(signal->ssi_signo);
         const bool was_sent_to_group = take_pending(number);
         if (was_sent_to_group && ::getpgid(command) == ::getpgrp()) continue;
-        // A later SIGCONT for the group has discarded our copy of the stop signal. The command must keep running.
+        // If SIGCONT was sent to the group later, the kernel has discarded the relay's copy of the stop signal.
+        // Forwarding it now would stop a job that has already been resumed.
         if (is_stop_signal(number) && is_pending(SIGCONT)) continue;
         if (signal->ssi_code != SI_QUEUE) ::kill(command, number);
         else ::sigqueue(command, number, sigval{.sival_ptr = reinterpret_cast<void*>(signal->ssi_ptr)});
@@ -97,26 +98,27 @@ public:
     }
 
 private:
-    // The children must inherit the caller's group, so the guardian leaves it last. The command waits for that.
+    // The children must inherit the caller's process group, so the guardian calls setsid() only after forking them.
+    // The command is held back until then, because a SIGKILL to the group would otherwise kill the guardian too.
     void start_children(const grant& lock) {
-        export_number("TRANCA_FENCE", lock.fence);
+        export_number("TRANCA_FENCE", lock.fencing_token);
         export_number("TRANCA_PERMIT", lock.permit);
-        socket_pair start_permission;
-        start_command(start_permission);
+        socket_pair start_gate;
+        start_command(start_gate);
         start_relay();
         ::setsid();
-        use_real_time_priority(true);  // a busy machine must not delay the kill
+        use_real_time_priority(true);  // CPU load must not delay the kill beyond the end of the lease.
         control_.send(command_);
-        start_permission.send(true);
+        start_gate.send(true);
     }
 
-    void start_command(socket_pair& start_permission) {
+    void start_command(socket_pair& start_gate) {
         const pid_t parent = ::getpid();
         command_ = fork_or_throw();
-        if (command_ != 0) return start_permission.keep_parent_end();
+        if (command_ != 0) return start_gate.keep_parent_end();
         die_with_parent(parent);
-        start_permission.keep_child_end();
-        if (!start_permission.receive<bool>()) ::_exit(unavailable);
+        start_gate.keep_child_end();
+        if (!start_gate.receive<bool>()) ::_exit(unavailable);
         signals_.restore();
         execute(options_.command);
     }
@@ -131,7 +133,8 @@ private:
         relay_signals(relay_source_, command_);
     }
 
-    // Returns early if tranca dies, or if no descendant is left.
+    // Waits for the deadline, which tranca moves after each renewal. Returns early if tranca dies or no descendant is
+    // left.
     void wait_until_deadline(clock::time_point deadline) {
         while (reap_children()) {
             std::array sources{pollfd{.fd = control_.descriptor(), .events = POLLIN, .revents = 0},
@@ -148,13 +151,15 @@ private:
         }
     }
 
-    // A scan of /proc is slow, and killed processes need the processor to exit. So wait for them before each scan.
+    // Scanning /proc is expensive and competes for the CPU that killed processes need in order to exit, so the
+    // guardian gives them time to do that before each scan.
     void kill_descendants() {
         auto interval = std::clamp(options_.ttl / 50, milliseconds{1}, milliseconds{100});
-        for (const pid_t child : {command_, relay_})  // needs no /proc
+        for (const pid_t child : {command_, relay_})  // Direct children can be killed without a scan.
             if (child != 0) ::kill(child, SIGKILL);
         reap_while(interval, [&] { return command_ != 0 || relay_ != 0; });
-        // A process may fork between the scan and the kill, so repeat. Slow down for processes that we may not kill.
+        // Repeat, because a process may fork between the scan and the kill. The backoff avoids spinning on processes
+        // that the guardian has no permission to kill.
         for (; reap_children(); interval = std::min(2 * interval, milliseconds{1'000})) {
             for (const auto& process : descendants_of(::getpid()))
                 ::kill(process.pid, SIGKILL);
@@ -163,9 +168,9 @@ private:
         }
     }
 
-    // Also returns after `time_limit`, or if no child is left.
-    void reap_while(milliseconds time_limit, const auto& condition) {
-        const auto deadline = clock::now() + time_limit;
+    // Reaps children until `condition` is false, the timeout expires or no child is left.
+    void reap_while(milliseconds timeout, const auto& condition) {
+        const auto deadline = clock::now() + timeout;
         while (reap_children() && condition() && clock::now() < deadline) {
             std::array sources{pollfd{.fd = signals_.descriptor(), .events = POLLIN, .revents = 0}};
             poll_until(sources, deadline);
@@ -173,7 +178,7 @@ private:
         }
     }
 
-    // Never blocks. False if no child is left, and therefore no descendant.
+    // Reaps exited children without blocking. Returns false if no child, and therefore no descendant, is left.
     bool reap_children() {
         int status = 0;
         pid_t child = 0;
@@ -187,7 +192,7 @@ private:
             } else {
                 continue;
             }
-            // Not earlier: tranca would mistake the relay for a process that the command left.
+            // Report the status only when the relay is gone too, or tranca would mistake it for a leftover process.
             if (command_ == 0 && relay_ == 0) control_.send(command_status_);
         }
         return child == 0;
@@ -197,7 +202,7 @@ private:
     const signal_source& signals_;
     socket_pair& control_;
     socket_pair& relay_source_;
-    pid_t command_ = 0;  // 0 once reaped: another process may reuse the pid
+    pid_t command_ = 0;  // Reset to 0 once reaped, because the PID may be reused.
     pid_t relay_ = 0;
     int command_status_ = 0;
 };
@@ -218,7 +223,7 @@ guardian::guardian(const job_options& options, const signal_source& signals) {
     if (has_children())
         for (const auto& process : descendants_of(::getpid()))
             unrelated_.push_back(process.pid);
-    ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // to adopt the descendants of a guardian that is killed
+    ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // Adopts the guardian's descendants if the guardian is killed.
     pid_ = fork_or_throw();
     if (pid_ == 0) {
         control_.keep_child_end();
@@ -229,7 +234,7 @@ guardian::guardian(const job_options& options, const signal_source& signals) {
     relay_.keep_parent_end();
 }
 
-// The guardian treats the closed socket as tranca's death, and kills what still runs.
+// To the guardian, a closed socket means that tranca has died, so it kills all remaining descendants.
 void guardian::kill_descendants() noexcept {
     control_.close();
     if (!has_exited()) ::waitpid(std::exchange(pid_, 0), nullptr, 0);
@@ -238,7 +243,7 @@ void guardian::kill_descendants() noexcept {
 pid_t guardian::start_command(const grant& lock) {
     control_.send(lock);
     const auto command = control_.receive<pid_t>();
-    if (!command) throw std::runtime_error("cannot start the command: its guardian process has ended");
+    if (!command) throw std::runtime_error("cannot start the command: its guardian process has exited");
     return *command;
 }
 

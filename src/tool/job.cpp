@@ -33,11 +33,12 @@ milliseconds kill_margin(const job_options& options) { return options.ttl / 10; 
 
 lease_options lease_of(const job_options& options) {
     lease_options lease{.ttl = options.ttl};
-    // After a loss: one kill_margin to notice it, the grace period, SIGKILL, and one kill_margin until the expiry.
+    // The margin must cover one kill_margin to detect the loss, the grace period, and another kill_margin for SIGKILL
+    // to take effect before the key expires.
     lease.margin = options.grace + 2 * kill_margin(options);
     if (*lease.margin > options.ttl * 3 / 4)
         throw error(errc::invalid_argument,
-                    "--grace must be at most 0.55 of --ttl: the command must be dead before the lock is free");
+                    "--grace must be at most 55% of --ttl, so that the command can be killed before the lock expires");
     lease.renew_every = std::min(options.ttl / 3, (options.ttl - *lease.margin) / 2);
     return lease;
 }
@@ -58,15 +59,15 @@ acquirable lock_of(const client& redis, const job_options& options) {
                          options.limit,
                          {.prefix = prefix, .lease = lease, .numbered = true, .label = options.label}};
     if (!options.is_reader && !options.is_writer) {
-        const auto fences = options.omits_fence ? fencing::off : fencing::on;
+        const auto fencing_mode = options.disables_fencing ? fencing::off : fencing::on;
         return mutex{
-            redis, options.name, {.prefix = prefix, .lease = lease, .fencing = fences, .label = options.label}};
+            redis, options.name, {.prefix = prefix, .lease = lease, .fencing = fencing_mode, .label = options.label}};
     }
     const shared_mutex lock{redis, options.name, {.prefix = prefix, .lease = lease, .label = options.label}};
     return options.is_reader ? acquirable{lock.shared()} : acquirable{lock};
 }
 
-// How `tranca run` ends: by the signal if there is one, otherwise with the exit code.
+// `tranca run` terminates with `signal` if that is nonzero, and otherwise exits with `code`.
 struct outcome {
     int code = success;
     int signal = 0;
@@ -78,7 +79,7 @@ public:
         : options_(options), guardian_(options, signals_), redis_(server), lock_(lock_of(redis_, options)) {}
 
     outcome run() {
-        // A wait for a lock that only our ancestors hold would never end.
+        // Waiting for a lock that is held entirely by ancestors of this process would deadlock.
         const auto enclosing_holders = count_enclosing_holders(redis_, key_of(options_));
         const bool is_nested = enclosing_holders >= std::max<std::int64_t>(options_.limit, 1);
         if (const int signal = acquire(is_nested ? 0ms : options_.wait)) return {.signal = signal};
@@ -86,13 +87,13 @@ public:
             throw error(errc::invalid_argument,
                         "cannot wait for " + escape(options_.name) + ": an enclosing `tranca run` holds it");
         if (held_.empty()) {
-            report("is taken");
+            report("is busy");
             return {.code = options_.busy_exit};
         }
         try {
             supervise_command();
         } catch (...) {
-            guardian_.kill_descendants();  // before the destructor of held_ releases the lock
+            guardian_.kill_descendants();  // The command must be dead before the destructor of held_ releases the lock.
             throw;
         }
         return finish();
@@ -103,27 +104,29 @@ private:
         if (!options_.is_quiet) print_message(fmt::format("{} {}", escape(options_.name), event));
     }
 
-    // Sleeps until an event, a signal or `deadline`. Then handles all that has happened.
+    // Runs one iteration of the event loop, blocking until an event, a signal or the deadline.
     void wait(clock::time_point deadline) {
         const auto readable = [](int descriptor) { return pollfd{.fd = descriptor, .events = POLLIN, .revents = 0}; };
         std::array sources{readable(signals_.descriptor()), readable(events_.descriptor()),
                            readable(guardian_.descriptor())};
         poll_until(sources, deadline);
         events_.run();
-        for (const auto& signal : signals_.receive())  // first: a signal for the group may have ended the command
+        // Handle signals before reading the command's status. Otherwise, a signal to the process group that made the
+        // command exit would appear to have arrived afterward, and would terminate tranca.
+        for (const auto& signal : signals_.receive())
             handle_signal(signal);
         guardian_.update();
     }
 
-    // Returns the signal that ended the wait, or 0.
-    int acquire(milliseconds time_limit) {
-        std::optional<std::exception_ptr> failure;  // set by the completion
+    // Tries to acquire the lock into held_. Returns the signal that interrupted the wait, or 0.
+    int acquire(milliseconds timeout) {
+        std::optional<std::exception_ptr> failure;  // Set on completion, to a null pointer if there was no error.
         std::stop_source stop;
         const auto complete = [&](std::exception_ptr result, async::guard held) {
             failure = std::move(result);
             held_ = std::move(held);
         };
-        async::acquire(lock_, time_limit, events_.executor(), complete, stop.get_token());
+        async::acquire(lock_, timeout, events_.executor(), complete, stop.get_token());
         while (!failure) {
             wait(clock::time_point::max());
             if (fatal_signal_ != 0) stop.request_stop();
@@ -136,7 +139,7 @@ private:
         const auto number = static_cast<int>(signal.ssi_signo);
         if (is_command_running()) guardian_.forward(signal);
         else if (is_fatal_signal(number)) fatal_signal_ = number;
-        if (is_stop_signal(number)) deliver_to_self(number);  // a shell waits until its own child stops
+        if (is_stop_signal(number)) deliver_to_self(number);  // For job control, the shell's own child must stop.
     }
 
     [[nodiscard]] bool is_command_running() const {
@@ -145,7 +148,7 @@ private:
 
     [[nodiscard]] bool is_terminating() const { return kill_at_ != clock::time_point::max(); }
 
-    // When the guardian must send SIGKILL: one kill_margin before the key can expire. See lease_of().
+    // Returns when the guardian must send SIGKILL, which is one kill_margin before the key can expire. See lease_of().
     [[nodiscard]] clock::time_point lease_deadline() const {
         return held_.safe_until() + options_.grace + kill_margin(options_);
     }
@@ -164,34 +167,36 @@ private:
     void start_command() {
         if (!can_list_processes()) report("protects only the command, not its children: /proc is not usable");
         grant lock{.deadline = lease_deadline()};
-        if (!options_.omits_fence) lock.fence = held_.fence();
+        if (!options_.disables_fencing) lock.fencing_token = held_.fence();
         if (!held_.permit_numbers().empty()) lock.permit = held_.permit_numbers().front();
         lease_deadline_ = lock.deadline;
         command_ = guardian_.start_command(lock);
-        if (options_.is_verbose) report(fmt::format("is held; process {}", command_));
+        if (options_.is_verbose) report(fmt::format("was acquired; the command has PID {}", command_));
     }
 
-    // Handles the next events, and sends the guardian its new deadline. Wakes often, because renewals cause no event.
+    // Handles the next events and sends the guardian its new deadline. The wait is kept short, because lease renewals
+    // do not wake the event loop.
     void supervise_until(clock::time_point deadline) {
         wait(std::min(deadline, clock::now() + std::min<clock::duration>(1s, options_.ttl / 10)));
-        if (clock::now() >= lease_deadline_) handle_loss();  // the guardian may have killed the command
+        if (clock::now() >= lease_deadline_) handle_loss();  // The guardian may already have killed the command.
         if (!is_lost_) lease_deadline_ = lease_deadline();
         guardian_.set_deadline(std::min(lease_deadline_, kill_at_));
     }
 
     void wait_for_command() {
         const auto deadline =
-            options_.at_most > 0ms ? detail::deadline_after(options_.at_most) : clock::time_point::max();
+            options_.max_run_time > 0ms ? detail::deadline_after(options_.max_run_time) : clock::time_point::max();
         while (is_command_running() && !is_terminating()) {
             supervise_until(deadline);
             if (!is_command_running() || clock::now() < deadline) continue;
             is_timed_out_ = true;
             terminate_descendants();
-            report("was held longer than --max: ending the command");
+            report("was held longer than --max; terminating the command");
         }
     }
 
-    // What the command left in our session, or in the session that it created. Daemons have their own.
+    // Returns the descendants that remain in tranca's session or in one that the command leads. This excludes daemons,
+    // which have their own sessions.
     [[nodiscard]] std::vector<pid_t> leftovers() const {
         std::vector<pid_t> pids;
         for (const auto& process : guardian_.descendants())
@@ -199,34 +204,36 @@ private:
         return pids;
     }
 
-    // Output filters such as `tee >(gzip)` finish shortly after the command.
+    // Keeps the lock for up to the grace period, because filters such as `tee >(gzip)` finish after the command.
     void wait_for_leftovers() {
         const auto deadline = detail::deadline_after(options_.grace);
-        // A scan misses a process that forks and exits meanwhile, so only two empty scans count.
+        // A scan can miss a process that forks and exits while it runs, so require two empty scans in a row.
         while (!is_terminating() && !(leftovers().empty() && leftovers().empty())) {
             if (clock::now() >= deadline || fatal_signal_ != 0) return handle_late_leftovers();
             supervise_until(clock::now() + 20ms);
         }
     }
 
-    // If a signal ended the command, the leftovers are its interrupted work. They must not run beside the next holder.
+    // Handles processes that outlast the grace period. If a signal terminated the command, they are its interrupted
+    // work and are killed, so that they cannot overlap with the next holder. Otherwise they are only reported.
     void handle_late_leftovers() {
         const auto pids = leftovers();
         if (pids.empty()) return;
         if (!WIFSIGNALED(guardian_.command_status().value_or(0)))
-            return report(fmt::format("is released, but processes of the command still run: {}", fmt::join(pids, " ")));
+            return report(
+                fmt::format("will be released, but leftover processes are still running: {}", fmt::join(pids, " ")));
         for (bool has_killed = true; has_killed; supervise_until(clock::now() + 1ms)) {
             has_killed = false;
             for (const pid_t pid : leftovers())
                 has_killed |= ::kill(pid, SIGKILL) == 0;
         }
-        report(fmt::format("is released after killing what the interrupted command left: {}", fmt::join(pids, " ")));
+        report(fmt::format("will be released; killed the command's leftover processes: {}", fmt::join(pids, " ")));
     }
 
     void handle_loss() {
         if (std::exchange(is_lost_, true)) return;
         terminate_descendants();
-        report("was lost: ending the command");
+        report("was lost; terminating the command");
     }
 
     // Sends SIGTERM now. The guardian sends SIGKILL after the grace period.
@@ -235,7 +242,7 @@ private:
         kill_at_ = detail::deadline_after(options_.grace);
         guardian_.set_deadline(std::min(lease_deadline_, kill_at_));
         auto processes = guardian_.descendants();
-        if (processes.empty() && is_command_running()) processes.push_back({.pid = command_});  // without /proc
+        if (processes.empty() && is_command_running()) processes.push_back({.pid = command_});  // /proc is unusable.
         for (const auto& process : processes) {
             ::kill(process.pid, SIGTERM);
             ::kill(process.pid, SIGCONT);
@@ -245,11 +252,11 @@ private:
     outcome finish() {
         if (is_lost_) return {.code = lost};
         if (!release_lock()) {
-            report("was lost while the command ran");
+            report("was lost while the command was running");
             return {.code = lost};
         }
         if (guardian_.was_killed()) {
-            report("is released: its guardian process has died, so the command was killed");
+            report("was released; the command was killed because its guardian process died");
             return {.code = unavailable};
         }
         if (is_timed_out_) return {.code = timed_out};
@@ -263,23 +270,23 @@ private:
         if (held.lost().stop_requested()) return false;
         const auto result = held.release_after(options_.at_least);
         if (result == release_result::unknown && options_.at_least > 0ms)
-            report("may be free too early: Redis has not confirmed --at-least");
+            report("may expire too early, because Redis did not confirm --at-least");
         return result == release_result::released || result == release_result::unknown;
     }
 
     const job_options& options_;
     signal_source signals_;
-    guardian guardian_;  // before the client, whose threads would make fork() unsafe
+    guardian guardian_;  // Declared before the client, whose threads would make fork() unsafe.
     client redis_;
     acquirable lock_;
     async::event_queue events_;
     async::guard held_;
 
     pid_t command_ = 0;
-    int fatal_signal_ = 0;  // received while there was no command to pass it to
+    int fatal_signal_ = 0;  // A terminating signal that arrived while no command was running.
     bool is_lost_ = false;
     bool is_timed_out_ = false;
-    clock::time_point lease_deadline_ = clock::time_point::max();  // the last one that the guardian got
+    clock::time_point lease_deadline_ = clock::time_point::max();  // As last sent to the guardian.
     clock::time_point kill_at_ = clock::time_point::max();
 };
 
@@ -289,7 +296,7 @@ int run_job(const endpoint& server, const job_options& options) {
     ::setenv("TRANCA_LOCK", options.name.c_str(), 1);
     export_held_lock(key_of(options), options.label);
     const auto result = job{server, options}.run();
-    if (result.signal != 0) end_by_signal(result.signal);
+    if (result.signal != 0) exit_with_signal(result.signal);
     return result.code;
 }
 

@@ -26,7 +26,7 @@ std::string quote_for_glob(std::string_view bytes, std::string_view special = "\
     return pattern;
 }
 
-// A backslash that `list` printed as \x5c is part of the name. Any other backslash quotes, as Redis defines it.
+// A backslash that `list` printed as \x5c is part of the name. Any other backslash is a Redis glob escape.
 std::string name_pattern(const std::string& argument) {
     if (argument.empty()) return "*";
     const auto bytes = unescape(argument);
@@ -35,17 +35,18 @@ std::string name_pattern(const std::string& argument) {
 
 bool mentions(const error& failure, std::string_view word) { return failure.text().find(word) != std::string::npos; }
 
-// A Cluster node refuses one command for keys of two hash slots. This test needs no rights beyond those of `list`.
+// Detects a Cluster node by the fact that it rejects a command whose keys are in different hash slots. Unlike the
+// CLUSTER commands, this probe needs no extra ACL permissions.
 bool has_hash_slots(client& redis, const std::string& prefix) try {
     redis.command("EXISTS", prefix + "a", prefix + "b");
     return false;
 } catch (const error& failure) {
     if (mentions(failure, "CROSSSLOT") || mentions(failure, "MOVED")) return true;
     if (!is_unsupported(failure)) throw;
-    return false;  // a proxy that accepts only one key
+    return false;  // The server is a proxy that accepts only one key per command.
 }
 
-// Empty: the server has no CLUSTER SLOTS, as Redis Enterprise, or the account may not use it.
+// Returns nullopt if CLUSTER SLOTS is unsupported, as on Redis Enterprise, or if the ACL user may not run it.
 std::optional<std::size_t> count_masters(client& redis) try {
     return cluster_masters(redis).size();
 } catch (const error& failure) {
@@ -53,7 +54,8 @@ std::optional<std::size_t> count_masters(client& redis) try {
     return std::nullopt;
 }
 
-// A replica of the only master redirects every key. Without a slot map, a sample of keys must do.
+// Even with a single master, one key must be probed, because this node could be a replica that redirects every key.
+// If the slot map is unavailable, a larger sample of keys is probed instead.
 bool serves_all_slots(client& redis, const std::string& prefix) try {
     const auto masters = count_masters(redis);
     if (masters > 1U) return false;
@@ -70,7 +72,7 @@ void require_all_nodes(client& redis, const std::string& prefix) {
     if (redis.where().servers == endpoint::deployment::cluster) return;
     if (has_hash_slots(redis, prefix) && !serves_all_slots(redis, prefix))
         throw error(errc::invalid_argument,
-                    "this server is a node of a Cluster and has only a part of the keys; use a redis-cluster:// URL");
+                    "this server is a Cluster node that has only some of the keys; use a redis-cluster:// URL");
 }
 
 void add_matches(const client& redis, const std::string& pattern, std::map<std::string, lock_state>& locks) {
@@ -79,12 +81,12 @@ void add_matches(const client& redis, const std::string& pattern, std::map<std::
             locks.emplace(lock.name, lock);
     } catch (const error& failure) {
         if (failure.reason() == errc::no_permission)
-            print_message("this account sees only a part of the keys; --prefix selects its own");
+            print_message("this ACL user can read only some of the keys; use --prefix to select them");
         throw;
     }
 }
 
-// A key outside the prefixes may be application data, so it must hold a tranca token.
+// A key outside the prefixes may be application data, so it counts as a lock only if it holds a tranca owner token.
 lock_state lock_outside_prefixes(const client& redis, const std::string& key) {
     try {
         if (auto lock = inspect(redis, key); lock.held() && lock.holders.front().since) return lock;
@@ -107,7 +109,7 @@ std::set<endpoint::address> cluster_masters(client& redis) {
     const auto ranges = redis.command("CLUSTER", "SLOTS");
     for (std::size_t i = 0; i < ranges.size(); ++i) {
         const auto master = ranges[i][2];
-        const auto host = master[0].text();  // empty: the host that replied
+        const auto host = master[0].text();  // An empty host means the node that replied.
         masters.insert({.host = host.empty() ? redis.server().host : std::string{host},
                         .port = static_cast<std::uint16_t>(master[1].integer())});
     }

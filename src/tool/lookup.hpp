@@ -1,6 +1,6 @@
 #pragma once
 
-// Finds the locks that a name or a pattern on the command line means. Both may also be a key, as `list` prints it.
+// Resolves a name or pattern from the command line to locks. Either may include the key prefix, as `list` prints it.
 
 #include <set>
 #include <vector>
@@ -11,16 +11,18 @@
 
 namespace tranca::tool {
 
-/// May the error mean that the command does not exist here? twemproxy says that by closing the connection.
+/// Returns whether the error may mean that the server does not support the command. That includes a lost connection,
+/// because twemproxy disconnects when it receives an unsupported command.
 [[nodiscard]] bool is_unsupported(const error& failure);
 
-/// The masters that have hash slots.
+/// Returns the addresses of the masters that serve hash slots.
 [[nodiscard]] std::set<endpoint::address> cluster_masters(client& redis);
 
-/// The held locks that match options.pattern, sorted by key. Throws if it cannot see all keys.
+/// Returns the held locks that match options.pattern, sorted by key. Throws rather than returning a partial list.
 [[nodiscard]] std::vector<lock_state> matching_locks(client& redis, const report_options& options);
 
-/// The lock that options.pattern names; it may be free. Throws if both a mutex and a semaphore of that name are held.
+/// Returns the state of the lock named by options.pattern, which may be free. Throws if the name is ambiguous, because
+/// both a mutex and a semaphore with that name are held.
 [[nodiscard]] lock_state named_lock(const client& redis, const report_options& options);
 
 }  // namespace tranca::tool

@@ -1,4 +1,4 @@
-// tranca: the locks of the library from a shell.
+// The entry point of the `tranca` CLI, which parses the arguments and maps errors to exit codes.
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -29,7 +29,7 @@ namespace tranca::tool {
 
 namespace {
 
-// "1500ms", "30s", "5m", "2h".
+// Converts a duration such as "1500ms", "30s", "5m" or "2h" to milliseconds.
 CLI::Validator duration() {
     return CLI::AsNumberWithUnit(
         std::map<std::string, std::int64_t>{{"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"min", 60'000}, {"h", 3'600'000}},
@@ -42,7 +42,7 @@ std::string default_url() {
     return "redis://localhost:6379";
 }
 
-// The library has the same default, but does not reveal it. A nested run needs to know the label.
+// Duplicates the library's default label, which is not exposed, because detecting nested runs requires it.
 std::string default_label() {
     std::array<char, HOST_NAME_MAX + 1> host{};
     ::gethostname(host.data(), host.size() - 1);
@@ -54,11 +54,11 @@ struct program {
         app.require_subcommand(1);
         app.set_version_flag("--version", fmt::format("tranca {}.{}.{}", TRANCA_VERSION_MAJOR, TRANCA_VERSION_MINOR,
                                                       TRANCA_VERSION_PATCH));
-        app.add_option("--url", url, "where Redis is ($TRANCA_URL, $REDIS_URL, redis://localhost:6379)")
+        app.add_option("--url", url, "Redis URL (default: $TRANCA_URL, $REDIS_URL or redis://localhost:6379)")
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
         app.add_option("--password-file", password_file,
-                       "the first line is the password; read for each new connection");
-        app.add_option("--prefix", prefix, "of the keys ($TRANCA_PREFIX; lock: and semaphore:)")
+                       "Read the password from the first line of this file, for each new connection");
+        app.add_option("--prefix", prefix, "Key prefix (default: 'lock:', or 'semaphore:' for semaphores)")
             ->envname("TRANCA_PREFIX")
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
         app.fallthrough();
@@ -67,45 +67,48 @@ struct program {
     }
 
     void add_run() {
-        auto* const run = app.add_subcommand("run", "runs a command while its lock is held");
+        auto* const run = app.add_subcommand("run", "Run a command while holding a lock");
         auto* const wait =
-            run->add_option("--wait", wait_ms, "how long to wait for the lock (default: for as long as it takes)");
+            run->add_option("--wait", wait_ms, "Maximum time to wait for the lock (default: no timeout)");
         wait->transform(duration())->check(CLI::NonNegativeNumber);
-        run->add_flag("--try", is_try, "do not wait")->excludes(wait);
-        auto* const limit = run->add_option("-n,--limit", job.limit, "how many may run at a time (a semaphore)");
+        run->add_flag("--try", is_try, "Exit immediately if the lock is busy")->excludes(wait);
+        auto* const limit = run->add_option("-n,--limit", job.limit, "Use a semaphore with this many permits");
         limit->check(CLI::Range(1, 1'000'000'000));
-        auto* const reader = run->add_flag("--shared", job.is_reader, "as a reader, beside other readers");
+        auto* const reader = run->add_flag("--shared", job.is_reader, "Acquire a read-write lock for reading");
         reader->excludes(limit);
-        auto* const writer =
-            run->add_flag("--writer", job.is_writer, "as a writer: excludes --shared and other writers");
+        auto* const writer = run->add_flag("--writer", job.is_writer, "Acquire a read-write lock for writing");
         writer->excludes(reader)->excludes(limit);
-        const auto add_time = [&](const char* name, milliseconds& value, const char* help) {
+        const auto add_duration = [&](const char* name, milliseconds& value, const char* help) {
             run->add_option_function<std::int64_t>(
                    name, [&value](std::int64_t count) { value = milliseconds{count}; }, help)
                 ->transform(duration())
                 ->check(CLI::NonNegativeNumber);
         };
-        add_time("--ttl", job.ttl, "how long a crashed machine blocks the others (30s)");
-        add_time("--grace", job.grace,
-                 "from SIGTERM to SIGKILL, and the wait for what the command left (5s, at most half the ttl)");
-        add_time("--at-least", job.at_least, "keeps the lock for at least this long; without --wait it implies --try");
-        add_time("--max", job.at_most, "ends the command after so long, with exit code 124");
-        run->add_flag("--no-fence", job.omits_fence, "no TRANCA_FENCE: for servers without streams");
-        run->add_option("--busy-exit", job.busy_exit, "exit code if the lock is taken (75)")->check(CLI::Range(0, 255));
-        run->add_option("--label", job.label, "shown to operators (host:process id)");
-        run->add_flag("-q,--quiet", job.is_quiet, "no messages");
-        run->add_flag("-v,--verbose", job.is_verbose, "more messages");
-        run->add_option("name", job.name, "of the lock")->required();
+        add_duration("--ttl", job.ttl, "Lease TTL, after which the lock of a crashed holder expires (default: 30s)");
+        add_duration("--grace", job.grace,
+                     "Delay from SIGTERM to SIGKILL, and time to wait for leftover processes "
+                     "(default: 5s, or half the TTL if that is less)");
+        add_duration("--at-least", job.at_least,
+                     "Keep the lock for at least this long; implies --try unless --wait is given");
+        add_duration("--max", job.max_run_time, "Terminate the command after this long, and exit with code 124");
+        run->add_flag("--no-fence", job.disables_fencing, "Do not set TRANCA_FENCE (for servers without streams)");
+        run->add_option("--busy-exit", job.busy_exit, "Exit code if the lock is busy (default: 75)")
+            ->check(CLI::Range(0, 255));
+        run->add_option("--label", job.label, "Label that identifies this holder (default: HOST:PID)");
+        run->add_flag("-q,--quiet", job.is_quiet, "Suppress status messages");
+        run->add_flag("-v,--verbose", job.is_verbose, "Also report when the lock is acquired");
+        run->add_option("name", job.name, "Lock name")->required();
         run->footer(
-            "The command and its arguments follow after --, and are not read by a shell:\n"
+            "The command and its arguments follow --, and are not interpreted by a shell:\n"
             "    tranca run --wait 10m nightly -- /usr/bin/backup\n"
-            "It finds TRANCA_LOCK, TRANCA_FENCE and TRANCA_PERMIT in its environment.");
+            "The command's environment contains TRANCA_LOCK (the lock name), TRANCA_FENCE\n"
+            "(the fencing token) and, with --limit, TRANCA_PERMIT (the permit number).");
         run->callback([this, run] {
             if (run->count("--grace") == 0) job.grace = std::min(job.grace, job.ttl / 2);
             if (job.command.empty()) throw CLI::RequiredError("a command after --");
             // A short job that many machines start must run once, so a late machine must not wait for the lock.
-            const bool is_once = job.at_least > milliseconds{0};
-            job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || is_once ? milliseconds{0} : milliseconds::max();
+            const bool runs_once = job.at_least > milliseconds{0};
+            job.wait = wait_ms ? milliseconds{*wait_ms} : is_try || runs_once ? milliseconds{0} : milliseconds::max();
             job.prefix = prefix;
             if (job.label.empty()) job.label = default_label();
             action = [this](const endpoint& server) { return run_job(server, job); };
@@ -117,10 +120,10 @@ struct program {
     CLI::App* add_report(const char* name, const char* help, reporter run_report, bool needs_name,
                          bool has_json = true) {
         auto* const subcommand = app.add_subcommand(name, help);
-        if (has_json) subcommand->add_flag("--json", report.is_json, "for programs");
-        auto* const pattern =
-            subcommand->add_option(needs_name ? "name" : "pattern", report.pattern,
-                                   needs_name ? "of the lock" : "of names, such as 'shop:*' (default: all)");
+        if (has_json) subcommand->add_flag("--json", report.is_json, "Print JSON");
+        auto* const pattern = subcommand->add_option(
+            needs_name ? "name" : "pattern", report.pattern,
+            needs_name ? "Lock name" : "Glob pattern for lock names, such as 'shop:*' (default: all)");
         if (needs_name) pattern->required();
         subcommand->callback([this, run_report] {
             report.prefix = prefix;
@@ -133,20 +136,18 @@ struct program {
     }
 
     void add_reports() {
-        add_report("list", "every lock that is held, and by whom", list_locks, false);
-        add_report("show", "who holds one lock", show_lock, true);
-        auto* const break_command =
-            add_report("break", "takes a lock from the holder that is shown", break_lock, true, false);
-        break_command->add_option("--label", report.label, "of the holder, where there are several");
-        break_command->add_flag("-y,--yes", report.skips_question, "do not ask");
-        add_report("watch", "prints who takes and frees locks", watch_locks, false, false);
-        add_report("audit",
-                   "what this server offers; exit code 1 if locks never expire, may be evicted, or rights are missing",
-                   audit, false);
-        add_report("metrics", "for the text file collector of Prometheus", print_metrics, false, false);
+        add_report("list", "List held locks and their holders", list_locks, false);
+        add_report("show", "Show the holders of one lock", show_lock, true);
+        auto* const break_command = add_report("break", "Force-release a lock", break_lock, true, false);
+        break_command->add_option("--label", report.label, "Release only the holder with this label");
+        break_command->add_flag("-y,--yes", report.skips_confirmation, "Skip the confirmation prompt");
+        add_report("watch", "Print changes of lock holders", watch_locks, false, false);
+        add_report("audit", "Check server capabilities, ACL permissions, eviction and locks without a TTL", audit,
+                   false);
+        add_report("metrics", "Print gauges in the Prometheus text format", print_metrics, false, false);
     }
 
-    CLI::App app{"Locks and semaphores on Redis, from a shell."};
+    CLI::App app{"Run commands under distributed locks backed by Redis, and inspect those locks."};
     std::string url = default_url();
     std::string password_file;
     std::string prefix;
@@ -167,7 +168,7 @@ void fill_closed_standard_descriptors() {
     if (descriptor >= 0) ::close(descriptor);
 }
 
-// The library's errors name its own options.
+// Replaces the C++ option that a library error recommends with the equivalent CLI flag.
 std::string with_command_line_options(std::string message) {
     constexpr std::string_view library_option = "fencing::off";
     if (const auto start = message.find(library_option); start != message.npos)
@@ -179,7 +180,7 @@ int report_failure(const error& failure) {
     print_message(with_command_line_options(failure.what()));
     switch (failure.reason()) {
     case errc::wrong_type:
-        std::cerr << "The name belongs to another kind of lock: use -n, --shared or --writer as its other users do.\n";
+        std::cerr << "This name is used by another kind of lock. Use -n, --shared or --writer to match it.\n";
         return usage;
     case errc::limit_differs:
     case errc::invalid_argument:
@@ -190,7 +191,7 @@ int report_failure(const error& failure) {
 
 int run_program(int argc, char** argv) {
     program tool;
-    // For `run`, the command follows "--". For a report, "--" only ends the options, and CLI11 handles that.
+    // For `run`, the command follows "--". For other subcommands, "--" only ends the options, which CLI11 handles.
     const auto dashes = std::find(argv, argv + argc, std::string_view{"--"});
     const bool is_run = std::find(argv, dashes, std::string_view{"run"}) != dashes;
     const auto end = is_run ? dashes : argv + argc;

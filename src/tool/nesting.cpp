@@ -24,7 +24,7 @@ std::string held_entries() {
     return entries != nullptr ? entries : "";
 }
 
-// An entry is "[pid:key:label]", with hashes for key and label, which may hold any bytes.
+// An entry has the form "[pid:key:label]". The key and label are hashed, because they may contain arbitrary bytes.
 std::string entry_start(pid_t holder, std::string_view key) {
     return fmt::format("[{}:{:x}:", holder, std::hash<std::string_view>{}(key));
 }
@@ -53,7 +53,7 @@ std::int64_t count_enclosing_holders(const client& redis, std::string_view key) 
         });
     } catch (const error& failure) {
         if (failure.reason() != errc::no_permission) throw;
-        return std::ssize(runs);  // assume the same server: an error is better than an endless wait
+        return std::ssize(runs);  // Assume the same server, because an error is better than a deadlock.
     }
 }
 

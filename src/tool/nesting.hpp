@@ -1,9 +1,10 @@
 #pragma once
 
-// Detects a `tranca run` inside a `tranca run` for the same lock. TRANCA_HELD lists the enclosing runs.
+// Detects nested invocations of `tranca run` for the same lock, which would deadlock. The environment variable
+// TRANCA_HELD lists the enclosing runs.
 //
-// URLs cannot show whether two runs use the same server, because one server has many addresses. So the inner run asks
-// its server for the holders, and compares their labels with those of the enclosing runs.
+// Comparing URLs cannot show whether two runs use the same server, because a server can have many addresses. Instead,
+// the inner run reads the lock's holders from its server and compares their labels with those of the enclosing runs.
 
 #include <cstdint>
 #include <string_view>
@@ -15,7 +16,8 @@ namespace tranca::tool {
 /// Adds this process, its lock and its label to TRANCA_HELD.
 void export_held_lock(std::string_view key, std::string_view label);
 
-/// How many ancestors of this process hold the lock. A daemon that outlived its `tranca run` has none.
+/// Returns how many ancestors of this process hold the lock. A daemon that has outlived its `tranca run` still has
+/// TRANCA_HELD, but that run is no longer an ancestor and is not counted.
 [[nodiscard]] std::int64_t count_enclosing_holders(const client& redis, std::string_view key);
 
 }  // namespace tranca::tool

@@ -20,9 +20,10 @@ std::string read_password(const std::string& path) {
     return password;
 }
 
-// endpoint::parse() refuses a user without a password. If the URL has one, the placeholder only makes it longer.
+// endpoint::parse() rejects a user without a password. If the URL already has a password, the placeholder is appended
+// to it, which is harmless because the caller replaces it.
 std::string with_placeholder_password(std::string url) {
-    if (const auto account_end = url.rfind('@'); account_end != url.npos) url.insert(account_end, ":placeholder");
+    if (const auto userinfo_end = url.rfind('@'); userinfo_end != url.npos) url.insert(userinfo_end, ":placeholder");
     return url;
 }
 
@@ -32,7 +33,7 @@ endpoint endpoint_with_password(const std::string& url, const std::string& passw
     if (password_file.empty()) return endpoint::parse(url);
     auto server = endpoint::parse(with_placeholder_password(url));
     server.password = read_password(password_file);
-    // A pipe can be read only once. If it is /dev/stdin, the rest belongs to the command.
+    // Only a regular file is reread. A pipe can be read only once, and the rest of /dev/stdin belongs to the command.
     server.password_file = std::filesystem::is_regular_file(password_file) ? password_file : "";
     return server;
 }

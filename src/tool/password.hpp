@@ -1,6 +1,6 @@
 #pragma once
 
-// Keeps the password of the Redis account out of `ps`.
+// Keeps the Redis password out of the output of `ps`.
 
 #include <string>
 
@@ -12,7 +12,7 @@ namespace tranca::tool {
 /// A regular file is read again for each new connection.
 [[nodiscard]] endpoint endpoint_with_password(const std::string& url, const std::string& password_file);
 
-/// If an element of argv holds a URL that may contain a password, overwrites all that follows the scheme.
+/// Overwrites everything after the URL scheme in an element of argv, if that URL may contain a password.
 void hide_password(char* argument);
 
 }  // namespace tranca::tool

@@ -17,7 +17,7 @@ namespace tranca::tool {
 
 namespace {
 
-// The file holds "pid (name) state parent group session ...". The name may contain any byte, also ')'.
+// Parses "pid (name) state parent group session ...". The name may itself contain ')', so search from the end.
 std::optional<process_info> read_process(pid_t pid) {
     const int file = ::open(("/proc/" + std::to_string(pid) + "/stat").c_str(), O_RDONLY | O_CLOEXEC);
     if (file < 0) return std::nullopt;

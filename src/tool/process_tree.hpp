@@ -1,6 +1,6 @@
 #pragma once
 
-// Finds processes in /proc. The results are snapshots: a process may have started or ended since.
+// Reads the process tree from /proc. The results are snapshots, so processes may have started or exited since.
 
 #include <sys/types.h>
 
@@ -15,13 +15,13 @@ struct process_info {
     pid_t session = 0;
 };
 
-/// False if /proc is missing or belongs to another PID namespace. The other functions then find nothing.
+/// Returns false if /proc is missing or belongs to another PID namespace. The functions below then return nothing.
 [[nodiscard]] bool can_list_processes();
 
-/// Parents come before their children. Leaves out the `excluded` processes and their descendants.
+/// Returns the descendants of `root`, parents first, without the `excluded` processes and their descendants.
 [[nodiscard]] std::vector<process_info> descendants_of(pid_t root, std::span<const pid_t> excluded = {});
 
-/// The parent of this process, its parent, and so on.
+/// Returns the ancestors of this process, starting with its parent.
 [[nodiscard]] std::vector<pid_t> ancestors();
 
 }  // namespace tranca::tool

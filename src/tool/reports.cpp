@@ -28,14 +28,14 @@ std::string_view name_of(lock_state::kind kind) {
     return kind == lock_state::kind::shared_mutex ? "shared" : "mutex";
 }
 
-// Rounds up, because `break` prints it as an upper bound.
-std::string seconds_text(milliseconds time) {
+// Rounds up, because `break` prints the result as an upper bound.
+std::string format_seconds(milliseconds time) {
     const auto tenths = (time.count() + 99) / 100;
     return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
 }
 
-std::string expiry_text(const std::optional<milliseconds>& time) {
-    return time ? "expires in " + seconds_text(*time) : "never expires";
+std::string format_expiry(const std::optional<milliseconds>& time) {
+    return time ? "expires in " + format_seconds(*time) : "never expires";
 }
 
 json as_json(const lock_state& lock) {
@@ -53,20 +53,20 @@ json as_json(const lock_state& lock) {
     return object;
 }
 
-std::string json_text(const json& value) { return value.dump(2, ' ', true); }
+std::string format_json(const json& value) { return value.dump(2, ' ', true); }
 
-std::string age_text(std::chrono::system_clock::time_point since) {
+std::string format_age(std::chrono::system_clock::time_point since) {
     const auto seconds = std::max<std::int64_t>(
         0, std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now() - since).count());
     if (seconds < 120) return std::to_string(seconds) + " s";
     return seconds < 7'200 ? std::to_string(seconds / 60) + " min" : std::to_string(seconds / 3'600) + " h";
 }
 
-// For example "web-1:4711, held for 42 s, expires in 8.2 s, reader".
-std::string text_of(const lock_state& lock, const lock_holder& holder) {
+// Returns a description such as "web-1:4711, held for 42 s, expires in 8.2 s, reader".
+std::string describe_holder(const lock_state& lock, const lock_holder& holder) {
     auto text = holder.label.empty() ? "not a tranca lock" : escape(holder.label);
-    if (holder.since) text += ", held for " + age_text(*holder.since);
-    text += ", " + expiry_text(holder.remaining);
+    if (holder.since) text += ", held for " + format_age(*holder.since);
+    text += ", " + format_expiry(holder.remaining);
     if (holder.permits > 1) text += ", " + std::to_string(holder.permits) + " permits";
     if (lock.type == lock_state::kind::shared_mutex) text += holder.mode == lock_mode::shared ? ", reader" : ", writer";
     return text;
@@ -77,18 +77,18 @@ void print(const lock_state& lock) {
     if (lock.limit) std::cout << " of " << *lock.limit;
     std::cout << (lock.waiters > 0 ? ", " + std::to_string(lock.waiters) + " waiting)\n" : ")\n");
     for (const auto& holder : lock.holders)
-        std::cout << "    " << text_of(lock, holder) << '\n';
+        std::cout << "    " << describe_holder(lock, holder) << '\n';
 }
 
 bool confirm_break(const lock_state& lock, const lock_holder& holder) {
-    std::cerr << escape(lock.name) << " is held by " << text_of(lock, holder)
-              << ".\nIts holder may be in the middle of its work. Take it away? [y/N] ";
+    std::cerr << escape(lock.name) << " is held by " << describe_holder(lock, holder)
+              << ".\nThe holder may still be working. Force-release the lock? [y/N] ";
     std::string answer;
     std::getline(std::cin, answer);
     return answer == "y" || answer == "Y" || answer == "yes";
 }
 
-// Reads the lease again: the holder may have renewed it while the operator was deciding.
+// Rereads the lease, because the holder may have renewed it during the confirmation prompt.
 lock_holder with_current_lease(const client& redis, const lock_state& lock, const lock_holder& holder) {
     const auto holders = inspect(redis, lock.name).holders;
     const auto current = std::ranges::find(holders, holder.token, &lock_holder::token);
@@ -97,13 +97,13 @@ lock_holder with_current_lease(const client& redis, const lock_state& lock, cons
 
 int release_holder(const client& redis, const lock_state& lock, const lock_holder& holder) {
     const bool was_held = force_release(redis, lock, holder);
-    std::cout << escape(lock.name) << (was_held ? " was taken from " : " was free already: ") << text_of(lock, holder)
-              << '\n';
+    std::cout << escape(lock.name) << (was_held ? " was force-released from " : " was no longer held by ")
+              << describe_holder(lock, holder) << '\n';
     if (!was_held) return found_problems;
     if (holder.since && holder.remaining)
-        std::cout << "That holder notices at its next renewal. It may run on for up to "
-                  << seconds_text(*holder.remaining) << ".\n";
-    else std::cout << "That holder may never notice, and may run on.\n";
+        std::cout << "The holder will detect the loss at its next renewal, and may keep running for up to "
+                  << format_seconds(*holder.remaining) << ".\n";
+    else std::cout << "The holder may never detect the loss, and may keep running.\n";
     return success;
 }
 
@@ -124,7 +124,7 @@ int list_locks(client& redis, const report_options& options) {
         auto array = json::array();
         for (const auto& lock : locks)
             array.push_back(as_json(lock));
-        std::cout << json_text(array) << '\n';
+        std::cout << format_json(array) << '\n';
         return success;
     }
     for (const auto& lock : locks)
@@ -134,7 +134,7 @@ int list_locks(client& redis, const report_options& options) {
 
 int show_lock(client& redis, const report_options& options) {
     const auto lock = named_lock(redis, options);
-    if (options.is_json) std::cout << json_text(as_json(lock)) << '\n';
+    if (options.is_json) std::cout << format_json(as_json(lock)) << '\n';
     else if (lock.held()) print(lock);
     else std::cout << escape(lock.name) << " is free\n";
     return success;
@@ -151,13 +151,13 @@ int break_lock(client& redis, const report_options& options) {
         return found_problems;
     }
     if (count > 1) {
-        print_message(escape(lock.name) + " has several holders; name one by --label:");
+        print_message(escape(lock.name) + " has several holders; select one with --label:");
         for (const auto& holder : lock.holders)
-            std::cerr << "    " << text_of(lock, holder) << '\n';
+            std::cerr << "    " << describe_holder(lock, holder) << '\n';
         return usage;
     }
     const auto& holder = *std::ranges::find_if(lock.holders, matches);
-    if (options.skips_question) return release_holder(redis, lock, holder);
+    if (options.skips_confirmation) return release_holder(redis, lock, holder);
     if (::isatty(STDIN_FILENO) != 1) {
         print_message("no terminal to confirm the release of " + escape(lock.name) + "; use --yes");
         return usage;
@@ -167,7 +167,7 @@ int break_lock(client& redis, const report_options& options) {
 }
 
 int watch_locks(client& redis, const report_options& options) {
-    using holders = std::map<std::string, std::string>;  // by token
+    using holders = std::map<std::string, std::string>;  // Maps key + owner token to the line to print.
     holders known;
     bool has_reached_server = false;
     bool error_reported = false;
@@ -202,10 +202,11 @@ int print_metrics(client& redis, const report_options& options) {
             std::cout << name << "{lock=\"" << metric_label(lock.name) << "\",kind=\"" << name_of(lock.type) << "\"} "
                       << value(lock) << '\n';
     };
-    print_all("tranca_lock_holders", "Who holds the lock now.",
+    print_all("tranca_lock_holders", "Number of current holders of the lock.",
               [](const lock_state& lock) { return lock.holders.size(); });
-    print_all("tranca_lock_waiters", "How many wait for it.", [](const lock_state& lock) { return lock.waiters; });
-    print_all("tranca_lock_never_expires", "1 if nothing but a release frees it.",
+    print_all("tranca_lock_waiters", "Number of waiters queued for the lock.",
+              [](const lock_state& lock) { return lock.waiters; });
+    print_all("tranca_lock_never_expires", "1 if the lock has no TTL, otherwise 0.",
               [](const lock_state& lock) { return lock.never_expires() ? 1 : 0; });
     return success;
 }

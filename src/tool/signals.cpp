@@ -25,7 +25,7 @@ bool is_caused_by_self(const signalfd_siginfo& signal) noexcept {
 
 }  // namespace
 
-// While SIGCHLD is ignored, the kernel drops the exit status of children.
+// SIGCHLD is reset to its default, because the kernel discards the exit status of children while it is ignored.
 signal_source::signal_source() : inherited_child_handler_(::signal(SIGCHLD, SIG_DFL)) {
     sigset_t all;
     sigfillset(&all);
@@ -76,8 +76,8 @@ void deliver_to_self(int signal) noexcept {
     pthread_sigmask(SIG_BLOCK, &set, nullptr);
 }
 
-void end_by_signal(int signal) noexcept {
-    ::prctl(PR_SET_DUMPABLE, 0);  // our core file would replace the command's
+void exit_with_signal(int signal) noexcept {
+    ::prctl(PR_SET_DUMPABLE, 0);  // A core dump of this process would overwrite the command's.
     ::signal(signal, SIG_DFL);
     deliver_to_self(signal);
     ::_exit(128 + signal);

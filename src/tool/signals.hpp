@@ -1,6 +1,6 @@
 #pragma once
 
-// How `tranca run` receives signals, and how it stops or ends by one.
+// Signal handling for `tranca run`.
 
 #include <sys/signalfd.h>
 
@@ -9,7 +9,7 @@
 
 namespace tranca::tool {
 
-/// Blocks all signals for the rest of the process's life, and receives them through a descriptor.
+/// Blocks all signals until the process exits, and receives them through a signalfd.
 class signal_source {
 public:
     signal_source();
@@ -17,10 +17,10 @@ public:
     signal_source& operator=(const signal_source&) = delete;
     ~signal_source();
 
-    /// Readable while a signal is pending. In a forked child it reports the child's signals.
+    /// Returns a descriptor that is readable while a signal is pending. After fork(), it reports the child's signals.
     [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
 
-    /// Takes all pending signals. Drops those that this process caused: by a failed write, or by a child's exit.
+    /// Consumes and returns the pending signals, except those caused by this process's own failed writes or children.
     [[nodiscard]] std::vector<signalfd_siginfo> receive() const;
 
     /// Restores the signal state that this process inherited. Call before exec.
@@ -34,18 +34,18 @@ private:
 
 [[nodiscard]] bool is_stop_signal(int signal) noexcept;
 
-/// True if the signal would end this process, were it not blocked.
+/// Returns whether the signal would terminate this process if it were not blocked.
 [[nodiscard]] bool is_fatal_signal(int signal) noexcept;
 
 [[nodiscard]] bool is_pending(int signal) noexcept;
 
-/// Removes one pending instance of a blocked signal. False if there is none.
+/// Consumes one pending instance of a blocked signal. Returns false if there is none.
 [[nodiscard]] bool take_pending(int signal) noexcept;
 
-/// Delivers a blocked signal to this process. After a stop signal it returns when the process continues.
+/// Delivers a blocked signal to this process. For a stop signal, the call returns when the process is resumed.
 void deliver_to_self(int signal) noexcept;
 
-/// Ends this process by a signal, without a core dump. Process 1 cannot do so, and exits with 128 + signal.
-[[noreturn]] void end_by_signal(int signal) noexcept;
+/// Terminates this process with a signal, without a core dump. PID 1 cannot kill itself, so it exits with 128 + signal.
+[[noreturn]] void exit_with_signal(int signal) noexcept;
 
 }  // namespace tranca::tool

@@ -32,19 +32,19 @@ public:
 
     [[nodiscard]] int descriptor() const noexcept { return ends_[0]; }
 
-    /// Never blocks. Drops the message if the peer has ended, or has hundreds of unread messages.
+    /// Sends a message without blocking. The message is dropped if the peer has exited or the socket buffer is full.
     template <class Message>
     void send(const Message& message) const noexcept {
         static_assert(std::is_trivially_copyable_v<Message>);
         static_cast<void>(::send(descriptor(), &message, sizeof message, MSG_NOSIGNAL | MSG_DONTWAIT));
     }
 
-    /// Blocks. Empty: the peer has closed its end.
+    /// Waits for a message. Returns nullopt if the peer has closed its end.
     template <class Message>
     [[nodiscard]] std::optional<Message> receive() const noexcept {
         Message message{};
         auto size = ::recv(descriptor(), &message, sizeof message, 0);
-        // A peer that ends with unread messages causes one error. Its own messages follow that error.
+        // If the peer exits with unread messages, recv() fails once with ECONNRESET and then returns what it sent.
         if (size < 0 && errno == ECONNRESET) size = ::recv(descriptor(), &message, sizeof message, 0);
         return size == sizeof message ? std::optional{message} : std::nullopt;
     }

@@ -17,7 +17,7 @@ namespace tranca::testing {
 
 class basic_fixture : public redis_fixture {
 protected:
-    /// Deletes every key that has no longer than `span` to live.
+    /// Deletes every key whose remaining TTL is at most `span`.
     void let_expire(milliseconds span = milliseconds::max()) {
         for (const auto& key : raw.keys()) {
             const auto left = raw.pttl(key);
@@ -25,12 +25,12 @@ protected:
         }
     }
 
-    /// The clock of a machine that is `skew` ahead of `wall`.
+    /// Returns the clock of a machine that is `skew` ahead of `wall`.
     [[nodiscard]] basic::wall_clock clock_at(milliseconds skew) const {
         return [this, skew] { return wall + skew; };
     }
 
-    std::chrono::system_clock::time_point wall = std::chrono::system_clock::now();  // only the test moves it
+    std::chrono::system_clock::time_point wall = std::chrono::system_clock::now();  // Only the test advances it.
     basic::connection redis{options_for(server.tcp())};
     tcp_proxy proxy{server.tcp()};
     basic::connection proxied{options_for(proxy.where())};

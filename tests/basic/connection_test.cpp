@@ -26,8 +26,8 @@ TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
 }
 
 TEST_F(BasicConnection, ReportsAFailedHandshake) {
-    basic::connection stranger{{.port = server.port(), .user = "nobody", .password = "wrong"}};
-    EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { stranger.connect(); }));
+    basic::connection unknown_user{{.port = server.port(), .user = "nobody", .password = "wrong"}};
+    EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { unknown_user.connect(); }));
     basic::connection no_database{{.port = server.port(), .database = 99}};
     EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
 }

@@ -40,7 +40,7 @@ TEST_F(FailureMode, TimeoutLockSetsItsTtlInASecondCommand) {
     const auto holders = [&]<class Lock>(const Lock& late, const Lock& next) {
         proxy.hold("PEXPIRE");
         auto attempt = begin_attempt(late);
-        raw.del("lock:thing");  // a waiter had given it a TTL, which is over
+        raw.del("lock:thing");  // A waiter gave the key a TTL, which has now expired.
         const auto second = next.try_acquire();
         proxy.let_go();
         attempt.wait();

@@ -6,7 +6,7 @@ namespace {
 
 using Interop = basic_fixture;
 
-// What another client of the book sends: listings 6.8, and 6.14 without its first step, which removes expired permits.
+// The raw commands are those of Redis in Action, listings 6.8 and 6.14, without the step that removes expired permits.
 TEST_F(Interop, BasicTierRespectsHoldersThatUseTheBooksCode) {
     ASSERT_EQ(raw.must({"SETNX", "lock:market:", "theirs"}), 1);
     EXPECT_TRUE((basic::naive_lock{redis, "market:"}.try_acquire().empty()));
@@ -45,8 +45,8 @@ TEST_F(Interop, TimeoutLockDoesNotProlongAnExpiringKey) {
     EXPECT_TRUE(basic::timeout_lock(redis, "thing", {.ttl = 60s, .poll = 50ms}).try_acquire_for(10s));
 }
 
-// The Lock of redis-py. Arguments: port, lock, "try" (one attempt) or "hold" (until something is pushed to the list
-// "let go").
+// A client that uses redis-py's Lock. Its arguments are the port, the lock name, and either "try" (make one attempt) or
+// "hold" (keep the lock until something is pushed to the list "let go").
 constexpr const char* redis_py_client = R"(
 import sys
 import redis

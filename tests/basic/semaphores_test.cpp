@@ -60,14 +60,14 @@ TYPED_TEST(Permit, ReportsAWatchThatAbortedItsTransaction) {
     EXPECT_EQ(this->members(), 0);
 }
 
-TYPED_TEST(Permit, ThatIsExtendedIsNeverGivenToAnother) {
+TYPED_TEST(Permit, IsNotGrantedToAnotherClientWhileExtended) {
     auto first = this->of(2).acquire();
     auto second = this->of(2).acquire();
     for (int step = 0; step < 10; ++step) {
         this->wall += permit_ttl * 2 / 5;
         ASSERT_TRUE(first.extend());
         ASSERT_TRUE(second.extend());
-        this->wall += 1us;  // who comes next comes later
+        this->wall += 1us;  // The next request must have a later timestamp.
         ASSERT_TRUE(this->of(2).try_acquire().empty());
     }
     EXPECT_EQ(this->members(), 2);
@@ -85,7 +85,7 @@ TYPED_TEST(Permit, IsNotShortenedByALateExtension) {
     EXPECT_TRUE(this->of(1).try_acquire().empty());
 }
 
-// Other clients expire a permit one ttl after its score, however late that reached the server.
+// Other clients expire a permit one TTL after its score, however late that reached the server.
 TYPED_TEST(Permit, CountsItsLeaseFromBeforeTheClockWasRead) {
     clock::time_point read_at;
     const auto read_and_pause = [&] {
@@ -100,8 +100,8 @@ TYPED_TEST(Permit, CountsItsLeaseFromBeforeTheClockWasRead) {
     EXPECT_LT(held.safe_until(), read_at + permit_ttl) << "extend";
 }
 
-// A client dies after it got in, and before each of its commands: nothing of it keeps others out for longer than the
-// ttls.
+// A client is killed before each of its commands in turn, and once after it has acquired. Nothing that it leaves behind
+// may block other clients for longer than the TTL.
 TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
     make<TypeParam>(this->proxied, 1).acquire().release();
     const auto steps = this->proxy.commands().size();
@@ -120,7 +120,7 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
         link.cut_held();
         link.pass();
         for (const auto& key : this->raw.keys("lock:*"))
-            EXPECT_GE(this->raw.pttl(key), 0) << key << " has no ttl, after command " << step;
+            EXPECT_GE(this->raw.pttl(key), 0) << key << " has no TTL, after command " << step;
         this->let_expire();
         const auto ahead = [] { return std::chrono::system_clock::now() + permit_ttl; };
         const auto later = make<TypeParam>(this->redis, 1, ahead);

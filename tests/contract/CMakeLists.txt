@@ -1,11 +1,11 @@
-# What every primitive promises. primitives.hpp says what the primitives are.
+# Tests of the guarantees that all client-tier primitives share. primitives.cpp lists the primitives under test.
 add_library(contract_fixtures STATIC contract.cpp primitives.cpp deployment.cpp)
 tranca_test_code(contract_fixtures)
 
 tranca_add_tests(contract_test *_test.cpp SHARDS 11)
 target_link_libraries(contract_test PRIVATE contract_fixtures)
 
-# Run by exit_test.cpp: a process that ends while it holds a lock.
+# exit_test.cpp runs this program, which exits while it holds a lock.
 add_executable(contract_exit_program exit_program.cpp)
 target_link_libraries(contract_exit_program PRIVATE tranca::tranca)
 tranca_warnings(contract_exit_program)

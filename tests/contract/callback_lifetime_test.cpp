@@ -106,7 +106,7 @@ TEST_P(CallbackLifetime, ForkedChildDoesNotWaitForAHandlerOfItsParent) {
 
 using EventHandler = redis_fixture;
 
-TEST_F(EventHandler, ChangesNoRequest) {
+TEST_F(EventHandler, DoesNotChangeRequests) {
     const auto requests_with = [&](const client_options& options) {
         tcp_proxy proxy{server.tcp()};
         const client redis{proxy.url(), options};
@@ -122,7 +122,7 @@ TEST_F(EventHandler, ChangesNoRequest) {
     EXPECT_EQ(requests_with({.on_event = [](const event&) {}}), requests_with({}));
 }
 
-TEST_F(EventHandler, LearnsWhatAnExecutorHasThrown) {
+TEST_F(EventHandler, ReceivesExceptionsThrownByAnExecutor) {
     event_log log;
     const client redis{server.url(), log.options()};
     async::acquire(

@@ -1,4 +1,4 @@
-// Every primitive is acquirable. Also checks main_key().
+// Tests the type requirements of the primitives, and how main_key() is formed.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -9,7 +9,7 @@ constexpr bool all_acquirable = (std::convertible_to<Primitives, acquirable> && 
 
 static_assert(all_acquirable<mutex, semaphore, multi_mutex, shared_mutex, shared_side, quorum_mutex>);
 
-// `if (lock.try_acquire())` does not compile: that guard would be gone before the body. `if (auto held = ...)` does.
+// `if (lock.try_acquire())` must not compile, because the temporary guard would release the lock before the body runs.
 static_assert(!std::is_constructible_v<bool, guard> && !std::is_constructible_v<bool, const guard>);
 static_assert(std::is_constructible_v<bool, guard&> && std::is_constructible_v<bool, const guard&>);
 

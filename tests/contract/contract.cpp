@@ -54,49 +54,49 @@ void contract::expire() {
         subject.expire(node.any_key, name);
 }
 
-void contract::give_key_another_type() {
+void contract::set_wrong_type() {
     drain(redis);
     on_each_server([&](redis_server& server) { make_wrong_type(server, subject.key_of(name)); });
 }
 
 // Returns the median, which equals the majority's answer if there is one.
-template <class Question>
-auto contract::ask_majority(const Question& question) {
-    std::vector<std::invoke_result_t<Question, master&>> answers;
+template <class Query>
+auto contract::query_majority(const Query& query) {
+    std::vector<std::invoke_result_t<Query, master&>> answers;
     for (auto& node : masters)
-        answers.push_back(question(node));
+        answers.push_back(query(node));
     std::ranges::sort(answers);
     return answers[answers.size() / 2];
 }
 
 std::int64_t contract::holders() {
-    return ask_majority([&](master& node) { return subject.holders(node.raw, name); });
+    return query_majority([&](master& node) { return subject.holders(node.raw, name); });
 }
 
 std::int64_t contract::holders_of(const std::string& other_name) {
-    return ask_majority([&](master& node) { return subject.holders(node.any_key, other_name); });
+    return query_majority([&](master& node) { return subject.holders(node.any_key, other_name); });
 }
 
 std::string contract::owner() {
-    return ask_majority([&](master& node) { return subject.owner(node.raw, name); });
+    return query_majority([&](master& node) { return subject.owner(node.raw, name); });
 }
 
 std::string contract::owner_of(const std::string& other_name) {
-    return ask_majority([&](master& node) { return subject.owner(node.any_key, other_name); });
+    return query_majority([&](master& node) { return subject.owner(node.any_key, other_name); });
 }
 
-bool contract::key_has_another_type() {
+bool contract::has_wrong_type() {
     return std::ranges::all_of(masters, [&](master& node) {
         return node.raw.command({"LLEN", subject.key_of(name)}) == 1;
     });
 }
 
 std::int64_t contract::milliseconds_left() {
-    return ask_majority([&](master& node) { return subject.milliseconds_left(node.raw, name); });
+    return query_majority([&](master& node) { return subject.milliseconds_left(node.raw, name); });
 }
 
 std::int64_t contract::attempts() {
-    return ask_majority([&](master& node) { return node.raw.calls(subject.commands.first) / keys_on_server(); });
+    return query_majority([&](master& node) { return node.raw.calls(subject.commands.first) / keys_on_server(); });
 }
 
 bool contract::wait_for_busy_reply() const {
@@ -119,15 +119,17 @@ std::vector<std::string> contract::keys_left_now() {
         if (where.is_sharded()) std::ranges::copy(node.where.servers().back()->raw().keys(), std::back_inserter(keys));
     }
     std::erase_if(keys, [&](const std::string& key) {
-        // twemproxy closes the connection before the test for a plain XADD has cleaned up. Its keys last a second.
+        // twemproxy closes the connection before the probe for XADD support can delete its keys, which expire after a
+        // second.
         if (where.is_sharded() && key.starts_with("lock:probe-")) return true;
-        const bool is_of_queue = key.ends_with("queue") || key.ends_with("tickets");
-        return is_helper_key(key) && !is_of_queue;
+        const bool is_queue_key = key.ends_with("queue") || key.ends_with("tickets");
+        return is_helper_key(key) && !is_queue_key;
     });
     return keys;
 }
 
-// A quorum's last master gets its release in the background. The wait for that is shorter than the default TTL.
+// A quorum releases its slowest master in the background. The wait for that is shorter than the default TTL, so that
+// expiry cannot hide a missing release.
 std::vector<std::string> contract::keys_left() {
     std::vector<std::string> keys;
     static_cast<void>(eventually(masters.size() > 1 ? 3s : 0s, [&] { return (keys = keys_left_now()).empty(); }));
@@ -159,7 +161,7 @@ void contract::record_commands() {
 std::vector<monitored_command> contract::commands_sent() {
     drain(redis);
     auto commands = monitor_->take();
-    std::erase_if(commands, [](const monitored_command& command) { return command.is_of_script; });
+    std::erase_if(commands, [](const monitored_command& command) { return command.is_from_script; });
     return commands;
 }
 

@@ -1,11 +1,11 @@
-// contract: the base of every test that runs over several primitives.
+// The base fixture of all tests that are parameterized by the primitive under test.
 //
 //     class Exclusion : public contract {};
 //     OVER_ALL_PRIMITIVES(Exclusion);
-//     TEST_P(Exclusion, KeepsASecondClientOut) { auto held = make().try_acquire(); ... }
+//     TEST_P(Exclusion, ExcludesASecondClient) { auto held = make().try_acquire(); ... }
 //
-// Gives empty masters, clients whose events are kept, and the masters' view of the name "thing".
-// A quorum has three masters, any other primitive one. A fault hits all of them, and the view is that of their majority.
+// The fixture provides empty masters, clients that record their events, and functions that inspect the lock "thing" on
+// the servers. A quorum has three masters and every other primitive has one. Faults are injected into all masters.
 #pragma once
 
 #include <deque>
@@ -15,7 +15,7 @@
 
 namespace tranca::testing {
 
-/// What one process connects with: a client for each master.
+/// The clients of one simulated process, one per master.
 using clients = std::vector<client>;
 
 class contract : public ::testing::Test, public ::testing::WithParamInterface<primitive_under_test> {
@@ -25,8 +25,8 @@ protected:
 
         redis_server& server;
         const deployment where;
-        raw_client raw{server.raw()};        // has the key of "thing"
-        raw_client any_key{where.by_key()};  // finds other names, too
+        raw_client raw{server.raw()};        // Connects to the server that stores "thing".
+        raw_client any_key{where.by_key()};  // Reaches keys on any shard.
     };
 
     [[nodiscard]] acquirable make(const lock_settings& settings = {}) const { return subject.make(redis, settings); }
@@ -34,7 +34,7 @@ protected:
         return subject.make(other, settings);
     }
 
-    /// One that a holder of it keeps out: another of its kind, or for readers a writer.
+    /// Returns a lock that conflicts with make(): a writer if that is a reader, and otherwise the same primitive.
     [[nodiscard]] acquirable rival(const lock_settings& settings = {}) const {
         return subject.make_rival(redis, settings);
     }
@@ -42,49 +42,53 @@ protected:
         return subject.make_rival(other, settings);
     }
 
-    /// New clients, as another process would have. `suffix` is appended to each URL.
+    /// Creates new clients to simulate another process. `suffix` is appended to each URL.
     [[nodiscard]] clients connect(const std::string& suffix = "", const client_options& options = {}) const;
 
-    // What happens to all masters.
+    // These functions act on all masters.
     void on_each_server(const std::function<void(redis_server&)>& action);
     fault inject(fault (*begin)(redis_server&));
     void kill_all_connections();
     void flush();
     void reset_stats();
-    void occupy(const std::string& other_name = "thing");  // "foreign" becomes the only holder
-    void expire();                                         // ends every lease
-    void give_key_another_type();
+    void occupy(const std::string& other_name = "thing");  // Makes "foreign" the only holder.
+    void expire();                                         // Expires every lease.
+    void set_wrong_type();
 
-    // What a majority of the masters knows.
+    // These functions report the state on a majority of the masters.
     [[nodiscard]] std::int64_t holders();
     [[nodiscard]] std::int64_t holders_of(const std::string& other_name);
     [[nodiscard]] std::string owner();
     [[nodiscard]] std::string owner_of(const std::string& other_name);
     [[nodiscard]] bool is_foreign() { return holders() == 1 && owner() == "foreign"; }
-    [[nodiscard]] bool key_has_another_type();
+    [[nodiscard]] bool has_wrong_type();
     [[nodiscard]] std::int64_t milliseconds_left();
-    [[nodiscard]] std::int64_t attempts();  // since reset_stats()
+    [[nodiscard]] std::int64_t attempts();  // Counts from the last reset_stats().
 
-    /// Behind twemproxy the second key of a multi_mutex is on the other shard.
+    /// Returns how many keys of the lock the inspected server stores. Behind twemproxy, the second key of a multi_mutex
+    /// is on the other shard.
     [[nodiscard]] std::int64_t keys_on_server() const { return where.is_sharded() ? 1 : subject.key_count; }
 
     /// Waits until a master has replied that the lock is busy. Any thread may call it.
     [[nodiscard]] bool wait_for_busy_reply() const;
 
-    /// Waits until a waiter sleeps on one of the masters.
+    /// Waits until one of the masters has a waiter that expects a Pub/Sub notification.
     [[nodiscard]] bool wait_for_a_sleeper();
 
-    /// The keys on all masters, except those that outlive a lease, such as the last fence. Keys of the queue count.
+    /// Returns the keys on all masters, including queue keys. Helper keys that are meant to outlive a lease, such as
+    /// the last fencing token, are omitted.
     [[nodiscard]] std::vector<std::string> keys_left();
 
-    /// Waits until the clients have sent what they send in the background. A quorum returns before its last master replies.
+    /// Waits for the clients' background requests, because a quorum returns before its slowest master replies.
     static void drain(const clients& senders);
 
-    /// Acquires and releases once, so that later counts include neither the check of permissions nor the text of scripts.
+    /// Acquires and releases once, so that later command counts include neither the permission check nor script
+    /// loading.
     void warm_up(const acquirable& primitive) { warm_up(primitive, redis); }
     void warm_up(const acquirable& primitive, const clients& senders);
 
-    /// Starts to record the commands that clients send to the first master. commands_sent() returns and forgets them.
+    /// Starts recording the commands that clients send to the first master. commands_sent() returns and clears the
+    /// record.
     void record_commands();
     [[nodiscard]] std::vector<monitored_command> commands_sent();
 
@@ -97,14 +101,14 @@ protected:
 
 private:
     [[nodiscard]] std::deque<master> start_masters() const;
-    template <class Question>
-    [[nodiscard]] auto ask_majority(const Question& question);
+    template <class Query>
+    [[nodiscard]] auto query_majority(const Query& query);
     [[nodiscard]] std::vector<std::string> keys_left_now();
 
     std::optional<monitor_reader> monitor_;
 };
 
-/// The same with a proxy that can fail in front of each master.
+/// A contract fixture with a fault-injecting proxy in front of each master.
 class contract_with_proxies : public contract {
 protected:
     [[nodiscard]] clients connect_through_proxies(const std::string& suffix = "",
@@ -119,7 +123,7 @@ private:
     [[nodiscard]] std::deque<tcp_proxy> start_proxies() const;
 };
 
-// "Expiry.FreesWhatADeadHolderHeld/mutex" and so on.
+// Instantiates `suite` for each primitive that satisfies `condition`, with names like "Suite.Test/mutex".
 #define OVER_PRIMITIVES_WHERE(condition, suite)                                                                    \
     INSTANTIATE_TEST_SUITE_P(, suite,                                                                              \
                              ::testing::ValuesIn(primitives_where(                                                 \
@@ -127,12 +131,13 @@ private:
                              [](const auto& shown) { return shown.param.title; })
 #define OVER_ALL_PRIMITIVES(suite) OVER_PRIMITIVES_WHERE(true, suite)
 
-// For behavior that similar primitives share. With --all-primitives, these suites run for every primitive.
+// Instantiates a suite for a representative sample of the primitives, or for all of them with --all-primitives.
 #define OVER_SAMPLE_WHERE(condition, suite) \
     OVER_PRIMITIVES_WHERE((condition) && (subject.is_sample || wants_all_primitives()), suite)
 #define OVER_SAMPLE(suite) OVER_SAMPLE_WHERE(true, suite)
 
-// For code that treats all primitives alike, such as `lockable`. With --all-primitives, it runs for the sample.
+// Instantiates a suite for the mutex only, or for the sample with --all-primitives. That is enough for code that treats
+// all primitives alike, such as `lockable`.
 #define OVER_ONE_PRIMITIVE(suite) \
     OVER_PRIMITIVES_WHERE(wants_all_primitives() ? subject.is_sample : subject.title == "mutex", suite)
 

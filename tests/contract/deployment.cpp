@@ -9,7 +9,7 @@ void skip_all_tests_without(const std::string& program) {
     std::exit(77);
 }
 
-constexpr std::size_t first_extra_shard = 100;  // an index that no master has
+constexpr std::size_t first_extra_shard = 100;  // No master uses an index this large.
 
 }  // namespace
 
@@ -20,7 +20,8 @@ deployment::deployment(std::size_t master, const std::string& key) : servers_{&s
         start_twemproxy(fresh(first_extra_shard + master), key);
     } else if (name == "haproxy") {
         skip_all_tests_without("haproxy");
-        static std::map<std::size_t, std::shared_ptr<real_proxy>> running;  // slow to start, and without state
+        // HAProxy is stateless and slow to start, so the tests share its instances.
+        static std::map<std::size_t, std::shared_ptr<real_proxy>> running;
         if (!running[master]) running[master].reset(new real_proxy{real_proxy::haproxy(servers_.front()->tcp())});
         proxy_ = running[master];
     } else if (!name.empty() && name != "no_channels") {
@@ -35,8 +36,8 @@ errc deployment::reported(errc direct) const {
     return std::ranges::count(reworded, direct) > 0 ? errc::unavailable : direct;
 }
 
-// Tries both orders of the shards, until `key` goes to the first server.
-// Twice, since a server that reserves no port, as those of the benchmarks, may have taken that of the proxy.
+// Tries both orders of the shards until twemproxy routes `key` to the first server. Each order is tried twice, because
+// a server that does not reserve its port, such as a benchmark's, may have taken the port of the proxy.
 void deployment::start_twemproxy(redis_server& second, const std::string& key) {
     auto& server = *servers_.front();
     servers_.push_back(&second);

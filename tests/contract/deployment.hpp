@@ -1,11 +1,11 @@
-// What stands between the clients of a contract test and one of its masters, as selected by TRANCA_TEST_DEPLOYMENT:
+// TRANCA_TEST_DEPLOYMENT selects how the clients of a contract test reach each master:
 //
-//     (unset)       nothing
-//     no_channels   nothing, but the ACL user may use no channel; see shared_server()
-//     haproxy       HAProxy
-//     twemproxy     twemproxy, over that server and a second one
+//     (unset)       directly
+//     no_channels   directly, as an ACL user without access to Pub/Sub channels; see shared_server()
+//     haproxy       through HAProxy
+//     twemproxy     through twemproxy, which shards the keys over that master and a second server
 //
-// Tests inspect and break the server directly. So behind twemproxy it is the shard that has the test's key.
+// Tests inspect the master and inject faults into it directly, so twemproxy is set up to route the test's key there.
 #pragma once
 
 #include "support/real_proxy.hpp"
@@ -14,17 +14,18 @@ namespace tranca::testing {
 
 class deployment {
 public:
-    /// In front of shared_server(master). Exits with 77, which ctest counts as skipped, if the proxy is not installed.
+    /// Sets up the deployment for shared_server(master). If the proxy is not installed, the process exits with status
+    /// 77, which ctest reports as skipped.
     deployment(std::size_t master, const std::string& key);
 
     [[nodiscard]] address tcp() const { return proxy_ ? proxy_->tcp() : servers_.front()->tcp(); }
     [[nodiscard]] bool is_sharded() const { return servers_.size() > 1; }
     [[nodiscard]] const std::vector<redis_server*>& servers() const { return servers_; }
 
-    /// A connection that finds any key. It knows only simple commands with one key.
+    /// Returns a connection that reaches keys on any shard. It supports only simple single-key commands.
     [[nodiscard]] raw_client by_key() const { return is_sharded() ? proxy_->raw() : servers_.front()->raw(); }
 
-    /// The error that a client gets here, if it would get `direct` from the server itself.
+    /// Returns the error that a client sees in this deployment when a direct connection would report `direct`.
     [[nodiscard]] errc reported(errc direct) const;
 
 private:

@@ -1,4 +1,4 @@
-// There are never more holders than allowed, and a failed attempt changes nothing.
+// Tests that a lock never has more holders than allowed, that a failed attempt changes nothing, and that leases expire.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -7,7 +7,7 @@ namespace {
 class Exclusion : public contract {};
 OVER_ALL_PRIMITIVES(Exclusion);
 
-TEST_P(Exclusion, KeepsASecondClientOut) {
+TEST_P(Exclusion, ExcludesASecondClient) {
     const auto held = make().try_acquire();
     ASSERT_TRUE(held);
     const auto other = connect();
@@ -23,7 +23,7 @@ TEST_P(Exclusion, DifferentNamesAreIndependent) {
 }
 
 TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
-    const milliseconds ttl = 10min;  // no renewal is due during the test
+    const milliseconds ttl = 10min;  // No renewal is due during the test.
     const auto held = make({.ttl = ttl}).try_acquire();
     ASSERT_TRUE(held);
     drain(redis);
@@ -34,13 +34,13 @@ TEST_P(Exclusion, FailedAttemptChangesNeitherOwnerNorTtl) {
         EXPECT_EQ(owner(), token);
         EXPECT_EQ(holders(), 1);
         const auto now_left = milliseconds_left();
-        EXPECT_LE(now_left, left);  // it only falls
+        EXPECT_LE(now_left, left);
         left = now_left;
     }
     EXPECT_TRUE(held);
 }
 
-TEST_P(Exclusion, GivesEveryAcquisitionATokenOfItsOwn) {
+TEST_P(Exclusion, UsesAUniqueOwnerTokenForEachAcquisition) {
     std::set<std::string> tokens;
     const auto primitive = make();
     for (int i = 0; i < 3; ++i) {
@@ -55,7 +55,7 @@ TEST_P(Exclusion, GivesEveryAcquisitionATokenOfItsOwn) {
 class Limit : public contract {};
 OVER_PRIMITIVES_WHERE(subject.has_limit, Limit);
 
-TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
+TEST_P(Limit, AdmitsExactlyThatManyHolders) {
     for (const std::int64_t limit : {1, 2, 3, 7}) {
         flush();
         const auto primitive = make({.limit = limit});
@@ -71,7 +71,7 @@ TEST_P(Limit, AdmitsThatManyAndNotOneMore) {
     }
 }
 
-TEST_P(Limit, MayBeAsBigAsItsType) {
+TEST_P(Limit, IsRejectedAboveTheMaximum) {
     const auto largest = std::int64_t{1} << 31;
     for (const std::int64_t limit :
          {std::int64_t{1} << 31, std::int64_t{1} << 53, std::numeric_limits<std::int64_t>::max()}) {
@@ -88,7 +88,8 @@ TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     auto late = make().try_acquire();
     ASSERT_TRUE(late);
     expire();
-    // Elsewhere: a process whose guard still says true may keep its own threads out.
+    // The first client still believes that it holds the lock and may block its own threads, so another client is
+    // needed.
     const auto other = connect();
     const auto next = make_on(other).try_acquire();
     ASSERT_TRUE(next);
@@ -98,20 +99,20 @@ TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     EXPECT_TRUE(rival().try_acquire().empty());
 }
 
-TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
+TEST_P(Expiry, MatchesTheTtl) {
     for (const auto ttl : {1ms, 5ms, 999ms, 1500ms}) {
         flush();
         const bool is_very_short = ttl <= 5ms;
         const lock_settings settings{.ttl = ttl, .margin = 0ms, .renew_every = 0ms};
         guard held;
-        // A very short lease may be over when its reply comes. That is an error, never a guard.
+        // A very short lease may expire before the reply arrives, in which case the acquire must throw.
         if (const auto late = thrown_by([&] { held = make(settings).try_acquire(); })) {
             EXPECT_EQ(late->reason(), errc::timeout);
             EXPECT_TRUE(is_very_short) << late->what();
             continue;
         }
         ASSERT_FALSE(held.empty()) << ttl.count();
-        ASSERT_TRUE(held || is_very_short) << ttl.count();  // it may also have ended since the call returned
+        ASSERT_TRUE(held || is_very_short) << ttl.count();  // The lease may have expired since the call returned.
         EXPECT_LE(milliseconds_left(), ttl.count());
         guard other;
         const auto too_late = thrown_by([&] { other = rival(settings).try_acquire(); });
@@ -121,11 +122,11 @@ TEST_P(Expiry, ComesAfterTheTtlAndNotBefore) {
     }
 }
 
-// A server counts whole milliseconds, and may take a key out when the last of them begins.
+// Redis counts whole milliseconds, and may expire a key at the start of its last millisecond.
 TEST_P(Expiry, GuardIsFalseBeforeAnotherClientAcquires) {
     const auto other = connect();
     const lock_settings brief{.ttl = 10ms, .margin = 0ms, .renew_every = 0ms};
-    // The reply to an attempt may come after so short a lease, which is an error.
+    // With such a short lease, an attempt may time out because its reply arrives after the expiry.
     const auto acquire_soon = [](const acquirable& primitive) {
         guard held;
         for (const deadline end{generous_timeout}; held.empty() && !end.expired();) {
@@ -142,13 +143,13 @@ TEST_P(Expiry, GuardIsFalseBeforeAnotherClientAcquires) {
     }
 }
 
-TEST_P(Expiry, FreesWhatADeadHolderHeld) {
+TEST_P(Expiry, FreesTheLockOfACrashedHolder) {
     const milliseconds ttl = 1s;
     const stopwatch since_start;
     make({.ttl = ttl}).acquire().abandon();
     EXPECT_TRUE(rival({.ttl = ttl}).try_acquire_for(generous_timeout));
     EXPECT_GE(since_start.elapsed(), ttl);
-    EXPECT_LT(since_start.elapsed(), ttl + 1s) << "a waiter asks when the lease ends";
+    EXPECT_LT(since_start.elapsed(), ttl + 1s) << "the waiter should retry as soon as the lease expires";
 }
 
 TEST_P(Expiry, LongTtlsAreSetExactly) {

@@ -1,10 +1,10 @@
-// exit_program: a process that ends in one of several ways while a static guard holds a lock.
+// A program that terminates in one of several ways while a static guard holds a lock.
 //
-//     contract_exit_program URL return|exit|quick_exit|throw|abort|alone|working|waiting
+//     contract_exit_program URL return|exit|quick_exit|throw|abort|server_down|working|waiting
 //
-// The client stands before the guard, so that it is destroyed after it. "alone": it has handled an error before, and
-// the server has gone when it ends. "working", "waiting": another thread acquires and releases a static mutex, or waits
-// for it.
+// The client is constructed before the guard, so it is destroyed after it. With "server_down", the program handles an
+// error and shuts the server down before it exits. With "working", another thread keeps acquiring and releasing a
+// static mutex, and with "waiting" that thread is blocked on it.
 #include <atomic>
 #include <cstdlib>
 #include <stdexcept>
@@ -25,44 +25,45 @@ tranca::guard& held() {
     return instance;
 }
 
-std::atomic<bool> has_begun{false};  // the other thread
+std::atomic<bool> worker_started{false};
 
 void use_from_another_thread(std::string_view name) {
     static const tranca::mutex shared{redis(nullptr), name};
     std::thread{[] {
         try {
             for (;;) {
-                has_begun = true;
+                worker_started = true;
                 const auto guard = shared.acquire();
             }
         } catch (const tranca::error& failure) {
             if (failure.code() != tranca::errc::stopped) throw;
         }
     }}.detach();
-    while (!has_begun)
+    while (!worker_started)
         std::this_thread::yield();
-    std::this_thread::sleep_for(std::chrono::milliseconds{10});  // in the middle of its work, whatever that is then
+    std::this_thread::sleep_for(std::chrono::milliseconds{10});  // Gives the worker time to enter the library.
 }
 
 }  // namespace
 
 // The state of a static lock is leaked on purpose while another thread may use it.
-extern "C" int __lsan_is_turned_off() { return has_begun ? 1 : 0; }
-// The other thread never ends, so it may not get to join the thread that opens its connection. Races are still reported.
+extern "C" int __lsan_is_turned_off() { return worker_started ? 1 : 0; }
+// The worker never finishes, so it may not join the thread that opens its connection. Data races are still reported.
 extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"; }
 
 int main(int argc, char** argv) {
     if (argc != 3) return 2;
-    std::atexit([] { std::this_thread::sleep_for(std::chrono::milliseconds{20}); });  // after the client's end
+    // Keeps the process alive for a moment after the client is destroyed.
+    std::atexit([] { std::this_thread::sleep_for(std::chrono::milliseconds{20}); });
     auto& where = redis(argv[1]);
     held() = tranca::mutex{where, "thing", {.lease = {.ttl = std::chrono::minutes{1}}}}.acquire();
-    if (held().lost().stop_requested()) return 3;  // starts the timer thread, which must not block the exit
+    if (held().lost().stop_requested()) return 3;  // lost() starts the I/O thread, which must not block the exit.
     const std::string_view how = argv[2];
     for (const auto* const command : {"NOSUCHCOMMAND", "SHUTDOWN"})
         try {
-            if (how == "alone") where.command(command, "NOSAVE");
+            if (how == "server_down") where.command(command, "NOSAVE");
         } catch (const tranca::error&) {
-            // As expected of both.
+            // Both commands are expected to fail.
         }
     if (how == "working") use_from_another_thread("other");
     if (how == "waiting") use_from_another_thread("thing");

@@ -1,4 +1,4 @@
-// After fork(), the child owns none of its parent's locks. It sends no command for them and never hangs.
+// Tests that a forked child owns none of its parent's locks, sends no commands for them and never hangs.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -32,7 +32,7 @@ TEST_P(Fork, LetsTheChildDestroyWhatItInherited) {
     auto owned = std::make_unique<clients>(connect());
     auto primitive = std::make_unique<acquirable>(make_on(*owned));
     auto held = std::make_unique<guard>(primitive->acquire());
-    const auto watched = held->lost();  // a timer thread that the child does not have
+    const auto watched = held->lost();  // Starts the I/O thread, which the child does not inherit.
     drain(*owned);
     record_commands();
     child_process child{[&] {
@@ -45,7 +45,7 @@ TEST_P(Fork, LetsTheChildDestroyWhatItInherited) {
     EXPECT_EQ(held->release(), release_result::released);
 }
 
-TEST_P(Fork, LetsTheChildUseTheClientAsItsOwn) {
+TEST_P(Fork, LetsTheChildUseTheInheritedClient) {
     auto held = make().acquire();
     child_process child{[&] {
         EXPECT_TRUE(rival().try_acquire().empty());
@@ -61,11 +61,11 @@ TEST_P(Fork, LetsTheChildUseTheClientAsItsOwn) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_P(Fork, WhileAnotherThreadWaitsDisturbsNobody) {
+TEST_P(Fork, DoesNotDisturbAWaitingThread) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
     auto held = make().acquire();
     reset_stats();
-    const auto other = connect();  // whose threads ask the server, whatever ours hold
+    const auto other = connect();  // A separate client waits on the server instead of in our local queue.
     std::jthread waiter{[&] {
         auto next = rival_on(other).try_acquire_for(20s);
         EXPECT_TRUE(next);

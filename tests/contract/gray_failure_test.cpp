@@ -1,4 +1,4 @@
-// A participant that is slow or stalled harms only itself. The promises have the numbers of docs/architecture.md.
+// Tests that a slow or stalled thread, callback or client does not harm the healthy ones.
 #include <tranca/detail/util/scope_exit.hpp>
 
 #include "contract/contract.hpp"
@@ -36,8 +36,8 @@ class GrayFailure : public contract_with_proxies {
 protected:
     const lock_settings renewed_often{.name = "renewed", .renew_every = 100ms};
 
-    /// More than once, since a renewal of a quorum may restore one master before the next is emptied.
-    [[nodiscard]] bool deletes_keys_until(const std::function<bool()>& condition) {
+    /// Flushes repeatedly, because a quorum's renewal may restore one master before the next one is flushed.
+    [[nodiscard]] bool flush_until(const std::function<bool()>& condition) {
         return eventually(generous_timeout, [&] {
             flush();
             return condition();
@@ -51,8 +51,7 @@ protected:
 };
 OVER_SAMPLE(GrayFailure);
 
-// Promise 1.
-TEST_P(GrayFailure, StalledWaiterDelaysNoOtherThreadOfItsClient) {
+TEST_P(GrayFailure, StalledWaiterDoesNotDelayOtherThreads) {
     const auto others = connect();
     const auto taken = rival_on(others).acquire();
     std::stop_source stop;
@@ -71,23 +70,22 @@ client_options on_failure(const std::function<void()>& handler) {
     }};
 }
 
-TEST_P(GrayFailure, SlowHandlerOrExecutorDelaysNoRenewal) {
-    for (const bool is_of_handler : {true, false}) {
+TEST_P(GrayFailure, SlowHandlerOrExecutorDoesNotDelayRenewal) {
+    for (const bool blocks_handler : {true, false}) {
         blocker slow;
-        const auto own = connect("", {.on_event = [is_of_handler, block = slow.function()](const event& happening) {
-                                     if (is_of_handler && happening.type == event::kind::renewed) block();
+        const auto own = connect("", {.on_event = [blocks_handler, block = slow.function()](const event& happening) {
+                                     if (blocks_handler && happening.type == event::kind::renewed) block();
                                  }});
         const scope_exit unblock{[&] { slow.open(); }};
         const auto held = make_on(own, renewed_often).acquire();
         const auto executor = [block = slow.function()](const std::function<void()>& work) { block(), work(); };
-        if (!is_of_handler) async::acquire(make_on(own), 0ms, executor, [](const auto&, auto) {});
+        if (!blocks_handler) async::acquire(make_on(own), 0ms, executor, [](const auto&, auto) {});
         ASSERT_TRUE(eventually(generous_timeout, [&] { return slow.blocked() > 0; }));
-        EXPECT_TRUE(is_renewed(held)) << is_of_handler;
+        EXPECT_TRUE(is_renewed(held)) << blocks_handler;
     }
 }
 
-// Promise 2.
-TEST_P(GrayFailure, SlowCallbacksDelayNoOtherLoss) {
+TEST_P(GrayFailure, SlowCallbacksDoNotDelayOtherLossReports) {
     constexpr int count = 12;
     blocker slow;
     const auto own = connect("", on_failure(slow.function()));
@@ -97,23 +95,22 @@ TEST_P(GrayFailure, SlowCallbacksDelayNoOtherLoss) {
         guards.push_back(make_on(own, {.name = "thing" + std::to_string(i), .renew_every = 100ms}).acquire());
         callbacks.emplace_back(guards.back().lost(), slow.function());
     }
-    EXPECT_TRUE(deletes_keys_until([&] { return slow.blocked() >= count; }));
+    EXPECT_TRUE(flush_until([&] { return slow.blocked() >= count; }));
     slow.open();
 }
 
-TEST_P(GrayFailure, SlowEventHandlerDelaysNoCompletion) {
+TEST_P(GrayFailure, SlowEventHandlerDoesNotDelayCompletions) {
     std::atomic<bool> has_completed = false;
     blocker slow;
     const auto own = connect("", on_failure(slow.function()));
     auto held = make_on(own, renewed_often).acquire();
-    EXPECT_TRUE(deletes_keys_until([&] { return slow.blocked() > 0; }));
+    EXPECT_TRUE(flush_until([&] { return slow.blocked() > 0; }));
     async::acquire(
         make_on(own), 0ms, [](const auto& work) { work(); }, [&](const auto&, auto) { has_completed = true; });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return has_completed.load(); }));
     slow.open();
 }
 
-// Promise 3.
 TEST_P(GrayFailure, WaiterWhoseRepliesAreLostDoesNotKeepTheLock) {
     const lock_settings brief{.ttl = 2s};
     const auto slow = connect_through_proxies(short_timeouts);
@@ -138,7 +135,8 @@ TEST_P(GrayFailure, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
         proxy.hold(any_command());
     EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }));
     ASSERT_TRUE(eventually_on_majority([](tcp_proxy& proxy) { return proxy.connections_seen() > 1; }));
-    EXPECT_TRUE(make_on(slow, {.name = "other"}).try_acquire_for(generous_timeout));  // behind the release
+    // This request is ordered after the release.
+    EXPECT_TRUE(make_on(slow, {.name = "other"}).try_acquire_for(generous_timeout));
     monitor_reader monitor{masters.front().server};
     for (auto& proxy : proxies)
         proxy.let_go();

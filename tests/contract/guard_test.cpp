@@ -1,4 +1,4 @@
-// A guard owns its lock: moves, assignment, abandon(), destruction and exceptions.
+// Tests how a guard owns its lock across moves, assignment, abandon(), destruction and exceptions.
 #include <deque>
 
 #include "contract/contract.hpp"
@@ -10,7 +10,7 @@ namespace {
 static_assert(!std::is_copy_constructible_v<guard> && !std::is_copy_assignable_v<guard>);
 static_assert(std::is_nothrow_move_constructible_v<guard> && std::is_nothrow_move_assignable_v<guard>);
 static_assert(std::is_nothrow_default_constructible_v<guard> && std::is_nothrow_destructible_v<guard>);
-static_assert(!std::is_convertible_v<guard, bool>, "only by asking for it");
+static_assert(!std::is_convertible_v<guard, bool>, "the conversion to bool must be explicit");
 static_assert(noexcept(std::declval<guard&>().release()) && noexcept(std::declval<guard&>().abandon()));
 
 bool is_release(const std::vector<std::string>& arguments) {
@@ -22,12 +22,13 @@ class Guard : public contract {
 protected:
     [[nodiscard]] acquirable make_named(const std::string& other) const { return make({.name = other}); }
 
-    /// The first key of each release since the last call, or since record_commands().
+    /// Returns the first key of each release sent since the previous call or record_commands().
     [[nodiscard]] std::vector<std::string> releases() {
         std::vector<std::string> keys;
         for (const auto& command : commands_sent())
             if (is_release(command.arguments)) keys.push_back(command.arguments.at(3));
-        std::erase_if(keys, [](const std::string& key) { return key.ends_with('~'); });  // a multi_mutex's second name
+        // Ignores the second key of a multi_mutex.
+        std::erase_if(keys, [](const std::string& key) { return key.ends_with('~'); });
         return keys;
     }
 };
@@ -44,22 +45,22 @@ TEST(EmptyGuard, HoldsNothing) {
     EXPECT_EQ(empty.release(), release_result::not_held);
 }
 
-TEST_P(Guard, IsCountedForAsLongAsItHolds) {
-    const auto numbers = std::make_shared<counters>();
-    const auto own = connect("", {.on_event = *numbers});
+TEST_P(Guard, IsCountedInMetricsWhileHeld) {
+    const auto metrics = std::make_shared<counters>();
+    const auto own = connect("", {.on_event = *metrics});
     const auto lock = make_on(own, {.ttl = 60s});
     for (const bool is_abandoned : {false, true}) {
         auto held = lock.acquire();
-        EXPECT_EQ(numbers->held(), 1U);
-        EXPECT_EQ(numbers->waiting(), 0U);
+        EXPECT_EQ(metrics->held(), 1U);
+        EXPECT_EQ(metrics->waiting(), 0U);
         if (is_abandoned) held.abandon();
         else held.release();
         held.release();
-        EXPECT_EQ(numbers->held(), 0U);
+        EXPECT_EQ(metrics->held(), 0U);
     }
 }
 
-TEST_P(Guard, IsBusyOnlyIfItNeverHeldAnything) {
+TEST_P(Guard, IsEmptyOnlyIfItNeverHeldALock) {
     auto held = make().try_acquire();
     EXPECT_FALSE(held.empty());
     EXPECT_TRUE(rival().try_acquire().empty());
@@ -69,11 +70,11 @@ TEST_P(Guard, IsBusyOnlyIfItNeverHeldAnything) {
     EXPECT_TRUE(guard{}.empty());
 }
 
-TEST_P(Guard, ThatWasMovedFromHoldsNothing) {
+TEST_P(Guard, HoldsNothingAfterAMove) {
     auto first = make().acquire();
     auto second = std::move(first);
     record_commands();
-    EXPECT_FALSE(first);                                   // NOLINT: that is the point
+    EXPECT_FALSE(first);                                   // NOLINT: the use after move is deliberate.
     EXPECT_FALSE(first.extend());                          // NOLINT
     EXPECT_EQ(first.release(), release_result::not_held);  // NOLINT
     first.abandon();
@@ -83,7 +84,7 @@ TEST_P(Guard, ThatWasMovedFromHoldsNothing) {
     EXPECT_EQ(second.release(), release_result::released);
 }
 
-TEST_P(Guard, ThatIsReplacedReleasesWhatItHeldExactlyOnce) {
+TEST_P(Guard, AssignmentReleasesThePreviousLockExactlyOnce) {
     auto held = make_named("first").acquire();
     auto next = make_named("second").acquire();
     record_commands();
@@ -98,7 +99,7 @@ TEST_P(Guard, ThatIsReplacedReleasesWhatItHeldExactlyOnce) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(Guard, MovedIntoItselfStaysAsItIs) {
+TEST_P(Guard, SelfMoveKeepsTheLock) {
     auto held = make().acquire();
     auto& same = held;
     held = std::move(same);
@@ -142,20 +143,20 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
 
 OVER_SAMPLE(Guard);
 
-class GuardInTime : public contract {};
-OVER_SAMPLE(GuardInTime);
+class GuardExpiry : public contract {};
+OVER_SAMPLE(GuardExpiry);
 
-TEST_P(GuardInTime, TurnsFalseByItself) {
+TEST_P(GuardExpiry, TurnsFalseWhenTheLeaseExpires) {
     auto held = make(expiring()).acquire();
     EXPECT_TRUE(held);
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
     EXPECT_GE(clock::now(), held.safe_until());
 }
 
-TEST_P(GuardInTime, DestructorAfterExpirySendsNothingAndReportsIt) {
+TEST_P(GuardExpiry, DestructorAfterExpirySendsNothingAndReportsIt) {
     {
         auto held = make(expiring()).acquire();
-        const auto over = clock::now() + expiring().ttl + 5ms;  // the client allows for drift
+        const auto over = clock::now() + expiring().ttl + 5ms;  // The client allows for clock drift.
         EXPECT_TRUE(eventually(generous_timeout, [&] { return clock::now() > over; }));
         record_commands();
     }

@@ -1,4 +1,4 @@
-// tranca::lockable with std::scoped_lock and std::unique_lock.
+// Tests tranca::lockable with std::scoped_lock and std::unique_lock.
 #include <tranca/testing.hpp>
 
 #include "contract/contract.hpp"
@@ -11,7 +11,7 @@ static_assert(noexcept(std::declval<lockable&>().unlock()));
 
 class Lockable : public contract {
 protected:
-    /// Unlocks, too.
+    /// Expects a locking call to have succeeded, and then unlocks.
     void expect_locked(bool locked) {
         EXPECT_TRUE(locked);
         lock.unlock();
@@ -45,7 +45,7 @@ TEST_P(Lockable, IsHeldByAUniqueLock) {
     EXPECT_TRUE(moved.try_lock_until(clock::now() + 10ms));
 }
 
-TEST_P(Lockable, IsBusyWhenAnotherHolds) {
+TEST_P(Lockable, TryLockFailsIfTheLockIsBusy) {
     occupy();
     EXPECT_FALSE(lock.try_lock());
     EXPECT_FALSE(lock.try_lock_for(10ms));
@@ -64,7 +64,7 @@ TEST_P(Lockable, AcceptsAnyDurationOrTimePoint) {
     expect_locked(lock.try_lock_until(clock::now() + std::chrono::duration<double>{0.5}));
 }
 
-TEST_P(Lockable, MakesOneAttemptWhenThereIsNoTime) {
+TEST_P(Lockable, MakesOneAttemptIfTheDeadlineHasPassed) {
     expect_locked(lock.try_lock());
     expect_locked(lock.try_lock_for(0ms));
     expect_locked(lock.try_lock_for(-1h));
@@ -75,7 +75,7 @@ TEST_P(Lockable, MakesOneAttemptWhenThereIsNoTime) {
     expect_locked(lock.try_lock_until(std::chrono::system_clock::time_point{}));
 }
 
-/// Shows a second for every two that pass.
+/// A clock that runs at half speed.
 struct slow_clock {
     using duration = clock::duration;
     using rep = duration::rep;
@@ -85,7 +85,7 @@ struct slow_clock {
     [[nodiscard]] static time_point now() { return time_point{clock::now().time_since_epoch() / 2}; }
 };
 
-TEST_P(Lockable, WaitsByTheClockOfItsDeadline) {
+TEST_P(Lockable, UsesTheClockOfItsDeadline) {
     occupy();
     const auto deadline = slow_clock::now() + 50ms;
     EXPECT_FALSE(lock.try_lock_until(deadline));
@@ -108,7 +108,7 @@ TEST_P(Lockable, RequireThrowsUnlessLocked) {
     EXPECT_FALSE(lock.lost().stop_requested());
     lock.unlock();
     EXPECT_THROW(lock.require(), lease_lost);
-    lock.unlock();  // not locked: nothing
+    lock.unlock();  // A redundant unlock has no effect.
 }
 
 TEST_P(Lockable, IsReleasedByAnUnlockOnAnotherThread) {
@@ -132,7 +132,7 @@ TEST_P(Lockable, DestructorReleasesIfStillLocked) {
     EXPECT_EQ(holders_of("other"), 0);
 }
 
-TEST_P(Lockable, IsTakenTogetherWithAnother) {
+TEST_P(Lockable, WorksInAScopedLockWithAnotherLockable) {
     lockable other{make({.name = "other"})};
     {
         const std::scoped_lock both{lock, other};
@@ -143,7 +143,7 @@ TEST_P(Lockable, IsTakenTogetherWithAnother) {
     EXPECT_EQ(holders_of("other"), 0);
 }
 
-TEST_P(Lockable, TakenTogetherGivesTheFirstBackWhenTheSecondIsBusy) {
+TEST_P(Lockable, StdTryLockReleasesTheFirstLockIfTheSecondIsBusy) {
     lockable other{make({.name = "other"})};
     occupy("other");
     EXPECT_EQ(std::try_lock(lock, other), 1);
@@ -151,29 +151,29 @@ TEST_P(Lockable, TakenTogetherGivesTheFirstBackWhenTheSecondIsBusy) {
 }
 
 TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
-    const auto hasty = connect(short_timeouts);
-    lockable unlucky{make_on(hasty)};
+    const auto impatient = connect(short_timeouts);
+    lockable disconnected{make_on(impatient)};
     {
         const auto gone = inject(unreachable);
-        EXPECT_THROW(unlucky.lock(), error);
-        EXPECT_THROW(static_cast<void>(unlucky.try_lock()), error);
+        EXPECT_THROW(disconnected.lock(), error);
+        EXPECT_THROW(static_cast<void>(disconnected.try_lock()), error);
     }
-    EXPECT_TRUE(unlucky.try_lock_for(generous_timeout));
-    unlucky.unlock();
+    EXPECT_TRUE(disconnected.try_lock_for(generous_timeout));
+    disconnected.unlock();
 }
 
 OVER_ONE_PRIMITIVE(Lockable);
 
-class LockableInTime : public contract {};
-OVER_ONE_PRIMITIVE(LockableInTime);
+class LockableTiming : public contract {};
+OVER_ONE_PRIMITIVE(LockableTiming);
 
-TEST_P(LockableInTime, RequireThrowsAfterTheLeaseExpires) {
+TEST_P(LockableTiming, RequireThrowsAfterTheLeaseExpires) {
     lockable lock{make(expiring())};
     const std::unique_lock held{lock};
     const auto lost = lock.lost();
     EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
     EXPECT_THROW(lock.require(), lease_lost);
-    EXPECT_TRUE(held.owns_lock());  // the standard's guard cannot know
+    EXPECT_TRUE(held.owns_lock());  // std::unique_lock cannot detect the loss.
 }
 
 TEST(LockableWithTwoHolders, UnlockOfAnExpiredHolderLeavesTheNextHolderAlone) {
@@ -188,8 +188,9 @@ TEST(LockableWithTwoHolders, UnlockOfAnExpiredHolderLeavesTheNextHolderAlone) {
 
 using LockablesOfOneName = redis_fixture;
 
-// Each refuses the other for ever, so std::scoped_lock never ends. Without a pause it sent 50,000 commands a second.
-TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
+// The two lockables exclude each other, so std::scoped_lock retries forever. Without backoff, it would send about
+// 50,000 commands per second.
+TEST_F(LockablesOfOneName, BackOffInAScopedLock) {
     std::optional<client> redis{std::in_place, server.url()};
     lockable one{mutex{*redis, "thing"}};
     lockable other{mutex{*redis, "thing"}};
@@ -200,7 +201,7 @@ TEST_F(LockablesOfOneName, InAScopedLockSendFewCommands) {
         std::this_thread::sleep_for(500ms);
         return raw.calls() - before < 500;
     }));
-    redis.reset();  // which ends the wait
+    redis.reset();  // Destroying the client ends the wait.
 }
 
 TEST(LockableWithTwoHolders, InnerLockDoesNotHideTheLossOfTheOuterOne) {
@@ -224,7 +225,7 @@ TEST_P(Lockable, MayBeDestroyedBeforeUnlockReturns) {
     lockable* doomed = nullptr;
     const auto own = connect("", {.on_event = [&](const event& happening) {
                                  if (happening.type != event::kind::released) return;
-                                 std::destroy_at(doomed);  // as the next owner may
+                                 std::destroy_at(doomed);  // The next owner is allowed to do this.
                                  memory.fill(0);
                              }});
     doomed = new (memory.data()) lockable{make_on(own)};
@@ -238,7 +239,7 @@ TEST_F(LockablesOfOneName, UnlockOnAnotherThreadOfAChildSkipsTheGuardsOfItsParen
     const client redis{server.url()};
     const semaphore permits{redis, "thing", 2};
     lockable lock{permits};
-    const std::scoped_lock of_parent{lock};
+    const std::scoped_lock parent_lock{lock};
     child_process child{[&] {
         lock.lock();
         std::thread{[&] { lock.unlock(); }}.join();

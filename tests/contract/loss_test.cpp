@@ -1,4 +1,4 @@
-// The loss of a lease is reported once, before the key can expire, even if the server never replies.
+// Tests that the loss of a lease is reported once and before the key can expire, even if the server never replies.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -29,7 +29,7 @@ TEST_P(Loss, IsReportedOnceIfTimerAndExtendBothDetectIt) {
         losses.emplace_back(held.emplace_back(make(expiring(std::to_string(i))).acquire()));
     for (auto& lease : held) {
         std::this_thread::sleep_until(lease.safe_until());
-        EXPECT_FALSE(lease.extend());  // while the timer finds it out as well
+        EXPECT_FALSE(lease.extend());  // This races with the timer, which also detects the expiry.
     }
     for (const auto& loss : losses)
         EXPECT_TRUE(loss.reported_within(generous_timeout));
@@ -61,13 +61,13 @@ TEST_P(Loss, IsNotReportedAfterARelease) {
     EXPECT_EQ(events.count(event::kind::lease_lost), 0);
 }
 
-TEST_P(Loss, TokenTakenAfterTheLossIsAlreadyStopped) {
+TEST_P(Loss, StopTokenObtainedAfterTheLossIsAlreadyTriggered) {
     auto held = make(expiring()).acquire();
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
     EXPECT_TRUE(held.lost().stop_requested());
 }
 
-TEST_P(Loss, OutlivesTheClient) {
+TEST_P(Loss, IsReportedAfterTheClientIsDestroyed) {
     std::optional closing{connect()};
     auto held = make_on(*closing, expiring()).acquire();
     const loss_watch loss{held};
@@ -82,7 +82,7 @@ TEST_P(Loss, CallbackMayUseTheGuard) {
     const std::stop_callback on_loss{held.lost(), [&] {
                                          extended = held.extend() ? 1 : 0;
                                          held.release();
-                                         static_cast<void>(make().try_acquire());  // and released
+                                         static_cast<void>(make().try_acquire());
                                          ++calls;
                                      }};
     EXPECT_TRUE(eventually(generous_timeout, [&] { return calls == 1; }));
@@ -103,11 +103,11 @@ TEST_P(Loss, CallbackMayDestroyGuardAndClient) {
 }
 
 TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
-    std::atomic<bool> go_on{false};
+    std::atomic<bool> unblocked{false};
     std::atomic<int> blocked{0};
     const auto block = [&] {
         ++blocked;
-        EXPECT_TRUE(eventually(20s, [&] { return go_on.load(); }));
+        EXPECT_TRUE(eventually(20s, [&] { return unblocked.load(); }));
     };
     const auto first = make(expiring("first")).acquire();
     const std::stop_callback on_first{first.lost(), block};
@@ -117,7 +117,7 @@ TEST_P(Loss, IsNotDelayedByBlockedCallbacksOfOtherGuards) {
     const auto other = make(expiring()).acquire();
     const loss_watch loss{other};
     EXPECT_TRUE(loss.reported_within(5s));
-    go_on = true;
+    unblocked = true;
 }
 
 }  // namespace

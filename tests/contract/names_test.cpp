@@ -1,4 +1,4 @@
-// Names are binary-safe: '%', space, NUL and newline have no special meaning.
+// Tests that lock names are binary-safe, so that '%', space, NUL and newline have no special meaning.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -6,7 +6,7 @@ namespace {
 
 class Names : public contract {
 protected:
-    /// Names without braces, which every primitive takes.
+    /// Returns unusual names that every primitive accepts, because they contain no braces.
     [[nodiscard]] static std::vector<std::string> odd_names() {
         return {"a%s%n",
                 "100%",
@@ -57,7 +57,7 @@ TEST_P(Names, MayHaveAValidHashTag) {
 
 TEST_P(Names, AreShortenedAndEscapedInErrors) {
     const std::string odd = "a\r\nb\0c\x1b[31m"s + std::string(5'000, 'z');
-    const auto orphan = make_on(connect(), {.name = odd});  // its client is gone
+    const auto orphan = make_on(connect(), {.name = odd});  // The temporary client is destroyed, so acquire() throws.
     const auto failure = error_of([&] { return orphan.acquire(); });
     const std::string text = failure.what();
     EXPECT_LT(text.size(), 600u);
@@ -70,12 +70,12 @@ class LongNames : public contract {};
 OVER_PRIMITIVES_WHERE(subject.is_sample&& subject.master_count == 1, LongNames);
 
 TEST_P(LongNames, MayBeAMegabyteLong) {
-    const std::string vast(key::max_size - 16, 'x');
-    const std::string other = vast + "y";
+    const std::string long_name(key::max_size - 16, 'x');
+    const std::string other = long_name + "y";
     const auto patient = connect("?command_timeout=20s");
-    auto held = make_on(patient, {.name = vast, .ttl = 60s}).acquire();
+    auto held = make_on(patient, {.name = long_name, .ttl = 60s}).acquire();
     EXPECT_TRUE(make_on(patient, {.name = other, .ttl = 60s}).try_acquire());
-    EXPECT_TRUE(rival_on(patient, {.name = vast, .ttl = 60s}).try_acquire().empty());
+    EXPECT_TRUE(rival_on(patient, {.name = long_name, .ttl = 60s}).try_acquire().empty());
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
 }

@@ -1,11 +1,11 @@
-// ACL users with restricted permissions, and keys that hold foreign data.
+// Tests ACL users with restricted permissions, and keys that hold foreign data.
 #include "contract/contract.hpp"
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
 namespace {
 
-// The same ACL user on each master.
+// Creates the same ACL user on each master.
 class Permissions : public contract {
 protected:
     using rules = std::vector<std::string>;
@@ -13,7 +13,7 @@ protected:
     [[nodiscard]] clients connect_with(const rules& granted) {
         clients connected;
         for (auto& node : masters)
-            connected.emplace_back(accounts_.emplace_back(user_with(node.server, granted)).url());
+            connected.emplace_back(users_.emplace_back(user_with(node.server, granted)).url());
         return connected;
     }
     [[nodiscard]] clients connect_without(const std::string& command) {
@@ -27,7 +27,7 @@ protected:
         if (const auto failure = thrown_by([&] { held = primitive.try_acquire(); })) {
             EXPECT_EQ(failure->reason(), errc::no_permission) << failure->what();
             EXPECT_FALSE(failure->temporary());
-            EXPECT_THAT(failure->what(), Not(HasSubstr(accounts_.back().password())));
+            EXPECT_THAT(failure->what(), Not(HasSubstr(users_.back().password())));
         } else {
             ASSERT_TRUE(held);
             EXPECT_TRUE(held.extend());
@@ -37,10 +37,10 @@ protected:
         flush();
     }
 
-    /// What a new client and its scripts run for an acquire, an extension and a release.
+    /// Returns the commands that a new client and its scripts run to acquire, extend and release.
     [[nodiscard]] std::set<std::string> commands_of_a_cycle() {
         monitor_reader monitor{masters.front().server};
-        for (int cycle = 0; cycle < 2; ++cycle) {  // the first one sends other commands
+        for (int cycle = 0; cycle < 2; ++cycle) {  // The first cycle sends different commands than later ones.
             EXPECT_TRUE(make().acquire().extend());
             drain(redis);
         }
@@ -52,7 +52,7 @@ protected:
     }
 
 private:
-    std::deque<acl_user> accounts_;
+    std::deque<acl_user> users_;
 };
 OVER_ALL_PRIMITIVES(Permissions);
 
@@ -62,7 +62,7 @@ TEST_P(Permissions, UserWithoutScriptsFailsAndAcquiresNothing) {
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(Permissions, UserWithoutOneCommandWorksOrFailsAtOnce) {
+TEST_P(Permissions, UserMissingOneCommandWorksOrFailsImmediately) {
     const auto commands = commands_of_a_cycle();
     ASSERT_THAT(commands, ::testing::IsSupersetOf({"EVAL", "EVALSHA"}));
     for (const auto& command : commands) {
@@ -71,10 +71,10 @@ TEST_P(Permissions, UserWithoutOneCommandWorksOrFailsAtOnce) {
     }
 }
 
-TEST_P(Permissions, UserWithFewKeysWorksOrFailsAtOnce) {
+TEST_P(Permissions, UserWithRestrictedKeysWorksOrFailsImmediately) {
     for (const auto& keys : {"~" + subject.key_of(name), "~elsewhere:*"s}) {
         const auto limited = connect_with({keys, "&*", "+@all"});
-        works_or_fails_early(make_on(limited), "other keys than " + keys);
+        works_or_fails_early(make_on(limited), "keys other than " + keys);
     }
 }
 
@@ -120,9 +120,9 @@ TEST_P(PermissionsOnABusyLock, AreCheckedAsOnAFreeOne) {
 class ForeignKey : public contract {};
 OVER_ALL_PRIMITIVES(ForeignKey);
 
-TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
+TEST_P(ForeignKey, KeyOfAnotherTypeIsNeitherAcquiredNorModified) {
     const auto key = subject.key_of(name);
-    give_key_another_type();
+    set_wrong_type();
     guard held;
     const auto failure = thrown_by([&] { held = make().try_acquire_for(30ms); });
     EXPECT_FALSE(held);
@@ -130,7 +130,7 @@ TEST_P(ForeignKey, OfAnotherTypeIsNeverTakenAndStaysAsItIs) {
         EXPECT_EQ(failure->reason(), errc::wrong_type);
         EXPECT_THAT(failure->what(), HasSubstr("\"" + key + "\""));
     }
-    EXPECT_TRUE(key_has_another_type());
+    EXPECT_TRUE(has_wrong_type());
 }
 
 }  // namespace

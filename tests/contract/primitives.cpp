@@ -10,9 +10,9 @@ namespace {
 
 using client_span = std::span<const client>;
 
-// Its own client is never used, so only the lock behind it reports events.
-lock_context context_without_events(const acquirable& behind) {
-    const auto& context = lock_of(behind)->context();
+// Returns a context for a wrapper. Its client is never used, so only the wrapped lock reports events.
+lock_context context_without_events(const acquirable& wrapped) {
+    const auto& context = lock_of(wrapped)->context();
     return {{std::make_shared<client_state>(endpoint{}, client_options{})}, context.commands, context.times};
 }
 
@@ -24,17 +24,17 @@ acquired_lease await_result(wait_context& requester, const lock_context& context
     if (requester.is_stopped()) stop.request_stop();
     try {
         co_return internals::take_lease(result.get());
-    } catch (const error& failure) {  // without the name of the lock, which our caller adds again
-        const auto prefix = context.cannot("acquire", error{failure.reason(), ""}).text();
+    } catch (const error& failure) {  // Strips the lock name, because the caller adds it again.
+        const auto prefix = context.wrap_error("acquire", error{failure.reason(), ""}).text();
         const auto reason = failure.text().substr(failure.text().starts_with(prefix) ? prefix.size() : 0);
         throw in_doubt_if({failure.reason(), reason}, failure.in_doubt());
     }
 }
 
-/// Acquires by tranca::async, and waits for the completion: the asynchronous front keeps the same contract.
+/// Acquires through tranca::async and waits for the completion, so that the contract tests cover the asynchronous API.
 class async_lock final : public detail::lock {
 public:
-    explicit async_lock(const acquirable& behind) : lock(context_without_events(behind)), behind_(behind) {}
+    explicit async_lock(const acquirable& wrapped) : lock(context_without_events(wrapped)), wrapped_(wrapped) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::wait_context& requester,
                                                  clock::time_point deadline) const override {
@@ -45,7 +45,7 @@ public:
         auto result = outcome->get_future();
         std::stop_source stop;
         async::acquire(
-            behind_, wait, [](const std::function<void()>& completion) { completion(); },
+            wrapped_, wait, [](const std::function<void()>& completion) { completion(); },
             [outcome, to_wake = requester.get_waker()](const std::exception_ptr& failure, async::guard held) {
                 if (failure) outcome->set_exception(failure);
                 else outcome->set_value(std::move(held).to_blocking());
@@ -56,7 +56,7 @@ public:
     }
 
 private:
-    acquirable behind_;
+    acquirable wrapped_;
 };
 
 class wrapped_lock : public acquirable {
@@ -84,8 +84,8 @@ class on_new_threads final : public detail::lock {
 public:
     using attempt = std::function<guard(clock::time_point deadline, std::stop_token)>;
 
-    on_new_threads(const acquirable& behind, attempt try_acquire_until)
-        : lock(context_without_events(behind)), try_acquire_until_(std::move(try_acquire_until)) {}
+    on_new_threads(const acquirable& wrapped, attempt try_acquire_until)
+        : lock(context_without_events(wrapped)), try_acquire_until_(std::move(try_acquire_until)) {}
 
     [[nodiscard]] detail::acquired_lease acquire(detail::wait_context& requester,
                                                  clock::time_point deadline) const override {
@@ -107,7 +107,7 @@ private:
     attempt try_acquire_until_;
 };
 
-// The contract acquires as several owners on one thread, so here each acquire has a thread of its own.
+// The contract tests act as several owners on one thread, so each acquire needs its own thread to avoid reentering.
 acquirable make_recursive(client_span redis, const lock_settings& settings) {
     const recursive_mutex lock{redis.front(), settings.name, {.lease = settings.lease()}};
     return wrapped_lock{
@@ -116,14 +116,14 @@ acquirable make_recursive(client_span redis, const lock_settings& settings) {
         })};
 }
 
-// Each guard that the contract gets has been handed off and adopted.
+// Wraps `lock` so that every guard it returns has been handed off and adopted.
 template <class Lock>
 acquirable with_hand_off(const Lock& lock) {
     const auto acquire_and_adopt = [lock](clock::time_point deadline, std::stop_token stop) {
         auto first = lock.try_acquire_until(deadline, std::move(stop));
         try {
             return first.empty() ? guard{} : lock.adopt(first.hand_off(lease_options{}.ttl));
-        } catch (const lease_lost&) {  // for the contract, that is a grant that came too late
+        } catch (const lease_lost&) {  // The contract tests expect a late grant to be reported as a timeout.
             throw error(errc::timeout, "cannot hand off: the lease had ended");
         }
     };
@@ -144,10 +144,10 @@ acquirable make_semaphore(client_span redis, const lock_settings& settings) {
     return semaphore{redis.front(), settings.name, settings.limit, {.lease = settings.lease(), .numbered = Numbered}};
 }
 
-// The default timeout is 50 ms at most, which a busy machine exceeds. tests/timing runs that default.
+// The default timeout is at most 50 ms, which a busy machine can exceed. tests/timing covers that default.
 acquirable make_quorum(client_span redis, const lock_settings& settings) {
     quorum_options options{.lease = settings.lease(), .time_limit = redis.front().where().command_timeout};
-    if (settings.margin) options.drift = 0ms;  // it would be added to the margin that the test wants
+    if (settings.margin) options.drift = 0ms;  // Drift would be added to the margin that the test specifies.
     return quorum_mutex{redis, settings.name, options};
 }
 
@@ -156,7 +156,7 @@ shared_mutex writers(client_span redis, const lock_settings& settings) {
 }
 acquirable readers(client_span redis, const lock_settings& settings) { return writers(redis, settings).shared(); }
 
-/// A multi_mutex takes this name too. The contract looks at the first one only.
+/// Returns the second name that the multi_mutex locks. The contract tests inspect only the first.
 std::string second(const std::string& name) { return name + "~"; }
 
 acquirable make_multi_mutex(client_span redis, const lock_settings& settings) {
@@ -195,7 +195,7 @@ std::int64_t primitive_under_test::milliseconds_left(raw_client& raw, const std:
     const auto all = members(raw, key);
     if (all.empty()) return 0;
     const auto text = raw.must({"ZSCORE", key, all.front()}).text;
-    if (text.empty()) return 0;  // it has expired meanwhile
+    if (text.empty()) return 0;  // The holder has expired since it was listed.
     const auto score = std::stod(text);
     return std::llround(score) - server_milliseconds(raw);
 }
@@ -213,7 +213,7 @@ void primitive_under_test::expire(raw_client& raw, const std::string& name) cons
 
 void primitive_under_test::occupy(raw_client& raw, const std::string& name) const {
     const auto key = key_of(name);
-    const auto foreign = "foreign" + std::string(25, '_');  // as long as a token
+    const auto foreign = "foreign" + std::string(25, '_');  // Padded to the length of an owner token.
     raw.del(key);
     switch (format) {
     case holder_format::text: raw.set(key, "foreign", 60s); return;
@@ -246,11 +246,11 @@ const std::vector<primitive_under_test>& all_primitives() {
         for (auto& entry : result) {
             const auto is = [&](const auto&... titles) { return ((entry.title == titles) || ...); };
             entry.has_limit = entry.title.find("semaphore") != std::string::npos;
-            entry.is_exact = !is("shared_side");
+            entry.has_bounded_holders = !is("shared_side");
             entry.is_sample = is("mutex", "semaphore", "multi_mutex", "quorum");
             entry.is_adopted = is("adopted_mutex", "adopted_semaphore");
             entry.acquires_on_calling_thread = !entry.is_adopted && !is("recursive_mutex");
-            // twemproxy has no XADD, so these take a lock and its fence by the script.
+            // twemproxy does not support XADD, so these primitives use the script to acquire and issue a fencing token.
             if (chosen_deployment() == "twemproxy" && is("mutex", "multi_mutex", "recursive_mutex", "adopted_mutex"))
                 entry.commands = by_script;
             entry.key_count = is("multi_mutex") ? 2 : 1;

@@ -1,4 +1,4 @@
-// Rule 9: the work of a script does not grow with the queue.
+// Tests that the work done by one script call does not grow with the length of the queue.
 #include "contract/queue_fixture.hpp"
 
 namespace tranca::testing {
@@ -8,7 +8,7 @@ class QueueBounds : public queue_fixture {
 protected:
     static constexpr int dead_count = 1'000;
 
-    /// With the scores from `first_score` up. By default they have expired.
+    /// Adds tickets with ascending scores from `first_score`. By default they have already expired.
     void add_dead_tickets(int first_score, const std::string& text = "1 1 0 ") {
         command_text queue{"ZADD", primitive.queue_key()}, tickets{"HSET", primitive.tickets_key()};
         for (int i = 0; i < dead_count; ++i) {
@@ -20,11 +20,11 @@ protected:
         raw.must(tickets);
     }
 
-    /// The most commands that one script has run.
+    /// Returns the largest number of commands that a single script call ran.
     [[nodiscard]] static int longest_script(const std::vector<monitored_command>& commands) {
         int longest = 0, current = 0;
         for (const auto& command : commands)
-            longest = std::max(longest, current = command.is_of_script ? current + 1 : 0);
+            longest = std::max(longest, current = command.is_from_script ? current + 1 : 0);
         return longest;
     }
 };
@@ -45,7 +45,7 @@ TEST_P(QueueBounds, ReleaseSkipsDeadTicketsInSeveralScripts) {
     const auto is_repeated = [&](const monitored_command& command) {
         return command.name() == "EVALSHA" && !seen.insert(command.arguments).second;
     };
-    EXPECT_TRUE(std::ranges::any_of(commands, is_repeated)) << "the releaser has not continued the hand-over";
+    EXPECT_TRUE(std::ranges::any_of(commands, is_repeated)) << "the releaser has not continued the handover";
 }
 
 TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
@@ -68,7 +68,7 @@ TEST_P(QueueBounds, WaiterRemovesTheTicketsOfAKilledClientBeforeTheyExpire) {
     EXPECT_TRUE(eventually(4'900ms, [&] { return raw.must({"ZCARD", primitive.queue_key()}).integer < dead_count; }));
 }
 
-// The releaser is gone after its first script.
+// The releasing client is disconnected after its first script call.
 TEST_P(QueueBounds, UnfinishedHandOverIsNotOvertakenAndTheWaiterFinishesIt) {
     tcp_proxy proxy{server.tcp()};
     const client releaser{proxy.url()};

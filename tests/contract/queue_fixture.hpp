@@ -1,24 +1,24 @@
-// queue_fixture: the base of tests that run over every primitive with a queue. Each admits one holder.
+// The base fixture of the tests that run for every primitive with a FIFO queue. Each is configured to admit one holder.
 //
 //     auto held = hold();
 //     waiting_client next{server.url(), GetParam()};
 //     ASSERT_TRUE(asleep(1));
 //     held.release();
-//     EXPECT_TRUE(next.is_granted_within(at_once));
+//     EXPECT_TRUE(next.is_granted_within(wake_timeout));
 #pragma once
 
 namespace tranca::testing {
 
-/// Less than the 3 s after which a waiter asks again.
-inline constexpr milliseconds at_once{2'000};
+/// A timeout shorter than a waiter's 3 s retry interval, so that a periodic retry cannot hide a missing notification.
+inline constexpr milliseconds wake_timeout{2'000};
 
-/// A waiter with this TTL asks again every second.
+/// A waiter with this TTL retries every second.
 inline constexpr milliseconds brief_ttl{3'000};
 
 struct queued_primitive {
     std::string title;
     std::string key;
-    std::string role_prefix;  // of "queue" and "tickets"
+    std::string role_prefix;  // Precedes "queue" and "tickets" in the names of the helper keys.
     std::function<acquirable(const client&, const lease_options&)> make;
 
     [[nodiscard]] std::string queue_key() const { return helper_key(key, role_prefix + "queue"); }
@@ -49,13 +49,13 @@ struct queued_primitive {
          [](const client& redis, lease times) {
              return multi_mutex(redis, {"thing", "thing2"}, {.lease = times});
          }},
-        // Its queue is on one master. features/quorum_waiting_test.cpp has waiters of several masters.
+        // This quorum has a single master. features/quorum_waiting_test.cpp covers waiting with several.
         {"QuorumMutex", "lock:thing", "",
          [](const client& redis, lease times) {
              return quorum_mutex({redis}, "thing", {.lease = times, .time_limit = 1s});
          }},
     };
-    // The default run omits primitives whose script another one covers.
+    // The default run omits primitives whose script is already covered by another.
     if (!wants_all_primitives())
         std::erase_if(primitives, [](const queued_primitive& primitive) {
             return primitive.title == "FairMutex" || primitive.title == "NumberedSemaphore" ||
@@ -64,7 +64,7 @@ struct queued_primitive {
     return primitives;
 }
 
-/// A client that waits for a lock on a thread of its own, as another process would. Its destructor ends the wait.
+/// Simulates another process that waits for a lock, using its own client and thread. The destructor cancels the wait.
 class waiting_client {
 public:
     waiting_client(const std::string& url, const std::function<acquirable(const client&)>& make)
@@ -77,7 +77,7 @@ public:
 
     void give_up() { stop_.request_stop(); }
 
-    /// Releases what it holds.
+    /// Releases the lock if it is held, and starts a new wait.
     void wait_again() {
         held = {};
         result_ = std::async(std::launch::async, [this] { return lock_.try_acquire_for(60s, stop_.get_token()); });
@@ -109,22 +109,22 @@ protected:
     [[nodiscard]] acquirable make(milliseconds ttl = 60s) const { return primitive.make(redis, {.ttl = ttl}); }
     [[nodiscard]] guard hold() const { return make().acquire(); }
 
-    /// Of a waiter that sleeps.
+    /// Reads the ticket at the front of the queue, which must belong to a subscribed waiter.
     [[nodiscard]] first_ticket read_first_ticket() {
         const auto owner = raw.must({"ZRANGE", primitive.queue_key(), "0", "0"})[0].text;
         std::istringstream fields{raw.must({"HGET", primitive.tickets_key(), owner}).text};
         first_ticket result{owner.substr(0, token::size), {}, {}};
-        std::string expiry, fence_life;
-        fields >> expiry >> result.stamp >> fence_life >> result.channel;
+        std::string expiry, fence_ttl;
+        fields >> expiry >> result.stamp >> fence_ttl >> result.channel;
         return result;
     }
 
-    [[nodiscard]] bool first_waiter_asks_again() {
+    [[nodiscard]] bool first_waiter_retries() {
         const auto before = read_first_ticket().stamp;
         return eventually(generous_timeout, [&] { return read_first_ticket().stamp != before; });
     }
 
-    /// Another process that waits for the lock, and keeps it until it is killed.
+    /// Starts a process that waits for the lock and holds it until it is killed.
     [[nodiscard]] child_process waiting_process(milliseconds ttl = 10s) {
         return child_process{[this, ttl] {
             const client own{server.url()};

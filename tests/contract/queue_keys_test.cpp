@@ -1,4 +1,4 @@
-// The keys of a lock: their names, how long they last, and what their loss or a late request does.
+// Tests the names and TTLs of a lock's keys, and the effect of losing a key or receiving a delayed request.
 #include <tranca/detail/topology/slot_map.hpp>
 
 #include "contract/queue_fixture.hpp"
@@ -8,7 +8,7 @@ namespace {
 
 OVER_QUEUED_PRIMITIVES(QueueKeys);
 
-TEST_P(QueueKeys, ExpireByThemselves) {
+TEST_P(QueueKeys, HaveATtl) {
     const auto held = hold();
     auto killed = waiting_process(1h);
     ASSERT_TRUE(asleep(1));
@@ -25,7 +25,7 @@ TEST_P(QueueKeys, InspectCountsTheWaiters) {
     EXPECT_TRUE(make().inspect().held());
 }
 
-TEST_P(QueueKeys, WaitersSurviveTheLossOfEither) {
+TEST_P(QueueKeys, WaitersSurviveTheLossOfEitherKey) {
     for (const auto& key : {primitive.queue_key(), primitive.tickets_key()}) {
         SCOPED_TRACE(key);
         auto held = hold();
@@ -36,15 +36,16 @@ TEST_P(QueueKeys, WaitersSurviveTheLossOfEither) {
             return raw.must({"ZCARD", primitive.queue_key()}).integer >= 2 && sleepers_on(raw) == 2;
         }));
         held.release();
-        ASSERT_TRUE(eventually(at_once, [&] { return first.is_granted_within(0ms) || second.is_granted_within(0ms); }));
+        ASSERT_TRUE(
+            eventually(wake_timeout, [&] { return first.is_granted_within(0ms) || second.is_granted_within(0ms); }));
         auto& loser = first.held ? second : first;
         EXPECT_FALSE(loser.is_granted_within(20ms));
         (first.held ? first : second).held.release();
-        EXPECT_TRUE(loser.is_granted_within(at_once));
+        EXPECT_TRUE(loser.is_granted_within(wake_timeout));
     }
 }
 
-TEST_P(QueueKeys, BeginWithTheKeyShareItsSlotAndAreNoValidNames) {
+TEST_P(QueueKeys, ShareThePrefixAndSlotOfTheLockAndAreReserved) {
     const auto held = hold();
     const waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
@@ -56,18 +57,19 @@ TEST_P(QueueKeys, BeginWithTheKeyShareItsSlotAndAreNoValidNames) {
     }
 }
 
-// Programs lock millions of names once each. Only a quorum keeps its last fence for longer.
-TEST_P(QueueKeys, OfANameUsedOnceAreGoneWithinAMinute) {
+// An application may lock millions of names once each, so keys must not accumulate. Only a quorum keeps its last
+// fencing token for longer.
+TEST_P(QueueKeys, ExpireWithinAMinuteOfTheLastUse) {
     auto held = make(10s).acquire();
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(asleep(1));
     held.release();
-    ASSERT_TRUE(next.is_granted_within(at_once));
+    ASSERT_TRUE(next.is_granted_within(wake_timeout));
     next.held.release();
     for (const auto& key : raw.keys()) {
-        const auto most = primitive.title == "QuorumMutex" && key.ends_with(":fences") ? 900'000 : 60'000;
+        const auto max_ttl = primitive.title == "QuorumMutex" && key.ends_with(":fences") ? 900'000 : 60'000;
         EXPECT_TRUE(is_helper_key(key)) << key;
-        EXPECT_THAT(raw.pttl(key), AllOf(::testing::Gt(0), ::testing::Le(most))) << key;
+        EXPECT_THAT(raw.pttl(key), AllOf(::testing::Gt(0), ::testing::Le(max_ttl))) << key;
     }
 }
 
@@ -78,7 +80,7 @@ TEST_P(QueueKeys, LateAcquireOrRenewalDoesNotChangeReleaseAfter) {
     waiting_client next{proxy.url(), primitive};
     ASSERT_TRUE(asleep(1));
     held.release();
-    ASSERT_TRUE(next.is_granted_within(at_once));
+    ASSERT_TRUE(next.is_granted_within(wake_timeout));
     EXPECT_TRUE(next.held.extend());
     const auto earlier = proxy.commands();
     next.held.release_after(1h);

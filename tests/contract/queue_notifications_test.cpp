@@ -1,4 +1,5 @@
-// A notification only saves time. Waiters do not poll where notifications work, and keep their guarantees where they do not.
+// Tests that Pub/Sub notifications are only an optimization. Waiters do not poll when notifications work, and keep
+// their guarantees when they do not.
 #include "contract/queue_fixture.hpp"
 
 namespace tranca::testing {
@@ -6,7 +7,7 @@ namespace {
 
 OVER_QUEUED_PRIMITIVES(Notifications);
 
-// A waiter that polls asks every 4 ms. That of a quorum tries all masters again after 0.25 s and after 0.5 s.
+// A polling waiter would retry every 4 ms. A quorum's waiter legitimately retries all masters after 0.25 s and 0.5 s.
 TEST_P(Notifications, WaiterDoesNotPollInLongOrShortWaits) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
@@ -30,16 +31,16 @@ TEST_P(Notifications, WaiterWithoutChannelsPollsAndKeepsItsPlace) {
         ASSERT_TRUE(queued(1));
         waiting_client sleeping{server.url(), primitive, brief_ttl};
         ASSERT_TRUE(asleep(1));
-        EXPECT_TRUE(first_waiter_asks_again());  // its ticket lasts only a second
+        EXPECT_TRUE(first_waiter_retries());  // The ticket of a polling waiter lasts only a second.
         held.release();
-        ASSERT_TRUE(polling.is_granted_within(at_once)) << user.name();
+        ASSERT_TRUE(polling.is_granted_within(wake_timeout)) << user.name();
         EXPECT_TRUE(polling.held.extend());
         polling.held.release();
-        EXPECT_TRUE(sleeping.is_granted_within(1s + at_once)) << user.name();
+        EXPECT_TRUE(sleeping.is_granted_within(1s + wake_timeout)) << user.name();
     }
 }
 
-TEST_P(Notifications, HolderThatMayNotPublishHandsOverInSilence) {
+TEST_P(Notifications, HolderWithoutPublishPermissionStillHandsOver) {
     const auto user = user_without(server, {"publish", "pubsub"});
     const client silent{user.url()};
     auto held = primitive.make(silent, {}).acquire();
@@ -47,7 +48,7 @@ TEST_P(Notifications, HolderThatMayNotPublishHandsOverInSilence) {
     ASSERT_TRUE(asleep(1));
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(make().try_acquire().empty());
-    EXPECT_TRUE(next.is_granted_within(1s + at_once));
+    EXPECT_TRUE(next.is_granted_within(1s + wake_timeout));
 }
 
 TEST_P(Notifications, LostSubscriptionIsReplaced) {
@@ -58,29 +59,29 @@ TEST_P(Notifications, LostSubscriptionIsReplaced) {
         EXPECT_EQ(raw.must({"CLIENT", "KILL", "TYPE", "pubsub"}), 1);
         EXPECT_TRUE(is_released_meanwhile || (has_subscribers(1) && asleep(1)));
         held.release();
-        EXPECT_TRUE(next.is_granted_within(at_once));
+        EXPECT_TRUE(next.is_granted_within(wake_timeout));
     }
 }
 
-TEST_P(Notifications, LostNotificationOnlyCostsTime) {
+TEST_P(Notifications, LostNotificationOnlyDelaysTheGrant) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};
     ASSERT_TRUE(asleep(1));
-    proxy.black_hole(direction::to_client, 2);  // the subscription
+    proxy.black_hole(direction::to_client, 2);  // Connection 2 is the subscription.
     held.release();
-    ASSERT_TRUE(next.is_granted_within(1s + at_once));
+    ASSERT_TRUE(next.is_granted_within(1s + wake_timeout));
     proxy.pass();
     EXPECT_TRUE(next.held.extend());
 }
 
-// Its grant has expired since, and the waiter has a new ticket.
+// The notification announces a grant that has since expired, and the waiter has a newer ticket.
 TEST_P(Notifications, LateNotificationGrantsNothing) {
     const auto held = hold();
     waiting_client next{server.url(), primitive, brief_ttl};
     ASSERT_TRUE(asleep(1));
     const auto old = read_first_ticket();
-    ASSERT_TRUE(first_waiter_asks_again());
+    ASSERT_TRUE(first_waiter_retries());
     const auto fence = primitive.is_string() ? fence_id(0s) : "12345";
     EXPECT_EQ(raw.must({"PUBLISH", old.channel, old.token + " " + old.stamp + " " + fence}), 1);
     EXPECT_FALSE(next.is_granted_within(100ms));
@@ -95,7 +96,7 @@ TEST_P(Notifications, RepeatedNotificationGrantsNothing) {
     eavesdropper.must({"SUBSCRIBE", channel});
     held.release();
     const auto notification = eavesdropper.receive()[2].text;
-    ASSERT_TRUE(next.is_granted_within(at_once));
+    ASSERT_TRUE(next.is_granted_within(wake_timeout));
     raw.must({"PUBLISH", channel, notification});
     EXPECT_EQ(next.held.release(), release_result::released);
     held = hold();
@@ -118,7 +119,7 @@ TEST_P(Notifications, ForgedAndGarbledNotificationsGrantNothing) {
         raw.must({"PUBLISH", channel, message});
     EXPECT_FALSE(next.is_granted_within(100ms));
     held.release();
-    EXPECT_TRUE(next.is_granted_within(at_once));
+    EXPECT_TRUE(next.is_granted_within(wake_timeout));
 }
 
 class ForeignLock : public queue_fixture {};
@@ -132,21 +133,21 @@ class ForeignLock : public queue_fixture {};
 INSTANTIATE_TEST_SUITE_P(, ForeignLock, ::testing::ValuesIn(string_locks()),
                          [](const auto& shown) { return shown.param.title; });
 
-// Another program releases by DEL, which sends no notification.
+// Another program releases its lock with DEL, which publishes no notification.
 TEST_P(ForeignLock, MakesWaitersPoll) {
     raw.must({"SET", primitive.key, "another program", "NX", "PX", "60000"});
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(has_subscribers(1));
     raw.reset_stats();
-    EXPECT_TRUE(eventually(at_once, [&] { return raw.calls("evalsha") > 10; }));
+    EXPECT_TRUE(eventually(wake_timeout, [&] { return raw.calls("evalsha") > 10; }));
     EXPECT_EQ(sleepers_on(raw), 0u);
     raw.del(primitive.key);
-    EXPECT_TRUE(next.is_granted_within(at_once));
+    EXPECT_TRUE(next.is_granted_within(wake_timeout));
 }
 
 OVER_QUEUED_PRIMITIVES(HalfOpenSubscription);
 
-// The server still sees the subscriber, so only the client can find out.
+// The server still counts the subscriber, so only the client can detect the failure.
 TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotification) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();

@@ -1,4 +1,4 @@
-// Waiters are served in the order of their arrival, and no waiter holds up the others for long.
+// Tests that waiters acquire in FIFO order, and that a failed waiter delays the others only for a bounded time.
 #include <list>
 
 #include "contract/queue_fixture.hpp"
@@ -8,18 +8,18 @@ namespace {
 
 OVER_QUEUED_PRIMITIVES(Fairness);
 
-TEST_P(Fairness, ServesWaitersInTheOrderOfTheirArrival) {
+TEST_P(Fairness, GrantsInFifoOrder) {
     auto held = hold();
     std::list<waiting_client> waiters;
     while (waiters.size() < 5) {
         waiters.emplace_back(server.url(), primitive, waiters.empty() ? brief_ttl : 10s);
         ASSERT_TRUE(asleep(waiters.size()));
     }
-    EXPECT_TRUE(first_waiter_asks_again());
+    EXPECT_TRUE(first_waiter_retries());
     auto last_fence = held.fence("thing");
     held.release();
     for (; !waiters.empty(); waiters.pop_front()) {
-        ASSERT_TRUE(waiters.front().is_granted_within(at_once)) << waiters.size() << " are left";
+        ASSERT_TRUE(waiters.front().is_granted_within(wake_timeout)) << waiters.size() << " are left";
         const auto fence = waiters.front().held.fence("thing");
         EXPECT_TRUE(!last_fence || fence > last_fence);
         last_fence = fence;
@@ -35,7 +35,7 @@ TEST_P(Fairness, NewcomerDoesNotOvertakeASlowWaiter) {
     EXPECT_TRUE(make().try_acquire().empty());
 }
 
-TEST_P(Fairness, KilledWaitersDelayNobody) {
+TEST_P(Fairness, KilledWaitersCauseNoDelay) {
     auto held = hold();
     std::array killed{waiting_process(), waiting_process(), waiting_process()};
     ASSERT_TRUE(asleep(3));
@@ -45,11 +45,11 @@ TEST_P(Fairness, KilledWaitersDelayNobody) {
         process.kill_hard();
     ASSERT_TRUE(has_subscribers(1));
     held.release();
-    EXPECT_TRUE(next.is_granted_within(at_once));
+    EXPECT_TRUE(next.is_granted_within(wake_timeout));
     EXPECT_TRUE(queued(0));
 }
 
-TEST_P(Fairness, FrozenWaiterDelaysOthersOnlyUntilItsTicketEnds) {
+TEST_P(Fairness, FrozenWaiterDelaysOthersOnlyUntilItsTicketExpires) {
     auto held = hold();
     auto frozen = waiting_process(1s);
     ASSERT_TRUE(asleep(1));
@@ -57,9 +57,9 @@ TEST_P(Fairness, FrozenWaiterDelaysOthersOnlyUntilItsTicketEnds) {
     ASSERT_TRUE(asleep(2));
     frozen.freeze();
     held.release();
-    ASSERT_TRUE(next.is_granted_within(1s + at_once));
+    ASSERT_TRUE(next.is_granted_within(1s + wake_timeout));
     frozen.resume();
-    EXPECT_TRUE(queued(1)) << "it must not accept its old notice";
+    EXPECT_TRUE(queued(1)) << "the resumed waiter must ignore its stale notification";
     EXPECT_TRUE(next.held.extend());
 }
 
@@ -74,7 +74,7 @@ TEST_P(Fairness, TicketOfALongLeaseLastsTenSeconds) {
     EXPECT_LE(state.remaining(), 10s);
 }
 
-TEST_P(Fairness, WaiterThatGivesUpPassesItsGrantOn) {
+TEST_P(Fairness, CanceledWaiterForwardsItsGrant) {
     for (int round = 0; round < 10; ++round) {
         auto held = hold();
         waiting_client first{server.url(), primitive};
@@ -84,13 +84,13 @@ TEST_P(Fairness, WaiterThatGivesUpPassesItsGrantOn) {
         const std::jthread stopper{[&] { first.give_up(); }};
         held.release();
         if (first.is_granted_within(generous_timeout)) first.held.release();
-        EXPECT_TRUE(second.is_granted_within(at_once)) << "in round " << round;
+        EXPECT_TRUE(second.is_granted_within(wake_timeout)) << "in round " << round;
     }
 }
 
 using FairMutex = redis_fixture;
 
-// The lease has expired, and the waiter has not noticed yet.
+// The lease has expired, but the waiter has not detected that yet.
 TEST_F(FairMutex, NewcomerDoesNotOvertakeAfterAnExpiry) {
     const client redis{server.url()};
     const mutex press{redis, "press", {.lease = {.ttl = 60s}, .fairness = fairness::strict}};
@@ -99,7 +99,7 @@ TEST_F(FairMutex, NewcomerDoesNotOvertakeAfterAnExpiry) {
     ASSERT_TRUE(asleep(1));
     raw.del("lock:press");
     EXPECT_TRUE(press.try_acquire().empty());
-    EXPECT_TRUE(next.is_granted_within(at_once));
+    EXPECT_TRUE(next.is_granted_within(wake_timeout));
 }
 
 TEST_F(FairMutex, EveryThreadHasATicket) {
@@ -115,23 +115,23 @@ TEST_F(FairMutex, EveryThreadHasATicket) {
 
 class MixedQueue : public redis_fixture {
 protected:
-    using maker = std::function<acquirable(const client&)>;
+    using factory = std::function<acquirable(const client&)>;
 
-    [[nodiscard]] static maker permits(std::int64_t weight) {
+    [[nodiscard]] static factory permits(std::int64_t weight) {
         return [weight](const client& own) { return semaphore(own, "calls", 4).weighted(weight); };
     }
     [[nodiscard]] static acquirable writer(const client& own) { return shared_mutex(own, "prices"); }
     [[nodiscard]] static acquirable reader(const client& own) { return shared_mutex(own, "prices").shared(); }
 
-    waiting_client& enqueue(const maker& make) {
+    waiting_client& enqueue(const factory& make) {
         const auto before = sleepers_on(raw);
         auto& waiter = waiters_.emplace_back(server.url(), make);
         EXPECT_TRUE(asleep(before + 1));
         return waiter;
     }
 
-    /// Each steady client asks again as soon as it has released.
-    void expect_served_beside(const std::vector<maker>& steady, const maker& rare) {
+    /// Expects `rare` to be acquired while the `steady` clients reacquire their locks in a tight loop.
+    void expect_no_starvation(const std::vector<factory>& steady, const factory& rare) {
         std::atomic<std::size_t> started{0};
         std::vector<std::jthread> threads;
         for (const auto& make : steady)
@@ -139,7 +139,7 @@ protected:
                 const client own{server.url()};
                 const auto lock = make(own);
                 for (++started; const auto held = lock.try_acquire_for(1h, stop);)
-                    std::this_thread::sleep_for(5ms);  // its work
+                    std::this_thread::sleep_for(5ms);  // Simulates work.
             });
         ASSERT_TRUE(eventually(generous_timeout, [&] { return started == steady.size(); }));
         for (int i = 0; i < 5; ++i)
@@ -152,7 +152,7 @@ private:
     std::list<waiting_client> waiters_;
 };
 
-TEST_F(MixedQueue, HeavyWaiterIsServedInItsTurn) {
+TEST_F(MixedQueue, WeightedWaiterAcquiresInFifoOrder) {
     auto first_half = permits(2)(redis).acquire();
     auto second_half = permits(2)(redis).acquire();
     auto& heavy = enqueue(permits(3));
@@ -161,10 +161,10 @@ TEST_F(MixedQueue, HeavyWaiterIsServedInItsTurn) {
     EXPECT_EQ(sleepers_on(raw), 2u) << "two are free, but the first waiter wants three";
     EXPECT_TRUE(permits(1)(redis).try_acquire().empty());
     second_half.release();
-    ASSERT_TRUE(heavy.is_granted_within(at_once));
+    ASSERT_TRUE(heavy.is_granted_within(wake_timeout));
     EXPECT_EQ(sleepers_on(raw), 1u);
     heavy.held.release();
-    EXPECT_TRUE(light.is_granted_within(at_once));
+    EXPECT_TRUE(light.is_granted_within(wake_timeout));
 }
 
 TEST_F(MixedQueue, ReleaseAdmitsAsManyWaitersAsFit) {
@@ -173,16 +173,16 @@ TEST_F(MixedQueue, ReleaseAdmitsAsManyWaitersAsFit) {
     enqueue(permits(1));
     all.release();
     for (auto* const waiter : admitted)
-        EXPECT_TRUE(waiter->is_granted_within(at_once));
+        EXPECT_TRUE(waiter->is_granted_within(wake_timeout));
     EXPECT_EQ(sleepers_on(raw), 1u);
 }
 
-TEST_F(MixedQueue, HeavyWaiterThatGivesUpAdmitsTheNext) {
+TEST_F(MixedQueue, CancelingAWeightedWaiterAdmitsTheNext) {
     const auto held = permits(1)(redis).acquire();
     auto& heavy = enqueue(permits(4));
     auto& light = enqueue(permits(1));
     heavy.give_up();
-    EXPECT_TRUE(light.is_granted_within(at_once));
+    EXPECT_TRUE(light.is_granted_within(wake_timeout));
 }
 
 TEST_F(MixedQueue, ReadersAndWritersTakeTurns) {
@@ -192,28 +192,29 @@ TEST_F(MixedQueue, ReadersAndWritersTakeTurns) {
     auto& last_reader = enqueue(reader);
     held.release();
     for (auto* const waiter : first_readers)
-        ASSERT_TRUE(waiter->is_granted_within(at_once));
+        ASSERT_TRUE(waiter->is_granted_within(wake_timeout));
     EXPECT_EQ(sleepers_on(raw), 2u);
     for (auto* const waiter : first_readers)
         waiter->held.release();
-    ASSERT_TRUE(next_writer.is_granted_within(at_once));
+    ASSERT_TRUE(next_writer.is_granted_within(wake_timeout));
     EXPECT_EQ(sleepers_on(raw), 1u);
     next_writer.held.release();
-    EXPECT_TRUE(last_reader.is_granted_within(at_once));
+    EXPECT_TRUE(last_reader.is_granted_within(wake_timeout));
 }
 
-TEST_F(MixedQueue, HeavyWaiterDoesNotStarve) { expect_served_beside(std::vector(8, permits(1)), permits(4)); }
-TEST_F(MixedQueue, ReaderDoesNotStarve) { expect_served_beside(std::vector<maker>(3, writer), reader); }
-TEST_F(MixedQueue, WriterDoesNotStarve) { expect_served_beside(std::vector<maker>(6, reader), writer); }
+TEST_F(MixedQueue, WeightedWaiterDoesNotStarve) { expect_no_starvation(std::vector(8, permits(1)), permits(4)); }
+TEST_F(MixedQueue, ReaderDoesNotStarve) { expect_no_starvation(std::vector<factory>(3, writer), reader); }
+TEST_F(MixedQueue, WriterDoesNotStarve) { expect_no_starvation(std::vector<factory>(6, reader), writer); }
 
 TEST_F(MixedQueue, MultiMutexDoesNotStarve) {
-    std::vector<maker> steady;
+    std::vector<factory> steady;
     for (const auto* const name : {"a", "a", "b", "b", "c", "c"})
         steady.emplace_back([name](const client& own) { return mutex(own, name); });
-    expect_served_beside(steady, [](const client& own) { return multi_mutex(own, {"a", "b", "c"}); });
+    expect_no_starvation(steady, [](const client& own) { return multi_mutex(own, {"a", "b", "c"}); });
 }
 
-// std::lock() holds one lock and tries the other. That could go round for ever, since a release passes a lock on.
+// std::lock() holds one lock while it tries the other. That could livelock, because each release hands the lock to a
+// waiter.
 TEST_F(MixedQueue, ScopedLocksInOppositeOrdersMakeProgressOnASlowNetwork) {
     tcp_proxy proxy{server.tcp()};
     proxy.delay_replies({5ms, 10ms});

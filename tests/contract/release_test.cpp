@@ -1,4 +1,4 @@
-// Every result of a release. No lock is released twice.
+// Tests every result of a release, and that no lock is released twice.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -16,7 +16,7 @@ TEST_P(Release, ReturnsReleasedExactlyOnce) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(Release, IsOneCommandForEachKeyAndNothingAfterwards) {
+TEST_P(Release, SendsExactlyOneCommandPerKey) {
     const auto primitive = make();
     warm_up(primitive);
     {
@@ -41,19 +41,20 @@ TEST_P(Release, ReturnsExpiredIfTheKeyIsGone) {
 TEST_P(Release, KeepsTheLockOfAnotherOwner) {
     auto held = make().acquire();
     occupy();
-    const auto result = subject.recognizes_others() ? release_result::taken : release_result::expired;
+    const auto result = subject.detects_other_owners() ? release_result::taken : release_result::expired;
     EXPECT_EQ(held.release(), result);
     EXPECT_EQ(held.release(), release_result::not_held);
     EXPECT_TRUE(is_foreign());
-    EXPECT_EQ(events.count(subject.recognizes_others() ? event::kind::release_taken : event::kind::release_expired), 1);
+    EXPECT_EQ(events.count(subject.detects_other_owners() ? event::kind::release_taken : event::kind::release_expired),
+              1);
     EXPECT_EQ(events.size(), 1u) << events.text();
 }
 
 TEST_P(Release, ReturnsTakenIfTheKeyHasAnotherType) {
     auto held = make().acquire();
-    give_key_another_type();
+    set_wrong_type();
     EXPECT_EQ(held.release(), release_result::taken);
-    EXPECT_TRUE(key_has_another_type());
+    EXPECT_TRUE(has_wrong_type());
     EXPECT_EQ(events.count(event::kind::release_taken), 1);
 }
 
@@ -69,7 +70,7 @@ TEST_P(Release, SurvivesConnectionsThatTheServerClosed) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
+TEST_P(Release, SelectsTheDatabaseAfterEveryReconnect) {
     const auto elsewhere = connect("/5");
     auto held = make_on(elsewhere).acquire();
     kill_all_connections();
@@ -81,7 +82,7 @@ TEST_P(Release, FindsItsDatabaseAgainAfterEveryReconnect) {
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-// A deadlock would hang this process: it is a child that tries.
+// The test runs in a child process, so that a deadlock fails it instead of hanging the suite.
 TEST_P(Release, EventHandlerMayUseTheGuard) {
     child_process child{[&] {
         guard held;
@@ -93,7 +94,7 @@ TEST_P(Release, EventHandlerMayUseTheGuard) {
             EXPECT_FALSE(held.extend());
             EXPECT_EQ(held.release(), release_result::not_held);
             held.abandon();
-            throw std::runtime_error{"of the handler"};
+            throw std::runtime_error{"thrown by the handler"};
         };
         const auto own = connect("", options);
         held = make_on(own).acquire();
@@ -107,9 +108,9 @@ TEST_P(Release, EventHandlerMayUseTheGuard) {
 class ReleaseOnAFrozenServer : public contract {};
 OVER_SAMPLE(ReleaseOnAFrozenServer);
 
-TEST_P(ReleaseOnAFrozenServer, IsUnknownAndCanBeRepeated) {
-    const auto hasty = connect(short_timeouts, events.options());
-    auto held = make_on(hasty, {.ttl = 30s}).acquire();
+TEST_P(ReleaseOnAFrozenServer, ReturnsUnknownAndCanBeRetried) {
+    const auto impatient = connect(short_timeouts, events.options());
+    auto held = make_on(impatient, {.ttl = 30s}).acquire();
     {
         const auto freeze = inject(frozen);
         const stopwatch since_start;
@@ -118,13 +119,13 @@ TEST_P(ReleaseOnAFrozenServer, IsUnknownAndCanBeRepeated) {
         EXPECT_LT(since_start.elapsed(), 2s);
     }
     EXPECT_EQ(events.count(event::kind::release_unknown), 1) << events.text();
-    // The first release runs when the server goes on, so the second finds nothing left.
+    // The first release runs when the server resumes, so the retry finds the key already deleted.
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_THAT(keys_left(), IsEmpty());
     EXPECT_TRUE(make().try_acquire());
 }
 
-// A container that is asked to stop has 10 s. Each release alone would wait for a second.
+// A container typically has 10 s to shut down, which would not be enough if each release waited for its 1 s timeout.
 TEST_P(ReleaseOnAFrozenServer, WaitsOnlyOnceForManyGuards) {
     std::vector<guard> guards;
     std::deque<lockable> lockables;
@@ -140,11 +141,11 @@ TEST_P(ReleaseOnAFrozenServer, WaitsOnlyOnceForManyGuards) {
             locked.unlock();
         EXPECT_LT(since_start.elapsed(), 8s);
     }
-    // What was sent without waiting arrives when the server goes on.
+    // The releases that were sent without waiting run when the server resumes.
     EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }));
 }
 
-// A release in the background comes before the same client's next try, also if it has to be sent again.
+// A background release takes effect before the same client's next try_acquire(), even if it has to be resent.
 class TryAfterOwnRelease : public contract_with_proxies {
 protected:
     void SetUp() override { warm_up(primitive, patient); }
@@ -165,7 +166,7 @@ TEST_P(TryAfterOwnRelease, Succeeds) {
     }
 }
 
-// The try is written behind the release, and executed before the release is sent again with its script.
+// The attempt is pipelined behind the release, so it runs before the release is resent with the script's source.
 TEST_P(TryAfterOwnRelease, SucceedsDespiteNoscript) {
     auto held = primitive.acquire();
     drain(patient);
@@ -183,17 +184,17 @@ TEST_P(TryAfterOwnRelease, SucceedsDespiteNoscript) {
     EXPECT_EQ(next.get().release(), release_result::released);
 }
 
-// The pauses between the repeats of the release have grown by the time that the server recovers.
-TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseAwaitsItsRepeat) {
+// By the time the server recovers, the release is in a long backoff.
+TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseIsBackingOff) {
     auto held = primitive.acquire();
     drain(patient);
     {
-        const auto refuses_writes = inject(disk_error);
+        const auto write_failure = inject(disk_error);
         for (auto& proxy : proxies)
             proxy.forget_commands();
         release_in_background(std::move(held));
-        const auto repeats = 12 * static_cast<std::size_t>(subject.key_count);
-        ASSERT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVALSHA") >= repeats; }));
+        const auto retries = 12 * static_cast<std::size_t>(subject.key_count);
+        ASSERT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands("EVALSHA") >= retries; }));
     }
     EXPECT_TRUE(primitive.try_acquire());
 }
@@ -201,7 +202,7 @@ TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseAwaitsItsRepeat) {
 class ReleaseInBackground : public contract {};
 OVER_ALL_PRIMITIVES(ReleaseInBackground);
 
-TEST_P(ReleaseInBackground, ReturnsWithoutAReplyAndGoesBeforeTheNextTry) {
+TEST_P(ReleaseInBackground, DoesNotBlockAndPrecedesTheNextAttempt) {
     const auto patient = connect("?command_timeout=60s");
     auto held = make_on(patient, {.ttl = 120s}).acquire();
     {
@@ -229,14 +230,14 @@ protected:
 };
 OVER_SAMPLE(RetriedRelease);
 
-TEST_P(RetriedRelease, KeepsTheLockTakenIfTheFirstCallAskedForThat) {
+TEST_P(RetriedRelease, KeepsTheLockIfTheFirstCallWasReleaseAfter) {
     fail_once([&] { return held.release_after(1h); });
     fail_once([&] { return held.release_after(1s); });
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_GT(milliseconds{milliseconds_left()}, 59min);
 }
 
-TEST_P(RetriedRelease, FreesTheLockIfTheFirstCallAskedForThat) {
+TEST_P(RetriedRelease, FreesTheLockIfTheFirstCallWasRelease) {
     fail_once([&] { return held.release(); });
     EXPECT_EQ(held.release_after(1h), release_result::released);
     EXPECT_EQ(holders(), 0);

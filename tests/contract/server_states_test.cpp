@@ -1,4 +1,4 @@
-// A wait outlasts a temporary server error, and any other error is thrown. Nothing is left behind.
+// Tests that a wait survives temporary server errors, that other errors are thrown, and that no keys are left behind.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -8,13 +8,13 @@ class ServerState : public contract {
 protected:
     [[nodiscard]] bool is_redis_6() { return masters.front().raw.info("redis_version").starts_with("6."); }
 
-    /// The state ends after a while, on a thread of its own.
-    [[nodiscard]] static std::jthread ends_soon(fault& state) {
+    /// Ends the fault from another thread after a short delay.
+    [[nodiscard]] static std::jthread end_soon(fault& state) {
         return call_after(30ms, [&state] { state.end(); });
     }
 
-    /// A wait outlives the state. A short attempt fails with `reason`, and leaves nothing.
-    void passes(fault (*begin)(redis_server&), errc direct_reason) {
+    /// Expects a short attempt to fail with `direct_reason` during the fault, and a long wait to succeed after it.
+    void expect_wait_survives(fault (*begin)(redis_server&), errc direct_reason) {
         const auto reason = where.reported(direct_reason);
         const auto primitive = make();
         warm_up(primitive);
@@ -22,7 +22,7 @@ protected:
         EXPECT_TRUE(fails_with(reason, [&] { return primitive.try_acquire(); }));
         EXPECT_TRUE(fails_with(reason, [&] { return primitive.try_acquire_for(20ms); }));
         {
-            const auto ending = ends_soon(state);
+            const auto ending = end_soon(state);
             auto held = primitive.try_acquire_for(20s);
             ASSERT_TRUE(held);
             EXPECT_EQ(held.release(), release_result::released);
@@ -30,18 +30,18 @@ protected:
         EXPECT_THAT(keys_left(), IsEmpty());
     }
 
-    /// A holder extends and releases while the state lasts for a moment.
-    void holder_outlives(fault (*begin)(redis_server&)) {
+    /// Expects extend() and release() to succeed despite a brief fault.
+    void expect_holder_survives(fault (*begin)(redis_server&)) {
         const auto patient = connect("?command_timeout=10s", events.options());
         auto held = make_on(patient, {.ttl = 60s}).acquire();
         {
             auto state = inject(begin);
-            const auto ending = ends_soon(state);
+            const auto ending = end_soon(state);
             EXPECT_TRUE(held.extend());
         }
         {
             auto state = inject(begin);
-            const auto ending = ends_soon(state);
+            const auto ending = end_soon(state);
             EXPECT_EQ(held.release(), release_result::released);
         }
         EXPECT_THAT(keys_left(), IsEmpty());
@@ -51,23 +51,23 @@ protected:
 
 TEST_P(ServerState, WaitSurvivesNoreplicas) {
     if (is_redis_6()) GTEST_SKIP() << "Redis 6.2.6 lets scripts write despite min-replicas-to-write";
-    passes(no_replicas, errc::no_replicas);
+    expect_wait_survives(no_replicas, errc::no_replicas);
 }
-TEST_P(ServerState, WaitSurvivesReadonly) { passes(demoted, errc::read_only); }
-TEST_P(ServerState, WaitSurvivesBusy) { passes(busy_script, errc::busy_script); }
+TEST_P(ServerState, WaitSurvivesReadonly) { expect_wait_survives(demoted, errc::read_only); }
+TEST_P(ServerState, WaitSurvivesBusy) { expect_wait_survives(busy_script, errc::busy_script); }
 TEST_P(ServerState, WaitSurvivesLoading) {
     if (!can_prolong_loading(masters.front().server)) GTEST_SKIP() << "this server cannot be kept loading";
-    passes(loading, errc::loading);
+    expect_wait_survives(loading, errc::loading);
 }
-TEST_P(ServerState, WaitSurvivesOom) { passes(out_of_memory, errc::out_of_memory); }
-TEST_P(ServerState, WaitSurvivesMisconf) { passes(disk_error, errc::misconf); }
-TEST_P(ServerState, WaitSurvivesAnOutage) { passes(unreachable, errc::connect_failed); }
+TEST_P(ServerState, WaitSurvivesOom) { expect_wait_survives(out_of_memory, errc::out_of_memory); }
+TEST_P(ServerState, WaitSurvivesMisconf) { expect_wait_survives(disk_error, errc::misconf); }
+TEST_P(ServerState, WaitSurvivesAnOutage) { expect_wait_survives(unreachable, errc::connect_failed); }
 
 TEST_P(ServerState, WaitWithoutADeadlineSurvivesAnOutage) {
     const auto primitive = make();
     warm_up(primitive);
     auto gone = inject(unreachable);
-    const auto ending = ends_soon(gone);
+    const auto ending = end_soon(gone);
     auto held = primitive.acquire();
     EXPECT_TRUE(held);
     EXPECT_EQ(held.release(), release_result::released);
@@ -75,9 +75,9 @@ TEST_P(ServerState, WaitWithoutADeadlineSurvivesAnOutage) {
 
 TEST_P(ServerState, HolderSurvivesNoreplicas) {
     if (is_redis_6()) GTEST_SKIP() << "Redis 6.2.6 lets scripts write despite min-replicas-to-write";
-    holder_outlives(no_replicas);
+    expect_holder_survives(no_replicas);
 }
-TEST_P(ServerState, HolderSurvivesReadonly) { holder_outlives(demoted); }
+TEST_P(ServerState, HolderSurvivesReadonly) { expect_holder_survives(demoted); }
 
 TEST_P(ServerState, HolderExtendsAndReleasesDuringOom) {
     auto held = make().acquire();
@@ -88,8 +88,8 @@ TEST_P(ServerState, HolderExtendsAndReleasesDuringOom) {
 }
 
 TEST_P(ServerState, ReleaseIsUnknownIfTheErrorLasts) {
-    const auto hasty = connect(short_timeouts, events.options());
-    auto held = make_on(hasty, {.ttl = 60s}).acquire();
+    const auto impatient = connect(short_timeouts, events.options());
+    auto held = make_on(impatient, {.ttl = 60s}).acquire();
     {
         const auto state = inject(disk_error);
         EXPECT_EQ(held.release(), release_result::unknown);
@@ -118,8 +118,8 @@ TEST_P(ServerState, WaitSurvivesMaxclients) {
     const auto primitive = make_on(newcomer);
     auto full = inject(too_many_clients);
     EXPECT_TRUE(fails_with(errc::max_clients, [&] { return primitive.try_acquire(); }));
-    const auto ending = ends_soon(full);
-    EXPECT_TRUE(primitive.acquire()) << "the refusal proves that the address is right";
+    const auto ending = end_soon(full);
+    EXPECT_TRUE(primitive.acquire()) << "the error reply proves that the address is valid";
 }
 
 TEST_P(ServerState, ExtendDetectsARestart) {
@@ -133,12 +133,13 @@ TEST_P(ServerState, ExtendDetectsARestart) {
 }
 
 TEST_P(ServerState, RepeatedNoscriptIsAnError) {
-    std::deque<fake_server> forgetful;
+    std::deque<fake_server> scriptless;
     clients newcomers;
     while (newcomers.size() < masters.size())
-        newcomers.emplace_back(forgetful.emplace_back(after_handshake(always_error("NOSCRIPT No such script."))).url());
+        newcomers.emplace_back(
+            scriptless.emplace_back(after_handshake(always_error("NOSCRIPT No such script."))).url());
     EXPECT_TRUE(fails_with(errc::no_script, [&] { return make_on(newcomers).try_acquire_for(10s); }));
-    EXPECT_LE(forgetful.front().commands("EVAL|EVALSHA|SCRIPT"), 24 * static_cast<std::size_t>(subject.key_count));
+    EXPECT_LE(scriptless.front().commands("EVAL|EVALSHA|SCRIPT"), 24 * static_cast<std::size_t>(subject.key_count));
 }
 
 TEST_P(ServerState, ExtendDetectsAnEviction) {
@@ -151,11 +152,11 @@ TEST_P(ServerState, ExtendDetectsAnEviction) {
 
 OVER_SAMPLE(ServerState);
 
-/// These take a second each.
+/// Each of these tests takes about a second.
 class SlowServerState : public ServerState {};
 
-TEST_P(SlowServerState, HolderSurvivesBusy) { holder_outlives(busy_script); }
-TEST_P(SlowServerState, HolderSurvivesMisconf) { holder_outlives(disk_error); }
+TEST_P(SlowServerState, HolderSurvivesBusy) { expect_holder_survives(busy_script); }
+TEST_P(SlowServerState, HolderSurvivesMisconf) { expect_holder_survives(disk_error); }
 
 OVER_PRIMITIVES_WHERE(subject.is_sample, SlowServerState);
 
@@ -163,27 +164,27 @@ OVER_PRIMITIVES_WHERE(subject.is_sample, SlowServerState);
 class Switchover : public contract {};
 OVER_PRIMITIVES_WHERE(subject.is_sample&& subject.master_count == 1, Switchover);
 
-TEST_P(Switchover, IsFollowedByAHolder) {
+TEST_P(Switchover, HolderFollowsTheNewMaster) {
     replica_pair pair;
     clients through;
     through.emplace_back(pair.url());
     const auto primitive = make_on(through, {.ttl = 60s});
     auto held = primitive.acquire();
     pair.wait_in_sync();
-    pair.switch_over();  // the old connections lead to a replica now
+    pair.switch_over();  // Existing connections now lead to a replica.
     EXPECT_TRUE(held.extend());
     EXPECT_TRUE(rival_on(through, {.ttl = 60s}).try_acquire().empty());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(primitive.try_acquire());
 }
 
-class DeathOfTheServer : public contract {};
-OVER_SAMPLE(DeathOfTheServer);
+class ServerCrash : public contract {};
+OVER_SAMPLE(ServerCrash);
 
-TEST_P(DeathOfTheServer, DestructorReturnsInTimeAndReportsOnce) {
+TEST_P(ServerCrash, DestructorReturnsInTimeAndReportsOnce) {
     event_log log;
-    const auto hasty = connect(short_timeouts, log.options());
-    guard held = make_on(hasty, {.ttl = 60s}).acquire();
+    const auto impatient = connect(short_timeouts, log.options());
+    guard held = make_on(impatient, {.ttl = 60s}).acquire();
     const auto gone = inject(unreachable);
     const stopwatch since_start;
     held = {};
@@ -192,10 +193,10 @@ TEST_P(DeathOfTheServer, DestructorReturnsInTimeAndReportsOnce) {
     EXPECT_EQ(log.size(), 1u) << log.text();
 }
 
-TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServer) {
-    const auto hasty = connect(short_timeouts);
+TEST_P(ServerCrash, IsAnErrorThatNamesTheServer) {
+    const auto impatient = connect(short_timeouts);
     const auto gone = inject(unreachable);
-    const auto failure = error_of([&] { return make_on(hasty).acquire(); });
+    const auto failure = error_of([&] { return make_on(impatient).acquire(); });
     EXPECT_EQ(failure.reason(), where.reported(errc::connect_failed));
     EXPECT_FALSE(failure.in_doubt());
     const auto is_named = [&](const master& node) {
@@ -204,10 +205,10 @@ TEST_P(DeathOfTheServer, IsAnErrorThatNamesTheServer) {
     EXPECT_TRUE(std::ranges::any_of(masters, is_named)) << failure.what();
 }
 
-class DeathWithinTheLease : public contract {};
-OVER_SAMPLE(DeathWithinTheLease);
+class CrashDuringLease : public contract {};
+OVER_SAMPLE(CrashDuringLease);
 
-TEST_P(DeathWithinTheLease, DestructorWaitsNoLongerThanTheLease) {
+TEST_P(CrashDuringLease, DestructorWaitsNoLongerThanTheLease) {
     const auto patient = connect("?command_timeout=30s");
     guard held = make_on(patient, {.ttl = 1s}).acquire();
     const auto freeze = inject(frozen);

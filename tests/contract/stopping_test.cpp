@@ -1,4 +1,4 @@
-// A stop request ends a wait at once and leaves nothing behind.
+// Tests that a stop request cancels a wait immediately and leaves no keys behind.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -6,8 +6,8 @@ namespace {
 
 class Stopping : public contract {
 protected:
-    /// Asks to stop once an attempt was made in vain, and remembers when.
-    [[nodiscard]] std::jthread stop_after_a_refusal() {
+    /// Requests a stop once an attempt has found the lock busy, and records the time.
+    [[nodiscard]] std::jthread stop_after_busy_reply() {
         return std::jthread{[this] {
             EXPECT_TRUE(wait_for_busy_reply());
             stopped_at = clock::now();
@@ -15,14 +15,14 @@ protected:
         }};
     }
 
-    /// For how long the wait went on after the request. A waiter wakes up by itself only every 3 s.
-    [[nodiscard]] clock::duration lateness() const { return clock::now() - stopped_at; }
+    /// Returns the time since the stop request. A waiter that missed the request would sleep for up to 3 s.
+    [[nodiscard]] clock::duration time_since_stop() const { return clock::now() - stopped_at; }
 
     std::stop_source stop;
     clock::time_point stopped_at{clock::time_point::max()};
 };
 
-TEST_P(Stopping, BeforehandSendsNothing) {
+TEST_P(Stopping, BeforeTheAcquireSendsNothing) {
     const auto primitive = make();
     warm_up(primitive);
     stop.request_stop();
@@ -37,9 +37,9 @@ TEST_P(Stopping, MakesAcquireThrow) {
     occupy();
     reset_stats();
     const auto primitive = make();
-    const auto other = stop_after_a_refusal();
+    const auto other = stop_after_busy_reply();
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.acquire(stop.get_token()); }));
-    EXPECT_LT(lateness(), 1500ms);
+    EXPECT_LT(time_since_stop(), 1500ms);
     EXPECT_TRUE(is_foreign());
 }
 
@@ -47,16 +47,16 @@ TEST_P(Stopping, MakesATimedWaitReturnBusy) {
     occupy();
     reset_stats();
     const auto primitive = make();
-    const auto other = stop_after_a_refusal();
+    const auto other = stop_after_busy_reply();
     EXPECT_TRUE(primitive.try_acquire_for(1h, stop.get_token()).empty());
-    EXPECT_LT(lateness(), 1500ms);
+    EXPECT_LT(time_since_stop(), 1500ms);
     EXPECT_TRUE(is_foreign());
 }
 
 TEST_P(Stopping, EndsAWaitDuringATemporaryServerError) {
     const auto primitive = make();
     warm_up(primitive);
-    auto refusing = inject(disk_error);
+    auto write_failure = inject(disk_error);
     const std::jthread other{[&] {
         auto own = masters.front().server.raw();
         EXPECT_TRUE(eventually(10s, [&] { return std::stoll(own.info("total_error_replies")) >= 1; }));
@@ -64,12 +64,12 @@ TEST_P(Stopping, EndsAWaitDuringATemporaryServerError) {
         stop.request_stop();
     }};
     EXPECT_TRUE(primitive.try_acquire_for(1h, stop.get_token()).empty());
-    EXPECT_LT(lateness(), 1500ms);
-    refusing.end();
+    EXPECT_LT(time_since_stop(), 1500ms);
+    write_failure.end();
     EXPECT_TRUE(primitive.try_acquire());
 }
 
-TEST_P(Stopping, AfterwardsLeavesTheGuardAlone) {
+TEST_P(Stopping, AfterTheAcquireDoesNotAffectTheGuard) {
     const auto held = make().try_acquire_for(10s, stop.get_token());
     ASSERT_TRUE(held);
     stop.request_stop();
@@ -82,7 +82,7 @@ OVER_SAMPLE(Stopping);
 class ClosingClient : public contract {};
 OVER_SAMPLE(ClosingClient);
 
-TEST_P(ClosingClient, EndsEveryWait) {
+TEST_P(ClosingClient, CancelsEveryWait) {
     occupy();
     reset_stats();
     std::optional closing{connect()};
@@ -99,7 +99,7 @@ TEST_P(ClosingClient, EndsEveryWait) {
     EXPECT_TRUE(is_foreign());
 }
 
-TEST_P(ClosingClient, LeavesItsGuardsInForce) {
+TEST_P(ClosingClient, LeavesItsGuardsValid) {
     event_log log;
     std::optional closing{connect("", log.options())};
     auto held = make_on(*closing).acquire();
@@ -113,7 +113,7 @@ TEST_P(ClosingClient, LeavesItsGuardsInForce) {
     EXPECT_EQ(log.size(), 0u) << log.text();
 }
 
-TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
+TEST_P(ClosingClient, MoveKeepsItsPrimitivesAndGuardsValid) {
     auto first = connect();
     const auto primitive = make_on(first);
     const auto rival = rival_on(first);
@@ -122,7 +122,7 @@ TEST_P(ClosingClient, IsMovedWithItsPrimitivesAndGuards) {
     EXPECT_TRUE(rival.try_acquire_for(0ms).empty());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(primitive.try_acquire_for(0ms));
-    second = client{where.tcp().url()};  // ends what the old one had
+    second = client{where.tcp().url()};  // Assignment closes the previous client.
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return primitive.try_acquire_for(0ms); }));
 }
 

@@ -1,4 +1,4 @@
-// Primitives, guards and lockables shared by threads.
+// Tests primitives, guards and lockables that are shared between threads.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -6,7 +6,7 @@ namespace {
 
 constexpr std::size_t worker_count = 6;
 
-/// Runs `work(number)` on that many threads and waits for them.
+/// Runs `work(index)` on `count` threads and joins them.
 void on_threads(const std::function<void(std::size_t)>& work, std::size_t count = worker_count) {
     std::vector<std::jthread> threads;
     for (std::size_t i = 0; i < count; ++i)
@@ -16,7 +16,7 @@ void on_threads(const std::function<void(std::size_t)>& work, std::size_t count 
 class SharedByThreads : public contract {};
 OVER_SAMPLE(SharedByThreads);
 
-TEST_P(SharedByThreads, AGuardIsReleasedByExactlyOneOfThem) {
+TEST_P(SharedByThreads, ExactlyOneThreadReleasesAGuard) {
     for (int i = 0; i < 20; ++i) {
         auto held = make().acquire();
         std::atomic<int> released{0};
@@ -32,7 +32,7 @@ TEST_P(SharedByThreads, AGuardIsReleasedByExactlyOneOfThem) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-TEST_P(SharedByThreads, AClientMayBeDestroyedDuringTheirWaits) {
+TEST_P(SharedByThreads, ClientMayBeDestroyedWhileThreadsWait) {
     std::mt19937_64 random{seed("closing")};
     occupy();
     for (int round = 0; round < 10; ++round) {
@@ -52,17 +52,17 @@ TEST_P(SharedByThreads, AClientMayBeDestroyedDuringTheirWaits) {
     EXPECT_TRUE(is_foreign());
 }
 
-// Half of the threads use another client. So a lock goes from thread to thread, and by the server from client to client.
+// Half of the threads use a second client, so that the lock changes hands both locally and through the server.
 class ManyThreads : public contract {
 protected:
-    [[nodiscard]] acquirable make_for(std::size_t worker, const lock_settings& how = {}) const {
-        return make_on(worker % 2 == 0 ? redis : other_, how);
+    [[nodiscard]] acquirable make_for(std::size_t worker, const lock_settings& settings = {}) const {
+        return make_on(worker % 2 == 0 ? redis : other_, settings);
     }
 
 private:
     const clients other_ = connect();
 };
-OVER_SAMPLE_WHERE(subject.is_exact, ManyThreads);
+OVER_SAMPLE_WHERE(subject.has_bounded_holders, ManyThreads);
 
 TEST_P(ManyThreads, HoldALockableOneAtATime) {
     std::array locks{lockable{make_for(0)}, lockable{make_for(1)}};
@@ -92,7 +92,8 @@ TEST_P(ManyThreads, ExcludeEachOtherWhileConnectionsAreKilled) {
     const std::jthread killer{[&](const std::stop_token& stop) {
         while (!stop.stop_requested()) {
             kill_all_connections();
-            const auto entries = section.entries();  // so that some connections live long enough to be used
+            // Waiting for progress lets some connections live long enough to be used.
+            const auto entries = section.entries();
             static_cast<void>(
                 eventually(generous_timeout, [&] { return stop.stop_requested() || section.entries() > entries; }));
         }
@@ -125,7 +126,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
 class WatchedByThreads : public contract {};
 OVER_PRIMITIVES_WHERE(subject.is_sample, WatchedByThreads);
 
-// Timers, notifiers, releases and destructions of guards and clients in every order.
+// Random delays make timers, loss callbacks, releases and the destruction of guards and clients race with each other.
 TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
     std::atomic<int> grants{0};
     on_threads([&](std::size_t worker) {
@@ -136,7 +137,7 @@ TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {
             {
                 const auto own = connect("", log.options());
                 guard held;
-                // On a busy machine the lease is over when its reply comes.
+                // On a busy machine, the lease may expire before the reply arrives.
                 if (thrown_by([&] { held = make_on(own, brief).try_acquire_for(1s); })) continue;
                 ++grants;
                 const loss_watch loss{held};

@@ -1,4 +1,5 @@
-// An attempt whose reply is lost: a guard or an error, never "busy", and nothing is left behind.
+// Tests attempts whose request or reply is lost. They must acquire the lock or throw, never report a free lock as busy,
+// and leave no keys behind.
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 
 #include "contract/contract.hpp"
@@ -21,20 +22,20 @@ protected:
         drain(through);
     }
 
-    /// One attempt that something goes wrong with; then the server must have nothing left.
-    void attempt(const std::string& trouble) {
+    /// Makes one attempt under the injected fault, and expects it to leave no keys on the server.
+    void attempt(const std::string& scenario) {
         guard held;
         const auto failure = thrown_by([&] { held = primitive.try_acquire(); });
-        EXPECT_TRUE(held || failure) << "busy, though nobody holds it: " << trouble;
+        EXPECT_TRUE(held || failure) << "a free lock was reported as busy: " << scenario;
         if (held) {
-            EXPECT_EQ(holders(), 1) << trouble;
-            EXPECT_EQ(held.release(), release_result::released) << trouble;
+            EXPECT_EQ(holders(), 1) << scenario;
+            EXPECT_EQ(held.release(), release_result::released) << scenario;
         }
         for (auto& proxy : proxies)
             proxy.pass();
-        EXPECT_TRUE(!failure || failure->in_doubt() || keys_left().empty()) << trouble;
+        EXPECT_TRUE(!failure || failure->in_doubt() || keys_left().empty()) << scenario;
         EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }))
-            << trouble << ": " << ::testing::PrintToString(keys_left());
+            << scenario << ": " << ::testing::PrintToString(keys_left());
         EXPECT_TRUE(!failure || !contains_token(failure->what())) << failure->what();
         EXPECT_TRUE(!failure || !repeats_itself(failure->what())) << failure->what();
         EXPECT_FALSE(contains_token(events.text())) << events.text();
@@ -42,7 +43,7 @@ protected:
         flush();
     }
 
-    /// 32 hexadecimal digits in a row: a token, with which any client could release the lock.
+    /// Returns whether `text` leaks an owner token (32 hexadecimal digits), which would let anyone release the lock.
     [[nodiscard]] static bool contains_token(const std::string& text) {
         constexpr int digits = 32;
         const auto is_digit = [](char byte) { return std::isxdigit(static_cast<unsigned char>(byte)) != 0; };
@@ -50,7 +51,7 @@ protected:
         return std::ranges::any_of(text, [&](char byte) { return (row = is_digit(byte) ? row + 1 : 0) == digits; });
     }
 
-    /// "SET "a": no reply in time: no reply in time"
+    /// Returns whether an error message has a duplicate part, as in "SET: timed out: timed out".
     [[nodiscard]] static bool repeats_itself(const std::string& text) {
         std::set<std::string> parts;
         for (std::size_t start = 0; start < text.size();) {
@@ -63,10 +64,10 @@ protected:
 
     const clients through = connect_through_proxies(short_timeouts, events.options());
     acquirable primitive{make_on(through, {.ttl = 60s})};
-    std::size_t commands{0};  // of one attempt that succeeds
+    std::size_t commands{0};  // The number of commands in a successful attempt.
 };
 
-// Retries contain releases. The network may deliver one of them after a later retry has won.
+// Retrying involves releases, and the network may deliver one of them after a later retry has acquired the lock.
 TEST_P(UnknownOutcome, LateRetryDoesNotReleaseTheGrant) {
     for (auto& proxy : proxies) {
         proxy.black_hole(direction::to_client);
@@ -128,7 +129,7 @@ TEST_P(UnknownOutcome, TruncatedRequestLeavesNothing) {
     }
 }
 
-TEST_P(UnknownOutcome, OfACommandThatMayStillArriveIsInDoubt) {
+TEST_P(UnknownOutcome, IsInDoubtIfTheCommandMayStillArrive) {
     for (auto& proxy : proxies)
         proxy.hold(subject.commands.next_grant());
     const auto failure = error_of([&] { return primitive.try_acquire(); });
@@ -180,8 +181,8 @@ TEST_P(UnknownOutcome, WaitWithoutADeadlineOutlastsAHangAndReportsItOnce) {
     EXPECT_TRUE(held);
 }
 
-// Nothing was asked for yet but whether the ACL user may release: that can have no effect.
-TEST_P(UnknownOutcome, TimeoutOfTheRightsCheckIsNotInDoubt) {
+// Only the permission check has been sent, and it cannot have acquired anything.
+TEST_P(UnknownOutcome, TimeoutOfThePermissionCheckIsNotInDoubt) {
     const auto newcomer = connect_through_proxies(short_timeouts);
     const auto first = make_on(newcomer);
     const auto freeze = inject(frozen);
@@ -190,16 +191,16 @@ TEST_P(UnknownOutcome, TimeoutOfTheRightsCheckIsNotInDoubt) {
     EXPECT_FALSE(failure.in_doubt());
 }
 
-TEST_P(UnknownOutcome, WaitRepeatsTheRightsCheck) {
+TEST_P(UnknownOutcome, WaitRetriesThePermissionCheck) {
     const auto newcomer = connect_through_proxies(short_timeouts);
     auto freeze = inject(frozen);
-    const auto thaw = call_after(700ms, [&] { freeze.end(); });  // longer than the time limit
+    const auto thaw = call_after(700ms, [&] { freeze.end(); });  // The freeze outlasts the command timeout.
     EXPECT_TRUE(make_on(newcomer).try_acquire_for(10s));
 }
 
 TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
     auto freeze = inject(frozen);
-    const auto thaw = call_after(1200ms, [&] { freeze.end(); });  // longer than the limits of two attempts
+    const auto thaw = call_after(1200ms, [&] { freeze.end(); });  // The freeze outlasts the timeouts of two attempts.
     {
         const auto held = primitive.try_acquire_for(20s);
         ASSERT_TRUE(held);
@@ -207,13 +208,13 @@ TEST_P(UnknownOutcome, DoesNotEndAWaitThatHasTimeLeft) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return keys_left().empty(); }));
 }
 
-TEST_P(UnknownOutcome, LeavesNoReplyForTheNextCommand) {
+TEST_P(UnknownOutcome, LateReplyIsNotMatchedToTheNextCommand) {
     occupy("other");
     const auto other = make_on(through, {.name = "other"});
     auto freeze = inject(frozen);
     EXPECT_TRUE(thrown_by([&] { return primitive.try_acquire(); }));
     freeze.end();
-    // The server first works off what has arrived meanwhile, so a request may still time out.
+    // The server has to process its backlog first, so a request may still time out.
     const auto is_answered = [&] { return !thrown_by([&] { EXPECT_TRUE(other.try_acquire().empty()); }); };
     EXPECT_TRUE(eventually(generous_timeout, is_answered));
     EXPECT_EQ(owner_of("other"), "foreign");
@@ -224,7 +225,7 @@ OVER_SAMPLE(UnknownOutcome);
 class ResentScript : public UnknownOutcome {};
 OVER_SAMPLE(ResentScript);
 
-TEST_P(ResentScript, ThatTimesOutIsNoFinalError) {
+TEST_P(ResentScript, TimeoutIsReportedAsATimeout) {
     auto held = primitive.try_acquire_for(generous_timeout);
     drain(through);
     on_each_server(flush_scripts);
@@ -235,7 +236,7 @@ TEST_P(ResentScript, ThatTimesOutIsNoFinalError) {
         proxy.pass();
 }
 
-// The margin has begun when the reply comes. The key would last for another minute.
+// The reply arrives after the safety margin has begun, although the key would last for almost another minute.
 class LateGrant : public contract_with_proxies {
 protected:
     void SetUp() override { warm_up(make_on(through), through); }
@@ -245,12 +246,12 @@ protected:
 };
 OVER_SAMPLE(LateGrant);
 
-TEST_P(LateGrant, IsRefusedAndGivenBack) {
+TEST_P(LateGrant, ThrowsAndReleasesTheLock) {
     for (auto& proxy : proxies) {
         proxy.delay_replies(700ms, subject.commands.next_grant());
         // A multi_mutex first tries to extend a late grant.
         proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::mutex_confirm.sha1()}));
-        proxy.delay_replies(700ms, "EVAL");  // if the server does not know that script yet
+        proxy.delay_replies(700ms, "EVAL");  // The server may not have cached that script yet.
     }
     const auto failure = error_of([&] { return primitive.try_acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
@@ -258,8 +259,8 @@ TEST_P(LateGrant, IsRefusedAndGivenBack) {
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-// Whatever comes after the grant (giving an entrance back, for one) takes time off the lease.
-TEST_P(LateGrant, IsNeverHandedOutWhateverIsSlow) {
+// Any step that follows the grant also uses up part of the lease.
+TEST_P(LateGrant, IsNeverReturnedWhicheverCommandIsSlow) {
     proxies.front().forget_commands();
     make_on(through).acquire().release();
     drain(through);

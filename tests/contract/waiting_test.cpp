@@ -1,4 +1,4 @@
-// A zero timeout makes exactly one attempt. A longer wait ends at its deadline, with a last attempt.
+// Tests acquire timeouts. A zero timeout makes exactly one attempt, and a longer wait ends at its deadline.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -6,8 +6,8 @@ namespace {
 
 class Waiting : public contract {
 protected:
-    /// Held by another process until somebody was refused because of it.
-    [[nodiscard]] std::jthread held_until_a_refusal() {
+    /// Holds the lock through another client until an attempt has found it busy.
+    [[nodiscard]] std::jthread hold_until_busy_reply() {
         auto held = rival_on(elsewhere, {.ttl = 60s}).acquire();
         reset_stats();
         return std::jthread{[this, held = std::move(held)]() mutable {
@@ -16,14 +16,14 @@ protected:
         }};
     }
 
-    // A hand-off and an adoption each repeat the command by which attempts() counts.
-    const std::int64_t commands_of_a_grant = subject.is_adopted ? 3 : 1;
+    // hand_off() and adopt() each run the command that attempts() counts.
+    const std::int64_t commands_per_grant = subject.is_adopted ? 3 : 1;
 
 private:
     const clients elsewhere = connect();
 };
 
-TEST_P(Waiting, WithNoTimeIsExactlyOneAttempt) {
+TEST_P(Waiting, ZeroTimeoutMakesExactlyOneAttempt) {
     const auto primitive = make();
     warm_up(primitive);
     for (const bool is_busy : {false, false, true, true}) {
@@ -31,18 +31,18 @@ TEST_P(Waiting, WithNoTimeIsExactlyOneAttempt) {
         reset_stats();
         const auto held = primitive.try_acquire_for(0ms);
         EXPECT_EQ(held.empty(), is_busy);
-        EXPECT_EQ(attempts(), is_busy ? 1 : commands_of_a_grant);
+        EXPECT_EQ(attempts(), is_busy ? 1 : commands_per_grant);
     }
 }
 
-TEST_P(Waiting, UntilAPointInThePastIsExactlyOneAttempt) {
+TEST_P(Waiting, PastDeadlineMakesExactlyOneAttempt) {
     const auto primitive = make();
     warm_up(primitive);
     for (const auto past : {clock::time_point::min(), clock::time_point{}, clock::now() - 1s, clock::now()}) {
         reset_stats();
         const auto held = primitive.try_acquire_until(past);
         EXPECT_TRUE(held);
-        EXPECT_EQ(attempts(), commands_of_a_grant);
+        EXPECT_EQ(attempts(), commands_per_grant);
     }
     occupy();
     reset_stats();
@@ -50,7 +50,7 @@ TEST_P(Waiting, UntilAPointInThePastIsExactlyOneAttempt) {
     EXPECT_EQ(attempts(), 1);
 }
 
-TEST_P(Waiting, ForANegativeTimeMakesOneAttempt) {
+TEST_P(Waiting, NegativeTimeoutMakesOneAttempt) {
     const auto primitive = make();
     for (const double wait : {-std::numeric_limits<double>::infinity(), -1e300, -0.5})
         EXPECT_FALSE(primitive.try_acquire_for(std::chrono::duration<double>{wait}).empty()) << wait;
@@ -61,7 +61,7 @@ TEST_P(Waiting, ForANegativeTimeMakesOneAttempt) {
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return primitive.try_acquire_for(not_a_number); }));
 }
 
-TEST_P(Waiting, UntilATimeOfAnyClock) {
+TEST_P(Waiting, AcceptsADeadlineOfAnyClock) {
     using std::chrono::system_clock;
     const auto held = make().try_acquire_until(system_clock::time_point::min());
     EXPECT_TRUE(held);
@@ -77,11 +77,11 @@ TEST_P(Waiting, HugeDurationsDoNotOverflow) {
     EXPECT_TRUE(primitive.try_acquire_for(std::chrono::hours::max()));
     for (const double wait : {limits::infinity(), limits::max()})
         EXPECT_TRUE(primitive.try_acquire_for(std::chrono::duration<double>{wait}));
-    const auto other = held_until_a_refusal();
+    const auto other = hold_until_busy_reply();
     EXPECT_TRUE(primitive.try_acquire_for(milliseconds::max()));
 }
 
-TEST_P(Waiting, ForLessThanAMillisecondIsRoundedUp) {
+TEST_P(Waiting, RoundsUpSubmillisecondTimeouts) {
     occupy();
     const auto primitive = make();
     const stopwatch since_start;
@@ -89,7 +89,7 @@ TEST_P(Waiting, ForLessThanAMillisecondIsRoundedUp) {
     EXPECT_GE(since_start.elapsed(), 1ms);
 }
 
-TEST_P(Waiting, EndsAtItsDeadlineWhenNothingComesFree) {
+TEST_P(Waiting, EndsAtItsDeadlineIfTheLockStaysBusy) {
     occupy();
     EXPECT_TRUE(make().try_acquire().empty());
     const stopwatch since_start;
@@ -101,8 +101,8 @@ TEST_P(Waiting, EndsAtItsDeadlineWhenNothingComesFree) {
     EXPECT_TRUE(is_foreign());
 }
 
-TEST_P(Waiting, GetsItWhenItComesFree) {
-    const auto other = held_until_a_refusal();
+TEST_P(Waiting, AcquiresWhenTheLockIsReleased) {
+    const auto other = hold_until_busy_reply();
     const guard held = make().acquire();
     EXPECT_TRUE(held);
     EXPECT_EQ(holders(), 1);
@@ -119,7 +119,7 @@ TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
     make({.ttl = ttl}).acquire().abandon();
     auto held = rival({.ttl = ttl}).try_acquire_for(generous_timeout);
     ASSERT_TRUE(held);
-    EXPECT_GT(held.safe_until(), start + ttl + 200ms) << "a lease from the start of the wait ends within a ttl";
+    EXPECT_GT(held.safe_until(), start + ttl + 200ms) << "the lease must not count from the start of the wait";
     EXPECT_LE(held.safe_until(), clock::now() + ttl - 100ms);
     EXPECT_TRUE(held.extend());
 }
@@ -130,7 +130,7 @@ TEST_P(WaitingWithTtl, CountsTheLeaseFromBeforeTheRequest) {
     const auto after = clock::now();
     ASSERT_TRUE(held);
     const auto drift_of_quorum = subject.master_count > 1 ? 102ms : 0ms;
-    const auto lease = 10s - 1ms - 10ms - 1s - drift_of_quorum;  // less precision, drift and margin
+    const auto lease = 10s - 1ms - 10ms - 1s - drift_of_quorum;  // The TTL minus precision, drift and margin.
     EXPECT_GE(held.safe_until(), before + lease);
     EXPECT_LE(held.safe_until(), after + lease);
 }

@@ -1,4 +1,4 @@
-// with(): the body runs only while held, and a loss is never passed over in silence.
+// Tests that with() runs its body only while the lock is held, and never ignores a lost lock.
 #include "contract/contract.hpp"
 
 namespace tranca::testing {
@@ -30,12 +30,12 @@ TEST_P(With, ReturnsWhatTheBodyReturns) {
     static_assert(std::is_void_v<decltype(with(primitive, [] {}))>);
 }
 
-TEST_P(With, LetsTheBodysExceptionThrough) {
+TEST_P(With, PropagatesExceptions) {
     EXPECT_THROW(with(make(), [] { throw std::runtime_error{"mine"}; }), std::runtime_error);
     EXPECT_THAT(keys_left(), IsEmpty());
 }
 
-TEST_P(With, LetsTheBodysExceptionThroughAlsoWhenTheLockIsGone) {
+TEST_P(With, PropagatesExceptionsEvenIfTheLockIsLost) {
     EXPECT_THROW(with(make(),
                       [&] {
                           flush();
@@ -62,12 +62,12 @@ TEST_P(With, ThrowsIfALossWasDetected) {
 }
 
 TEST_P(With, LetsTheBodyRelease) {
-    bool went_on = false;
+    bool continued = false;
     with(make(), [&](guard& held) {
         EXPECT_EQ(held.release(), release_result::released);
-        went_on = true;
+        continued = true;
     });
-    EXPECT_TRUE(went_on);
+    EXPECT_TRUE(continued);
     EXPECT_EQ(with(make(), [](guard& held) { return held.release(); }), release_result::released);
 }
 
@@ -80,8 +80,8 @@ TEST_P(With, LetsABodyKeepTheGuard) {
 
 TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
     bool ran = false;
-    const auto hasty = connect(short_timeouts);
-    const auto primitive = make_on(hasty);
+    const auto impatient = connect(short_timeouts);
+    const auto primitive = make_on(impatient);
     const auto gone = inject(unreachable);
     EXPECT_THROW(with(primitive, [&] { ran = true; }), error);
     EXPECT_FALSE(ran);
@@ -90,7 +90,7 @@ TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
 class WithTtl : public contract {};
 OVER_ONE_PRIMITIVE(WithTtl);
 
-TEST_P(WithTtl, ThrowsWhenTheLeaseRanOutMeanwhile) {
+TEST_P(WithTtl, ThrowsIfTheLeaseExpiresDuringTheBody) {
     bool ran = false;
     EXPECT_THROW(with(make(expiring()),
                       [&](guard& held) {

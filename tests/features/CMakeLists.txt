@@ -1,15 +1,15 @@
-# What only one primitive, option or front has.
+# Tests of behavior that is specific to one primitive, option or API.
 tranca_add_tests(features_test *_test.cpp SHARDS 5)
 
 if(ASIO_INCLUDE_DIR)
   tranca_asio_sources(asio_test.cpp)
-  set_source_files_properties(asio_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # it is slow to compile
+  set_source_files_properties(asio_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # It is slow to compile.
 else()
   set_source_files_properties(asio_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
   tranca_add_skipped(asio Asio)
 endif()
 
-# One test each of the command, the examples and the packages. ../system has the rest.
+# The CLI, the examples and the packages each get one smoke test here. Their other tests are in ../system.
 if(TRANCA_BUILD_TOOL)
   add_dependencies(features_test tranca_tool)
   target_compile_definitions(features_test PRIVATE TRANCA_TOOL="$<TARGET_FILE:tranca_tool>")

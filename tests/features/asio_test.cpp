@@ -1,4 +1,4 @@
-// Locks with Asio: completion tokens, and what cancellation reaches.
+// Tests the Asio integration: completion tokens, cancellation and shutdown order.
 #include <tranca/asio.hpp>
 #include <tranca/testing.hpp>
 
@@ -38,7 +38,7 @@ bool is_aborted(const std::exception_ptr& failure) {
 
 class Asio : public redis_fixture {
 protected:
-    /// Runs a coroutine to its end, and throws what it throws.
+    /// Runs a coroutine to completion and rethrows its exception, if any.
     void run(awaitable<void> body) {
         std::exception_ptr failure;
         asio::co_spawn(loop, std::move(body), [&](std::exception_ptr thrown) { failure = std::move(thrown); });
@@ -72,7 +72,7 @@ protected:
     const mutex lock{redis, "thing"};
 };
 
-TEST_F(Asio, TakesAnyCompletionToken) {
+TEST_F(Asio, AcceptsAnyCompletionToken) {
     run([&]() -> awaitable<void> {
         const async::guard held = co_await async_acquire(lock, 5s, use_awaitable);
         EXPECT_TRUE(held);
@@ -102,18 +102,18 @@ TEST_F(Asio, RunsABodyWhileTheLockIsHeld) {
     raw.must({"SET", "lock:thing", "theirs"});
     run([&]() -> awaitable<void> {
         const bool done = co_await async_with(lock, 10ms, [](async::guard&) -> awaitable<void> {
-            ADD_FAILURE() << "it is taken";
+            ADD_FAILURE() << "the body ran although the lock is busy";
             co_return;
         });
         EXPECT_FALSE(done);
     }());
 }
 
-TEST_F(Asio, PassesOnWhatTheBodyThrows) {
+TEST_F(Asio, PropagatesExceptionsFromTheBody) {
     EXPECT_THROW(run([&]() -> awaitable<void> {
                      co_await async_with(lock, 5s, [](async::guard&) -> awaitable<void> {
                          co_await pause(1ms);
-                         throw std::runtime_error{"no paper"};
+                         throw std::runtime_error{"thrown by the body"};
                      });
                  }()),
                  std::runtime_error);
@@ -135,20 +135,20 @@ TEST_F(Asio, ALossCancelsTheBodyBeforeTheKeyCanExpire) {
 
 TEST_F(Asio, AnOuterCancellationReachesTheBodyAndTheWait) {
     run([&]() -> awaitable<void> {
-        bool is_cancelled = false;
+        bool is_canceled = false;
         asio::steady_timer until_started{loop, 60s};
         const auto body = [&](async::guard&) -> awaitable<void> {
             try {
                 until_started.cancel();
                 co_await pause(60s);
             } catch (const std::system_error&) {
-                is_cancelled = true;
+                is_canceled = true;
                 throw;
             }
         };
         asio::error_code ignored;
         co_await (async_with(lock, 5s, body) || until_started.async_wait(asio::redirect_error(use_awaitable, ignored)));
-        EXPECT_TRUE(is_cancelled);
+        EXPECT_TRUE(is_canceled);
     }());
     EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
 
@@ -162,14 +162,14 @@ TEST_F(Asio, AnOuterCancellationReachesTheBodyAndTheWait) {
     EXPECT_TRUE(lock.try_acquire_for(1s));
 }
 
-// A server that ends: its connections still wait for locks.
+// This happens when an application shuts down while its request handlers still wait for locks.
 TEST_F(Asio, ALoopMayBeDestroyedWhileItsCoroutinesWait) {
     const client other{server.url()};
     guard theirs = mutex{other, "thing"}.acquire();
     for (int i = 0; i < 20; ++i) {
         asio::io_context brief{1};
         const auto wait = [&]() -> awaitable<void> {
-            asio::steady_timer of_this_loop{co_await asio::this_coro::executor};
+            asio::steady_timer loop_bound_timer{co_await asio::this_coro::executor};
             co_await async_with(lock, 60s, [](async::guard&) -> awaitable<void> { co_return; });
         };
         asio::co_spawn(brief, wait(), asio::detached);
@@ -179,8 +179,8 @@ TEST_F(Asio, ALoopMayBeDestroyedWhileItsCoroutinesWait) {
     EXPECT_TRUE(lock.try_acquire_for(10s));
 }
 
-// On a strand that several threads serve.
-TEST_F(Asio, ALossEndsEveryBodyOnSeveralThreads) {
+// Each body runs on its own strand of a multithreaded io_context.
+TEST_F(Asio, LossCancelsEveryBodyOnSeveralThreads) {
     const mutex_options brief{.lease = {.ttl = 60s, .renew_every = 0ms, .margin = 59'300ms}};
     std::atomic<int> lost = 0;
     constexpr int count = 160, rounds = 3;
@@ -224,7 +224,7 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
                        [&](const std::exception_ptr& failure) { failed += failure ? 1 : 0; });
     }
     for (int i = 0; i < count; ++i)
-        loop.run_one();  // starts each acquire; the completions queue behind them
+        loop.run_one();  // Starts one acquire. Completions are queued behind the remaining ones.
     ASSERT_TRUE(eventually(generous_timeout, [&] {
         return events->count(event::kind::acquired) == count && raw.keys("lock:*[0-9]").empty();
     }));
@@ -233,7 +233,7 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
     EXPECT_EQ(failed, count);
 }
 
-TEST_F(Asio, CancelledWaitFailsWithOperationAborted) {
+TEST_F(Asio, CanceledWaitFailsWithOperationAborted) {
     raw.must({"SET", "lock:thing", "theirs"});
     asio::cancellation_signal signal;
     std::atomic<int> started = 0;
@@ -302,8 +302,8 @@ enum class phase { waiting, granted, in_body };
 class AsioShutdown : public Asio, public ::testing::WithParamInterface<phase> {};
 INSTANTIATE_TEST_SUITE_P(, AsioShutdown, ::testing::Values(phase::waiting, phase::granted, phase::in_body));
 
-// The sanitizers find what goes wrong here.
-TEST_P(AsioShutdown, LoopClientAndSignalMayEndInAnyOrder) {
+// This test relies on the sanitizers to detect lifetime errors.
+TEST_P(AsioShutdown, LoopClientAndSignalMayBeDestroyedInAnyOrder) {
     enum step { cancel, run_loop, destroy_client, destroy_loop, destroy_signal };
     int round = 0;
     const auto reached = GetParam();

@@ -1,4 +1,4 @@
-// Locks on an event loop: where completions run, cleanup after a stop request, and the cost of destroying a guard.
+// Tests tranca::async: where completions run, cleanup after cancellation, and nonblocking release.
 #include "support/event_loop.hpp"
 #include "support/script_calls.hpp"
 
@@ -7,7 +7,7 @@ namespace {
 
 class Async : public redis_fixture {
 protected:
-    /// What one operation completed with.
+    /// The result of one asynchronous acquire.
     struct outcome {
         int completions = 0;
         std::exception_ptr failure{};
@@ -48,7 +48,7 @@ TEST_F(Async, CompletesOnTheEventLoopWithAGuard) {
     EXPECT_EQ(raw.exists("lock:thing"), 1);
 }
 
-// The second release must not end the lease of the thread that got the lock next: it has the same token.
+// The next local holder inherits the owner token, so a second release would end that holder's lease.
 TEST_F(Async, AGuardMayBeReleasedByTwoThreadsAtOnce) {
     critical_section section{server};
     std::atomic<bool> is_over{false};
@@ -69,7 +69,7 @@ TEST_F(Async, AGuardMayBeReleasedByTwoThreadsAtOnce) {
     others.clear();
 }
 
-TEST_F(Async, AReleaseIsNotReportedToAnEventLoopThatIsGone) {
+TEST_F(Async, ReleaseSucceedsIfTheExecutorThrows) {
     const auto gone = [](const std::function<void()>&) { throw std::runtime_error{"the event loop is gone"}; };
     async::guard held{lock.acquire()};
     for (int i = 0; i < 2; ++i)
@@ -77,7 +77,7 @@ TEST_F(Async, AReleaseIsNotReportedToAnEventLoopThatIsGone) {
     EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
 }
 
-TEST_F(Async, IsAwaitedByAnyCoroutine) {
+TEST_F(Async, CanBeAwaitedByAnyCoroutine) {
     std::optional<std::uint64_t> first, second;
     const auto use = [this](std::optional<std::uint64_t>& fence) -> background {
         const async::guard held = co_await async::acquire(lock, 5s, events.executor());
@@ -104,7 +104,7 @@ TEST_F(Async, ServesThreadsAndCoroutinesInOneQueue) {
     EXPECT_TRUE(held);
 }
 
-TEST_F(Async, AThousandCoroutinesThatWantOneNameShareAConnection) {
+TEST_F(Async, AThousandContendingCoroutinesShareAConnection) {
     constexpr int count = 1'000;
     int served = 0;
     const mutex other_lock{*redis, "other"};
@@ -113,19 +113,18 @@ TEST_F(Async, AThousandCoroutinesThatWantOneNameShareAConnection) {
         const async::guard held = co_await async::acquire(lock, 60s, events.executor());
         EXPECT_TRUE(held);
         const auto entry = section.enter();
-        static_cast<void>(co_await async::acquire(other_lock, 0ms, events.executor()));  // a round trip
+        static_cast<void>(co_await async::acquire(other_lock, 0ms, events.executor()));  // Suspends for one round trip.
         section.leave(entry);
         ++served;
     };
     for (int i = 0; i < count; ++i)
         use();
     EXPECT_TRUE(events.run_until(60s, [&] { return served == count; }));
-    EXPECT_LE(server.foreign_connections(), 2) << "one for requests, one for notices";
+    EXPECT_LE(server.foreign_connections(), 2) << "one for requests, one for notifications";
 }
 
-// Whatever it was doing: nothing is held afterwards, nobody sleeps on the server, and the next one gets the lock at
-// once.
-TEST_F(Async, StoppedAtAnyTimeLeavesNothing) {
+// Whenever the stop request arrives, it must leave neither a held lock nor a ticket on the server.
+TEST_F(Async, CancellationAtAnyTimeLeavesNothing) {
     const client other{server.url()};
     std::minstd_rand random{1};
     for (int round = 0; round < 100; ++round) {
@@ -148,8 +147,8 @@ TEST_F(Async, StoppedAtAnyTimeLeavesNothing) {
     EXPECT_TRUE(lock.try_acquire_for(1s));
 }
 
-// A lock that the server grants after the stop has no owner.
-TEST_F(Async, StoppedBeforeTheReplyLeavesNoWaiter) {
+// A leftover ticket would make the server grant the lock to a waiter that no longer exists.
+TEST_F(Async, CancellationBeforeTheReplyLeavesNoTicket) {
     const client other{server.url()};
     for (int round = 0; round < 5; ++round) {
         guard theirs = mutex{other, "thing"}.acquire();
@@ -167,11 +166,11 @@ TEST_F(Async, StoppedBeforeTheReplyLeavesNoWaiter) {
     }
 }
 
-// The server grants the lock after the stop. The release behind the request frees it.
-TEST_F(Async, StoppedBeforeTheServerReadsItsRequestLeavesNothing) {
+// The server grants the lock after the stop request, and the release pipelined behind the acquire frees it.
+TEST_F(Async, CancellationBeforeTheServerReadsTheRequestLeavesNothing) {
     tcp_proxy proxy{server.tcp()};
     const client slow{proxy.url()};
-    static_cast<void>(mutex{slow, "other"}.acquire());  // its rights are known
+    static_cast<void>(mutex{slow, "other"}.acquire());  // Completes the one-time permission check.
     guard theirs = lock.acquire();
     proxy.forget_commands();
     const auto requests = proxy.hold(calling(scripts::mutex_acquire));
@@ -192,7 +191,7 @@ TEST_F(Async, ThrowingCompletionDoesNotDropTheOthers) {
     for (int i = 0; i < 5; ++i)
         async::acquire(mutex{*redis, std::to_string(i)}, 5s, events.executor(),
                        [&](const std::exception_ptr&, const async::guard&) {
-                           if (++completions == 1) throw std::runtime_error{"no paper"};
+                           if (++completions == 1) throw std::runtime_error{"thrown by the completion"};
                        });
     int failures = 0;
     EXPECT_TRUE(eventually(10s, [&] {
@@ -212,7 +211,7 @@ TEST_F(Async, GuardDestructorDoesNotWaitForAFrozenServer) {
     acquire(mutex{patient, "thing", {.lease = {.ttl = 60s}}}, 5s, one);
     ASSERT_TRUE(completes(one));
     {
-        const auto still = frozen(server);
+        const auto freeze = frozen(server);
         const stopwatch ending;
         one.held = {};
         EXPECT_LT(ending.elapsed(), 5s) << "waiting for the reply would take a minute";
@@ -220,7 +219,7 @@ TEST_F(Async, GuardDestructorDoesNotWaitForAFrozenServer) {
     EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
 }
 
-TEST_F(Async, ReportsHowAReleaseWent) {
+TEST_F(Async, ReportsTheReleaseResult) {
     outcome one;
     acquire(lock, 5s, one);
     ASSERT_TRUE(completes(one));
@@ -232,7 +231,7 @@ TEST_F(Async, ReportsHowAReleaseWent) {
     EXPECT_THAT(results, ::testing::UnorderedElementsAre(release_result::released, release_result::not_held));
 }
 
-// The end of a program: what it held is free when main() returns.
+// A program's locks must be free by the time main() returns.
 TEST_F(Async, ClientDestructorSendsPendingReleases) {
     for (int i = 0; i < 20; ++i) {
         std::vector<outcome> all(10);
@@ -248,7 +247,7 @@ TEST_F(Async, ClientDestructorSendsPendingReleases) {
     }
 }
 
-TEST_F(Async, AnEventLoopThatIsGoneReleasesWhatItWasGranted) {
+TEST_F(Async, ReleasesTheGrantIfTheEventLoopWasDestroyed) {
     auto gone = std::make_unique<event_loop>();
     async::acquire(lock, 5s, gone->executor(), [](const std::exception_ptr&, const async::guard&) { FAIL(); });
     gone.reset();

@@ -1,12 +1,12 @@
-// Leader election: one leader at a time, known to everybody.
+// Tests that an election has one leader at a time, and that every participant can find out who it is.
 
 namespace tranca::testing {
 namespace {
 
 class Elector : public redis_fixture {
 protected:
-    static void wait_for(const std::stop_token& over) {
-        EXPECT_TRUE(eventually(20s, [&] { return over.stop_requested(); }));
+    static void wait_for(const std::stop_token& term_ended) {
+        EXPECT_TRUE(eventually(20s, [&] { return term_ended.stop_requested(); }));
     }
 
     const client redis{server.url()};
@@ -15,7 +15,7 @@ protected:
     const elector second{other, "cleanup", "two:2", {.ttl = 5s}};
 };
 
-TEST_F(Elector, HasOneLeaderAtATimeWithGrowingTerms) {
+TEST_F(Elector, HasOneLeaderAtATimeWithIncreasingTerms) {
     critical_section section{server};
     std::atomic<std::uint64_t> last = 0;
     std::vector<std::jthread> threads;
@@ -40,22 +40,22 @@ TEST_F(Elector, DestroyingTheClientEndsTheTerm) {
     const elector mine{*own, "cleanup", "mine"};
     std::atomic<bool> is_leading{false};
     const std::jthread leader{[&] {
-        mine.run({}, [&](const term&, const std::stop_token& over) {
+        mine.run({}, [&](const term&, const std::stop_token& term_ended) {
             is_leading = true;
-            wait_for(over);
+            wait_for(term_ended);
         });
     }};
     EXPECT_TRUE(eventually(10s, [&] { return is_leading.load(); }));
     own.reset();
 }
 
-TEST_F(Elector, StoppedLeaderIsReplacedAtOnce) {
+TEST_F(Elector, StoppedLeaderIsReplacedImmediately) {
     std::jthread one{[&](const std::stop_token& stop) {
-        first.run(stop, [](const term&, const std::stop_token& over) { wait_for(over); });
+        first.run(stop, [](const term&, const std::stop_token& term_ended) { wait_for(term_ended); });
     }};
     ASSERT_TRUE(eventually(5s, [&] { return first.leader().has_value(); }));
     std::jthread two{[&](const std::stop_token& stop) {
-        second.run(stop, [](const term&, const std::stop_token& over) { wait_for(over); });
+        second.run(stop, [](const term&, const std::stop_token& term_ended) { wait_for(term_ended); });
     }};
     ASSERT_TRUE(asleep(1));
     const auto seen = second.leader();
@@ -66,22 +66,22 @@ TEST_F(Elector, StoppedLeaderIsReplacedAtOnce) {
         const auto now = first.leader();
         return now && now->address == "two:2";
     }));
-    EXPECT_LT(since_stop.elapsed(), 4s) << "not by the ttl";
+    EXPECT_LT(since_stop.elapsed(), 4s) << "the successor should not have to wait for the TTL";
 }
 
 TEST_F(Elector, CampaignsAgainAfterALoss) {
     const elector brief{redis, "cleanup", "one:1", {.ttl = 1s}};
     std::atomic<int> terms = 0, ended = 0;
     std::jthread one{[&](const std::stop_token& stop) {
-        brief.run(stop, [&](const term&, const std::stop_token& over) {
+        brief.run(stop, [&](const term&, const std::stop_token& term_ended) {
             ++terms;
-            wait_for(over);
+            wait_for(term_ended);
             ++ended;
         });
     }};
     ASSERT_TRUE(eventually(5s, [&] { return terms >= 1; }));
     {
-        const auto still = frozen(server);
+        const auto freeze = frozen(server);
         EXPECT_TRUE(eventually(generous_timeout, [&] { return ended >= 1; }));
     }
     EXPECT_TRUE(eventually(10s, [&] { return terms >= 2; }));
@@ -122,12 +122,12 @@ TEST_F(Elector, WatchReportsEachChangeOnce) {
     EXPECT_TRUE(watcher.reports({"nobody", "one:1", "nobody"}));
 }
 
-TEST_F(Elector, WatchReportsALeaderThatEndedWithoutResigning) {
+TEST_F(Elector, WatchReportsAnExpiredLeader) {
     std::stop_source stop;
     first.run(stop.get_token(), [&](const term&, const std::stop_token&) {
         leader_watcher watcher{second};
         EXPECT_TRUE(watcher.reports({"one:1"}));
-        raw.del("lock:cleanup");  // as if it had expired
+        raw.del("lock:cleanup");  // Simulates expiry.
         EXPECT_TRUE(watcher.reports({"one:1", "nobody"}));
         stop.request_stop();
     });

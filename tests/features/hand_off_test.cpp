@@ -1,4 +1,4 @@
-// guard::hand_off() and adopt().
+// Tests transferring a held lock to another client with guard::hand_off() and adopt().
 #include <tranca/detail/runtime/lease.hpp>
 
 #include "support/tcp_proxy.hpp"
@@ -16,11 +16,11 @@ protected:
         if (GetParam() == "mutex") return mutex{user, "thing"};
         return permits_on(user).weighted(2);
     }
-    [[nodiscard]] guard adopt(const client& user, std::string_view text, const std::string& name = "thing") const {
-        return GetParam() == "mutex" ? mutex{user, name}.adopt(text) : permits_on(user, name).adopt(text);
+    [[nodiscard]] guard adopt(const client& user, std::string_view offer, const std::string& name = "thing") const {
+        return GetParam() == "mutex" ? mutex{user, name}.adopt(offer) : permits_on(user, name).adopt(offer);
     }
 
-    // So that the next EVALSHA through the proxy is executed at once.
+    // Loads the scripts, so that the next EVALSHA through the proxy does not fail with NOSCRIPT.
     void warm_up(const client& user) const { static_cast<void>(adopt(user, lock_on(user).acquire().hand_off(1min))); }
 
     client redis{server.url()};
@@ -31,16 +31,16 @@ protected:
 INSTANTIATE_TEST_SUITE_P(, HandOff, ::testing::Values("mutex", "semaphore", "numbered"),
                          [](const auto& shown) { return shown.param; });
 
-TEST_P(HandOff, AdopterKeepsTheNumbersGetsALargerFenceAndRenews) {
+TEST_P(HandOff, AdopterKeepsPermitNumbersGetsALargerFencingTokenAndRenews) {
     auto first = lock_on(redis).acquire();
-    const auto text = first.hand_off(1h);
+    const auto offer = first.hand_off(1h);
     EXPECT_TRUE(first.is_released());
-    EXPECT_LT(text.size(), 60U);
+    EXPECT_LT(offer.size(), 60U);
     EXPECT_TRUE(lock_on(worker).try_acquire().empty());
     EXPECT_EQ(lock_on(worker).inspect().label(), "awaits adoption");
     EXPECT_GT(lock_on(worker).inspect().remaining(), 59min);
 
-    auto second = adopt(worker, text);
+    auto second = adopt(worker, offer);
     ASSERT_TRUE(second);
     EXPECT_TRUE(std::ranges::equal(second.permit_numbers(), first.permit_numbers()));
     EXPECT_EQ(second.permit_numbers().size(), GetParam() == "numbered" ? 2U : 0U);
@@ -53,51 +53,51 @@ TEST_P(HandOff, AdopterKeepsTheNumbersGetsALargerFenceAndRenews) {
 }
 
 TEST_P(HandOff, OnlyOneOfManyAdoptersSucceeds) {
-    const auto text = lock_on(redis).acquire().hand_off(1min);
+    const auto offer = lock_on(redis).acquire().hand_off(1min);
     std::vector<guard> guards(8);
     std::vector<std::jthread> adopters;
     for (auto& held : guards)
-        adopters.emplace_back([&] { held = adopt(worker, text); });
+        adopters.emplace_back([&] { held = adopt(worker, offer); });
     adopters.clear();
     EXPECT_EQ(std::ranges::count(guards, false, &guard::empty), 1);
     guards.clear();
-    EXPECT_TRUE(adopt(worker, text).empty());
+    EXPECT_TRUE(adopt(worker, offer).empty());
 }
 
-TEST_P(HandOff, LateTextHarmsNobody) {
-    const auto text = lock_on(redis).acquire().hand_off(50ms);
+TEST_P(HandOff, ExpiredOfferDoesNotAffectTheNextHolder) {
+    const auto offer = lock_on(redis).acquire().hand_off(50ms);
     auto next = lock_on(redis).try_acquire_for(20s);
-    EXPECT_TRUE(adopt(worker, text).empty());
+    EXPECT_TRUE(adopt(worker, offer).empty());
     EXPECT_TRUE(next.extend());
 }
 
-TEST_P(HandOff, GarbledTextOrThatOfAnotherLockIsRefused) {
-    const auto text = lock_on(redis).acquire().hand_off(1min);
-    for (std::size_t i = 0; i < text.size(); ++i) {
-        auto garbled = text;
+TEST_P(HandOff, RejectsACorruptOfferOrOneForAnotherLock) {
+    const auto offer = lock_on(redis).acquire().hand_off(1min);
+    for (std::size_t i = 0; i < offer.size(); ++i) {
+        auto garbled = offer;
         garbled[i] = garbled[i] == '1' ? '2' : '1';
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return adopt(worker, garbled); })) << garbled;
-        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return adopt(worker, text.substr(0, i)); })) << i;
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return adopt(worker, offer.substr(0, i)); })) << i;
     }
-    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return adopt(worker, text, "other"); }));
-    EXPECT_FALSE(adopt(worker, text).empty());
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return adopt(worker, offer, "other"); }));
+    EXPECT_FALSE(adopt(worker, offer).empty());
 }
 
-TEST_P(HandOff, LostReplyCostsNeitherSideTheLock) {
+TEST_P(HandOff, SurvivesALostReplyOnEitherSide) {
     warm_up(through);
     auto first = lock_on(through).acquire();
     proxy.swallow_reply("EVALSHA", ending::reset);
-    const auto text = first.hand_off(1min);
+    const auto offer = first.hand_off(1min);
     proxy.swallow_reply("EVALSHA", ending::reset);
-    auto second = adopt(through, text);
+    auto second = adopt(through, offer);
     EXPECT_TRUE(second.extend());
     EXPECT_TRUE(std::ranges::equal(second.permit_numbers(), first.permit_numbers()));
 }
 
-TEST_P(HandOff, NothingThatTheFirstHolderHasSentChangesTheLock) {
+TEST_P(HandOff, DelayedRequestsOfTheFirstHolderHaveNoEffect) {
     auto first = lock_on(through).acquire();
     ASSERT_TRUE(first.extend(2h));
-    const auto text = first.hand_off(1h);
+    const auto offer = first.hand_off(1h);
     const auto release = lease_of(first)->context().commands_of().release(lease_of(first)->owner());
     const auto send_all_again = [&] {
         for (const auto& late : proxy.commands())
@@ -106,7 +106,7 @@ TEST_P(HandOff, NothingThatTheFirstHolderHasSentChangesTheLock) {
     };
     send_all_again();
     EXPECT_THAT(lock_on(worker).inspect().remaining(), AllOf(::testing::Gt(59min), ::testing::Le(1h)));
-    auto second = adopt(worker, text);
+    auto second = adopt(worker, offer);
     send_all_again();
     EXPECT_LE(lock_on(worker).inspect().remaining(), 10s);
     EXPECT_EQ(second.release(), release_result::released);
@@ -122,39 +122,39 @@ TEST_P(HandOff, GuardIsFalseBeforeTheRequestIsSent) {
     proxy.let_go();
 }
 
-TEST_P(HandOff, ThatIsNotConfirmedFreesTheLock) {
-    const client hasty{proxy.url() + short_timeouts};
-    warm_up(hasty);
-    auto first = lock_on(hasty).acquire();
+TEST_P(HandOff, FreesTheLockIfUnconfirmed) {
+    const client impatient{proxy.url() + short_timeouts};
+    warm_up(impatient);
+    auto first = lock_on(impatient).acquire();
     proxy.black_hole(direction::to_client);
     EXPECT_TRUE(thrown_by([&] { return first.hand_off(1h); }));
     proxy.pass();
     EXPECT_FALSE(lock_on(worker).try_acquire_for(30s).empty());
 }
 
-TEST_P(HandOff, AdoptionAfterTheEndOfTheClientThrowsAndLeavesTheOffer) {
-    const auto text = lock_on(redis).acquire().hand_off(1min);
+TEST_P(HandOff, AdoptionWithADestroyedClientThrowsAndKeepsTheOffer) {
+    const auto offer = lock_on(redis).acquire().hand_off(1min);
     std::optional<client> ended{std::in_place, server.url()};
     const mutex lock{*ended, "thing"};
     const auto permits = permits_on(*ended);
     ended.reset();
     EXPECT_TRUE(
-        fails_with(errc::stopped, [&] { return GetParam() == "mutex" ? lock.adopt(text) : permits.adopt(text); }));
-    EXPECT_FALSE(adopt(worker, text).empty());
+        fails_with(errc::stopped, [&] { return GetParam() == "mutex" ? lock.adopt(offer) : permits.adopt(offer); }));
+    EXPECT_FALSE(adopt(worker, offer).empty());
 }
 
-TEST_P(HandOff, OfALockThatIsGoneThrows) {
+TEST_P(HandOff, ThrowsIfTheLockIsLost) {
     auto first = lock_on(redis).acquire();
     raw.must({"FLUSHALL"});
     EXPECT_THROW(static_cast<void>(first.hand_off(1min)), lease_lost);
     EXPECT_THROW(static_cast<void>(first.hand_off(1min)), lease_lost);
 }
 
-TEST_P(HandOff, ThatArrivesAfterItsClientHasEndedLastsOnlyOneTtl) {
+TEST_P(HandOff, LastsOnlyOneTtlIfDeliveredAfterItsClientIsDestroyed) {
     {
-        const client hasty{proxy.url() + short_timeouts};
-        warm_up(hasty);
-        auto first = lock_on(hasty).acquire();
+        const client impatient{proxy.url() + short_timeouts};
+        warm_up(impatient);
+        auto first = lock_on(impatient).acquire();
         proxy.hold("EVALSHA");
         proxy.refuse_connections();
         EXPECT_TRUE(error_of([&] { return first.hand_off(1h); }).in_doubt());
@@ -164,21 +164,21 @@ TEST_P(HandOff, ThatArrivesAfterItsClientHasEndedLastsOnlyOneTtl) {
     EXPECT_LE(lock_on(worker).inspect().remaining(), 10s);
 }
 
-TEST_P(HandOff, ReturnsItsStringIfOnlyTheLengtheningIsInDoubt) {
+TEST_P(HandOff, ReturnsTheOfferIfOnlyItsExtensionIsInDoubt) {
     warm_up(through);
     auto first = lock_on(through).acquire();
     proxy.hold_reply(nth(2, "EVALSHA"));
     proxy.refuse_connections();
-    const auto text = first.hand_off(1h);
+    const auto offer = first.hand_off(1h);
     EXPECT_TRUE(proxy.wait_until_held(1s));
-    EXPECT_FALSE(adopt(worker, text).empty());
+    EXPECT_FALSE(adopt(worker, offer).empty());
 }
 
 TEST_P(HandOff, AdoptionInDoubtDoesNotReleaseTheLock) {
     warm_up(through);
-    const auto text = lock_on(redis).acquire().hand_off(1h);
+    const auto offer = lock_on(redis).acquire().hand_off(1h);
     proxy.black_hole(direction::to_client);
-    EXPECT_TRUE(error_of([&] { return adopt(through, text); }).in_doubt());
+    EXPECT_TRUE(error_of([&] { return adopt(through, offer); }).in_doubt());
     proxy.pass();
     EXPECT_TRUE(lock_on(worker).try_acquire_for(500ms).empty());
 }

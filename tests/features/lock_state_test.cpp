@@ -1,4 +1,4 @@
-// The functions for operators: inspect(), find_locks() and force_release().
+// Tests the administrative functions inspect(), find_locks() and force_release().
 #include <unistd.h>
 
 #include "features/mutex_fixture.hpp"
@@ -16,7 +16,7 @@ protected:
     }
 };
 
-TEST_F(LockState, NamesTheHolderTheTimeLeftAndWhetherSomebodyWaits) {
+TEST_F(LockState, ReportsHolderRemainingTimeAndWaiters) {
     const auto free = lock_with().inspect();
     EXPECT_EQ(free.name, lock_key);
     EXPECT_FALSE(free.held() || free.waiters || free.never_expires());
@@ -37,13 +37,14 @@ TEST_F(LockState, NamesTheHolderTheTimeLeftAndWhetherSomebodyWaits) {
     EXPECT_TRUE(lock_with().inspect().waiters);
 }
 
-TEST_F(LockState, OfAnotherTypeIsAnErrorThatNamesTheKey) {
+TEST_F(LockState, WrongTypeErrorNamesTheKey) {
     make_wrong_type(server, lock_key);
     EXPECT_TRUE(fails_with(errc::wrong_type, lock_key, [&] { return lock_with().inspect(); }));
 }
 
-// Of another program, or set by hand. Nobody repairs, shortens or takes it, whatever times its value names.
-TEST_F(LockState, OfALockWithoutTtlLastsForEver) {
+// A key without a TTL was set by another program or by an operator. The library must not expire or overwrite it, even
+// if its value looks like a timestamp.
+TEST_F(LockState, LockWithoutTtlNeverExpires) {
     for (const std::string value : {"foreign", "1000|1000|1000", "a value with a dash at offset 32-"}) {
         raw.set(lock_key, value);
         const auto seen = lock_with().inspect();
@@ -89,7 +90,7 @@ TEST_F(LockState, ForceReleaseWakesAWaiter) {
     const waiter next{other->lock};
     ASSERT_TRUE(asleep(1));
     EXPECT_TRUE(lock_with().force_release());
-    EXPECT_TRUE(next.granted_within(woken));
+    EXPECT_TRUE(next.granted_within(wake_timeout));
     EXPECT_EQ(held.release(), release_result::taken);
 }
 
@@ -123,7 +124,7 @@ TEST_F(LockState, ForceReleaseDeletesAnyValue) {
     EXPECT_FALSE(lock_with().force_release());
 }
 
-TEST_F(LockState, ShowsNeitherHelperKeysNorNumbersOfPlainPermits) {
+TEST_F(LockState, OmitsHelperKeysAndNumbersOfUnnumberedPermits) {
     const auto permits = semaphore{redis, "calls", 3}.weighted(2).acquire();
     const auto writer = shared_mutex{redis, "{shop}:7"}.acquire();
     const auto found = find_locks(redis, "*");
@@ -139,7 +140,8 @@ TEST_F(LockState, LockThatCannotBeReadIsNotShownAsFree) {
     EXPECT_TRUE(fails_with(errc::no_permission, lock_key, [&] { return find_locks(blind); }));
 }
 
-// If they expired, the next holder would get a number that is in use, or a fence that outdates a reader.
+// If the helper keys expired early, a semaphore would lose its limit, and a new reader would get a fencing token that
+// invalidates the existing readers.
 TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
     const auto use_briefly = [&] {
         EXPECT_TRUE(semaphore(redis, "a", 2, {.numbered = true}).acquire());

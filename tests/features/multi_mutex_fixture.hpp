@@ -1,4 +1,4 @@
-// multi_fixture: the base of the tests of several names at once.
+// The base fixture of the multi_mutex tests.
 //
 //     using MultiMutex = multi_fixture;
 //     TEST_F(MultiMutex, TakesAllOrNone) { const auto held = others({"b"}).acquire(); ... }
@@ -8,7 +8,7 @@ namespace tranca::testing {
 
 using names = std::vector<std::string>;
 
-/// Some names: one as a mutex, more as a multi_mutex.
+/// Returns a mutex for a single name, or a multi_mutex for several.
 [[nodiscard]] inline acquirable lock_on(const client& redis, const names& all, const lease_options& lease = {}) {
     if (all.size() == 1) return mutex{redis, all.front(), {.lease = lease}};
     return multi_mutex{redis, all, {.lease = lease}};
@@ -20,10 +20,10 @@ protected:
         return {redis, {"a", "b"}, {.lease = lease, .label = "me"}};
     }
 
-    /// As another process would have it.
-    [[nodiscard]] acquirable others(const names& all) const { return lock_on(stranger, all); }
+    /// Returns a lock on a second client, which simulates another process.
+    [[nodiscard]] acquirable others(const names& all) const { return lock_on(other_client, all); }
 
-    /// The keys of all locks, without their helper keys.
+    /// Returns the keys of all locks, without their helper keys.
     [[nodiscard]] names locked_keys() {
         auto keys = raw.keys();
         std::erase_if(keys, is_helper_key);
@@ -31,7 +31,7 @@ protected:
     }
 
     client redis{server.url()};
-    client stranger{server.url()};
+    client other_client{server.url()};
 };
 
 }  // namespace tranca::testing

@@ -1,4 +1,5 @@
-// All names or none: whom they keep out, their fences, and what is left once one of them is lost.
+// Tests that a multi_mutex acquires all of its names or none, issues a fencing token for each, and cleans up if one is
+// lost.
 #include <tranca/detail/protocol/fence.hpp>
 
 #include "features/multi_mutex_fixture.hpp"
@@ -24,7 +25,7 @@ TEST_F(MultiMutex, TakesAllNamesOrNone) {
 TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
     const auto held = both().acquire();
     for (const std::string name : {"a", "b"}) {
-        const auto seen = mutex{stranger, name}.inspect();
+        const auto seen = mutex{other_client, name}.inspect();
         EXPECT_TRUE(seen.held());
         EXPECT_EQ(seen.label(), "me");
         EXPECT_GT(seen.remaining(), 5s);
@@ -32,8 +33,8 @@ TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
     EXPECT_EQ(find_locks(redis).size(), 2u);
 }
 
-TEST_F(MultiMutex, InspectListsFirstTheHolderThatEndsFirst) {
-    const auto lasting = lock_on(stranger, {"a"}, {.ttl = 1h}).acquire();
+TEST_F(MultiMutex, InspectSortsHoldersByExpiry) {
+    const auto lasting = lock_on(other_client, {"a"}, {.ttl = 1h}).acquire();
     const auto brief = others({"b"}).acquire();
     const auto holders = both().inspect().holders;
     ASSERT_EQ(holders.size(), 2U);
@@ -48,7 +49,7 @@ TEST_F(MultiMutex, ReleaseAfterOfALostLeaseFreesTheOtherNames) {
     EXPECT_THAT(locked_keys(), IsEmpty());
 }
 
-TEST_F(MultiMutex, HasAGrowingFenceForEachName) {
+TEST_F(MultiMutex, IssuesAnIncreasingFencingTokenForEachName) {
     std::map<std::string, std::uint64_t> last;
     const auto expect_next = [&](const names& some) {
         const auto held = others(some).acquire();
@@ -62,7 +63,7 @@ TEST_F(MultiMutex, HasAGrowingFenceForEachName) {
     for (int i = 0; i < 5; ++i)
         for (const names& some : {names{"a", "b"}, {"a"}, {"b", "c"}, {"c", "a"}, {"b"}})
             expect_next(some);
-    // The last fence of one name is an hour ahead, as after a failover to a server whose clock is behind.
+    // Puts the last fencing token of one name an hour ahead, as after a failover to a server with a slow clock.
     const auto id = fence_id(1h);
     raw.must({"XADD", helper_key("lock:b", "fences"), id, "f", "1"});
     last["b"] = fence_of(id);
@@ -70,7 +71,7 @@ TEST_F(MultiMutex, HasAGrowingFenceForEachName) {
     expect_next({"a"});
 }
 
-TEST_F(MultiMutex, CountsANameGivenTwiceOnce) {
+TEST_F(MultiMutex, IgnoresDuplicateNames) {
     for (const names& some : {names{"a", "a", "b", "a"}, {"a", "a"}}) {
         auto held = multi_mutex{redis, some}.acquire();
         EXPECT_TRUE(held.extend());
@@ -79,7 +80,7 @@ TEST_F(MultiMutex, CountsANameGivenTwiceOnce) {
     }
 }
 
-TEST_F(MultiMutex, TakesUpToAHundredNames) {
+TEST_F(MultiMutex, AcceptsUpToAHundredNames) {
     names all;
     for (int i = 0; i < 100; ++i)
         all.push_back("n" + std::to_string(i));
@@ -95,7 +96,7 @@ TEST_F(MultiMutex, TakesUpToAHundredNames) {
     }
 }
 
-// Whatever has become of one name, the others are neither kept nor left behind, and what is there now stays.
+// However one name is lost, the release must free the others and leave the lost key's new value untouched.
 TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
     struct loss {
         const char* how;
@@ -107,7 +108,7 @@ TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
         {"expired", [&](const auto& name) { raw.del("lock:" + name); }, release_result::expired, 0},
         {"released by force",
          [&](const auto& name) {
-             mutex{stranger, name}.force_release();
+             mutex{other_client, name}.force_release();
          },
          release_result::expired, 0},
         {"taken", [&](const auto& name) { raw.set("lock:" + name, "foreign", 60s); }, release_result::taken, 1},
@@ -130,7 +131,7 @@ TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
         }
 }
 
-TEST_F(MultiMutex, IsRenewedAtAllNamesUntilOneIsLost) {
+TEST_F(MultiMutex, RenewsAllNamesUntilOneIsLost) {
     const auto held = both({.ttl = 30s, .renew_every = 50ms}).acquire();
     const auto lost = held.lost();
     for (const std::string key : {"lock:a", "lock:b"}) {
@@ -152,7 +153,7 @@ TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     }
 }
 
-TEST_F(MultiMutex, FencesOfManyGrantsStillGrowAfterTheirKeysAreLost) {
+TEST_F(MultiMutex, FencingTokensIncreaseAfterManyGrantsAndAFlush) {
     const auto lock = both();
     std::optional<std::uint64_t> last;
     for (int i = 0; i < 1'000; ++i)
@@ -182,7 +183,7 @@ TEST_F(MultiMutex, DoesNotDeadlockWithAHolderOfSingleLocks) {
     EXPECT_FALSE(waiter.get().empty());
 }
 
-TEST_F(MultiMutex, StartsAnewIfAKeptNameWasLostDuringTheWait) {
+TEST_F(MultiMutex, RestartsIfAHeldNameIsLostDuringTheWait) {
     auto blocker = others({"b"}).acquire();
     auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
     EXPECT_TRUE(asleep(1));
@@ -194,7 +195,7 @@ TEST_F(MultiMutex, StartsAnewIfAKeptNameWasLostDuringTheWait) {
     EXPECT_TRUE(held.extend());
 }
 
-TEST_F(MultiMutex, LeaseOfEveryNameLastsAsLongAsTheGuardSays) {
+TEST_F(MultiMutex, EveryKeyLastsAtLeastUntilSafeUntil) {
     auto blocker = others({"b"}).acquire();
     auto waiter = std::async(std::launch::async, [&] { return both({.ttl = 60s, .margin = 0ms}).acquire(); });
     EXPECT_TRUE(asleep(1));
@@ -206,14 +207,14 @@ TEST_F(MultiMutex, LeaseOfEveryNameLastsAsLongAsTheGuardSays) {
     }
 }
 
-TEST_F(MultiMutex, KeyOfAnotherTypeIsAnErrorAlsoForATry) {
+TEST_F(MultiMutex, TryAcquireThrowsForAKeyOfAnotherType) {
     make_wrong_type(server, "lock:b");
     EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire(); }));
     EXPECT_EQ(raw.exists("lock:a"), 0);
 }
 
-// Otherwise its first name would expire during each wait that is longer than the ttl, and it would starve.
-TEST_F(MultiMutex, RenewsTheNamesThatItKeepsWhateverItsLeaseOptions) {
+// Without renewal, the first name would expire during every wait longer than the TTL, and the waiter would starve.
+TEST_F(MultiMutex, RenewsHeldNamesWhileWaitingEvenIfRenewalIsDisabled) {
     const auto taken = others({"b"}).acquire();
     monitor_reader monitor{server};
     const std::jthread waiter{[&](const std::stop_token& stop) {
@@ -236,7 +237,7 @@ TEST_F(MultiMutexFence, ExceedsThatOfAHolderDuringItsWait) {
     const auto kept = raw.get("lock:a").value_or("");
     first.force_release();
     const auto between = first.acquire().fence();
-    raw.set("lock:a", kept, 10s);  // as a delayed copy of its request would
+    raw.set("lock:a", kept, 10s);  // Simulates a delayed duplicate of the waiter's request.
     second.release();
     EXPECT_GT(waiter.get().fence("a"), between);
 }

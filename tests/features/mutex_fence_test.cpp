@@ -1,4 +1,5 @@
-// Fences grow with every grant, whatever the server forgets; and a resource that checks them.
+// Tests that fencing tokens increase with every grant, even after data loss, and that fenced_read() and fenced_write()
+// reject stale ones.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -6,39 +7,39 @@ namespace {
 
 class Fence : public mutex_fixture {
 protected:
-    /// Of one more acquisition.
+    /// Acquires and releases the lock, and returns the fencing token that was issued.
     [[nodiscard]] static std::uint64_t next(const mutex& lock) { return lock.acquire().fence().value_or(0); }
 
-    /// As if the last grant had been made when the server's clock was ahead of now.
+    /// Simulates an earlier grant that was made while the server's clock was `by` ahead.
     void set_ahead(milliseconds by) {
         raw.must({"XADD", fence_key, "MAXLEN", "0", std::to_string(wall_time() + by.count()) + "-5", "f", "1"});
     }
 };
 
-TEST_F(Fence, GrowsWhenTheServerHasForgottenEverything) {
+TEST_F(Fence, IncreasesAfterTheServerLosesAllData) {
     const auto first = next(lock_with());
-    EXPECT_GT(raw.pttl(fence_key), 20'000);  // client_options::max_clock_setback
+    EXPECT_GT(raw.pttl(fence_key), 20'000);  // The TTL is client_options::max_clock_setback.
     EXPECT_LE(raw.pttl(fence_key), 30'000);
     raw.flush();
-    std::this_thread::sleep_for(2ms);  // a fence is the server's time, in milliseconds
+    std::this_thread::sleep_for(2ms);  // Fencing tokens are derived from the server time in milliseconds.
     const auto second = next(lock_with());
     EXPECT_GT(second, first);
     server.restart();
     EXPECT_GT(next(another()->lock), second);
 }
 
-TEST_F(Fence, GrowsAfterTheClockWasSetBack) {
+TEST_F(Fence, IncreasesAfterTheClockIsSetBack) {
     set_ahead(600s);
     auto last = next(lock_with());
     set_ahead(601s);
-    for (int i = 0; i < 200; ++i) {  // more than there is room for in a millisecond
+    for (int i = 0; i < 200; ++i) {  // This is more fencing tokens than fit into one millisecond.
         const auto number = next(lock_with());
         EXPECT_GT(number, last);
         last = number;
     }
 }
 
-TEST_F(Fence, ThatCannotBeMadeLeavesNoLock) {
+TEST_F(Fence, FailureToIssueLeavesNoLock) {
     make_wrong_type(server, fence_key);
     for (const auto wait : {0ms, 500ms}) {
         EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return lock_with().try_acquire_for(wait); }));
@@ -46,7 +47,7 @@ TEST_F(Fence, ThatCannotBeMadeLeavesNoLock) {
     }
 }
 
-TEST_F(Fence, IsAbsentWhereItIsTurnedOff) {
+TEST_F(Fence, IsAbsentIfFencingIsDisabled) {
     const auto held = mutex{redis, "thing", {.fencing = fencing::off}}.acquire();
     EXPECT_FALSE(held.fence());
     EXPECT_EQ(raw.exists(fence_key), 0);
@@ -54,8 +55,9 @@ TEST_F(Fence, IsAbsentWhereItIsTurnedOff) {
 
 using FencedResource = mutex_fixture;
 
-// If only writes were compared, an update would be lost: the old holder reads, the new one reads, the old one writes.
-TEST_F(FencedResource, RefusesEveryHolderButTheNewest) {
+// Reads must record their fencing token too. Otherwise an update would be lost if the old holder wrote after the new
+// one had read.
+TEST_F(FencedResource, RejectsStaleFencingTokens) {
     EXPECT_FALSE(fenced_read(redis, "ledger", 1).value);
     EXPECT_TRUE(fenced_write(redis, "ledger", 1, ""));
     EXPECT_EQ(fenced_read(redis, "ledger", 2).value, "");
@@ -70,7 +72,7 @@ TEST_F(FencedResource, RefusesEveryHolderButTheNewest) {
     EXPECT_FALSE(fenced_write(redis, "ledger", largest - 1, "one less"));
 }
 
-TEST_F(FencedResource, WriteIsInDoubtIfItCannotBeRepeated) {
+TEST_F(FencedResource, WriteIsInDoubtIfItCannotBeRetried) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     ASSERT_TRUE(fenced_write(through, "ledger", 1, "one"));
@@ -81,7 +83,7 @@ TEST_F(FencedResource, WriteIsInDoubtIfItCannotBeRepeated) {
     EXPECT_TRUE(failure.in_doubt()) << failure.what();
 }
 
-TEST_F(FencedResource, OfAnotherTypeIsAnErrorThatNamesIt) {
+TEST_F(FencedResource, WrongTypeErrorNamesTheKey) {
     make_wrong_type(server, "ledger");
     EXPECT_TRUE(fails_with(errc::wrong_type, "ledger", [&] { return fenced_write(redis, "ledger", 1, "x"); }));
     EXPECT_TRUE(fails_with(errc::wrong_type, "ledger", [&] { return fenced_read(redis, "ledger", 1); }));

@@ -1,9 +1,9 @@
-// mutex_fixture: an empty server, a client that counts events, and the mutex "thing".
+// The base fixture of the mutex tests provides an empty server, a client that counts events, and the mutex "thing".
 //
 //     auto held = lock_with(lasting(1s)).acquire();
-//     const auto other = another();                     // as another process would have it
+//     const auto other = another();  // Simulates another process.
 //     waiter next{other->lock};
-//     ASSERT_TRUE(asleep(1));                           // on the server
+//     ASSERT_TRUE(asleep(1));  // The waiter is now queued on the server.
 //     held.release();
 //     EXPECT_TRUE(next.granted_within(1s));
 #pragma once
@@ -15,10 +15,10 @@ namespace tranca::testing {
 
 inline const std::string occupant = std::string(token::size, 'f') + "-another process";
 
-/// How soon a waiter is granted the lock that a release passes on: it would ask again by itself after 3 s.
-constexpr milliseconds woken = 1'500ms;
+/// The time within which a release must wake a waiter. Without a notification, the waiter would retry after 3 s.
+constexpr milliseconds wake_timeout = 1'500ms;
 
-/// `renew_every`: nullopt for a third of the TTL.
+/// Returns options with the given TTL. By default, the lease is renewed every third of it.
 [[nodiscard]] inline mutex_options lasting(milliseconds ttl, std::optional<milliseconds> renew_every = {}) {
     return {.lease = {.ttl = ttl, .renew_every = renew_every}};
 }
@@ -26,7 +26,7 @@ constexpr milliseconds woken = 1'500ms;
 [[nodiscard]] inline command_match extension() { return calling(detail::scripts::mutex_extend); }
 [[nodiscard]] inline command_match release() { return calling(scripts::mutex_release); }
 
-/// One acquisition on a thread of its own; stopped at the end of its scope.
+/// Runs one acquisition on its own thread. The destructor cancels it.
 class waiter {
 public:
     explicit waiter(const mutex& lock, milliseconds wait = 60s)
@@ -35,7 +35,7 @@ public:
           }} {}
     ~waiter() { stop.request_stop(); }
 
-    /// Does it sleep in the local queue? There is nothing else it could wait for.
+    /// Waits until the thread blocks, which means that it has joined the queue. Returns false if it never does.
     [[nodiscard]] bool is_queued() const { return thread_.sleeps(); }
     [[nodiscard]] fault stalled() { return thread_.stalled(); }
     [[nodiscard]] bool is_done() const { return thread_.done(); }
@@ -47,7 +47,7 @@ public:
     }
 
     std::stop_source stop;
-    guard held;  // this and the following once it is done
+    guard held;  // `held` and `failure` may be read once is_done() is true.
     std::optional<error> failure;
 
 private:
@@ -58,7 +58,7 @@ class mutex_fixture : public redis_fixture {
 protected:
     [[nodiscard]] mutex lock_with(const mutex_options& options = {}) const { return mutex{redis, "thing", options}; }
 
-    /// Another process: a client, and so a queue, of its own.
+    /// Simulates another process, which has its own client and therefore its own local queue.
     struct other_process {
         other_process(const std::string& url, const mutex_options& options)
             : redis(url, {.on_event = *events}), lock(redis, "thing", options) {}
@@ -71,7 +71,7 @@ protected:
         return std::make_unique<other_process>(server.url(), options);
     }
 
-    /// What the next thread of this process is given.
+    /// Releases `held` while another thread waits for `to`, and returns that thread's guard.
     [[nodiscard]] static guard passed_on(guard held, const mutex& to) {
         waiter next{to};
         EXPECT_TRUE(next.is_queued());
@@ -83,14 +83,14 @@ protected:
     [[nodiscard]] bool exists() { return raw.exists(lock_key) == 1; }
     [[nodiscard]] std::int64_t expires_at() { return raw.expires_at(lock_key); }
 
-    /// What the acquire and the release of another process do.
+    /// occupy() and vacate() simulate an acquire and a release by another process.
     void occupy(milliseconds ttl = 60s) { raw.set(lock_key, occupant, ttl); }
     void vacate() {
         raw.must({"EVAL", std::string{scripts::mutex_release.text}, "4", lock_key, helper_key(lock_key, "queue"),
                   helper_key(lock_key, "tickets"), fence_key, occupant});
     }
 
-    /// Until so many leases more were renewed: the next renewal is a whole period away.
+    /// Waits for `more` further renewals, after which the next one is a full interval away.
     [[nodiscard]] bool renewed(std::uint64_t more = 1) const {
         const auto before = events->count(event::kind::renewed);
         return eventually(10s, [&] { return events->count(event::kind::renewed) >= before + more; });

@@ -1,5 +1,5 @@
-// Threads of one process queue inside it: one waiter on the server, first come first served, and a lock that is passed
-// on costs no command. A server failure reaches every queued thread.
+// Tests the local FIFO queue in which the threads of one client wait for a mutex. Only one of them waits on the server,
+// but a server failure must reach them all.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -9,7 +9,7 @@ class LocalQueue : public mutex_fixture {
 protected:
     using threads = std::vector<std::unique_ptr<sleeping_thread>>;
 
-    /// So many threads, each in the queue before the next one comes.
+    /// Starts `count` threads, waiting for each to join the queue before starting the next.
     template <class Body>
     void queue(threads& all, std::size_t count, Body body) {
         for (std::size_t i = 0; i < count; ++i) {
@@ -18,7 +18,7 @@ protected:
         }
     }
 
-    /// How many of eight threads that ask at once get an exception.
+    /// Lets eight threads try to acquire simultaneously, and returns how many of them got an exception.
     [[nodiscard]] static int count_failures(const mutex& lock, milliseconds wait) {
         std::atomic<int> failed{0}, ready{0};
         {
@@ -35,7 +35,7 @@ protected:
     }
 };
 
-TEST_F(LocalQueue, CostsOneWaiterOnTheServer) {
+TEST_F(LocalQueue, HasOnlyOneWaiterOnTheServer) {
     const auto lock = lock_with();
     occupy();
     std::atomic<int> granted{0};
@@ -50,10 +50,10 @@ TEST_F(LocalQueue, CostsOneWaiterOnTheServer) {
     EXPECT_TRUE(eventually(10s, [&] { return granted == 12; }));
 }
 
-TEST_F(LocalQueue, IsFirstComeFirstServed) {
+TEST_F(LocalQueue, GrantsInFifoOrder) {
     const auto lock = lock_with(lasting(60s));
     auto held = lock.acquire();
-    std::vector<std::size_t> order;  // written by the holder only
+    std::vector<std::size_t> order;  // Protected by the lock under test.
     {
         threads all;
         queue(all, 8, [&](std::size_t i) {
@@ -78,14 +78,14 @@ TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
     EXPECT_EQ(second.inspect().label(), "the second");
 }
 
-// Its reply would come seconds later, when the first thread asks again.
+// The attempt must not wait for the first thread's next retry, which is seconds away.
 TEST_F(LocalQueue, AttemptReturnsInTimeWhileAnotherThreadSleeps) {
     const auto lock = lock_with();
     occupy();
     const waiter sleeping{lock};
     ASSERT_TRUE(asleep(1));
     for (const auto wait : {0ms, 100ms})
-        EXPECT_TRUE(takes_between(0ms, wait + woken, [&] { EXPECT_TRUE(lock.try_acquire_for(wait).empty()); }));
+        EXPECT_TRUE(takes_between(0ms, wait + wake_timeout, [&] { EXPECT_TRUE(lock.try_acquire_for(wait).empty()); }));
 }
 
 // The last reply to the sleeping thread says nothing about a server that froze afterwards.
@@ -114,7 +114,7 @@ TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
             while (!stop.stop_requested()) {
                 const auto held = lock.acquire();
                 ++turns;
-                std::this_thread::sleep_for(200us);  // its work
+                std::this_thread::sleep_for(200us);  // Simulates work.
             }
         });
     const auto other = another();
@@ -128,12 +128,12 @@ TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
         EXPECT_TRUE(eventually(10s, [&] { return next.done() || !tickets_on(raw).empty(); }));
         const auto at_sleep = turns.load();
         EXPECT_TRUE(next.done_within(20s));
-        // 64 passed on, the one before them, and the thread that acquires first after them.
+        // One grant serves at most 65 local holders, and the greedy client may win one more grant before the waiter.
         EXPECT_LE(at_grant - std::min(at_grant.load(), at_sleep), 2u * 65);
     }
 }
 
-// A listener may be waiting for the very thread that is next.
+// A lost() callback may itself be waiting for the next thread in the queue.
 TEST_F(LocalQueue, IsNotBlockedByALostLeaseOrItsCallback) {
     for (const bool is_renewed : {false, true}) {
         const auto lock = lock_with(is_renewed ? lasting(60s, 200ms) : lasting(1500ms, 0ms));
@@ -147,7 +147,7 @@ TEST_F(LocalQueue, IsNotBlockedByALostLeaseOrItsCallback) {
     }
 }
 
-// The one that waits on the server for all of them gives up: the next in the queue takes its place there.
+// Only the first thread waits on the server, so the next one must replace it there.
 TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
     const auto lock = lock_with();
     occupy();
@@ -159,7 +159,7 @@ TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
     EXPECT_TRUE(first.done_within(10s));
     ASSERT_TRUE(asleep(1));
     vacate();
-    EXPECT_TRUE(second.granted_within(woken));
+    EXPECT_TRUE(second.granted_within(wake_timeout));
 }
 
 TEST_F(LocalQueue, IsEmptyInAForkedChild) {
@@ -170,7 +170,7 @@ TEST_F(LocalQueue, IsEmptyInAForkedChild) {
     child_process child{[&] {
         EXPECT_TRUE(lock.try_acquire().empty());
         EXPECT_TRUE((mutex{redis, "of the child"}.try_acquire()));
-        EXPECT_TRUE(lock.try_acquire_for(20s));  // it waits for its parent like any other process
+        EXPECT_TRUE(lock.try_acquire_for(20s));  // The child waits for its parent like any other process.
     }};
     ASSERT_TRUE(asleep(1));
     EXPECT_FALSE(next.is_done());
@@ -184,7 +184,7 @@ TEST_F(LocalQueue, EveryThreadFailsIfTheServerIsDownOrFrozen) {
     const client own{server.url() + short_timeouts};
     const mutex lock{own, "thing"};
     occupy();
-    EXPECT_EQ(count_failures(lock, 0ms) + count_failures(lock, 100ms), 0) << "it is only taken";
+    EXPECT_EQ(count_failures(lock, 0ms) + count_failures(lock, 100ms), 0) << "a busy lock is not an error";
     for (const auto& begin : {unreachable, frozen}) {
         const auto state = begin(server);
         for (const auto wait : {0ms, 100ms, 500ms})
@@ -216,7 +216,7 @@ TEST_F(LocalQueue, DoesNotPassOnALockThatAnotherProcessTook) {
     EXPECT_TRUE(throughout(200ms, [&] { return !is_granted; }));
 }
 
-TEST_F(LocalQueue, TurnOfAStalledThreadMovesOn) {
+TEST_F(LocalQueue, SkipsAStalledThread) {
     const auto lock = lock_with(lasting(1s));
     occupy();
     waiter first{lock};
@@ -228,8 +228,9 @@ TEST_F(LocalQueue, TurnOfAStalledThreadMovesOn) {
     EXPECT_TRUE(second.granted_within(generous_timeout));
 }
 
-// On a busy machine the 100 ms for passing it on may be over. Then the stalled thread gets the turn instead.
-TEST_F(LocalQueue, LeaseThatIsPassedToAStalledThreadMovesOn) {
+// On a busy machine, the 100 ms window for passing the lease on locally may have closed. The stalled thread then gets
+// the turn to wait on the server instead.
+TEST_F(LocalQueue, ReclaimsALeasePassedToAStalledThread) {
     const auto lock = lock_with(lasting(1s));
     occupy();
     waiter first{lock};
@@ -243,7 +244,7 @@ TEST_F(LocalQueue, LeaseThatIsPassedToAStalledThreadMovesOn) {
     EXPECT_TRUE(another()->lock.try_acquire_for(generous_timeout));
 }
 
-TEST_F(LocalQueue, ExtensionDoesNotProlongTheTimeForPassingItOn) {
+TEST_F(LocalQueue, ExtensionDoesNotProlongTheLocalHandOverWindow) {
     const auto lock = lock_with();
     auto held = lock.acquire();
     const auto first_owner = raw.get(lock_key);
@@ -251,7 +252,7 @@ TEST_F(LocalQueue, ExtensionDoesNotProlongTheTimeForPassingItOn) {
     EXPECT_TRUE(throughout(150ms, [&] { return held.extend(); }));
     held.release();
     ASSERT_TRUE(next.granted_within(generous_timeout));
-    EXPECT_NE(raw.get(lock_key), first_owner) << "the server has not had a say";
+    EXPECT_NE(raw.get(lock_key), first_owner) << "the lock should have been reacquired from the server";
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The loss of a lease that is renewed: found by the next renewal, and reported with its reason.
+// Tests that the next renewal detects a lost lease and reports the reason. Also tests release_after().
 #include "features/mutex_fixture.hpp"
 
 #include <tranca/detail/runtime/lease.hpp>
@@ -8,7 +8,7 @@ namespace {
 
 class MutexLoss : public mutex_fixture {
 protected:
-    /// All events of `own`, once there is one of this kind.
+    /// Waits until `own` has an event of the given kind, and returns the whole log.
     [[nodiscard]] static std::string events_until(event::kind what, const event_log& own) {
         EXPECT_TRUE(eventually(10s, [&] { return own.count(what) > 0; }));
         return own.text();
@@ -17,8 +17,8 @@ protected:
     event_log log;
 };
 
-// So long a lease that only a renewal can find out in time.
-TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
+// The lease is so long that only a renewal can detect the loss in time.
+TEST_F(MutexLoss, IsDetectedByTheNextRenewalAndReportsTheReason) {
     const std::vector<std::pair<std::string, std::function<void()>>> cases{
         {"key was gone", [&] { raw.del(lock_key); }},
         {"another owner", [&] { occupy(); }},
@@ -33,12 +33,12 @@ TEST_F(MutexLoss, IsFoundByTheNextRenewalWithItsReason) {
         EXPECT_TRUE(loss.reported_within(5s)) << reason;
         EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(reason));
         EXPECT_EQ(held.release(), seen == "none" ? release_result::expired : release_result::taken);
-        EXPECT_EQ(raw.must({"TYPE", lock_key}), seen) << "it was touched";
+        EXPECT_EQ(raw.must({"TYPE", lock_key}), seen) << "the release modified the key";
         raw.del(lock_key);
     }
 }
 
-// Nothing watches a lease that has neither renewals nor listeners.
+// No timer watches a lease that is not renewed until lost() is called.
 TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
     const client own{server.url(), log.options()};
     const auto held = mutex{own, "thing", {.lease = {.ttl = 1s, .renew_every = 0ms}}}.acquire();
@@ -50,7 +50,7 @@ TEST_F(MutexLoss, IsReportedOnceIfLostIsFirstCalledAfterTheLeaseEnded) {
     EXPECT_THAT(log.text(), HasSubstr("the lease ended"));
 }
 
-// The key may be there, with other holders.
+// The message must not claim that the key is missing, because a semaphore may still have other holders.
 TEST_F(MutexLoss, LostPermitIsReportedAsNoLongerHeld) {
     const client own{server.url(), log.options()};
     const auto held = semaphore{own, "thing", 2, {.lease = {.ttl = 60s, .renew_every = 200ms}}}.acquire();
@@ -65,7 +65,7 @@ TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(std::to_string(server.port())));
 }
 
-TEST_F(MutexLoss, RefusedRenewalIsReportedBeforeTheLoss) {
+TEST_F(MutexLoss, RejectedRenewalIsReportedBeforeTheLoss) {
     const auto other = user_with(server, {"~*", "&*", "+@all"});
     const client own{other.url(), log.options()};
     const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
@@ -73,10 +73,9 @@ TEST_F(MutexLoss, RefusedRenewalIsReportedBeforeTheLoss) {
     EXPECT_THAT(events_until(event::kind::renewal_refused, log), HasSubstr("NOPERM"));
     EXPECT_TRUE(held);
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr("NOPERM"));
-    EXPECT_EQ(log.count(event::kind::renewal_refused), 1) << "it is tried again and again, and reported once";
+    EXPECT_EQ(log.count(event::kind::renewal_refused), 1) << "retries should not be reported again";
 }
 
-// Holders that leave the lock taken.
 using Holder = mutex_fixture;
 
 TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
@@ -85,13 +84,13 @@ TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
     const loss_watch loss{held};
     held.release_after(2500ms);
     EXPECT_TRUE(held.is_released());
-    EXPECT_TRUE(throughout(1500ms, [&] { return exists() && lock.try_acquire().empty(); })) << "longer than its ttl";
+    EXPECT_TRUE(throughout(1500ms, [&] { return exists() && lock.try_acquire().empty(); })) << "must outlast the TTL";
     EXPECT_TRUE(another()->lock.try_acquire_for(5s));
     EXPECT_EQ(loss.calls, 0);
 
     auto late = lock.acquire();
     ASSERT_TRUE(throughout(60ms, [&] { return !!late; }));
-    late.release_after(50ms);  // that is over
+    late.release_after(50ms);  // The lock has already been held for that long.
     EXPECT_FALSE(exists());
 }
 
@@ -108,7 +107,7 @@ TEST_F(Holder, ReleaseAfterReportsAnExpiredLease) {
     EXPECT_EQ(held.release_after(60s), release_result::expired);
 }
 
-TEST_F(Holder, UnconfirmedReleaseAfterIsRepeatedInTheBackground) {
+TEST_F(Holder, UnconfirmedReleaseAfterIsRetriedInTheBackground) {
     tcp_proxy proxy{server.tcp()};
     const client own{proxy.url() + short_timeouts};
     auto held = mutex{own, "thing", lasting(30s)}.acquire();

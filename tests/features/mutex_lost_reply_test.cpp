@@ -1,4 +1,4 @@
-// Lost replies during a wait and during a release. contract/unknown_outcome_test.cpp covers single attempts.
+// Tests lost replies during a wait or a release. contract/unknown_outcome_test.cpp covers single attempts.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -6,14 +6,14 @@ namespace {
 
 class LostReply : public mutex_fixture {
 protected:
-    void SetUp() override { ASSERT_TRUE(lock.acquire()); }  // the scripts and the rights are known then
+    void SetUp() override { ASSERT_TRUE(lock.acquire()); }  // Loads the scripts and checks permissions.
 
     tcp_proxy proxy{server.tcp()};
     client through{proxy.url() + short_timeouts};
     mutex lock{through, "thing", lasting(60s)};
 };
 
-// The notice is lost, and so are the replies to the next two requests.
+// The notification is lost, and so are the replies to the next two requests.
 TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
     occupy();
     waiter next{lock};
@@ -32,8 +32,8 @@ TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
     EXPECT_FALSE(exists());
 }
 
-// However often it is cut off in flight, and whether the server has run it or not.
-TEST_F(LostReply, ReleaseIsSentAgain) {
+// A release is retried however often its connection breaks, whether or not the server has already run it.
+TEST_F(LostReply, ReleaseIsRetried) {
     const client patient{proxy.url() + "?command_timeout=20s", {.on_event = *events}};
     const mutex mine{patient, "thing", lasting(60s)};
     for (const auto how : {ending::reset, ending::close}) {
@@ -56,7 +56,7 @@ TEST_F(LostReply, ReleaseIsSentAgain) {
     EXPECT_EQ(events->count(event::kind::release_expired), 0u);
 }
 
-// Whether this one or an earlier expiry had ended it cannot be known.
+// The retry cannot tell whether the first release freed the lock or the lease had already expired.
 TEST_F(LostReply, ReleaseIsUnknownIfAnotherOwnerHasTheLock) {
     auto held = lock.acquire();
     proxy.hold_reply(release());

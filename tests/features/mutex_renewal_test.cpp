@@ -1,4 +1,4 @@
-// A lease is renewed while its guard lives, whatever goes wrong once.
+// Tests that a lease is renewed for as long as its guard exists, despite transient failures.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -21,30 +21,31 @@ TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
         const auto start = std::chrono::system_clock::now().time_since_epoch();
         const auto held = lock_with(lasting(ttl, renew_every)).acquire();
         EXPECT_TRUE(renewed(4));
-        EXPECT_LE(raw.pttl(lock_key), ttl.count()) << "it was added";
+        EXPECT_LE(raw.pttl(lock_key), ttl.count()) << "a renewal must reset the TTL, not add to it";
         int count = 0;
         for (const auto& command : monitor.take()) {
             if (command.name() != "PEXPIRE" || command.arguments.at(1) != lock_key) continue;
-            // The first may come a quarter earlier, together with those of other leases.
-            EXPECT_GE(command.time - start, ++count * period - period / 4 - 1ms) << "before its time";
+            // The first renewal may be a quarter of an interval early, so that it can be batched with others.
+            EXPECT_GE(command.time - start, ++count * period - period / 4 - 1ms) << "renewed too early";
         }
         EXPECT_GE(count, 4);
         EXPECT_TRUE(held);
     }
 }
 
-TEST_F(Renewal, SurvivesAReplyThatNeverComes) {
+TEST_F(Renewal, SurvivesALostReply) {
     const auto held = mutex{through, "thing", lasting(3s)}.acquire();
     proxy.swallow_reply(extension(), ending::keep_open);
     ASSERT_TRUE(proxy.wait_until_swallowed(5s));
     EXPECT_TRUE(throughout(2500ms, [&] { return exists() && !!held; }));
 }
 
-// At any moment of a renewal the lock is released once, and never again by a renewal that finds it gone.
-TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
+// Each lock must be released exactly once, even if a concurrent renewal finds its key missing.
+TEST_F(Renewal, DoesNotDisturbAConcurrentRelease) {
     proxy.delay_replies({0ms, 3ms});
     const client patient{proxy.url() + "?command_timeout=20s", {.on_event = *events}};
-    static_cast<void>(mutex{patient, "rights"}.acquire());  // the first one tries its rights by a release
+    // The initial permission check sends a release, which must not be counted.
+    static_cast<void>(mutex{patient, "warm-up"}.acquire());
     monitor_reader monitor{server};
     std::vector<std::jthread> workers;
     for (int worker = 0; worker < 8; ++worker)
@@ -61,7 +62,7 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     std::map<std::string, int> releases;
     for (const auto& command : monitor.take())
         if (std::ranges::count(command.arguments, scripts::mutex_release.sha1()) == 1)
-            ++releases[command.arguments.back()];  // by their token
+            ++releases[command.arguments.back()];  // The last argument identifies the owner.
     EXPECT_EQ(releases.size(), 8u * 40);
     EXPECT_TRUE(std::ranges::all_of(releases, [](const auto& each) { return each.second == 1; }));
     EXPECT_GT(proxy.commands(extension()), 50u);
@@ -69,27 +70,27 @@ TEST_F(Renewal, DoesNotDisturbAReleaseAtTheSameTime) {
     EXPECT_TRUE(throughout(50ms, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }
 
-// They give up sooner, and must not take the connection away from the others.
+// Renewals of short leases time out sooner, which must not close the connection that other leases share.
 TEST_F(Renewal, IsNotDisturbedByShortLeases) {
     const client slow{proxy.url()};
     const auto held = mutex{slow, "thing", lasting(3s)}.acquire();
     std::atomic<bool> done{false};
-    std::vector<std::jthread> neighbours;
+    std::vector<std::jthread> neighbors;
     proxy.delay_replies(100ms);
     for (int i = 0; i < 5; ++i)
-        neighbours.emplace_back([&, i] {
+        neighbors.emplace_back([&, i] {
             const mutex brief{slow, "brief " + std::to_string(i), lasting(400ms)};
             while (!done)
                 static_cast<void>(thrown_by([&] {
                     const auto own = brief.acquire();
-                    std::this_thread::sleep_for(200ms);  // at work; one or two renewals are due meanwhile
+                    std::this_thread::sleep_for(200ms);  // One or two renewals are due during this time.
                 }));
         });
     EXPECT_TRUE(throughout(4s, [&] { return static_cast<bool>(held); }));
     done = true;
 }
 
-TEST_F(Renewal, OfManyLocksTakesNoMoreThreadsThanOfOne) {
+TEST_F(Renewal, NeedsNoExtraThreadsForManyLocks) {
     const auto first = lock_with(lasting(2s)).acquire();
     ASSERT_TRUE(renewed());
     const auto threads = thread_count();
@@ -103,7 +104,7 @@ TEST_F(Renewal, OfManyLocksTakesNoMoreThreadsThanOfOne) {
     EXPECT_TRUE(std::ranges::all_of(all, [](const guard& each) { return static_cast<bool>(each); }));
 }
 
-TEST_F(Renewal, OfABatchRenewsTheHealthyLocksAndShortensNone) {
+TEST_F(Renewal, BatchRenewsOwnedLocksAndShortensNone) {
     const std::vector<std::string_view> keys{"gone", "healthy", "taken", "longer", "endless"};
     raw.set("healthy", "b-label", 5s);
     raw.set("taken", "c-other", 5s);
@@ -121,7 +122,7 @@ TEST_F(Renewal, OfABatchRenewsTheHealthyLocksAndShortensNone) {
     EXPECT_GT(raw.pttl("endless"), 0);
 }
 
-TEST_F(Renewal, OfAHealthyBatchIsNotRepeatedSingly) {
+TEST_F(Renewal, SuccessfulBatchIsNotRetriedIndividually) {
     std::vector<guard> held;
     for (int i = 0; i < 20; ++i)
         held.push_back(mutex{through, std::to_string(i), lasting(60s, 1s)}.acquire());
@@ -133,7 +134,7 @@ TEST_F(Renewal, OfAHealthyBatchIsNotRepeatedSingly) {
 }
 
 // A sharding proxy sends a script to the server of its first key, which does not have the other locks.
-TEST_F(Renewal, FailureInABatchIsConfirmedSingly) {
+TEST_F(Renewal, FailureInABatchIsConfirmedIndividually) {
     const fake_server sharded{after_handshake([&](const seen_command& command) {
         if (command.arguments.front() == "SET") return fake_reply{"+OK\r\n"};
         if (command.arguments.at(1) != scripts::mutex_extend.sha1()) return fake_reply{":1\r\n"};

@@ -1,4 +1,4 @@
-// A wait asks the server little, and goes on whatever happens to the holder, to other waiters and to the server.
+// Tests that a waiter sends few requests, and survives lost connections and server restarts.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -6,9 +6,9 @@ namespace {
 
 using MutexWaiting = mutex_fixture;
 
-TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFence) {
+TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFencingTokenKey) {
     const auto other = another();
-    other->lock.acquire().release();  // its rights are known
+    other->lock.acquire().release();  // Completes the one-time permission check.
     for (const bool never_expires : {false, true}) {
         occupy(60s);
         if (never_expires) raw.set(lock_key, occupant);
@@ -18,7 +18,7 @@ TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFence) {
         ASSERT_TRUE(throughout(1s, [&] { return !next.is_done(); }));
         EXPECT_LE(monitor.take_names().size(), 1u);
         vacate();
-        EXPECT_TRUE(next.granted_within(woken));
+        EXPECT_TRUE(next.granted_within(wake_timeout));
     }
     EXPECT_TRUE(eventually(5s, [&] { return raw.keys() == std::vector<std::string>{fence_key}; }))
         << ::testing::PrintToString(raw.keys());
@@ -41,18 +41,18 @@ TEST_F(MutexWaiting, ManyWaitersSurviveLostConnectionsAndARestart) {
         ASSERT_TRUE(eventually(10s, [&] { return std::ranges::any_of(waiters, is_served); }));
         const auto served = std::ranges::find_if(waiters, is_served);
         EXPECT_TRUE((*served)->granted_within(0ms));
-        waiters.erase(served);  // and releases
+        waiters.erase(served);  // Destroying the waiter releases the lock.
     }
     EXPECT_TRUE(eventually(5s, [&] { return !exists(); }));
 }
 
-TEST_F(MutexWaiting, ForAServerThatNeverRepliedEndsWithAnError) {
+TEST_F(MutexWaiting, ThrowsIfTheServerHasNeverReplied) {
     const auto freeze = frozen(server);
     const client fresh{server.url() + "?connect_timeout=200ms&command_timeout=200ms"};
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return mutex{fresh, "thing"}.acquire(); }));
 }
 
-TEST_F(MutexWaiting, GoesOnAtAnotherServerBehindTheSameAddress) {
+TEST_F(MutexWaiting, ContinuesOnAnotherServerAtTheSameAddress) {
     occupy();
     const redis_server next_server;
     tcp_proxy proxy{server.tcp()};
@@ -61,7 +61,7 @@ TEST_F(MutexWaiting, GoesOnAtAnotherServerBehindTheSameAddress) {
     ASSERT_TRUE(asleep(1));
     proxy.redirect(next_server.tcp());
     proxy.cut();
-    EXPECT_TRUE(next.granted_within(woken));
+    EXPECT_TRUE(next.granted_within(wake_timeout));
 }
 
 }  // namespace

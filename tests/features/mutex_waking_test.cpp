@@ -1,4 +1,4 @@
-// A release wakes exactly one waiter, and no waiter starves.
+// Tests that a release wakes exactly one waiter, and that no waiter starves.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -6,7 +6,7 @@ namespace {
 
 class Waking : public mutex_fixture {
 protected:
-    [[nodiscard]] std::vector<std::unique_ptr<other_process>> several(std::size_t count) {
+    [[nodiscard]] std::vector<std::unique_ptr<other_process>> make_processes(std::size_t count) {
         std::vector<std::unique_ptr<other_process>> all;
         while (all.size() < count)
             all.push_back(another());
@@ -15,7 +15,7 @@ protected:
 };
 
 TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
-    const auto others = several(5);
+    const auto others = make_processes(5);
     auto held = lock_with(lasting(60s)).acquire();
     std::vector<std::unique_ptr<waiter>> waiters;
     for (const auto& each : others) {
@@ -25,10 +25,10 @@ TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
     held.release();
     while (!waiters.empty()) {
         const auto is_awake = [](const auto& each) { return each->is_done(); };
-        EXPECT_TRUE(eventually(woken, [&] { return std::ranges::any_of(waiters, is_awake); }));
+        EXPECT_TRUE(eventually(wake_timeout, [&] { return std::ranges::any_of(waiters, is_awake); }));
         EXPECT_TRUE(asleep(waiters.size() - 1));
         EXPECT_EQ(std::ranges::count_if(waiters, is_awake), 1);
-        std::erase_if(waiters, is_awake);  // and releases
+        std::erase_if(waiters, is_awake);  // Destroying the waiter releases the lock.
     }
 }
 
@@ -38,7 +38,7 @@ TEST_F(Waking, ClientsThatAcquireInALoopDoNotStarveAWaiter) {
         greedy.emplace_back([own = another()](const std::stop_token& stop) {
             while (!stop.stop_requested()) {
                 const auto held = own->lock.acquire();
-                std::this_thread::sleep_for(2ms);  // its work
+                std::this_thread::sleep_for(2ms);  // Simulates work.
             }
         });
     const auto polite = another();

@@ -1,12 +1,12 @@
-// Dead, silent, slow or refusing masters. A faulty minority is tolerated; a faulty majority causes an error, not a
-// hang.
+// Tests quorum_mutex with dead, frozen, slow or misconfigured masters. A faulty minority is tolerated, and a faulty
+// majority causes an error instead of a hang.
 #include "features/quorum_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-/// Acquires and releases five times. The longest time it took; the time limit is 2 s.
-milliseconds longest_cycle(const voters& mine) {
+/// Acquires and releases five times with a 2 s quorum timeout, and returns the duration of the slowest cycle.
+milliseconds longest_cycle(const quorum_clients& mine) {
     milliseconds longest{0};
     const auto lock = mine.lock(quorum_lasting(4s, 2s));
     for (int i = 0; i < 5; ++i) {
@@ -21,7 +21,7 @@ milliseconds longest_cycle(const voters& mine) {
 
 constexpr milliseconds short_time = 1s;
 
-/// As if an administrator had forgotten them for this server.
+/// Revokes the permission to run scripts, as if this one server's ACL were misconfigured.
 fault without_scripts(redis_server& server) {
     server.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     return fault{[&server] { server.must({"ACL", "SETUSER", "default", "+eval", "+evalsha"}); }};
@@ -37,20 +37,20 @@ class MinorityOfAQuorum : public quorum_fixture, public ::testing::WithParamInte
 TEST_P(MinorityOfAQuorum, FaultyMasterIsToleratedAndVotesAgainAfterRecovery) {
     EXPECT_LT(longest_cycle(mine), short_time);
     {
-        const auto sick = GetParam().begin(node(0));
+        const auto injected = GetParam().begin(node(0));
         EXPECT_LT(longest_cycle(mine), short_time);
-        EXPECT_LT(longest_cycle(voters{urls(3)}), short_time);
+        EXPECT_LT(longest_cycle(quorum_clients{urls(3)}), short_time);
     }
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !exists(0); }));
-    node(1).kill_hard();  // now it is needed
+    node(1).kill_hard();  // A majority now requires the recovered master.
     EXPECT_TRUE(mine.lock().try_acquire_for(generous_timeout));
 }
 
-// The contract has every error that a server can reply with.
+// contract/server_states_test.cpp covers the other error replies.
 INSTANTIATE_TEST_SUITE_P(That, MinorityOfAQuorum,
                          ::testing::Values(master_state{"IsDead", unreachable}, master_state{"IsFrozen", frozen},
                                            master_state{"HasNoReplicas", no_replicas},
-                                           master_state{"RefusesScripts", without_scripts},
+                                           master_state{"RejectsScripts", without_scripts},
                                            master_state{"HasTooManyClients",
                                                         [](redis_server& server) {
                                                             kill_connections(server);
@@ -67,9 +67,9 @@ TEST_F(QuorumFaults, OneSlowOrInvalidMasterCausesNoDelay) {
     closed.refuse_connections();
     const full_listener unresponsive;
     const fake_server web{always("HTTP/1.1 400 Bad Request\r\n\r\n")};
-    const fake_server parrot{always("*2\r\n:1\r\n:1\r\n")};
-    for (const auto& url : {slow.url(), closed.url(), unresponsive.url(), web.url(), parrot.url()})
-        EXPECT_LT(longest_cycle(voters{{url, node(1).url(), node(2).url()}}), short_time) << url;
+    const fake_server canned{always("*2\r\n:1\r\n:1\r\n")};
+    for (const auto& url : {slow.url(), closed.url(), unresponsive.url(), web.url(), canned.url()})
+        EXPECT_LT(longest_cycle(quorum_clients{{url, node(1).url(), node(2).url()}}), short_time) << url;
 }
 
 TEST_F(QuorumFaults, BrokenIdleConnectionsAreHarmless) {
@@ -83,7 +83,7 @@ TEST_F(QuorumFaults, BrokenIdleConnectionsAreHarmless) {
 TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
     tcp_proxy near{node(1).tcp()};
     tcp_proxy distant{node(2).tcp()};
-    const voters masters{{node(0).url(), near.url(), distant.url()}};
+    const quorum_clients masters{{node(0).url(), near.url(), distant.url()}};
     const auto lock = masters.lock();
     held_on_all(lock, 3).release();
     std::this_thread::sleep_for(100ms);  // The last reply arrives in the background.
@@ -95,7 +95,7 @@ TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
     EXPECT_TRUE(lock.try_acquire());
 }
 
-// A majority that cannot be asked is a failure, not "busy", and it says why.
+// An unreachable majority must be reported as an error with its cause, not as a busy lock.
 TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     node(0).kill_hard();
     node(1).kill_hard();
@@ -108,7 +108,7 @@ TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !exists(2); }));
 }
 
-TEST_F(QuorumFaults, SilentMajorityIsAnErrorInDoubt) {
+TEST_F(QuorumFaults, FrozenMajorityIsAnErrorInDoubt) {
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     {
         const std::array silence{frozen(node(0)), frozen(node(1))};
@@ -118,34 +118,35 @@ TEST_F(QuorumFaults, SilentMajorityIsAnErrorInDoubt) {
         EXPECT_EQ(failure.reason(), errc::timeout);
         EXPECT_TRUE(failure.in_doubt());
     }
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));  // it was released behind the acquire
+    // A release was pipelined behind each acquire.
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
 }
 
 TEST_F(QuorumFaults, WaitSurvivesABrieflyFrozenMajority) {
     static_cast<void>(held_on_all(mine.lock(), 3).release());
     std::array silence{frozen(node(0)), frozen(node(1))};
     const std::jthread end{[&] {
-        std::this_thread::sleep_for(300ms);  // longer than some time limits, shorter than that of a command
+        std::this_thread::sleep_for(300ms);  // This exceeds the quorum timeout, but not the command timeout.
         for (auto& each : silence)
             each.end();
     }};
     EXPECT_TRUE(mine.lock(quorum_lasting(30s, 50ms)).acquire());
 }
 
-// Most likely the account lacks the right on all masters: nobody is to wait for that.
-TEST_F(QuorumFaults, MajorityThatRefusesScriptsFailsAtOnce) {
-    const std::array refusals{without_scripts(node(0)), without_scripts(node(1))};
+// The ACL user most likely lacks the permission on all masters, so retrying would not help.
+TEST_F(QuorumFaults, FailsImmediatelyIfAMajorityRejectsScripts) {
+    const std::array restrictions{without_scripts(node(0)), without_scripts(node(1))};
     const stopwatch since_start;
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return mine.lock().try_acquire_for(60s); }));
     EXPECT_LT(since_start.elapsed(), 10s);
     EXPECT_EQ(holding(3), 0u);
 }
 
-TEST_F(QuorumFaults, TryAndExtendKeepTheirTimeLimitWithAFrozenMajority) {
+TEST_F(QuorumFaults, TryAcquireAndExtendRespectTheTimeoutWithAFrozenMajority) {
     auto all = urls(3);
     for (auto& url : all)
         url += "?command_timeout=30s";
-    const voters holder{all}, newcomer{all};
+    const quorum_clients holder{all}, newcomer{all};
     const auto options = quorum_lasting(60s, 500ms);
     auto held = holder.lock(options).try_acquire_for(generous_timeout);
     const std::array silence{frozen(node(0)), frozen(node(1))};
@@ -155,8 +156,8 @@ TEST_F(QuorumFaults, TryAndExtendKeepTheirTimeLimitWithAFrozenMajority) {
     EXPECT_LT(since_start.elapsed(), 10s);
 }
 
-// Otherwise the winner, which may need three requests for its fence, could fail to store it.
-TEST_F(QuorumFaults, RefusedAttemptStoresNoFence) {
+// If failed attempts stored fencing tokens, they could keep the winner from storing its own within three requests.
+TEST_F(QuorumFaults, BusyAttemptStoresNoFencingToken) {
     for (std::size_t i = 0; i < 3; ++i)
         occupy(i);
     EXPECT_TRUE(mine.lock().try_acquire().empty());

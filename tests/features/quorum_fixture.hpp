@@ -1,4 +1,4 @@
-// quorum_fixture: the base of the tests of tranca::quorum_mutex: five masters, of which a test uses the first n.
+// The base fixture of the quorum_mutex tests provides five masters, of which each test uses as many as it needs.
 //
 //     using QuorumMutex = quorum_fixture;
 //     TEST_F(QuorumMutex, NeedsAMajority) { node(1).kill_hard(); EXPECT_TRUE(mine.lock().try_acquire()); }
@@ -8,15 +8,15 @@
 
 namespace tranca::testing {
 
-/// The default timeout is 50 ms at most, which a busy machine exceeds.
+/// Returns options with a long timeout, because a busy machine can exceed the default of at most 50 ms.
 [[nodiscard]] inline quorum_options quorum_lasting(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
     return {.lease = {.ttl = ttl}, .time_limit = time_limit, .label = "me"};
 }
 
-/// Clients of some servers, as one process has them.
-class voters {
+/// The clients of one simulated process, one per master.
+class quorum_clients {
 public:
-    explicit voters(const std::vector<std::string>& urls) {
+    explicit quorum_clients(const std::vector<std::string>& urls) {
         for (const auto& url : urls)
             clients_.emplace_back(url);
     }
@@ -37,7 +37,7 @@ public:
 
 protected:
     quorum_fixture() {
-        for (std::size_t i = 0; i < most; ++i)
+        for (std::size_t i = 0; i < max_masters; ++i)
             node(i).clear();
     }
 
@@ -52,29 +52,30 @@ protected:
     [[nodiscard]] static bool exists(std::size_t number) {
         return node(number).must({"EXISTS", lock_key}).integer == 1;
     }
-    /// On how many of the first `count` nodes there is a lock.
+    /// Returns how many of the first `count` masters have the lock key.
     [[nodiscard]] static std::size_t holding(std::size_t count) {
         std::size_t found = 0;
         for (std::size_t i = 0; i < count; ++i)
             if (exists(i)) ++found;
         return found;
     }
-    /// Acquires once, and waits until each of the first `count` nodes has granted it. A majority may reply earlier.
+    /// Acquires the lock and waits until the first `count` masters have all granted it, not just a majority.
     [[nodiscard]] static guard held_on_all(const quorum_mutex& lock, std::size_t count) {
-        EXPECT_TRUE(
-            eventually(generous_timeout, [&] { return holding(count) == 0; }));  // an earlier release has arrived
+        // An earlier release may still be in flight.
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(count) == 0; }));
         auto held = lock.acquire();
-        EXPECT_TRUE(eventually(2s, [&] { return holding(count) == count; }));  // before a renewal would restore it
+        // The timeout ends before a renewal could restore a missing key.
+        EXPECT_TRUE(eventually(2s, [&] { return holding(count) == count; }));
         return held;
     }
     static void occupy(std::size_t number, milliseconds ttl = 60s) {
         node(number).must({"SET", lock_key, "foreign", "PX", std::to_string(ttl.count())});
     }
 
-    const voters mine{urls(3)};  // connects at its first use
+    const quorum_clients mine{urls(3)};  // The clients connect on first use.
 
 private:
-    static constexpr std::size_t most = 5;
+    static constexpr std::size_t max_masters = 5;
 };
 
 }  // namespace tranca::testing

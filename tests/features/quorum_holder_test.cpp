@@ -1,4 +1,5 @@
-// A majority renews the lease, a loss is reported in time, and a release reaches every master.
+// Tests that a majority can renew a quorum's lease, that a loss is reported in time, and that a release reaches every
+// master.
 #include <tranca/detail/runtime/lease.hpp>
 
 #include "features/quorum_fixture.hpp"
@@ -19,9 +20,9 @@ TEST_F(QuorumHolder, IsRenewedByAMajority) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-// One master after another forgets, with a renewal in between: nobody else can ever have a majority.
-TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
-    const voters others{urls(3)};
+// The masters lose their data one at a time. A renewal restores each in between, so no other client can get a majority.
+TEST_F(QuorumHolder, RenewalRestoresTheKeyOnAFlushedMaster) {
+    const quorum_clients others{urls(3)};
     auto held = held_on_all(mine.lock(quorum_lasting(3s)), 3);
     for (std::size_t i = 0; i < 3; ++i) {
         node(i).must({"FLUSHALL"});
@@ -33,7 +34,7 @@ TEST_F(QuorumHolder, IsRestoredByARenewalOnAMasterThatForgot) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
 }
 
-// It has won without the master on which it waited. Its release must not hand that master to its own ticket.
+// The holder won without the master on which it was queued. Its release must not grant that master to its own ticket.
 TEST_F(QuorumHolder, LeavesNoTicketOnAMasterThatARenewalHasRestored) {
     occupy(0);
     auto held = mine.lock().acquire();
@@ -49,23 +50,23 @@ TEST_F(QuorumHolder, LeavesNoTicketOnAMasterThatARenewalHasRestored) {
 
 TEST_F(QuorumHolder, ExtensionCountsFromTheRequestsThatSucceeded) {
     auto held = held_on_all(mine.lock(quorum_lasting(60s, 20s)), 3);
-    node(0).must({"DEL", lock_key});  // it refuses at once
+    node(0).must({"DEL", lock_key});  // The extension fails immediately on this master.
     std::array states{disk_error(node(1)), disk_error(node(2))};
-    auto well_again = clock::time_point::max();
+    auto recovered_at = clock::time_point::max();
     auto ending = call_after(1s, [&] {
-        well_again = clock::now();
+        recovered_at = clock::now();
         std::ranges::for_each(states, &fault::end);
     });
     EXPECT_TRUE(held.extend());
     ending.join();
-    EXPECT_GE(held.safe_until(), lease_of(held)->context().times.safe_until(well_again - 500ms));
+    EXPECT_GE(held.safe_until(), lease_of(held)->context().times.safe_until(recovered_at - 500ms));
 }
 
-TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {
+TEST_F(QuorumHolder, IsLostIfAMajorityLosesTheKey) {
     auto held = held_on_all(mine.lock(), 3);
     const auto lost = held.lost();
     node(0).must({"FLUSHALL"});
-    EXPECT_TRUE(held.extend());  // two of three remember
+    EXPECT_TRUE(held.extend());  // Two of the three masters still have the key.
     node(1).must({"FLUSHALL"});
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(held);
@@ -80,7 +81,7 @@ TEST_F(QuorumHolder, IsLostWhereAMajorityHasForgotten) {
 }
 
 // Frozen masters of a quorum do not keep another lock of the same client from being renewed.
-TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
+TEST_F(QuorumHolder, DoesNotDelayOtherLeasesOfItsClient) {
     auto options = quorum_lasting(10s);
     options.lease.renew_every = 10ms;
     const auto slow = mine.lock(options).acquire();
@@ -91,20 +92,20 @@ TEST_F(QuorumHolder, DelaysNoOtherLeaseOfItsClient) {
     EXPECT_TRUE(watched);
 }
 
-TEST_F(QuorumHolder, IsReleasedOnAMasterOnceThatCanBeReached) {
+TEST_F(QuorumHolder, IsReleasedOnAMasterOnceItIsReachable) {
     tcp_proxy proxy{node(0).tcp()};
-    const voters own{{proxy.url(), node(1).url(), node(2).url()}};
-    struct trouble {
+    const quorum_clients own{{proxy.url(), node(1).url(), node(2).url()}};
+    struct outage {
         const char* name;
         std::function<void()> begin;
         std::function<void()> end;
     };
     for (const auto& [name, begin, end] : {
-             trouble{"frozen", [&] { node(0).freeze(); }, [&] { node(0).resume(); }},
-             trouble{"unreachable", [&] { proxy.refuse_connections(), proxy.cut(); },
-                     [&] { proxy.accept_connections(); }},
-             trouble{"request is lost", [&] { proxy.hold("EVALSHA|EVAL"); },
-                     [&] { EXPECT_TRUE(proxy.wait_until_held(generous_timeout)), proxy.cut_held(); }},
+             outage{"frozen", [&] { node(0).freeze(); }, [&] { node(0).resume(); }},
+             outage{"unreachable", [&] { proxy.refuse_connections(), proxy.cut(); },
+                    [&] { proxy.accept_connections(); }},
+             outage{"request is lost", [&] { proxy.hold("EVALSHA|EVAL"); },
+                    [&] { EXPECT_TRUE(proxy.wait_until_held(generous_timeout)), proxy.cut_held(); }},
          }) {
         auto held = held_on_all(own.lock(quorum_lasting(60s)), 3);
         begin();
@@ -120,14 +121,14 @@ TEST_F(QuorumHolder, ReleaseIsUnknownIfAMajorityIsFrozen) {
         const std::array silence{frozen(node(0)), frozen(node(1))};
         const stopwatch since_start;
         EXPECT_EQ(held.release(), release_result::unknown);
-        EXPECT_LT(since_start.elapsed(), 3s);  // the time limit of a command is a second
+        EXPECT_LT(since_start.elapsed(), 3s);  // The command timeout is one second.
     }
     EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
 }
 
-// A lease is passed on from thread to thread only where both want the same one.
-TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
-    const voters own{urls(1)};
+// A lease may be passed between threads only if both use the same lease options.
+TEST_F(QuorumHolder, NextLocalHolderGetsItsOwnMargin) {
+    const quorum_clients own{urls(1)};
     auto careful = quorum_lasting(30s);
     careful.lease.renew_every = 5s;
     const auto usual = careful;
@@ -147,7 +148,7 @@ TEST_F(QuorumHolder, HasTheMarginThatItAskedFor) {
 
 TEST_F(QuorumHolder, ReleaseSucceedsThoughOneMasterFailsFirst) {
     tcp_proxy slow{node(1).tcp()};
-    const voters own{{node(0).url(), slow.url(), node(2).url()}};
+    const quorum_clients own{{node(0).url(), slow.url(), node(2).url()}};
     async::guard held{held_on_all(own.lock(), 3)};
     const auto busy = busy_script(node(0));
     slow.delay_replies(50ms);
@@ -157,16 +158,16 @@ TEST_F(QuorumHolder, ReleaseSucceedsThoughOneMasterFailsFirst) {
     EXPECT_EQ(result.get_future().get(), release_result::released);
 }
 
-// The slowest master knows the script that releases, but not the one that acquires.
+// The slowest master has cached the release script, but not the acquire script.
 TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     tcp_proxy link{node(2).tcp()};
-    const voters own{{node(0).url(), node(1).url(), link.url() + "?command_timeout=60s"}};
+    const quorum_clients own{{node(0).url(), node(1).url(), link.url() + "?command_timeout=60s"}};
     const auto lock = own.lock(quorum_lasting(60s));
     static_cast<void>(held_on_all(lock, 3).release());
     ASSERT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 0; }));
     flush_scripts(node(2));
     node(2).must({"SCRIPT", "LOAD", std::string{scripts::mutex_release.text}});
-    // The first attempt is plain, and is refused. The later ones use the script.
+    // The first attempt is a plain SET and finds the lock busy. Later attempts use the script.
     occupy(0);
     occupy(1);
     link.hold_reply(calling(scripts::mutex_acquire));
@@ -178,7 +179,7 @@ TEST_F(QuorumHolder, AcquireIsNotResentAfterTheRelease) {
     link.let_go();
     const stopwatch since_the_reply;
     state_of(own[2])->drain();
-    EXPECT_LT(since_the_reply.elapsed(), 30s) << "it has waited for the cancelled acquire";
+    EXPECT_LT(since_the_reply.elapsed(), 30s) << "drain() waited for the canceled acquire";
     EXPECT_TRUE(throughout(200ms, [&] { return !exists(2); }));
 }
 

@@ -1,4 +1,4 @@
-// Waiting for a quorum: sleeps, stop requests, split votes, and bounded resources.
+// Tests waiting for a quorum_mutex: notifications, cancellation, split votes and resource usage.
 #include <tranca/detail/runtime/lock.hpp>
 
 #include "features/quorum_fixture.hpp"
@@ -14,7 +14,7 @@ protected:
         return sleepers_on(raw);
     }
 
-    /// Waits until one of three masters has so many sleeping waiters, and returns its number.
+    /// Waits until one of the three masters has `count` subscribed waiters, and returns its index.
     static std::size_t master_with_sleepers(std::size_t count) {
         std::size_t number = 0;
         EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_at(++number %= 3) == count; }));
@@ -22,12 +22,12 @@ protected:
     }
 };
 
-// Two threads and a coroutine. All sleep on the only master, so each holder must wake the next.
+// Two threads and a coroutine all wait on the only master, so each holder must wake the next.
 TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
-    const voters holder{urls(1)}, third{urls(1)};
+    const quorum_clients holder{urls(1)}, third{urls(1)};
     auto held = holder.lock(quorum_lasting(60s)).acquire();
     std::atomic<int> served = 0;
-    const auto wait = [&] { served += voters{urls(1)}.lock().try_acquire_for(30s).empty() ? 0 : 1; };
+    const auto wait = [&] { served += quorum_clients{urls(1)}.lock().try_acquire_for(30s).empty() ? 0 : 1; };
     const std::jthread first{wait}, second{wait};
     event_loop events;
     async::acquire(third.lock(), 30s, events.executor(), [&](auto, async::guard got) { served += got ? 1 : 0; });
@@ -35,13 +35,13 @@ TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
     ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 3; }));
     raw.reset_stats();
     EXPECT_TRUE(throughout(2s, [&] { return served == 0; }));
-    EXPECT_LT(raw.calls("evalsha"), 3 * 15);  // it tries all masters again after 0.25, 0.5, 1 and 2 s
+    EXPECT_LT(raw.calls("evalsha"), 3 * 15);  // Each waiter retries all masters after 0.25, 0.5, 1 and 2 s.
     held.release();
     EXPECT_TRUE(events.run_until(1'500ms, [&] { return served == 3; }));
 }
 
-TEST_F(QuorumWait, GoesOnIfTheMasterOnWhichItSleepsFreezes) {
-    const voters others{urls(3)};
+TEST_F(QuorumWait, ContinuesIfTheMasterItWaitsOnFreezes) {
+    const quorum_clients others{urls(3)};
     auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
     std::jthread waiter{[&] { EXPECT_TRUE(mine.lock().try_acquire_for(60s)); }};
     const auto silence = frozen(node(master_with_sleepers(1)));
@@ -51,16 +51,16 @@ TEST_F(QuorumWait, GoesOnIfTheMasterOnWhichItSleepsFreezes) {
     EXPECT_LT(since_release.elapsed(), 10s);
 }
 
-// Not after its time limit.
-TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
-    auto own = std::make_unique<voters>(urls(3));
+// Cancellation must not wait for the 20 s quorum timeout.
+TEST_F(QuorumWait, EndsImmediatelyOnAStopRequestOrClientDestruction) {
+    auto own = std::make_unique<quorum_clients>(urls(3));
     const auto lock = own->lock(quorum_lasting(30s, 20s));
     static_cast<void>(held_on_all(lock, 3).release());
     const std::array silence{frozen(node(0)), frozen(node(1))};
     std::stop_source stop;
     const stopwatch since_start;
     {
-        const auto stopping = call_after(100ms, [&] { stop.request_stop(); });  // it waits by now, or has not begun
+        const auto stopping = call_after(100ms, [&] { stop.request_stop(); });
         EXPECT_TRUE(lock.try_acquire_for(60s, stop.get_token()).empty());
     }
     const auto closing = call_after(100ms, [&] { own.reset(); });
@@ -68,15 +68,15 @@ TEST_F(QuorumWait, EndsAtOnceOnAStopRequestAndWithItsClient) {
     EXPECT_LT(since_start.elapsed(), 5s);
 }
 
-// Eight that begin together get it one after another: no round of split votes goes on for ever.
-TEST_F(QuorumWait, OutlivesSplitVotes) {
+// Clients that start simultaneously split the votes, which must not turn into a livelock.
+TEST_F(QuorumWait, ResolvesSplitVotes) {
     constexpr int contenders = 8;
     constexpr int rounds = 10;
     critical_section section{node(4)};
     std::vector<std::jthread> threads;
     for (int i = 0; i < contenders; ++i)
         threads.emplace_back([&] {
-            const voters own{urls(4)};  // an even number splits more often
+            const quorum_clients own{urls(4)};  // An even number of masters splits more often.
             for (int round = 0; round < rounds; ++round) {
                 const auto held = own.lock(quorum_lasting(30s)).try_acquire_for(60s);
                 if (!held) return;
@@ -87,10 +87,10 @@ TEST_F(QuorumWait, OutlivesSplitVotes) {
     EXPECT_EQ(section.entries(), std::size_t{contenders * rounds});
 }
 
-TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
+TEST_F(QuorumWait, LeaksNoResourcesWithAFrozenMaster) {
     const auto descriptors_before = open_descriptors();
     {
-        const voters own{urls(3)};
+        const quorum_clients own{urls(3)};
         const auto cycle = [lock = own.lock()] { EXPECT_TRUE(lock.try_acquire_for(generous_timeout)); };
         for (int i = 0; i < 10; ++i)
             cycle();
@@ -105,21 +105,23 @@ TEST_F(QuorumWait, LeavesNothingOfManyCyclesWithAFrozenMaster) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return open_descriptors() <= descriptors_before; }));
 }
 
-TEST_F(QuorumWait, FirstWaitOfAClientSurvivesAShortSilence) {
+TEST_F(QuorumWait, FirstWaitOfAClientSurvivesABriefFreeze) {
     auto all = urls(3);
     for (auto& url : all)
         url += "?command_timeout=20s";
-    const voters own{all};
+    const quorum_clients own{all};
     std::optional silence{std::array{frozen(node(0)), frozen(node(1))}};
     const auto thawing = call_after(400ms, [&] { silence.reset(); });
     EXPECT_TRUE(own.lock(quorum_lasting(30s, 50ms)).acquire());
 }
 
-// A waiter that tries all masters during a hand-over may overtake. So this looks at the queue, and not at the grants.
+// The test checks the queue instead of the grants, because a waiter that retries all masters during a handover may
+// overtake.
 TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
-    const std::array<voters, 4> processes{voters{urls(3)}, voters{{node(2).url(), node(1).url(), node(0).url()}},
-                                          voters{{node(1).unix_url(), node(2).unix_url(), node(0).unix_url()}},
-                                          voters{{node(2).unix_url(), node(0).url(), node(1).unix_url()}}};
+    const std::array<quorum_clients, 4> processes{
+        quorum_clients{urls(3)}, quorum_clients{{node(2).url(), node(1).url(), node(0).url()}},
+        quorum_clients{{node(1).unix_url(), node(2).unix_url(), node(0).unix_url()}},
+        quorum_clients{{node(2).unix_url(), node(0).url(), node(1).unix_url()}}};
     auto held = held_on_all(mine.lock(quorum_lasting(60s)), 3);
     std::vector<std::jthread> waiters;
     std::size_t master = 0;
@@ -136,8 +138,8 @@ TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
     held.release();
 }
 
-TEST_F(QuorumWait, StaleKeyOnTheFirstMasterBlocksNobody) {
-    const voters others{urls(3)};
+TEST_F(QuorumWait, StaleKeyOnTheFirstMasterDoesNotBlockWaiters) {
+    const quorum_clients others{urls(3)};
     auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
     auto waiter = std::async(std::launch::async, [&] { return mine.lock().try_acquire_for(generous_timeout); });
     const auto first = master_with_sleepers(1);
@@ -149,35 +151,35 @@ TEST_F(QuorumWait, StaleKeyOnTheFirstMasterBlocksNobody) {
     EXPECT_TRUE(mine.lock().try_acquire_for(generous_timeout));
 }
 
-TEST_F(QuorumWait, KeepsNoRestartedMasterFromTheHolder) {
-    const voters others{urls(3)};
+TEST_F(QuorumWait, DoesNotKeepARestartedMasterFromTheHolder) {
+    const quorum_clients others{urls(3)};
     auto options = quorum_lasting(60s);
     options.lease.renew_every = 2s;
     const auto held = held_on_all(others.lock(options), 3);
-    const auto of_holder = value(0);
+    const auto holder_value = value(0);
     const std::jthread waiter{[&](const std::stop_token& stop) {
         EXPECT_TRUE(mine.lock(quorum_lasting(3s, 200ms)).try_acquire_for(60s, stop).empty());
     }};
     const auto first = master_with_sleepers(1);
     node(first).must({"DEL", lock_key});
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return value(first) == of_holder; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return value(first) == holder_value; }));
     EXPECT_TRUE(held);
 }
 
-TEST_F(QuorumWait, WidensItsTimeLimitForDistantMasters) {
+TEST_F(QuorumWait, IncreasesItsTimeoutForDistantMasters) {
     std::deque<tcp_proxy> links;
     std::vector<std::string> distant_urls;
     for (std::size_t i = 0; i < 3; ++i) {
         links.emplace_back(node(i).tcp()).delay_replies(120ms);
         distant_urls.push_back(links.back().url());
     }
-    const voters distant{distant_urls};
+    const quorum_clients distant{distant_urls};
     const auto lock = distant.lock(quorum_lasting(10s, 50ms));
     EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); }));
 }
 
-// The near client is back before the notice has reached the distant one, and finds all other masters free.
+// The near client tries again before the notification reaches the distant one, and finds all other masters free.
 TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
     std::deque<tcp_proxy> links;
     std::vector<std::string> distant_urls;
@@ -185,8 +187,8 @@ TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
         links.emplace_back(node(i).tcp()).delay_requests(10ms);
         distant_urls.push_back(links.back().url());
     }
-    const voters distant{distant_urls};
-    const auto options = quorum_lasting(5s);  // a waiter keeps a master for 500 ms
+    const quorum_clients distant{distant_urls};
+    const auto options = quorum_lasting(5s);  // With this TTL, a waiter keeps a master's grant for 500 ms.
     auto held = held_on_all(mine.lock(options), 3);
     std::atomic<bool> is_served = false;
     const std::jthread waiter{
@@ -196,22 +198,23 @@ TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
     for (; !is_served && overtakings < 6; ++overtakings) {
         held.release();
         held = mine.lock(options).acquire();
-        static_cast<void>(eventually(1s, [&] { return is_served.load(); }));  // how long it holds
+        static_cast<void>(eventually(1s, [&] { return is_served.load(); }));  // Holds the lock for up to a second.
     }
     EXPECT_LE(overtakings, 3);
 }
 
-// The holder lacks the first master, so that passes through all waiters, and each is next. Then they need both masters
-// that are left, on which they stand in different orders.
-TEST_F(QuorumWait, SeveralWaitersThatAreNextAreServedWithADeadMaster) {
+// The holder has lost the first master, so every waiter is granted that master in turn and considers itself next. After
+// another master dies they need both remaining ones, where they are queued in different orders.
+TEST_F(QuorumWait, WaitersQueuedInDifferentOrdersAcquireDespiteADeadMaster) {
     const auto options = quorum_lasting(3s, 200ms);
     auto held = held_on_all(mine.lock(quorum_lasting(60s)), 3);
     std::vector<std::jthread> waiters;
     for (int i = 0; i < 5; ++i)
-        waiters.emplace_back([&] { EXPECT_TRUE(voters{urls(3)}.lock(options).try_acquire_for(30s)); });
+        waiters.emplace_back([&] { EXPECT_TRUE(quorum_clients{urls(3)}.lock(options).try_acquire_for(30s)); });
     const auto first = master_with_sleepers(5);
-    client of_first{node(first).url()};
-    run_idempotent(state_of(of_first), lease_of(held)->context().commands_of().release(lease_of(held)->owner(first)));
+    client first_client{node(first).url()};
+    run_idempotent(state_of(first_client),
+                   lease_of(held)->context().commands_of().release(lease_of(held)->owner(first)));
     const auto queue = helper_key(lock_key, "queue");
     EXPECT_TRUE(eventually(generous_timeout, [&] {
         return node((first + 1) % 3).must({"ZCARD", queue}).integer >= 3;
@@ -220,9 +223,10 @@ TEST_F(QuorumWait, SeveralWaitersThatAreNextAreServedWithADeadMaster) {
     held.release();
 }
 
-// The waiter wins two masters while it waits on the third. It uses the default options, since a wait widens its limit.
+// The waiter wins two masters while it is queued on the third. The default options suffice, because a wait increases
+// its timeout as needed.
 TEST_F(QuorumWait, ReleaseAfterWithdrawsTheTicketOnTheThirdMaster) {
-    const voters others{urls(3)};
+    const quorum_clients others{urls(3)};
     std::vector<guard> rivals;
     for (std::size_t i = 0; i < 3; ++i) {
         node(i).must({"SET", helper_key(lock_key, "rank"), std::to_string(i)});
@@ -238,14 +242,14 @@ TEST_F(QuorumWait, ReleaseAfterWithdrawsTheTicketOnTheThirdMaster) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return has_waiter(1); }));
     rivals[2].release();
     EXPECT_EQ(waiter.get().release_after(1h), release_result::released);
-    EXPECT_TRUE(eventually(longest_ticket / 2, [&] { return !has_waiter(1); }));
+    EXPECT_TRUE(eventually(max_ticket_ttl / 2, [&] { return !has_waiter(1); }));
     rivals[1].release();
     EXPECT_FALSE(exists(1));
 }
 
-// Only the first wait after a hand-over begins in the queue of the first master, which may have restarted.
-TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
-    const voters others{urls(3)};
+// Only the first wait after a handover begins in the queue of the first master, which may have restarted.
+TEST_F(QuorumWait, TriesAllMastersFirstAfterAFailedWait) {
+    const quorum_clients others{urls(3)};
     const auto lock = mine.lock();
     auto held = held_on_all(others.lock(), 3);
     auto handed_over = std::async(std::launch::async, [&] { return !lock.try_acquire_for(generous_timeout).empty(); });
@@ -257,11 +261,11 @@ TEST_F(QuorumWait, BeginsWithAllMastersAfterAWaitThatHasFailed) {
     EXPECT_FALSE(lock_of(lock)->context().queue().is_contended());
 }
 
-TEST_F(QuorumWait, KeepsItsDeadlineIfTheMasterOnWhichItSleepsFreezes) {
+TEST_F(QuorumWait, RespectsItsDeadlineIfTheMasterItWaitsOnFreezes) {
     auto all = urls(3);
     for (auto& url : all)
         url += "?command_timeout=60s";
-    const voters patient{all};
+    const quorum_clients patient{all};
     const auto held = held_on_all(mine.lock(), 3);
     auto wait = std::async(std::launch::async, [&] { return patient.lock().try_acquire_for(5s).empty(); });
     const auto silence = frozen(node(master_with_sleepers(1)));

@@ -52,7 +52,7 @@ private:
         guard held{};
         held_lock claim{};
         bool is_renewed = true;
-        bool is_evicted = false;  // It lost the lock to force_release(), but need not know yet.
+        bool is_evicted = false;  // The actor lost the lock to force_release(), but may not know yet.
         bool is_extended = false;
         clock::time_point acquired_at{};
         std::shared_ptr<std::atomic<bool>> is_destroyed{};
@@ -157,7 +157,7 @@ private:
         const bool was_faulty = chosen < 4;
         if (was_faulty && had_long_lease) ++unknown_leftovers_;
         heal(self);
-        std::this_thread::sleep_for(was_faulty ? 300ms : 20ms);  // for the retries in the background
+        std::this_thread::sleep_for(was_faulty ? 300ms : 20ms);  // Lets background retries finish.
     }
 
     void heal(actor& self) {
@@ -315,12 +315,11 @@ private:
         const auto extended = std::ranges::count_if(
             actors_, [](const actor& each) { return !each.held.is_released() && each.is_extended; });
         EXPECT_GE(kept_until(far_ahead), reserved) << "a reservation was cut short";
-        EXPECT_LE(kept_until(far_ahead), reserved + extended + unknown_leftovers_) << "a long lease is held for nobody";
+        EXPECT_LE(kept_until(far_ahead), reserved + extended + unknown_leftovers_) << "a long lease is orphaned";
     }
 
     void check_nothing_is_left() const {
-        EXPECT_LE(kept_until(clock::now()), std::ssize(reservations_) + unknown_leftovers_)
-            << "the lock is held for nobody";
+        EXPECT_LE(kept_until(clock::now()), std::ssize(reservations_) + unknown_leftovers_) << "the lock is orphaned";
         EXPECT_EQ(*late_events_, 0) << "an event handler outlived its owners";
     }
 

@@ -1,4 +1,4 @@
-// What a recursive_mutex adds to the contract.
+// Tests the reentrancy of recursive_mutex. The contract tests cover its other behavior.
 #include <latch>
 
 #include "support/process.hpp"
@@ -24,7 +24,7 @@ protected:
     const recursive_mutex lock{redis, "thing"};
 };
 
-TEST_F(RecursiveMutex, IsEnteredWithoutARequestAlsoThroughAnotherObject) {
+TEST_F(RecursiveMutex, ReentersWithoutARequestEvenThroughAnotherObject) {
     const auto outer = lock.acquire();
     const auto freeze = frozen(server);
     const auto inner = recursive_mutex{redis, "thing", {.label = "other"}}.try_acquire();
@@ -48,7 +48,7 @@ TEST_F(RecursiveMutex, LastGuardReleasesInAnyOrder) {
     } while (std::ranges::next_permutation(order).found);
 }
 
-TEST_F(RecursiveMutex, GuardThatTwoThreadsReleaseGivesUpOnlyItsOwnShare) {
+TEST_F(RecursiveMutex, ConcurrentReleasesOfOneGuardCountOnce) {
     const auto outer = lock.acquire();
     for (int round = 0; round < 200; ++round) {
         auto inner = lock.acquire();
@@ -57,8 +57,8 @@ TEST_F(RecursiveMutex, GuardThatTwoThreadsReleaseGivesUpOnlyItsOwnShare) {
             both_are_ready.arrive_and_wait();
             return inner.release();
         };
-        auto of_other_thread = std::async(std::launch::async, release);
-        const std::array results{release(), of_other_thread.get()};
+        auto other_result = std::async(std::launch::async, release);
+        const std::array results{release(), other_result.get()};
         ASSERT_THAT(results, ::testing::UnorderedElementsAre(release_result::released, release_result::not_held));
     }
     EXPECT_TRUE(outer && is_held());
@@ -77,7 +77,7 @@ TEST_F(RecursiveMutex, OnlyTheLastGuardEndsTheLease) {
     EXPECT_TRUE(lock.try_acquire().empty());
 }
 
-TEST_F(RecursiveMutex, EnteringALostLeaseThrowsUntilItsLastGuardEnds) {
+TEST_F(RecursiveMutex, ReenteringALostLeaseThrowsUntilAllGuardsAreReleased) {
     auto outer = lock.acquire();
     auto inner = lock.acquire();
     raw.del("lock:thing");
@@ -90,8 +90,8 @@ TEST_F(RecursiveMutex, EnteringALostLeaseThrowsUntilItsLastGuardEnds) {
     EXPECT_FALSE(lock.try_acquire().empty());
 }
 
-// The system gives the id of an ended thread to the next one.
-TEST_F(RecursiveMutex, NoLaterThreadIsTakenForTheOwner) {
+// The operating system reuses the IDs of threads that have exited.
+TEST_F(RecursiveMutex, DoesNotMistakeANewThreadForTheOwner) {
     guard held;
     std::thread{[&] { held = lock.acquire(); }}.join();
     for (int i = 0; i < 5; ++i)
@@ -99,7 +99,7 @@ TEST_F(RecursiveMutex, NoLaterThreadIsTakenForTheOwner) {
     EXPECT_TRUE(lock.try_acquire().empty());
 }
 
-TEST_F(RecursiveMutex, ThreadsThatPassItOnEachOwnTheirLease) {
+TEST_F(RecursiveMutex, OwnershipFollowsALocalHandOver) {
     std::atomic<int> inside = 0;
     std::vector<std::jthread> threads;
     for (int i = 0; i < 4; ++i)
@@ -116,7 +116,8 @@ TEST_F(RecursiveMutex, ThreadsThatPassItOnEachOwnTheirLease) {
 
 TEST_F(RecursiveMutex, ChildAfterForkOwnsNothing) {
     const auto held = lock.acquire();
-    child_process child{[&] { EXPECT_TRUE(lock.try_acquire().empty()); }};  // on the main thread, which is the owner
+    // The child runs on a copy of the thread that owns the lock.
+    child_process child{[&] { EXPECT_TRUE(lock.try_acquire().empty()); }};
     EXPECT_EQ(child.wait(30s), exited(0));
 }
 
@@ -131,7 +132,7 @@ TEST_F(RecursiveMutex, WorksWithLockable) {
     EXPECT_FALSE(is_held());
 }
 
-TEST_F(RecursiveMutex, RefusesAsynchronousUseAndHandOff) {
+TEST_F(RecursiveMutex, RejectsAsynchronousUseAndHandOff) {
     const acquirable& base = lock;
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { async::acquire(base, 1s, {}, async::completion{}); }));
     auto held = lock.acquire();

@@ -1,4 +1,4 @@
-// Grants that must reach the disk: each reply of WAITAOF. If the server cannot confirm a grant, no lock stays held.
+// Tests grants that WAITAOF must confirm as persisted. If the server cannot confirm a grant, the lock is released.
 
 namespace tranca::testing {
 namespace {
@@ -41,7 +41,7 @@ TEST(OnDisk, GrantDependsOnTheReplyToWaitaof) {
     }
 }
 
-// Without an append-only file; before Redis 7.2 without WAITAOF, too.
+// Before Redis 7.2, the acquire fails in the same way because WAITAOF does not exist.
 TEST(OnDisk, FailsWithoutAnAppendOnlyFile) {
     replica_pair pair;
     const client redis{pair.url()};
@@ -55,7 +55,7 @@ TEST(OnDisk, FailsWithoutAnAppendOnlyFile) {
     }
 }
 
-TEST(OnDisk, OutlivesTheDeathOfAReplica) {
+TEST(OnDisk, SurvivesAReplicaCrash) {
     replica_pair pair;
     if (pair.master().must({"COMMAND", "INFO", "WAITAOF"})[0].items.empty())
         GTEST_SKIP() << "the server has no WAITAOF";

@@ -1,4 +1,4 @@
-// Grants that replicas must acknowledge. With too few acknowledgements, no lock stays held.
+// Tests grants that replicas must acknowledge. If too few of them do, the lock is released.
 #include "support/sleeping_thread.hpp"
 
 namespace tranca::testing {
@@ -6,7 +6,7 @@ namespace {
 
 constexpr lease_options long_lease{.ttl = 30s};
 constexpr replicas one_replica{.count = 1, .within = 10s};
-constexpr replicas one_at_once{.count = 1, .within = 50ms};
+constexpr replicas one_within_50ms{.count = 1, .within = 50ms};
 
 const std::vector<std::string> replicated_primitives{"mutex",  "unfenced", "fair", "semaphore",
                                                      "writer", "reader",   "multi"};
@@ -44,7 +44,7 @@ protected:
     client redis{pair.url()};
 };
 
-TEST_F(Replicas, HaveTheLockWhenItsHolderGetsIt) {
+TEST_F(Replicas, HaveTheLockWhenAcquireReturns) {
     for (const auto& title : replicated_primitives) {
         SCOPED_TRACE(title);
         const auto lock = make_replicated(title, redis, one_replica);
@@ -54,18 +54,18 @@ TEST_F(Replicas, HaveTheLockWhenItsHolderGetsIt) {
     }
 }
 
-TEST_F(Replicas, AreNotAskedUnlessWanted) {
+TEST_F(Replicas, AreNotAwaitedByDefault) {
     for (const auto& title : replicated_primitives)
         EXPECT_EQ(make_replicated(title, redis, {}).acquire().replicas(), 0) << title;
     EXPECT_EQ(pair.master().raw().calls("wait"), 0);
 }
 
-TEST_F(Replicas, TooFewUndoTheGrant) {
+TEST_F(Replicas, TooFewAcknowledgmentsUndoTheGrant) {
     pair.stop_replication();
     ASSERT_TRUE(eventually(10s, [&] { return pair.master().raw().info("connected_slaves") == "0"; }));
     for (const auto& title : replicated_primitives) {
         SCOPED_TRACE(title);
-        const auto lock = make_replicated(title, redis, one_at_once);
+        const auto lock = make_replicated(title, redis, one_within_50ms);
         expect_too_few([&] { static_cast<void>(lock.try_acquire()); });
         expect_too_few([&] { static_cast<void>(lock.try_acquire_for(1s)); });
         EXPECT_TRUE(make_replicated(title, redis, {}).try_acquire()) << "something was left behind";
@@ -74,8 +74,8 @@ TEST_F(Replicas, TooFewUndoTheGrant) {
 
 // WAIT may take longer than any other command.
 TEST_F(Replicas, AreWaitedForBeyondTheCommandTimeout) {
-    const client hasty{pair.url() + short_timeouts};
-    const mutex lock{hasty, "thing", {.lease = long_lease, .replicas = {.count = 1, .within = 20s}}};
+    const client impatient{pair.url() + short_timeouts};
+    const mutex lock{impatient, "thing", {.lease = long_lease, .replicas = {.count = 1, .within = 20s}}};
     lock.acquire().release();
     pair.wait_in_sync();
     pair.replica().freeze();
@@ -89,7 +89,7 @@ TEST_F(Replicas, AreWaitedForBeyondTheCommandTimeout) {
     EXPECT_EQ(held.replicas(), 1);
 }
 
-TEST_F(Replicas, AreAskedAfterAWaitToo) {
+TEST_F(Replicas, MustAlsoAcknowledgeAContendedGrant) {
     const client other{pair.url()};
     const mutex same{other, "thing"};
     for (const bool is_replicated : {true, false}) {
@@ -99,7 +99,7 @@ TEST_F(Replicas, AreAskedAfterAWaitToo) {
         {
             const std::jthread waiter{[&] {
                 failure = thrown_by(
-                    [&] { next = lock_with(is_replicated ? one_replica : one_at_once).try_acquire_for(30s); });
+                    [&] { next = lock_with(is_replicated ? one_replica : one_within_50ms).try_acquire_for(30s); });
             }};
             EXPECT_TRUE(eventually(10s, [raw = pair.master().raw()]() mutable { return sleepers_on(raw) == 1; }));
             if (!is_replicated) pair.stop_replication();
@@ -111,12 +111,12 @@ TEST_F(Replicas, AreAskedAfterAWaitToo) {
     EXPECT_TRUE(same.try_acquire());
 }
 
-TEST_F(Replicas, LeaveNothingWhenTheirReplyIsLost) {
+TEST_F(Replicas, LostReplyToWaitIsRetried) {
     const auto lock = lock_with(one_replica);
     lock.acquire().release();
     for (const auto wait : {0s, 10s}) {
         pair.proxy().swallow_reply(named("WAIT"));
-        const auto held = lock.try_acquire_for(wait);  // WAIT is sent once more
+        const auto held = lock.try_acquire_for(wait);
         EXPECT_EQ(held.replicas(), 1);
     }
     EXPECT_EQ(pair.master().raw().exists("lock:thing"), 0);
@@ -132,21 +132,21 @@ TEST_F(Replicas, KeepTheLockWhenTheMasterDies) {
     EXPECT_TRUE(mutex(redis, "thing").try_acquire().empty());
 }
 
-TEST_F(Replicas, InvalidOptionsAreRefused) {
-    const std::vector<replicas> nonsense{{.count = -1},
-                                         {.count = 1'001},
-                                         {.count = 1, .within = 0ms},
-                                         {.count = 1, .within = -1ms},
-                                         {.count = 1, .within = 30s}};
+TEST_F(Replicas, InvalidOptionsAreRejected) {
+    const std::vector<replicas> invalid{{.count = -1},
+                                        {.count = 1'001},
+                                        {.count = 1, .within = 0ms},
+                                        {.count = 1, .within = -1ms},
+                                        {.count = 1, .within = 30s}};
     for (const auto& title : replicated_primitives)
-        for (const auto& bad : nonsense) {
+        for (const auto& bad : invalid) {
             EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { make_replicated(title, redis, bad); }))
                 << title << bad.count;
         }
 }
 
 // WAIT counts only the writes of its own connection.
-TEST_F(Replicas, WaitFollowsARenewalOnAConnectionOfItsOwn) {
+TEST_F(Replicas, WaitFollowsARenewalOnADedicatedConnection) {
     const auto held = lock_with(one_replica).acquire();
     const auto commands = pair.proxy().commands();
     const auto grant = std::ranges::find_if(commands, named("SET"));
@@ -168,12 +168,12 @@ TEST_F(Replicas, WaitDoesNotDelayOtherLocks) {
     pair.replica().resume();
 }
 
-TEST_F(Replicas, ThatLagAreWaitedForUntilTheDeadline) {
+TEST_F(Replicas, LagIsToleratedUntilTheDeadline) {
     for (const auto& title : replicated_primitives) {
         SCOPED_TRACE(title);
         pair.replica().freeze();
         const auto recovery = call_after(2s, [&] { pair.replica().resume(); });
-        const auto held = make_replicated(title, redis, one_at_once).try_acquire_for(10s);
+        const auto held = make_replicated(title, redis, one_within_50ms).try_acquire_for(10s);
         EXPECT_EQ(held.replicas(), 1);
         EXPECT_GT(held.safe_until(), clock::now() + 26s) << "the lease counts from the last retry";
     }
@@ -187,7 +187,7 @@ TEST_F(Replicas, AreNotWaitedForBeyondTheDeadline) {
 
 TEST_F(Replicas, UnacknowledgedGrantGivesOtherWaitersATurn) {
     auto lag = frozen(pair.replica());
-    const mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_at_once}};
+    const mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_within_50ms}};
     auto waiter = std::async(std::launch::async, [&] { return lock.acquire(); });
     EXPECT_TRUE(is_one_blocked());
     const client other{pair.url()};
@@ -209,7 +209,7 @@ TEST_F(Replicas, MustAcknowledgeALongerTtlBeforeTheGuardTrustsIt) {
     }
 }
 
-TEST_F(Replicas, TooFewForAnAdoptionRestoreTheOffer) {
+TEST_F(Replicas, UnacknowledgedAdoptionRestoresTheOffer) {
     const auto check = [&](const auto& lock) {
         const auto text = lock.acquire().hand_off(1h);
         auto lag = frozen(pair.replica());
@@ -223,7 +223,7 @@ TEST_F(Replicas, TooFewForAnAdoptionRestoreTheOffer) {
     check(semaphore{redis, "thing", 3, {.numbered = true, .replicas = wanted}}.weighted(2));
 }
 
-TEST_F(Replicas, TooFewForAnUpgradeLeaveAReader) {
+TEST_F(Replicas, UnacknowledgedUpgradeKeepsTheReadLock) {
     const shared_mutex lock{redis, "thing", {.replicas = {.count = 1, .within = 1s}}};
     auto held = lock.shared().acquire();
     const auto lag = frozen(pair.replica());
@@ -242,8 +242,8 @@ TEST_F(Replicas, UpgradeThatAFailoverUndoesIsLostAtTheNextRenewal) {
     EXPECT_TRUE(eventually(5s, [&] { return !held; }));
 }
 
-TEST_F(Replicas, ThatLagForLongerThanALeaseOnlyDelayAnUpgrade) {
-    const shared_mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_at_once}};
+TEST_F(Replicas, LagLongerThanTheLeaseOnlyDelaysAnUpgrade) {
+    const shared_mutex lock{redis, "thing", {.lease = {.ttl = 2s}, .replicas = one_within_50ms}};
     auto held = lock.shared().acquire();
     pair.replica().freeze();
     std::stop_source stop;
@@ -253,8 +253,8 @@ TEST_F(Replicas, ThatLagForLongerThanALeaseOnlyDelayAnUpgrade) {
     EXPECT_EQ(lock.try_upgrade_for(held, 1h), upgrade_result::upgraded);
 }
 
-TEST_F(Replicas, ThatLagDoNotDemoteAWriterThatAsksForAnUpgrade) {
-    const shared_mutex lock{redis, "thing", {.replicas = one_at_once}};
+TEST_F(Replicas, RedundantUpgradeDuringLagKeepsTheWriteLock) {
+    const shared_mutex lock{redis, "thing", {.replicas = one_within_50ms}};
     auto held = lock.acquire();
     const auto lag = frozen(pair.replica());
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);
@@ -264,10 +264,10 @@ TEST_F(Replicas, ThatLagDoNotDemoteAWriterThatAsksForAnUpgrade) {
 TEST_F(Replicas, MustHaveEveryNameOfAMultiMutex) {
     const multi_mutex both{redis, {"a", "b"}, {.lease = long_lease, .replicas = one_replica}};
     both.acquire().release();
-    pair.proxy().hold("EVAL");  // the renewal before WAIT
+    pair.proxy().hold("EVAL");  // Holds back the renewal that precedes WAIT.
     auto attempt = std::async(std::launch::async, [&] { return both.try_acquire(); });
     EXPECT_TRUE(pair.proxy().wait_until_held(generous_timeout));
-    pair.master().must({"DEL", "lock:b"});  // as a failover may
+    pair.master().must({"DEL", "lock:b"});  // Simulates data loss in a failover.
     pair.proxy().let_go();
     EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return attempt.get(); }));
 }
@@ -281,7 +281,7 @@ TEST_F(Replicas, CompetingAdoptersThatFailLeaveTheOffer) {
     tcp_proxy slow{pair.master().tcp()};
     slow.delay_replies(500ms, text_like("permit-queue"));  // The offer is back by the time this adopter has looked.
     const client other{slow.url()};
-    EXPECT_TRUE(mutex(other, "thing", {.replicas = one_at_once}).adopt(text).empty());
+    EXPECT_TRUE(mutex(other, "thing", {.replicas = one_within_50ms}).adopt(text).empty());
     EXPECT_TRUE(first.get());
     EXPECT_GT(lock.inspect().remaining(), 59min);
 }

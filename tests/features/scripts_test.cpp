@@ -80,7 +80,7 @@ TEST_F(MutexScripts, ExtendOnlyForTheOwnerAndNeverShorten) {
                 ElementsAre(about(20'000), about(5'000), about(60'000)));
 }
 
-TEST_F(MutexScripts, TransferAndAdoptIdempotentlyOnAFullServer) {
+TEST_F(MutexScripts, TransferAndAdoptIdempotentlyDuringOom) {
     raw.set("lock", a, 5s);
     raw.set("broken", "not a stream");
     const auto full = out_of_memory(server);
@@ -96,7 +96,7 @@ TEST_F(MutexScripts, TransferAndAdoptIdempotentlyOnAFullServer) {
 
 class SemaphoreScripts : public script_fixture {
 protected:
-    // Returns the numbers of a grant, without its fencing token.
+    // Returns the permit numbers of a grant, without its fencing token.
     std::string numbers_for(const std::string& owner) {
         const auto text = eval(scripts::semaphore_acquire_numbered, {owner, grace, "4", ttl}).text;
         return text.substr(text.find(' ') + 1);
@@ -205,17 +205,17 @@ TEST_F(SemaphoreScripts, KeepAnAdmittedWaiterIfTheyFailAfterward) {
 using SharedScripts = script_fixture;
 
 TEST_F(SharedScripts, UpgradeAheadOfWritersAndDowngrade) {
-    const auto of_readers = eval(scripts::shared_acquire, {a + "|r|x", grace, ttl}).text;
-    EXPECT_EQ(eval(scripts::shared_acquire, {b + "|r|x", grace, ttl}).text, of_readers);
+    const auto reader_fence = eval(scripts::shared_acquire, {a + "|r|x", grace, ttl}).text;
+    EXPECT_EQ(eval(scripts::shared_acquire, {b + "|r|x", grace, ttl}).text, reader_fence);
     EXPECT_TRUE(is_busy(eval(scripts::shared_acquire, {c + "|w|x", grace, ttl, stamp, no_channel})));
     EXPECT_EQ(eval(scripts::shared_upgrade, {a + "|u|x", grace, ttl, stamp, no_channel})[2], 0);
     EXPECT_EQ(eval(scripts::shared_upgrade, {b + "|u|x", grace, ttl}), 0);
     EXPECT_EQ(eval(scripts::shared_release, {b + "|r|x", grace}), 1);
     EXPECT_EQ(eval(scripts::shared_upgrade, {b + "|u|x", grace, ttl}), -1);
     EXPECT_THAT(members("lock"), ElementsAre(a + "|w|x"));
-    const auto of_writer = eval(scripts::shared_upgrade, {a + "|u|x", grace, ttl}).text;
-    EXPECT_GT(of_writer, of_readers);
-    EXPECT_GT(eval(scripts::shared_downgrade, {a + "|u|x", grace}).text, of_writer);
+    const auto writer_fence = eval(scripts::shared_upgrade, {a + "|u|x", grace, ttl}).text;
+    EXPECT_GT(writer_fence, reader_fence);
+    EXPECT_GT(eval(scripts::shared_downgrade, {a + "|u|x", grace}).text, writer_fence);
     EXPECT_THAT(members("lock"), ElementsAre(a + "|r|x"));
     EXPECT_EQ(eval(scripts::shared_downgrade, {b + "|u|x", grace}), -1);
 }

@@ -1,9 +1,9 @@
-// How many permits there are, who has them and for how long, and which numbers they have.
+// Tests the limit, weights, leases and permit numbers of a semaphore.
 
 namespace tranca::testing {
 namespace {
 
-/// An empty server, a client, and the semaphore "thing".
+/// Provides an empty server, a client, and the semaphore "thing".
 class semaphore_fixture : public redis_fixture {
 protected:
     [[nodiscard]] semaphore limited_to(std::int64_t limit, milliseconds ttl = 10s) const {
@@ -13,8 +13,8 @@ protected:
         return {redis, "thing", limit, {.lease = {.ttl = ttl}, .numbered = true}};
     }
 
-    /// As if every lease had ended.
-    void let_lapse() {
+    /// Expires the lease of every holder.
+    void expire_all_leases() {
         for (const auto& permit : raw.must({"ZRANGE", "semaphore:thing", "0", "-1"}).items)
             raw.must({"ZADD", "semaphore:thing", "XX", "1", permit.text});
     }
@@ -29,7 +29,7 @@ protected:
 
 using Permits = semaphore_fixture;
 
-TEST_F(Permits, AreCountedWithoutTheExpired) {
+TEST_F(Permits, ExpiredHoldersAreNotCounted) {
     const auto calls = limited_to(3);
     EXPECT_EQ(calls.available(), 3);
     EXPECT_TRUE(raw.keys().empty());
@@ -37,7 +37,7 @@ TEST_F(Permits, AreCountedWithoutTheExpired) {
     auto second = calls.weighted(2).acquire();
     EXPECT_EQ(calls.available(), 0);
     EXPECT_EQ(calls.inspect().holders.size(), 2u);
-    let_lapse();
+    expire_all_leases();
     EXPECT_EQ(calls.available(), 3);
     EXPECT_TRUE(calls.inspect().holders.empty());
     EXPECT_TRUE(calls.weighted(3).try_acquire());
@@ -47,7 +47,7 @@ TEST_F(Permits, ContendedAcquireIsOneRequest) {
     const semaphore calls{redis, "thing", 1};
     auto held = limited_to(1, 60s).acquire();
     auto first = std::async(std::launch::async, [&] { return calls.acquire(); });
-    ASSERT_TRUE(asleep(1));  // the client has subscribed
+    ASSERT_TRUE(asleep(1));  // This first wait makes the client subscribe.
     held.release();
     held = first.get();
     raw.reset_stats();
@@ -58,19 +58,19 @@ TEST_F(Permits, ContendedAcquireIsOneRequest) {
     EXPECT_EQ(raw.calls("evalsha"), 2) << "one acquire and one release";
 }
 
-TEST_F(Permits, ThatHaveExpiredGoToTheWaitersWhenAnyClientAsks) {
+TEST_F(Permits, AnyRequestGrantsExpiredPermitsToWaiters) {
     const auto calls = limited_to(2, 60s);
     const auto held = calls.weighted(2).acquire();
     auto first = std::async(std::launch::async, [&] { return calls.try_acquire_for(60s); });
     ASSERT_TRUE(asleep(1));
-    let_lapse();  // sends no notice
+    expire_all_leases();  // Expiry publishes no notification.
     const stopwatch waited;
     EXPECT_FALSE(calls.try_acquire().empty());
     EXPECT_FALSE(first.get().empty());
-    EXPECT_LT(waited.elapsed(), 2s) << "the waiter asks again after 3 s";
+    EXPECT_LT(waited.elapsed(), 2s) << "the waiter should be woken before its retry at 3 s";
 }
 
-TEST_F(Permits, ShowTheirHolders) {
+TEST_F(Permits, InspectListsTheHolders) {
     const auto one = limited_to(5).acquire();
     const semaphore others{redis, "thing", 5, {.lease = {.ttl = 60s}, .label = "billing|2"}};
     const auto two = others.weighted(2).acquire();
@@ -105,7 +105,7 @@ TEST_F(Permits, AreAllOrNothing) {
     EXPECT_EQ(calls.available(), 3);
 }
 
-TEST_F(Permits, AreRefusedForBadInputBeforeAnythingIsSent) {
+TEST_F(Permits, BadInputIsRejectedBeforeAnythingIsSent) {
     raw.reset_stats();
     const auto is_bad = [](const std::function<void()>& body) { return fails_with(errc::invalid_argument, body); };
     for (const std::int64_t limit : {std::int64_t{0}, std::int64_t{-1}, (std::int64_t{1} << 31) + 1})
@@ -126,7 +126,7 @@ TEST_F(PermitHolder, LeaseIsNotChangedByAContendersTtl) {
     const auto permit = raw.must({"ZRANGE", "semaphore:thing", "0", "0"})[0].text;
     const auto end = raw.must({"ZSCORE", "semaphore:thing", permit}).text;
     {
-        const auto brief = limited_to(2, 2s).acquire();  // outlasts the contenders
+        const auto brief = limited_to(2, 2s).acquire();  // Keeps the semaphore full during both attempts.
         EXPECT_TRUE(limited_to(2, 10ms).try_acquire().empty());
         EXPECT_TRUE(limited_to(2, 10ms).try_acquire_for(30ms).empty());
     }
@@ -146,8 +146,8 @@ TEST_F(PermitHolder, LeavesNoKeyWithoutATtl) {
         };
         {
             const auto late = calls.acquire();
-            let_lapse();
-            const auto next = calls.weighted(2).acquire();  // takes the place of the last member of the set
+            expire_all_leases();
+            const auto next = calls.weighted(2).acquire();  // Removes the last member, so the sorted set is recreated.
             EXPECT_TRUE(calls.try_acquire_for(200ms).empty());
             expect_ttls();
         }
@@ -158,7 +158,7 @@ TEST_F(PermitHolder, LeavesNoKeyWithoutATtl) {
 
 class Numbers : public Permits {};
 
-TEST_F(Numbers, AreUniqueBelowTheLimitAndGivenAgain) {
+TEST_F(Numbers, AreUniqueBelowTheLimitAndReused) {
     const auto calls = numbered(4);
     std::map<std::int64_t, guard> held;
     for (int i = 0; i < 4; ++i) {
@@ -172,20 +172,20 @@ TEST_F(Numbers, AreUniqueBelowTheLimitAndGivenAgain) {
     held.erase(0);
     EXPECT_THAT(permits_of(calls.weighted(2).try_acquire()), ElementsAre(0, 2));
     EXPECT_THAT(permits_of(calls.acquire()), ElementsAre(0));
-    let_lapse();  // the rest
+    expire_all_leases();
     EXPECT_THAT(permits_of(calls.weighted(4).acquire()), ElementsAre(0, 1, 2, 3));
 }
 
-TEST_F(Numbers, AreNoneUnlessAskedFor) {
+TEST_F(Numbers, AreAbsentByDefault) {
     EXPECT_TRUE(permits_of(limited_to(2).acquire()).empty());
     EXPECT_FALSE(limited_to(2).acquire().fence());
     EXPECT_TRUE(permits_of(guard{}).empty());
 }
 
-// Whatever happens in whatever order: nobody has another's number, and what is free can be had.
+// After any sequence of operations, no two holders share a number and all available permits can be acquired.
 TEST_F(Numbers, StayUniqueUnderRandomOperations) {
     std::mt19937_64 random{seed("numbers of permits")};
-    const auto calls = numbered(8, 10min);  // no renewal finds a loss before the test does
+    const auto calls = numbered(8, 10min);  // The long TTL keeps renewals from interfering.
     std::vector<guard> held;
     for (int step = 0; step < 1'500 && !HasFailure(); ++step) {
         const auto what = random() % 20;
@@ -198,9 +198,9 @@ TEST_F(Numbers, StayUniqueUnderRandomOperations) {
         } else if (what == 10) {
             calls.set_limit(static_cast<std::int64_t>(3 + random() % 8));
         } else if (what == 11) {
-            let_lapse();
+            expire_all_leases();
         } else if (what == 12) {
-            raw.del("semaphore:thing");  // as the server does when all leases have ended
+            raw.del("semaphore:thing");  // The key expires like this when all leases have ended.
         } else if (!held.empty()) {
             const auto which = held.begin() + static_cast<std::ptrdiff_t>(random() % held.size());
             if (what == 13) static_cast<void>(which->extend());
@@ -215,7 +215,7 @@ TEST_F(Numbers, StayUniqueUnderRandomOperations) {
 
 class Limit : public Permits {};
 
-TEST_F(Limit, ThatDiffersIsRefusedAtOnceAndWhenWaiting) {
+TEST_F(Limit, MismatchIsRejectedWithOrWithoutWaiting) {
     const auto held = limited_to(2).acquire();
     for (const auto wait : {0ms, 1'000ms})
         for (const auto limit : {1, 3})
@@ -224,7 +224,7 @@ TEST_F(Limit, ThatDiffersIsRefusedAtOnceAndWhenWaiting) {
     EXPECT_TRUE(limited_to(2).try_acquire());
 }
 
-// Those that were deployed with the old one go on.
+// Clients that were deployed with the old limit must keep working.
 TEST_F(Limit, SetLimitOverridesDeclaredLimits) {
     limited_to(2).set_limit(4);
     std::vector<guard> held;
@@ -235,21 +235,21 @@ TEST_F(Limit, SetLimitOverridesDeclaredLimits) {
     EXPECT_EQ(limited_to(2).available(), 0);
     raw.must({"PEXPIRE", state_key, "5000"});
     EXPECT_TRUE(limited_to(7).try_acquire().empty());
-    EXPECT_GT(raw.pttl(state_key), 23 * 3'600'000) << "for a day from its last use";
+    EXPECT_GT(raw.pttl(state_key), 23 * 3'600'000) << "the limit should be kept for a day after its last use";
 }
 
-TEST_F(Limit, ThatIsRaisedWakesWaiters) {
+TEST_F(Limit, RaisingWakesWaiters) {
     const auto calls = limited_to(1);
     const auto held = calls.acquire();
     std::jthread waiter{[&] { EXPECT_TRUE(calls.try_acquire_for(generous_timeout)); }};
     ASSERT_TRUE(asleep(1));
-    const stopwatch since_then;
+    const stopwatch since_start;
     calls.set_limit(2);
     waiter.join();
-    EXPECT_LT(since_then.elapsed(), 1500ms) << "the waiter asks again after 3 s";
+    EXPECT_LT(since_start.elapsed(), 1500ms) << "the waiter should be woken before its retry at 3 s";
 }
 
-TEST_F(Limit, LoweringKeepsHoldersAndRefusesNewOnes) {
+TEST_F(Limit, LoweringKeepsHoldersAndBlocksNewOnes) {
     const auto calls = numbered(4);
     std::vector<guard> held;
     for (int i = 0; i < 4; ++i)
@@ -258,13 +258,13 @@ TEST_F(Limit, LoweringKeepsHoldersAndRefusesNewOnes) {
     EXPECT_EQ(calls.available(), 0);
     for (auto& one : held)
         EXPECT_TRUE(one.extend());
-    held.erase(held.begin(), held.begin() + 2);  // numbers 2 and 3 are left
+    held.erase(held.begin(), held.begin() + 2);  // Numbers 2 and 3 remain held.
     EXPECT_TRUE(calls.try_acquire().empty());
     held.erase(held.begin());
     EXPECT_THAT(permits_of(calls.try_acquire()), ElementsAre(0));
 }
 
-// The limit is lowered before the waiter comes, or while it is the first in the queue.
+// The limit is lowered either before the waiter arrives or while it is first in the queue.
 TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
     const auto calls = limited_to(3);
     for (const bool is_lowered_first : {true, false}) {
@@ -284,10 +284,10 @@ TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
     }
 }
 
-// Permits that pass from holder to waiter must keep the record alive, too.
+// A handover from a holder to a waiter must also refresh the TTL of the stored limit.
 TEST_F(Limit, StaysRecordedUnderContention) {
-    const client forgetful{server.url(), {.max_clock_setback = 1ms}};
-    const semaphore calls{forgetful, "thing", 1, {.lease = {.ttl = 3s}}};
+    const client short_retention{server.url(), {.max_clock_setback = 1ms}};
+    const semaphore calls{short_retention, "thing", 1, {.lease = {.ttl = 3s}}};
     auto held = calls.acquire();
     raw.must({"PEXPIRE", state_key, "1500"});
     auto next = std::async(std::launch::async, [&] { return calls.acquire(); });
@@ -311,12 +311,11 @@ TEST_F(Limit, HoldsAfterTheLossOfAnyHelperKey) {
         EXPECT_TRUE(calls.weighted(2).try_acquire().empty());
         EXPECT_EQ(calls.available(), 1);
         two.release();
-        kill_connections(server);  // so that the waiter asks again now
+        kill_connections(server);  // Makes the waiter retry immediately.
         EXPECT_FALSE(waiter.get().empty());
     }
 }
 
-// Many waiters of one process.
 using Waiters = semaphore_fixture;
 
 TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
@@ -330,7 +329,7 @@ TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
             waiters.emplace_back([&] {
                 const auto held = calls.acquire();
                 const auto entry = section.enter();
-                EXPECT_TRUE(eventually(generous_timeout, [&] { return section.most_inside() >= 4; }));
+                EXPECT_TRUE(eventually(generous_timeout, [&] { return section.max_holders() >= 4; }));
                 server.must({"PING"});
                 section.leave(entry);
                 ++served;
@@ -363,17 +362,17 @@ TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {
     permits.acquire().release_after(1h);
     auto crashed = permits.acquire();
     crashed.abandon();
-    raw.must({"ZPOPMIN", "semaphore:thing"});  // its lease has ended
+    raw.must({"ZPOPMIN", "semaphore:thing"});  // Simulates the expiry of the abandoned lease.
     EXPECT_THAT(permits_of(permits.acquire()), ElementsAre(1));
 }
 
-TEST_F(Limit, IsRecordedForAsLongAsALongerTtl) {
+TEST_F(Limit, StaysRecordedDuringALongExtension) {
     auto held = numbered(3).acquire();
     ASSERT_TRUE(held.extend(72h));
     EXPECT_GT(milliseconds{raw.pttl(state_key)}, 71h);
 }
 
-TEST_F(Limit, OfSetLimitOutlastsALongReleaseAfter) {
+TEST_F(Limit, OverrideOutlastsALongReleaseAfter) {
     const auto permits = numbered(3);
     permits.set_limit(2);
     permits.acquire().release_after(72h);
@@ -382,12 +381,12 @@ TEST_F(Limit, OfSetLimitOutlastsALongReleaseAfter) {
 }
 
 TEST_F(Limit, StaysRecordedWhileAHolderRenews) {
-    const client forgetful{server.url(), {.max_clock_setback = 100ms}};
-    const auto held = semaphore{forgetful, "thing", 2, {.lease = {.ttl = 3s}}}.acquire();
+    const client short_retention{server.url(), {.max_clock_setback = 100ms}};
+    const auto held = semaphore{short_retention, "thing", 2, {.lease = {.ttl = 3s}}}.acquire();
     EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(state_key) == 1; }));
 }
 
-TEST_F(Limit, IsForgottenSoonAfterALongLeaseEndsEarly) {
+TEST_F(Limit, ExpiresSoonAfterALongLeaseEndsEarly) {
     const auto permits = limited_to(2);
     auto held = permits.acquire();
     ASSERT_TRUE(held.extend(72h));

@@ -1,4 +1,4 @@
-// shared_fixture: the base of the tests of tranca::shared_mutex: an empty server, a client, and the lock "thing".
+// The base fixture of the shared_mutex tests provides an empty server, a client, and the lock "thing".
 //
 //     using Readers = shared_fixture;
 //     TEST_F(Readers, Share) { auto reading = readers.acquire(); ... }
@@ -8,12 +8,13 @@
 
 namespace tranca::testing {
 
-inline constexpr milliseconds long_wait = 20s;  // for what happens at once unless something is broken
-inline constexpr milliseconds soon = 2500ms;    // a waiter that nobody wakes sleeps for 3 seconds
+inline constexpr milliseconds long_wait = 20s;  // Elapses only if something is broken.
+inline constexpr milliseconds shared_wake_timeout =
+    2500ms;  // Shorter than the 3 s after which a waiter retries unprompted.
 
 [[nodiscard]] inline shared_options shared_lasting(milliseconds ttl) { return {.lease = {.ttl = ttl}, .label = "me"}; }
 
-/// Something that waits on a thread of its own. It gets a stop request when this is destroyed.
+/// Runs a blocking operation on its own thread. The destructor cancels it.
 template <class Result>
 class pending {
 public:
@@ -36,12 +37,12 @@ class shared_fixture : public redis_fixture {
 protected:
     [[nodiscard]] shared_mutex lock_for(milliseconds ttl) const { return {redis, "thing", shared_lasting(ttl)}; }
 
-    /// The same lock as another process has it.
+    /// Returns the lock "thing" on a new client, which simulates another process.
     [[nodiscard]] shared_mutex another(const std::string& url = {}) {
         return {others_.emplace_back(url.empty() ? server.url() : url), "thing", shared_lasting(60s)};
     }
 
-    /// Waits for a lock, or for a reader to become the writer.
+    /// wait_for() and wait_to_upgrade() start an acquire or an upgrade on another thread.
     [[nodiscard]] static pending<guard> wait_for(const acquirable& side) {
         return pending<guard>{[=](const std::stop_token& stop) { return side.try_acquire_for(long_wait, stop); }};
     }
@@ -56,11 +57,11 @@ protected:
             all.push_back(one.text);
         return all;
     }
-    /// As if the lease had ended.
-    void let_lapse(const std::string& holder) { raw.must({"ZADD", "lock:thing", "XX", "1", holder}); }
-    void let_all_lapse() {
+    /// Makes the server treat the lease of `holder` as expired.
+    void expire_lease(const std::string& holder) { raw.must({"ZADD", "lock:thing", "XX", "1", holder}); }
+    void expire_all_leases() {
         for (const auto& holder : holders())
-            let_lapse(holder);
+            expire_lease(holder);
     }
 
     client redis{server.url()};

@@ -1,4 +1,4 @@
-// A release admits the waiters. A waiting writer keeps new readers out until it gives up or dies.
+// Tests waiting for a shared_mutex. A waiting writer blocks new readers until it is served, gives up or dies.
 #include "features/shared_mutex_fixture.hpp"
 #include "support/event_loop.hpp"
 
@@ -22,14 +22,14 @@ TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
     auto reader = wait_for(another().shared());
     ASSERT_TRUE(asleep(2));
     held.release();
-    ASSERT_TRUE(writer.is_done(soon));
+    ASSERT_TRUE(writer.is_done(shared_wake_timeout));
     EXPECT_FALSE(reader.is_done());
     EXPECT_EQ(writer.result().release(), release_result::released);
-    EXPECT_TRUE(reader.is_done(soon));
-    EXPECT_TRUE(readers.try_acquire());  // nothing is left of the writer's ticket
+    EXPECT_TRUE(reader.is_done(shared_wake_timeout));
+    EXPECT_TRUE(readers.try_acquire());  // The writer's ticket has been removed.
 }
 
-TEST_F(WaitingWriter, ThatGivesUpLeavesTheTicketOfAnother) {
+TEST_F(WaitingWriter, CancellationKeepsTheTicketOfAnotherWriter) {
     auto held = readers.acquire();
     auto first = wait_for(another());
     ASSERT_TRUE(asleep(1));
@@ -39,10 +39,10 @@ TEST_F(WaitingWriter, ThatGivesUpLeavesTheTicketOfAnother) {
     EXPECT_TRUE(first.result().empty());
     EXPECT_TRUE(readers.try_acquire().empty());
     held.release();
-    EXPECT_TRUE(second.is_done(soon));
+    EXPECT_TRUE(second.is_done(shared_wake_timeout));
 }
 
-// A ticket that stayed would keep readers out for 10 seconds.
+// A leftover ticket would block readers for 10 seconds.
 class WritersTicket : public shared_fixture {
 protected:
     tcp_proxy proxy{server.tcp()};
@@ -56,7 +56,8 @@ TEST_F(WritersTicket, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
     for (const auto wait : {50ms, 150ms, 250ms}) {
         EXPECT_TRUE(far.try_acquire_for(wait).empty());
         EXPECT_TRUE(readers.try_acquire()) << "a writer waited for " << wait.count() << " ms";
-        auto held = far.shared().acquire();  // a new one: after a slow withdrawal, a guard refuses further upgrades
+        // Each round needs a new guard, because a guard rejects further upgrades after a slow withdrawal.
+        auto held = far.shared().acquire();
         EXPECT_EQ(far.try_upgrade_for(held, wait), upgrade_result::busy);
         EXPECT_TRUE(readers.try_acquire()) << "an upgrade waited for " << wait.count() << " ms";
     }
@@ -77,7 +78,7 @@ TEST_F(WritersTicket, IsWithdrawnAfterLostConnections) {
             proxy.cut();
             ASSERT_TRUE(eventually(long_wait, [&] { return proxy.connections_seen() > seen; }));
         }
-        // A ticket whose subscription is gone does not count until its waiter has asked again.
+        // A ticket whose subscription was lost is ignored until its waiter has retried.
         EXPECT_TRUE(eventually(long_wait, [&] { return readers.try_acquire().empty(); }));
         stop.request_stop();
         waiting.join();
@@ -85,16 +86,16 @@ TEST_F(WritersTicket, IsWithdrawnAfterLostConnections) {
     }
 }
 
-TEST_F(WritersTicket, OfAProcessThatDiedKeepsNobodyOut) {
+TEST_F(WritersTicket, IsIgnoredAfterItsProcessDies) {
     const auto held = readers.acquire();
     const auto upgrading = shared_mutex{redis, "upgrading"};
     const auto beside = upgrading.shared().acquire();
     child_process writer{[&] { static_cast<void>(another().acquire()); }};
     child_process upgrader{[&] {
         const client own{server.url()};
-        const shared_mutex its{own, "upgrading", shared_lasting(60s)};
-        auto reading = its.shared().acquire();
-        static_cast<void>(its.try_upgrade_for(reading, 60s));
+        const shared_mutex own_lock{own, "upgrading", shared_lasting(60s)};
+        auto reading = own_lock.shared().acquire();
+        static_cast<void>(own_lock.try_upgrade_for(reading, 60s));
     }};
     ASSERT_TRUE(asleep(2));
     writer.kill_hard();
@@ -104,7 +105,7 @@ TEST_F(WritersTicket, OfAProcessThatDiedKeepsNobodyOut) {
     EXPECT_TRUE(upgrading.shared().try_acquire());
 }
 
-// It ends an hour from now, and nobody renews it.
+// Setting the clock back leaves a dead writer's ticket with an expiry that is an hour away.
 TEST_F(WritersTicket, IsIgnoredAfterTheClockIsSetBack) {
     add_dead_writer(raw, wall_time() + 3'600'000);
     auto reading = readers.try_acquire();
@@ -114,11 +115,11 @@ TEST_F(WritersTicket, IsIgnoredAfterTheClockIsSetBack) {
     auto writer = wait_for(another());
     ASSERT_TRUE(asleep(1));
     reading.release();
-    EXPECT_TRUE(writer.is_done(soon));
+    EXPECT_TRUE(writer.is_done(shared_wake_timeout));
     auto reader = wait_for(another().shared());
     ASSERT_TRUE(asleep(1));
     EXPECT_EQ(writer.result().release(), release_result::released);
-    EXPECT_TRUE(reader.is_done(soon));
+    EXPECT_TRUE(reader.is_done(shared_wake_timeout));
 }
 
 class SharedWaiting : public shared_fixture {};
@@ -135,10 +136,10 @@ TEST_F(SharedWaiting, OneReleaseWakesAllReaders) {
             EXPECT_TRUE(eventually(long_wait, [&] { return inside == count; }));
         });
     ASSERT_TRUE(asleep(count));
-    const stopwatch since_then;
+    const stopwatch since_start;
     held.release();
     all.clear();
-    EXPECT_LT(since_then.elapsed(), soon);
+    EXPECT_LT(since_start.elapsed(), shared_wake_timeout);
 }
 
 // Dead clients release nothing, so the last living holder must wake the next waiter.
@@ -148,19 +149,19 @@ TEST_F(SharedWaiting, IgnoresExpiredHoldersAndTickets) {
     auto held = readers.acquire();
     auto writer = wait_for(another());
     ASSERT_TRUE(asleep(1));
-    let_lapse(dead);
+    expire_lease(dead);
     held.release();
-    ASSERT_TRUE(writer.is_done(soon));
+    ASSERT_TRUE(writer.is_done(shared_wake_timeout));
     held = writer.result();
 
     auto reader = wait_for(another().shared());
     ASSERT_TRUE(asleep(1));
     add_dead_writer(raw, 1);
     held.release();
-    EXPECT_TRUE(reader.is_done(soon));
+    EXPECT_TRUE(reader.is_done(shared_wake_timeout));
 }
 
-TEST_F(SharedWaiting, ManyReadersAreAdmittedBySeveralScriptsAlsoAfterADowngrade) {
+TEST_F(SharedWaiting, DowngradeAdmitsManyReadersOverSeveralScriptCalls) {
     constexpr std::size_t count = 350;
     auto writing = lock.acquire();
     std::vector<async::guard> reading;
@@ -180,23 +181,23 @@ TEST_F(SharedWaiting, ManyReadersAreAdmittedBySeveralScriptsAlsoAfterADowngrade)
     EXPECT_TRUE(std::ranges::any_of(monitor.take(), asks_to_continue));
 }
 
-// As after a failover to a replica that has missed the last writer.
-TEST_F(SharedWaiting, FirstReaderGetsALargerFenceThanAWriterThatTheServerHasForgotten) {
+// Simulates a failover to a replica that missed the last writer.
+TEST_F(SharedWaiting, FirstReaderGetsALargerFencingTokenThanAnUnreplicatedWriter) {
     const auto state = helper_key("lock:thing", "state");
     static_cast<void>(lock.acquire());
     const auto older = raw.must({"HGET", state, "fence"}).text;
     const auto written_at = wall_time();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return wall_time() > written_at; }));
-    const auto of_writer = lock.acquire().fence();
+    const auto writer_fence = lock.acquire().fence();
     raw.must({"HSET", state, "fence", older});
     const auto forgotten_at = wall_time();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return wall_time() > forgotten_at; }));
-    EXPECT_GT(readers.acquire().fence(), of_writer);
+    EXPECT_GT(readers.acquire().fence(), writer_fence);
 }
 
-TEST_F(SharedWaiting, ReaderSharesItsFenceHoweverLongItHolds) {
-    const client forgetful{server.url(), {.max_clock_setback = 100ms}};
-    const auto own = shared_mutex{forgetful, "thing", shared_lasting(3s)}.shared();
+TEST_F(SharedWaiting, ReadersShareAFencingTokenHoweverLongTheyHold) {
+    const client short_retention{server.url(), {.max_clock_setback = 100ms}};
+    const auto own = shared_mutex{short_retention, "thing", shared_lasting(3s)}.shared();
     const auto first = own.acquire();
     EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(helper_key("lock:thing", "state")) == 1; }));
     EXPECT_EQ(own.acquire().fence(), first.fence());

@@ -1,4 +1,4 @@
-// What a program's own unit tests can use.
+// Tests the helpers that applications can use in their own unit tests.
 #include <csignal>
 
 #include <tranca/testing.hpp>
@@ -22,7 +22,7 @@ TEST(FakeLock, HasOneHolderAtATime) {
     EXPECT_TRUE(lock.try_acquire().fence());
 }
 
-TEST(FakeLock, IsLostAtOnce) {
+TEST(FakeLock, ReportsASimulatedLossImmediately) {
     const fake_lock lock;
     const auto lose = [&](auto&& how, release_result expected) {
         guard held = lock.acquire();
@@ -50,7 +50,7 @@ TEST(FakeLock, SimulatesBusyAndInDoubt) {
     EXPECT_TRUE(failure.in_doubt());
 }
 
-TEST(FakeLock, ServesAnEventLoopToo) {
+TEST(FakeLock, SupportsAsynchronousAcquire) {
     const fake_lock lock;
     async::event_queue events;
     async::guard held;
@@ -62,7 +62,7 @@ TEST(FakeLock, ServesAnEventLoopToo) {
     }));
 }
 
-TEST(TemporaryRedis, IsThereForOneTest) {
+TEST(TemporaryRedis, RunsUntilDestroyed) {
     std::string url;
     {
         const temporary_redis server;

@@ -1,4 +1,4 @@
-// The command `tranca` runs a command under a lock. system/tool_*_test.cpp have the rest.
+// A smoke test of the CLI. The detailed tests are in tests/system/tool_*_test.cpp.
 #include <csignal>
 
 #include "support/tool_fixture.hpp"
@@ -6,7 +6,7 @@
 namespace tranca::testing {
 namespace {
 
-TEST_F(Tool, RunsACommandUnderALockAndEndsWithItsExitCode) {
+TEST_F(Tool, RunsCommandUnderLockAndPropagatesExitStatus) {
     EXPECT_EQ(run_script("tranca run job -- tranca show job"), ended_with(0));
     EXPECT_THAT(output(), HasSubstr("lock:job  (mutex)"));
     EXPECT_EQ(run({"run", "job", "--", "sh", "-c", "exit 7"}), ended_with(7));

@@ -1,4 +1,4 @@
-// A client opens connections when it needs them, keeps them for a while, and replaces dead ones.
+// Tests that a client opens connections on demand, pools them, and replaces dead ones.
 #include <poll.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@ class ClientConnections : public redis_fixture {
 protected:
     [[nodiscard]] static std::int64_t id_of(client& redis) { return redis.command("CLIENT", "ID").integer(); }
 
-    /// Leaves so many idle connections for command() behind. `admin` is connected to the same server.
+    /// Fills the pool that command() uses with `count` idle connections. `admin` must be connected to the same server.
     static void open_connections(client& redis, int count, raw_client& admin) {
         std::vector<std::jthread> threads;
         for (int i = 0; i < count; ++i)
@@ -28,17 +28,17 @@ protected:
     tcp_proxy proxy{server.tcp()};
 };
 
-TEST_F(ClientConnections, ConnectsWhenFirstAskedAndOnlyOnce) {
+TEST_F(ClientConnections, ConnectsLazilyAndOnlyOnce) {
     const auto before = raw.connections_received();
     client redis{server.url()};
     EXPECT_EQ(raw.connections_received(), before);
     for (int i = 0; i < 50; ++i)
         redis.command("PING");
     EXPECT_EQ(raw.connections_received(), before + 1);
-    EXPECT_NO_THROW(client{address::tcp(1).url()}) << "it needs no server to be made";
+    EXPECT_NO_THROW(client{address::tcp(1).url()}) << "the constructor must not connect";
 }
 
-TEST_F(ClientConnections, KeepsNoMoreIdleConnectionsThanAskedFor) {
+TEST_F(ClientConnections, RespectsMaxIdleConnections) {
     for (const std::size_t limit : {0U, 3U}) {
         client redis{server.url(), {.max_idle_connections = limit}};
         open_connections(redis, 5);
@@ -47,14 +47,14 @@ TEST_F(ClientConnections, KeepsNoMoreIdleConnectionsThanAskedFor) {
     }
 }
 
-// No later round of the poller finds this connection open.
+// The connection must be closed even though no later request makes the poller look at it again.
 TEST_F(ClientConnections, ClosesASurplusConnectionAfterItsOnlyCommand) {
     client redis{server.url(), {.max_idle_connections = 0}};
     redis.command("PING");
     EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() == 0; }));
 }
 
-TEST_F(ClientConnections, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
+TEST_F(ClientConnections, ReusesSurplusConnectionsWhileThreadsAreActive) {
     constexpr int threads = 40;
     client redis{server.url(), {.max_idle_connections = 2}};
     const auto before = raw.connections_received();
@@ -64,16 +64,16 @@ TEST_F(ClientConnections, KeepsAsManyConnectionsAsThreadsThatTakeTurns) {
             all.emplace_back([&] {
                 for (int round = 0; round < 100; ++round) {
                     redis.command("PING");
-                    std::this_thread::sleep_for(1ms);  // at work
+                    std::this_thread::sleep_for(1ms);  // Simulates work between commands.
                 }
             });
     }
-    // A thread that stood still for a second may have found its connection closed.
+    // The bound is loose because a connection may be closed if its thread is descheduled for a second.
     EXPECT_LT(raw.connections_received() - before, 5 * threads);
     EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; }));
 }
 
-TEST_F(ClientConnections, ClosesConnectionsWithItsClientAndStaysUsable) {
+TEST_F(ClientConnections, DestructorClosesConnectionsButGuardCanStillRelease) {
     const auto before = open_sockets();
     auto redis = std::optional<client>{std::in_place, server.url()};
     auto held = mutex{*redis, "a"}.acquire();
@@ -85,7 +85,7 @@ TEST_F(ClientConnections, ClosesConnectionsWithItsClientAndStaysUsable) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return open_sockets() == before; }));
 }
 
-TEST_F(ClientConnections, MovesWithItsClient) {
+TEST_F(ClientConnections, MoveAssignmentTransfersConnections) {
     client first{server.url()};
     const auto id = id_of(first);
     client second{server.url(3)};
@@ -111,7 +111,7 @@ TEST_F(ClientConnections, ReplacesConnectionsThatTheServerHasClosed) {
     }
 }
 
-TEST_F(ClientConnections, NeverRepeatsACommandWhoseReplyIsLost) {
+TEST_F(ClientConnections, DoesNotRetryUserCommandAfterLostReply) {
     for (const bool was_idle : {false, true}) {
         client redis{proxy.url()};
         if (was_idle) redis.command("PING");
@@ -123,7 +123,7 @@ TEST_F(ClientConnections, NeverRepeatsACommandWhoseReplyIsLost) {
     }
 }
 
-TEST_F(ClientConnections, SaysThatTheServerHasTooManyClientsAndRecovers) {
+TEST_F(ClientConnections, ReportsMaxClientsAndRecovers) {
     const auto before = open_sockets();
     {
         const fault full = too_many_clients(server);
@@ -133,7 +133,7 @@ TEST_F(ClientConnections, SaysThatTheServerHasTooManyClientsAndRecovers) {
             EXPECT_EQ(failure.code(), errc::max_clients);
             EXPECT_FALSE(failure.in_doubt());
         }
-        // The reason lies in the socket although nothing can be sent on it any more.
+        // The server's error message can still be read from the socket, even though writing to it fails.
         connection redis{endpoint::parse(server.unix_url())};
         ASSERT_TRUE(eventually(5s, [&] { return redis.is_stale(); }));
         EXPECT_EQ(error_of([&] { return redis.round_trip(request{"PING"}); }).code(), errc::max_clients);
@@ -154,7 +154,7 @@ TEST_F(ClientConnections, DropsAConnectionToADemotedServer) {
     }
 }
 
-// Behind one name there is another server after a failover; the old one refuses to write.
+// After a failover, the address leads to a new master while pooled connections still reach the read-only old one.
 TEST_F(ClientConnections, IdleConnectionsToADemotedServerCauseNoError) {
     replica_pair pair;
     client redis{pair.url()};
@@ -168,41 +168,41 @@ TEST_F(ClientConnections, IdleConnectionsToADemotedServerCauseNoError) {
         EXPECT_TRUE(lock.try_acquire());
 }
 
-// A firewall has forgotten them: they lead nowhere, and nobody says so. One caller at most pays for that.
+// Simulates a firewall that drops its connection state without sending a reset.
 TEST_F(ClientConnections, SilentlyDeadConnectionsFailAtMostOneCall) {
     const client redis{proxy.url() + "?command_timeout=500ms"};
     const mutex lock{redis, "a", {.lease = {.ttl = 60s}}};
     lock.acquire().release();
-    const auto forget_connections = [&] {
+    const auto black_hole_connections = [&] {
         for (std::size_t i = 1; i <= proxy.connections_seen(); ++i) {
             proxy.black_hole(direction::to_server, i);
             proxy.black_hole(direction::to_client, i);
         }
     };
-    forget_connections();
+    black_hole_connections();
     int failures = 0;
     for (int i = 0; i < 8; ++i)
         if (thrown_by([&] { EXPECT_TRUE(lock.try_acquire()); })) ++failures;
     EXPECT_LE(failures, 1);
-    forget_connections();
-    auto held = lock.acquire();  // it has time
-    forget_connections();
-    held.release();  // no reply in time: it is repeated in the background
+    black_hole_connections();
+    auto held = lock.acquire();  // A call without a deadline retries on a new connection.
+    black_hole_connections();
+    held.release();  // The release times out and is retried in the background.
     EXPECT_TRUE(eventually(10s, [&] { return raw.exists("lock:a") == 0; }));
 }
 
-TEST_F(ClientConnections, UsesNoConnectionThatWasIdleForTooLong) {
+TEST_F(ClientConnections, RespectsMaxIdleTime) {
     client redis{server.url(), {.max_idle_time = 50ms}};
     const auto id = id_of(redis);
     std::this_thread::sleep_for(60ms);
     EXPECT_NE(id_of(redis), id);
 }
 
-TEST_F(ClientConnections, NeedsNoFreeDescriptorForAWait) {
+TEST_F(ClientConnections, CanWaitWhenDescriptorsAreExhausted) {
     raw.set("lock:a", "foreign", 60s);
-    child_process hungry{[&] {
-        const rlimit few{.rlim_cur = 64, .rlim_max = 64};
-        ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &few), 0);
+    child_process child{[&] {
+        const rlimit low_limit{.rlim_cur = 64, .rlim_max = 64};
+        ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &low_limit), 0);
         client redis{server.url()};
         const mutex lock{redis, "a"};
         EXPECT_TRUE(lock.try_acquire().empty());
@@ -219,14 +219,14 @@ TEST_F(ClientConnections, NeedsNoFreeDescriptorForAWait) {
         taken.clear();
         EXPECT_EQ(redis.command("PING").text(), "PONG");
     }};
-    EXPECT_EQ(hungry.wait(30s), exited(0));
+    EXPECT_EQ(child.wait(30s), exited(0));
 }
 
 TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
     client redis{proxy.url() + short_timeouts};
+    // The proxy runs in this process, so its sockets must settle before they are counted.
     const auto is_open = [&](std::size_t count) {
-        return eventually(generous_timeout,
-                          [&] { return proxy.connections_open() == count; });  // the proxy has sockets, too
+        return eventually(generous_timeout, [&] { return proxy.connections_open() == count; });
     };
     const auto gets_reply = [&] { return redis.command("PING").text() == "PONG"; };
     EXPECT_TRUE(gets_reply() && is_open(1));
@@ -242,7 +242,7 @@ TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return open_sockets() == before; }));
 }
 
-TEST_F(ClientConnections, WaitersForManyNamesShareTheirAttemptsToConnect) {
+TEST_F(ClientConnections, WaitersForSeparateLocksShareConnectionAttempts) {
     constexpr std::size_t waiters = 50;
     const auto down = fake_server::greeting({.then = ending::close});
     const client redis{down.url() + "?client_name=me"};
@@ -256,7 +256,7 @@ TEST_F(ClientConnections, WaitersForManyNamesShareTheirAttemptsToConnect) {
 }
 
 // A descriptor that is readable while the flag is clear would make the I/O thread spin.
-TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
+TEST(Interrupt, ClearDuringRaiseKeepsFlagAndDescriptorConsistent) {
     interrupt flag;
     for (int i = 0; i < 1'000; ++i) {
         std::jthread raising{[&] { flag.raise(); }};
@@ -270,26 +270,26 @@ TEST(Interrupt, ClearDuringRaiseLeavesFlagAndDescriptorEqual) {
     }
 }
 
-TEST_F(ClientConnections, AttemptToConnectEndsWithItsClient) {
+TEST_F(ClientConnections, DestructorCancelsConnectionAttempt) {
     proxy.black_hole(direction::to_client);
     const auto threads = thread_count();
     {
         const client redis{proxy.url() + "/1?connect_timeout=60s"};
         EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return mutex(redis, "a").try_acquire_for(1ms); }));
     }
-    EXPECT_TRUE(eventually(2s, [&] { return thread_count() <= threads; }));  // /proc lists a thread a little longer
+    EXPECT_TRUE(eventually(2s, [&] { return thread_count() <= threads; }));  // /proc may lag behind the join.
 }
 
-TEST_F(ClientConnections, ThreadOfAClientDoesNotInheritAPinnedProcessor) {
-    cpu_set_t of_main;
-    ASSERT_EQ(::sched_getaffinity(::getpid(), sizeof of_main, &of_main), 0);
-    if (CPU_COUNT(&of_main) == 1) GTEST_SKIP() << "there is only one processor";
+TEST_F(ClientConnections, BackgroundThreadDoesNotInheritCpuAffinity) {
+    cpu_set_t main_thread_cpus;
+    ASSERT_EQ(::sched_getaffinity(::getpid(), sizeof main_thread_cpus, &main_thread_cpus), 0);
+    if (CPU_COUNT(&main_thread_cpus) == 1) GTEST_SKIP() << "there is only one CPU";
     std::jthread{[&] {
-        cpu_set_t processors{};
-        CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &processors);
-        ASSERT_EQ(::sched_setaffinity(0, sizeof processors, &processors), 0);
-        start_thread([&] { ::sched_getaffinity(0, sizeof processors, &processors); }).join();
-        EXPECT_TRUE(CPU_EQUAL(&processors, &of_main));
+        cpu_set_t cpus{};
+        CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &cpus);
+        ASSERT_EQ(::sched_setaffinity(0, sizeof cpus, &cpus), 0);
+        start_thread([&] { ::sched_getaffinity(0, sizeof cpus, &cpus); }).join();
+        EXPECT_TRUE(CPU_EQUAL(&cpus, &main_thread_cpus));
     }};
 }
 

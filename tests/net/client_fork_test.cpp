@@ -1,4 +1,4 @@
-// A child after fork(): new connections for it, nothing done to those of its parent.
+// Tests that a forked child opens its own connections and does not disturb those of its parent.
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -12,7 +12,7 @@ class ClientFork : public redis_fixture {
 protected:
     [[nodiscard]] static std::int64_t id_of(client& redis) { return redis.command("CLIENT", "ID").integer(); }
 
-    /// Runs `body` in a child, where every expectation must hold.
+    /// Runs `body` in a child process, and fails the test if an expectation fails there.
     template <class Body>
     static void in_child(Body body) {
         child_process child{std::move(body)};
@@ -31,11 +31,12 @@ TEST_F(ClientFork, ClosesTheParentsSocketsInTheChild) {
     EXPECT_EQ(raw.connections_received(), connections);
     child_process child{[] { ::pause(); }};
     redis.reset();
-    EXPECT_TRUE(eventually(5s, [&] { return server.foreign_connections() == 0; })) << "the child keeps one alive";
+    EXPECT_TRUE(eventually(5s, [&] { return server.foreign_connections() == 0; }))
+        << "the child keeps a connection open";
     EXPECT_TRUE(child.running());
 }
 
-TEST_F(ClientFork, LetsNobodyUseAnInheritedConnection) {
+TEST_F(ClientFork, RejectsUseOfInheritedConnection) {
     connection redis{endpoint::parse(server.url())};
     in_child([&] {
         EXPECT_TRUE(redis.is_stale());
@@ -44,9 +45,9 @@ TEST_F(ClientFork, LetsNobodyUseAnInheritedConnection) {
     EXPECT_EQ(redis.command(request{"ECHO", "of the parent"}).text(), "of the parent");
 }
 
-// The number of the closed socket is used again: by a connection of the child, and by a socket that is not the
-// library's.
-TEST_F(ClientFork, ClosesNoDescriptorThatCameLater) {
+// In the child, the descriptor number of an inherited socket can be reused, either by a new connection or by a socket
+// that the application opens.
+TEST_F(ClientFork, DoesNotCloseReusedDescriptor) {
     auto inherited = std::optional<connection>{endpoint::parse(server.url())};
     in_child([&] {
         connection own{endpoint::parse(server.url())};
@@ -62,13 +63,13 @@ TEST_F(ClientFork, ClosesNoDescriptorThatCameLater) {
     EXPECT_EQ(inherited->command(request{"PING"}).text(), "PONG");
 }
 
-// Forked by one thread while others are in the middle of everything, also while connections are killed: no deadlock,
-// and no reply of somebody else's.
+// Forking while other threads are sending commands or reconnecting must neither deadlock nor deliver a reply to the
+// wrong caller.
 TEST_F(ClientFork, WorksWhileOtherThreadsUseTheClient) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
     client redis{server.url(), {.max_idle_connections = 2}};
     for (const bool kills : {false, true}) {
-        const auto ask = [&](const std::string& text) {
+        const auto echo = [&](const std::string& text) {
             try {
                 EXPECT_EQ(redis.command("ECHO", text).text(), text);
             } catch (const error& failure) {
@@ -79,47 +80,49 @@ TEST_F(ClientFork, WorksWhileOtherThreadsUseTheClient) {
         for (int number = 0; number < 16; ++number)
             threads.emplace_back([&, number](const std::stop_token& stop) {
                 for (int i = 0; !stop.stop_requested(); ++i)
-                    ask(std::to_string(number) + ":" + std::to_string(i));
+                    echo(std::to_string(number) + ":" + std::to_string(i));
             });
         threads.emplace_back([&](const std::stop_token& stop) {
             while (!stop.stop_requested()) {
                 if (kills) kill_connections(server);
-                else static_cast<void>(state_of(redis)->transport().poller_needed_at());  // locks the transport
+                else static_cast<void>(state_of(redis)->transport().poller_needed_at());  // Locks the transport.
             }
         });
         for (int i = 0; i < 20; ++i)
             in_child([&] {
                 for (int round = 0; round < 10; ++round)
-                    ask("child");
+                    echo("child");
             });
     }
     EXPECT_EQ(redis.command("ECHO", "still alive").text(), "still alive");
-    EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; })) << "more are kept than asked for";
+    EXPECT_TRUE(eventually(10s, [&] { return server.foreign_connections() <= 2; }))
+        << "the pool exceeds max_idle_connections";
 }
 
 TEST_F(ClientFork, ClosesASocketThatIsStillConnecting) {
-    const full_listener nobody;
+    const full_listener unresponsive;
     const auto before = open_sockets();
     const std::jthread caller{[&] {
-        EXPECT_EQ(error_of([&] { return connection{endpoint::parse(nobody.url() + "?connect_timeout=2s")}; }).code(),
-                  errc::connect_failed);
+        EXPECT_EQ(
+            error_of([&] { return connection{endpoint::parse(unresponsive.url() + "?connect_timeout=2s")}; }).code(),
+            errc::connect_failed);
     }};
     ASSERT_TRUE(eventually(1s, [&] { return open_sockets() == before + 1; }));
     in_child([&] { EXPECT_EQ(open_sockets(), before); });
 }
 
-// A child has a copy of the stop source, with the callbacks of its parent's waits.
+// The child inherits a copy of the stop source, including the callbacks that waiters in the parent have registered.
 TEST_F(ClientFork, StopRequestInTheChildDoesNotAffectTheParent) {
     std::stop_source stop;
-    const interrupt cut{stop.get_token(), {}};
+    const interrupt wakeup{stop.get_token(), {}};
     in_child([&] { stop.request_stop(); });
-    EXPECT_FALSE(wait_for_event(cut.descriptor(), os::readable, clock::now()));
+    EXPECT_FALSE(wait_for_event(wakeup.descriptor(), os::readable, clock::now()));
     stop.request_stop();
-    EXPECT_TRUE(wait_for_event(cut.descriptor(), os::readable, clock::now()));
+    EXPECT_TRUE(wait_for_event(wakeup.descriptor(), os::readable, clock::now()));
 }
 
-// Not even the closing message of TLS is sent: it would end the parent's session.
-TEST_F(ClientFork, DisturbsNoTlsSessionOfTheParent) {
+// The child must not even send a TLS close_notify alert, because that would end the parent's session.
+TEST_F(ClientFork, LeavesParentTlsSessionIntact) {
     redis_server secure{{.tls = &certificates()}};
     auto redis = std::optional<client>{std::in_place, secure.tls_url() + "?ca_file=" + certificates().ca().native()};
     EXPECT_TRUE(mutex(*redis, "a").try_acquire());

@@ -1,4 +1,4 @@
-// Peers that send invalid or incomplete RESP. Each causes an error, within bounded time and memory.
+// Tests that invalid or incomplete replies cause an error within bounded time and memory.
 #include <sys/socket.h>
 
 #include <tranca/detail/net/connection.hpp>
@@ -13,7 +13,7 @@ std::string repeated(std::string_view piece, std::size_t count) {
     return all;
 }
 
-/// What a command to such a server ends with.
+/// Expects a command to a server with this responder to fail with `reason`, both on a connection and on a client.
 void expect_error(const responder& respond, errc reason) {
     const fake_server server{respond};
     const auto* const limit = reason == errc::timeout ? "50ms" : "20s";
@@ -34,45 +34,45 @@ TEST(BadServer, InvalidRespIsAProtocolError) {
     const std::vector<std::string> garbage{
         "HTTP/1.1 400 Bad Request\r\n\r\n"s, "\x16\x03\x03\0\x02"s, "\r\n"s, "\0"s, ":12x\r\n"s, "$-7\r\n"s, "*-7\r\n"s,
         "$1x\r\n"s, "*1\r\n?\r\n"s, "$99999999999999999999\r\n"s, "$-2147483648\r\n"s,
-        // An array's header costs the server ten bytes, and must not cost the client its memory.
+        // A short array header must not make the client allocate a huge amount of memory.
         "*100000000\r\n"s, "*2147483647\r\n"s, "*9223372036854775807\r\n"s, "*1\r\n*1000000000\r\n"s};
     for (const auto& bytes : garbage)
         expect_error(always(bytes), errc::protocol);
-    expect_error(always(repeated("*1\r\n", 1'000'000) + ":1\r\n"), errc::protocol);  // nested too deeply
+    expect_error(always(repeated("*1\r\n", 1'000'000) + ":1\r\n"), errc::protocol);  // Nested too deeply.
 }
 
-TEST(BadServer, ThatDoesNotEndItsReplyIsAnError) {
+TEST(BadServer, TruncatedReplyIsAnError) {
     for (const auto how : {ending::close, ending::reset}) {
         expect_error(closing(how), errc::connection_lost);
         expect_error(always("$10\r\nhalf", how), errc::connection_lost);
         expect_error(always("*3\r\n:1\r\n:2\r\n", how), errc::connection_lost);
     }
-    std::vector<std::jthread> waits;  // side by side, since each lasts until a time limit
+    std::vector<std::jthread> waits;  // The cases run in parallel because each one waits for a timeout.
     for (const std::string bytes : {"", "*2\r\n+OK\r\n", "+OK", "$", "$536870912\r\n", "$9223372036854775807\r\n"})
         waits.emplace_back([bytes] { expect_error(always(bytes), errc::timeout); });
 }
 
-// It sends faster than a client can read: neither the time nor the memory of the client is without a bound.
-TEST(BadServer, ThatNeverStopsSendingIsAnError) {
+// The client's time and memory must stay bounded even if the server sends faster than the client can read.
+TEST(BadServer, EndlessReplyIsAnError) {
     struct stream {
         std::string head;
         std::string rest;
-        bool may_be_long = false;  // as the reply to a command of the user
+        bool may_be_long = false;  // Replies to user commands may be large, unlike replies to lock requests.
     };
     for (const auto& [head, rest, may_be_long] :
          {stream{"$536870912\r\n", "x"}, {"+", "x", true}, {"+", "x"}, {"*16777216\r\n", ":1\r\n"}}) {
         const auto where = address::tcp(free_port());
         const auto listener = listen_on(where);
         const std::jthread sender{[&, head = head, rest = rest](const std::stop_token& stop) {
-            unique_fd guest;
-            EXPECT_TRUE(eventually(10s, [&] { return static_cast<bool>(guest = accept_from(listener)); }));
+            unique_fd peer;
+            EXPECT_TRUE(eventually(10s, [&] { return static_cast<bool>(peer = accept_from(listener)); }));
             std::string all = head;
             while (all.size() < 1U << 20U)
                 all += rest;
             for (std::size_t sent = 0; !stop.stop_requested() && sent != std::string::npos;) {
-                const auto count = ::send(guest.get(), all.data() + sent, all.size() - sent, MSG_NOSIGNAL);
+                const auto count = ::send(peer.get(), all.data() + sent, all.size() - sent, MSG_NOSIGNAL);
                 sent = count < 0 ? std::string::npos : sent + static_cast<std::size_t>(count);
-                if (sent == all.size()) sent = head.size();  // where the rest begins
+                if (sent == all.size()) sent = head.size();  // Repeats everything after the header.
             }
         }};
         const auto before = resident_bytes();
@@ -108,26 +108,26 @@ TEST(BadServer, ImmediateCloseCostsAtMostOneConnectionPerCommand) {
 
 TEST(BadServer, ErrorQuotesTheReasonSentBeforeTheClose) {
     const auto full = fake_server::greeting({.bytes = "-ERR max number of clients reached\r\n", .then = ending::close});
-    const auto guarded =
+    const auto protected_mode =
         fake_server::greeting({.bytes = "-DENIED Redis is running in protected mode\r\n", .then = ending::close});
     for (int i = 0; i < 20; ++i) {
         EXPECT_EQ(error_of([&] { return client{full.url()}.command("PING"); }).code(), errc::max_clients);
-        EXPECT_EQ(error_of([&] { return client{guarded.url()}.command("PING"); }).code(), errc::authentication);
+        EXPECT_EQ(error_of([&] { return client{protected_mode.url()}.command("PING"); }).code(), errc::authentication);
         EXPECT_EQ(error_of([&] { return connection{endpoint::parse(full.url() + "/5")}; }).code(), errc::max_clients);
     }
 }
 
-// One reply too many is nobody's, and least of all the next command's.
-TEST(BadServer, ThatSendsTwoRepliesLosesItsConnection) {
+// An extra reply must not be mistaken for the reply to the next command.
+TEST(BadServer, ExtraReplyIsNotDeliveredToNextCommand) {
     const fake_server server{always("+mine\r\n+of somebody else\r\n")};
     client redis{server.url()};
     for (int i = 0; i < 5; ++i)
         EXPECT_EQ(redis.command("PING").text(), "mine");
 }
 
-// Error texts that contain what a server said. What else they contain: unit/request_test.cpp and
-// unit/endpoint_test.cpp. The server repeats the arguments of a command it does not know.
-TEST(ErrorText, ContainsNoSecretThatTheServerRepeats) {
+// Redis echoes the arguments of an unknown command in its error reply. The other parts of error messages are covered
+// by unit/request_test.cpp and unit/endpoint_test.cpp.
+TEST(ErrorMessage, OmitsSecretsEchoedByServer) {
     const auto owner = token::generate();
     const std::string password = "pass-that-nobody-may-see";
     client redis{fresh().url()};
@@ -139,7 +139,7 @@ TEST(ErrorText, ContainsNoSecretThatTheServerRepeats) {
     }
 }
 
-TEST(ErrorText, IsShortAndPrintableWhateverTheServerSays) {
+TEST(ErrorMessage, TruncatesAndEscapesServerMessage) {
     for (const auto& text : {"ERR " + std::string(1'000'000, 'x'), std::string{"ERR \x1b[31m\x01 red"}}) {
         const fake_server chatty{always_error(text)};
         client redis{chatty.url()};
@@ -149,12 +149,12 @@ TEST(ErrorText, IsShortAndPrintableWhateverTheServerSays) {
     }
 }
 
-// A server that replies nonsense to a lock. Which replies are nonsense: unit/protocol_test.cpp.
+// unit/protocol_test.cpp covers which replies count as invalid.
 TEST(HostileServer, InvalidRepliesAreProtocolErrors) {
-    std::atomic<bool> lies{false};
+    std::atomic<bool> sends_garbage{false};
     const fake_server server{[&](const seen_command& command) -> fake_reply {
         const auto& name = command.arguments.at(0);
-        if (lies && name != "CLIENT") return {.bytes = "$5\r\nhello\r\n"};
+        if (sends_garbage && name != "CLIENT") return {.bytes = "$5\r\nhello\r\n"};
         if (name == "XADD") return {.bytes = "$15\r\n1795952983206-3\r\n"};
         return {.bytes = name == "SET" ? "+OK\r\n" : ":1\r\n"};
     }};
@@ -163,17 +163,17 @@ TEST(HostileServer, InvalidRepliesAreProtocolErrors) {
     auto held = lock.acquire();
     const auto until = held.safe_until();
     EXPECT_TRUE(held.extend());
-    lies = true;
+    sends_garbage = true;
     EXPECT_EQ(error_of([&] { return held.extend(); }).code(), errc::protocol);
     EXPECT_GE(held.safe_until(), until);
     EXPECT_EQ(held.release(), release_result::unknown);
     const auto scripts = server.commands("EVALSHA");
     EXPECT_EQ(error_of([&] { return lock.try_acquire(); }).code(), errc::protocol);
     EXPECT_TRUE(eventually(generous_timeout, [&] { return server.commands("EVALSHA") > scripts; }))
-        << "what may have been granted was not released";
+        << "the lock may have been granted, so it must be released";
 }
 
-// "Busy" would make a waiter wait for ever for a lock that nobody holds.
+// Treating such a reply as "busy" would make a waiter block forever on a lock that is free.
 TEST(HostileServer, ReplyOfTheWrongTypeIsNeverBusy) {
     for (const std::string bytes :
          {"$5\r\nhello\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*1\r\n$1\r\nx\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n"}) {

@@ -1,4 +1,4 @@
-// Connecting: success, failure, timeouts, and the use of file descriptors.
+// Tests how connections are established, including failures, socket options and the use of file descriptors.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,7 +13,7 @@ namespace {
 
 using ConnectionConnect = redis_fixture;
 
-TEST_F(ConnectionConnect, WorksByNameByAddressAndByPath) {
+TEST_F(ConnectionConnect, ConnectsByHostnameIpAddressAndUnixSocket) {
     std::vector<std::string> urls{server.url(), server.unix_url(),
                                   "redis://localhost:" + std::to_string(server.port())};
     if (server.has_ipv6()) urls.push_back(server.ipv6_url());
@@ -21,7 +21,7 @@ TEST_F(ConnectionConnect, WorksByNameByAddressAndByPath) {
         EXPECT_EQ(connection{endpoint::parse(url)}.command(request{"PING"}).text(), "PONG") << url;
 }
 
-// poll() cannot wait for room in the queue of a Unix socket.
+// This case needs special handling because poll() cannot wait for room in the backlog of a Unix socket.
 TEST_F(ConnectionConnect, WaitsWhileTheBacklogOfAUnixSocketIsFull) {
     const temporary_directory home;
     const auto where = address::unix_socket(home / "full.sock");
@@ -29,7 +29,7 @@ TEST_F(ConnectionConnect, WaitsWhileTheBacklogOfAUnixSocketIsFull) {
     const auto ahead = connect_to(where);
     const stopwatch since_start;
     const auto accepting = std::async(std::launch::async, [&] {
-        std::this_thread::sleep_for(100ms);  // as long as the queue stays full
+        std::this_thread::sleep_for(100ms);  // The backlog stays full until then.
         return unique_fd{::accept(listener.get(), nullptr, nullptr)};
     });
     const signal_storm interruptions;
@@ -37,13 +37,13 @@ TEST_F(ConnectionConnect, WaitsWhileTheBacklogOfAUnixSocketIsFull) {
     EXPECT_GE(since_start.elapsed(), 100ms);
 }
 
-TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
-    const full_listener nobody;
+TEST_F(ConnectionConnect, DoesNotLeakDescriptors) {
+    const full_listener unresponsive;
     const fault secured = password_required(server, "x");
     const auto wrong = "redis://:wrong@" + server.tcp().text();
     const auto before = open_sockets();
     for (int i = 0; i < 10; ++i) {
-        for (const auto& url : {nobody.url() + "?connect_timeout=1ms", "unix:///nowhere/redis.sock"s})
+        for (const auto& url : {unresponsive.url() + "?connect_timeout=1ms", "unix:///nowhere/redis.sock"s})
             EXPECT_EQ(error_of([&] { return connection{endpoint::parse(url)}; }).code(), errc::connect_failed);
         EXPECT_EQ(error_of([&] { return connection{endpoint::parse(wrong)}; }).code(), errc::authentication);
     }
@@ -56,24 +56,24 @@ TEST_F(ConnectionConnect, LeavesNoDescriptorBehind) {
     EXPECT_EQ(open_sockets(), before);
 }
 
-// Or else what the program prints to a closed stream would be sent to the server. And a program that this one starts
-// would keep the connection alive.
+// If a socket took the place of a closed standard stream, the program's output would go to the server. Without
+// close-on-exec, a subprocess would keep the connection open.
 TEST_F(ConnectionConnect, DescriptorsAreAboveStderrAndCloseOnExec) {
     child_process detached{[&] {
         for (const int stream : {0, 1, 2})
             ::close(stream);
         const connection over_tcp{endpoint::parse(server.url())};
         const connection over_unix{endpoint::parse(server.unix_url())};
-        const interrupt cut;
-        bool is_right = ::fcntl(0, F_GETFD) < 0 && ::fcntl(1, F_GETFD) < 0 && ::fcntl(2, F_GETFD) < 0;
-        for (const int descriptor : {over_tcp.descriptor(), over_unix.descriptor(), cut.descriptor()})
-            is_right = is_right && descriptor > 2 && (::fcntl(descriptor, F_GETFD) & FD_CLOEXEC) != 0;
-        return is_right ? 0 : 1;
+        const interrupt wakeup;
+        bool is_correct = ::fcntl(0, F_GETFD) < 0 && ::fcntl(1, F_GETFD) < 0 && ::fcntl(2, F_GETFD) < 0;
+        for (const int descriptor : {over_tcp.descriptor(), over_unix.descriptor(), wakeup.descriptor()})
+            is_correct = is_correct && descriptor > 2 && (::fcntl(descriptor, F_GETFD) & FD_CLOEXEC) != 0;
+        return is_correct ? 0 : 1;
     }};
     EXPECT_EQ(detached.wait(20s), exited(0));
 }
 
-// A firewall forgets idle connections, and a machine may vanish.
+// These options keep idle connections alive through firewalls, and detect a host that has disappeared.
 TEST_F(ConnectionConnect, SetsTcpKeepaliveAndUserTimeout) {
     const connection redis{endpoint::parse(server.url())};
     const auto option = [&](int level, int name) {

@@ -1,4 +1,4 @@
-// What every new connection says first: account, database, name.
+// Tests the handshake of a new connection, which authenticates, selects the database and sets the client name.
 #include <tranca/detail/net/connection.hpp>
 
 namespace tranca::testing {
@@ -6,7 +6,7 @@ namespace {
 
 class ConnectionHandshake : public redis_fixture {
 protected:
-    [[nodiscard]] static error refusal(const endpoint& where) {
+    [[nodiscard]] static error connect_error(const endpoint& where) {
         return error_of([&] { return connection{where}; });
     }
 };
@@ -14,11 +14,11 @@ protected:
 TEST_F(ConnectionHandshake, WrongPasswordFailsAndIsNotShown) {
     auto where = endpoint::parse(server.url());
     where.password = "the-wrong-one";
-    EXPECT_EQ(refusal(where).code(), errc::authentication) << "none is needed";
+    EXPECT_EQ(connect_error(where).code(), errc::authentication) << "the server has no password";
     const fault secured = password_required(server, "the-right-one");
     for (const auto* user : {"", "default", "nobody"}) {
         where.user = user;
-        const auto failure = refusal(where);
+        const auto failure = connect_error(where);
         EXPECT_EQ(failure.code(), errc::authentication);
         EXPECT_FALSE(failure.temporary());
         EXPECT_THAT(failure.text(), HasSubstr("AUTH on redis://"));
@@ -42,14 +42,14 @@ TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
     EXPECT_EQ(raw.get("counter"), "5");
 }
 
-TEST_F(ConnectionHandshake, ToleratesARefusedSetnameButNotARefusedSelect) {
+TEST_F(ConnectionHandshake, ToleratesFailedSetnameButNotFailedSelect) {
     const auto no_client = user_without(server, {"client"});
     EXPECT_FALSE(connection{endpoint::parse(no_client.url() + "?client_name=worker")}.is_stale());
     const auto no_select = user_without(server, {"select"});
-    const auto forbidden = refusal(endpoint::parse(no_select.url() + "/5?client_name=worker"));
+    const auto forbidden = connect_error(endpoint::parse(no_select.url() + "/5?client_name=worker"));
     EXPECT_EQ(forbidden.code(), errc::no_permission);
     EXPECT_THAT(forbidden.text(), HasSubstr("SELECT"));
-    const auto missing = refusal(endpoint::parse(server.url(4'711)));
+    const auto missing = connect_error(endpoint::parse(server.url(4'711)));
     EXPECT_EQ(missing.code(), errc::server);
     EXPECT_THAT(missing.text(), HasSubstr("DB index is out of range"));
 }
@@ -68,7 +68,7 @@ TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
     EXPECT_EQ(connecting.get().command(request{"PING"}).text(), "PONG");
 }
 
-// The server did not even see the command.
+// The outcome is certain because a command is not sent until the handshake has finished.
 TEST(ConnectionHandshakeTimeout, IsNotInDoubt) {
     const fake_server frozen{never_replying()};
     auto where = endpoint::parse(frozen.url() + "/5?connect_timeout=500ms");

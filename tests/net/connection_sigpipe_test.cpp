@@ -1,4 +1,4 @@
-// Writing to a connection that the server has closed is an error, never a SIGPIPE.
+// Tests that writing to a connection that the server has closed throws an error instead of raising SIGPIPE.
 #include <signal.h>
 
 #include <tranca/detail/net/connection.hpp>
@@ -12,7 +12,7 @@ void count_signal(int) { ++signals_seen; }
 
 class Sigpipe : public redis_fixture {
 protected:
-    // The first write to a closed TCP connection draws a reset, the second one the signal.
+    // Several writes are needed, because on TCP the first one only provokes a reset and a later one raises SIGPIPE.
     static void write_to_closed(redis_server& to, const std::string& url) {
         const request large{"SET", "k", std::string(std::size_t{8} << 20U, 'x')};
         for (int i = 0; i < 3; ++i) {
@@ -29,7 +29,7 @@ protected:
         }
     }
 
-    /// In a process of its own, whose own handling of the signal must be as before.
+    /// Writes from a child process, and also checks that its SIGPIPE action and signal mask are left unchanged.
     static void expect_no_signal(redis_server& to, const std::vector<std::string>& urls) {
         for (void (*const action)(int) : {SIG_DFL, static_cast<void (*)(int)>(&count_signal)}) {
             child_process writer{[&] {

@@ -1,45 +1,45 @@
-// Credentials that change: client_options::credentials and password_file.
+// Tests credential rotation through client_options::credentials and password_file.
 
 namespace tranca::testing {
 namespace {
 
-/// What the credentials function of a test does. Shared, since a call may outlive its client.
+/// A scripted source for the credentials callback. It is held by shared_ptr because a call may outlive its client.
 class token_service {
 public:
     enum class mode { answers, hangs, throws };
 
-    void issue(credentials account, std::optional<milliseconds> life = {}) {
+    void issue(credentials login, std::optional<milliseconds> lifetime = {}) {
         const std::lock_guard lock{mutex_};
-        account_ = std::move(account);
-        life_ = life;
+        login_ = std::move(login);
+        lifetime_ = lifetime;
     }
 
-    credentials ask() {
+    credentials fetch() {
         EXPECT_NE(std::this_thread::get_id(), test_thread_);
         ++calls;
-        if (behaviour == mode::hangs) ++hanging_calls;
-        behaviour.wait(mode::hangs);
-        if (behaviour == mode::throws) throw std::runtime_error{"the vault is sealed"};
+        if (behavior == mode::hangs) ++hanging_calls;
+        behavior.wait(mode::hangs);
+        if (behavior == mode::throws) throw std::runtime_error{"the vault is sealed"};
         const std::lock_guard lock{mutex_};
-        auto account = account_;
-        if (life_) account.expires_at = std::chrono::system_clock::now() + *life_;
-        return account;
+        auto login = login_;
+        if (lifetime_) login.expires_at = std::chrono::system_clock::now() + *lifetime_;
+        return login;
     }
 
     void set(mode next) {
-        behaviour = next;
-        behaviour.notify_all();
+        behavior = next;
+        behavior.notify_all();
     }
 
-    std::atomic<mode> behaviour = mode::answers;
+    std::atomic<mode> behavior = mode::answers;
     std::atomic<int> calls = 0;
     std::atomic<int> hanging_calls = 0;
 
 private:
     const std::thread::id test_thread_ = std::this_thread::get_id();
     std::mutex mutex_;
-    credentials account_;
-    std::optional<milliseconds> life_;
+    credentials login_;
+    std::optional<milliseconds> lifetime_;
 };
 
 class Credentials : public redis_fixture {
@@ -49,17 +49,19 @@ protected:
     Credentials() { issue(first); }
     ~Credentials() override { service->set(mode::answers); }
 
-    void issue(const acl_user& user, std::optional<milliseconds> life = {}) {
-        service->issue({.user = user.name(), .password = user.password()}, life);
+    void issue(const acl_user& user, std::optional<milliseconds> lifetime = {}) {
+        service->issue({.user = user.name(), .password = user.password()}, lifetime);
     }
 
     [[nodiscard]] client_options options() const {
-        return {.credentials = [source = service] { return source->ask(); }};
+        return {.credentials = [source = service] { return source->fetch(); }};
     }
 
     [[nodiscard]] static std::int64_t connections_of(const std::string& user, redis_server& where) {
-        const auto is_of_user = [&](const std::string& line) { return line.find(" user=" + user + " ") != line.npos; };
-        return std::ranges::count_if(where.must({"CLIENT", "LIST"}).lines(), is_of_user);
+        const auto belongs_to_user = [&](const std::string& line) {
+            return line.find(" user=" + user + " ") != line.npos;
+        };
+        return std::ranges::count_if(where.must({"CLIENT", "LIST"}).lines(), belongs_to_user);
     }
     [[nodiscard]] std::int64_t connections_of(const acl_user& user) { return connections_of(user.name(), server); }
 
@@ -80,8 +82,8 @@ protected:
     const mutex lock{redis, "a", often_renewed};
 };
 
-TEST_F(Credentials, AreAskedForEachNewConnectionOnly) {
-    EXPECT_EQ(service->calls, 0) << "a constructor does no I/O";
+TEST_F(Credentials, CallbackRunsOncePerConnection) {
+    EXPECT_EQ(service->calls, 0) << "the constructor must not fetch credentials";
     for (int i = 0; i < 3; ++i)
         EXPECT_TRUE(lock.acquire());
     EXPECT_EQ(service->calls, 1);
@@ -93,13 +95,13 @@ TEST_F(Credentials, AreAskedForEachNewConnectionOnly) {
     EXPECT_EQ(connections_of(second), 1);
 }
 
-TEST_F(Credentials, WithoutAUserAreThoseOfTheUserInTheUrl) {
+TEST_F(Credentials, UserDefaultsToUserInUrl) {
     service->issue({.password = second.password()});
     client named{server.url_as(second.name(), "outdated"), options()};
     EXPECT_EQ(named.command("ACL", "WHOAMI").text(), second.name());
 }
 
-TEST_F(Credentials, IdleConnectionIsReplacedBeforeTheyExpire) {
+TEST_F(Credentials, IdleConnectionIsReplacedBeforeExpiry) {
     issue(first, 4s);
     EXPECT_TRUE(takes_between(2800ms, 4s, [&] {
         EXPECT_TRUE(lock.acquire());
@@ -109,7 +111,7 @@ TEST_F(Credentials, IdleConnectionIsReplacedBeforeTheyExpire) {
     EXPECT_EQ(connections_of(second), 1);
 }
 
-TEST_F(Credentials, HolderAndWaiterOutliveRotationsWithoutAGap) {
+TEST_F(Credentials, RotationDoesNotInterruptHolderOrWaiter) {
     issue(first, 300ms);
     auto held = lock.acquire();
     const client other{server.url(), options()};
@@ -130,7 +132,7 @@ TEST_F(Credentials, HolderAndWaiterOutliveRotationsWithoutAGap) {
     EXPECT_TRUE(waiter.get());
 }
 
-TEST_F(Credentials, HangingFunctionDelaysNeitherRenewalsNorAReconnect) {
+TEST_F(Credentials, HungCallbackDoesNotDelayRenewalOrReconnect) {
     issue(first, 300ms);
     auto held = lock.acquire();
     service->set(mode::hangs);
@@ -139,14 +141,14 @@ TEST_F(Credentials, HangingFunctionDelaysNeitherRenewalsNorAReconnect) {
     kill_connections(server);
     EXPECT_TRUE(is_renewed());
     EXPECT_EQ(held.release(), release_result::released);
-    EXPECT_EQ(service->hanging_calls, 1) << "it is never called twice at the same time";
+    EXPECT_EQ(service->hanging_calls, 1) << "the callback must not run concurrently";
     issue(second);
     service->set(mode::answers);
     EXPECT_TRUE(
         eventually(generous_timeout, [&] { return connections_of(first) == 0 && connections_of(second) == 1; }));
 }
 
-TEST_F(Credentials, HangingFunctionKeepsNeitherACallerNorTheDestructor) {
+TEST_F(Credentials, HungCallbackDoesNotBlockCallerOrDestructor) {
     service->set(mode::hangs);
     const stopwatch since_start;
     {
@@ -156,14 +158,14 @@ TEST_F(Credentials, HangingFunctionKeepsNeitherACallerNorTheDestructor) {
     EXPECT_LT(since_start.elapsed(), 5s);
 }
 
-TEST_F(Credentials, FunctionThatThrowsAtFirstUseIsReportedAtOnce) {
+TEST_F(Credentials, CallbackExceptionOnFirstUseFailsImmediately) {
     service->set(mode::throws);
     EXPECT_TRUE(fails_with(errc::authentication, "the vault is sealed", [&] { return lock.acquire(); }));
     service->set(mode::answers);
     EXPECT_TRUE(lock.acquire());
 }
 
-TEST_F(Credentials, FunctionThatThrowsLaterIsAskedAgainWhileTheLastOnesServe) {
+TEST_F(Credentials, UsesCachedCredentialsWhileRetryingFailedCallback) {
     issue(first, 300ms);
     auto held = lock.acquire();
     service->set(mode::throws);
@@ -177,14 +179,14 @@ TEST_F(Credentials, FunctionThatThrowsLaterIsAskedAgainWhileTheLastOnesServe) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(Credentials, ThatAreWrongAtFirstUseAreReportedAtOnce) {
+TEST_F(Credentials, WrongPasswordOnFirstUseFailsImmediately) {
     service->issue({.user = first.name(), .password = "not-the-token"});
     const auto failure = error_of([&] { return lock.acquire(); });
     EXPECT_EQ(failure.reason(), errc::authentication);
     EXPECT_THAT(failure.what(), Not(HasSubstr("not-the-token")));
 }
 
-TEST_F(Credentials, ThatAreWrongForAMomentEndNeitherAWaitNorALease) {
+TEST_F(Credentials, HolderAndWaiterSurviveBrieflyInvalidPassword) {
     auto held = lock.acquire();
     const client other{server.url(), options()};
     const mutex rival{other, "a"};
@@ -219,11 +221,11 @@ TEST_F(PasswordFile, IsReadAgainForEachNewConnection) {
     }
     std::filesystem::remove(file);
     kill_connections(server);
-    EXPECT_TRUE(is_renewed()) << "with the last password";
+    EXPECT_TRUE(is_renewed()) << "the last known password must be reused";
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(PasswordFile, ThatIsMissingIsNamed) {
+TEST_F(PasswordFile, ErrorNamesMissingFile) {
     EXPECT_TRUE(fails_with(errc::authentication, file.native(), [&] { return reading_lock.acquire(); }));
 }
 

@@ -1,4 +1,4 @@
-// Sentinel and Redis Cluster work, with the account that the reference gives for each. ../system has the rest.
+// Smoke tests for Sentinel and Redis Cluster with the ACL rules from docs/acl.md. tests/system covers both in depth.
 #include <tranca/detail/topology/slot_map.hpp>
 
 #include "support/cluster_set.hpp"
@@ -8,7 +8,7 @@
 namespace tranca::testing {
 namespace {
 
-/// The waiter sleeps on `master` until a notice comes.
+/// Checks that a waiter gets the lock through a Pub/Sub notification, and that `master` logs no ACL violation.
 void expect_hand_over(redis_server& master, const std::string& url, const mutex_options& options = {}) {
     const client first{url}, second{url};
     auto held = mutex{first, "thing", options}.acquire();
@@ -16,7 +16,8 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
     auto waiter = std::async(std::launch::async,
                              [&] { return mutex(second, "thing", options).try_acquire_for(2 * generous_timeout); });
     auto observer = master.raw();
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(observer) == 1; })) << "the waiter polls";
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(observer) == 1; }))
+        << "the waiter fell back to polling";
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(waiter.get().release(), release_result::released);
     EXPECT_THAT(master.must({"ACL", "LOG"}).items, IsEmpty());
@@ -24,7 +25,7 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
 
 TEST(Sentinel, HandsALockOverOnTheMaster) {
     sentinel_set set;
-    set.call_dead_after(1min);  // no failover on a busy machine
+    set.set_down_after(1min);  // Prevents a spurious failover on a busy machine.
     add_documented_user(set.master(), {"+role", "+@connection", "+wait"});
     expect_hand_over(set.master(), set.url("app:password@"), {.replicas = {.count = 1, .within = 5s}});
 }

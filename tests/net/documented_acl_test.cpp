@@ -1,4 +1,4 @@
-// The ACL line of docs/reference.md and its additions. contract/rights_test.cpp runs each primitive with it.
+// Tests that the ACL rules in docs/acl.md are sufficient. contract/permissions_test.cpp runs each primitive with them.
 #include "support/documented_acl.hpp"
 
 namespace tranca::testing {
@@ -17,7 +17,7 @@ TEST_F(DocumentedAcl, ElectsALeader) {
     candidate.run({}, [&](const term& current, const std::stop_token&) { EXPECT_EQ(candidate.leader(), current); });
 }
 
-TEST_F(DocumentedAcl, FindsLocksAndReleasesThemByForce) {
+TEST_F(DocumentedAcl, FindsAndForceReleasesLocks) {
     const auto user = documented_user(server);
     const client redis{user.url()};
     multi_mutex{redis, {"a", "{tag}b"}}.acquire().abandon();
@@ -44,24 +44,25 @@ TEST_F(DocumentedAcl, UpgradesAndDowngrades) {
     EXPECT_TRUE(reader.get());
 }
 
-TEST_F(DocumentedAcl, SelectsADatabaseWithItsAddition) {
+TEST_F(DocumentedAcl, SelectsDatabaseWithAdditionalRules) {
     const auto user = documented_user(server, {"+@connection", "+select"});
     const client redis{user.url() + "/5?client_name=billing"};
     EXPECT_TRUE(mutex(redis, "a").acquire());
 }
 
-using AccountWithFewKeys = redis_fixture;
+using RestrictedKeyPattern = redis_fixture;
 
-TEST_F(AccountWithFewKeys, ErrorForAnotherPrefixNamesTheKey) {
+TEST_F(RestrictedKeyPattern, ErrorForAnotherPrefixNamesTheKey) {
     const auto user = documented_user(server);
     const client redis{user.url()};
-    const auto names = [](const std::string& key, const acquirable& lock) {
+    const auto error_names_key = [](const std::string& key, const acquirable& lock) {
         return fails_with(errc::no_permission, key, [&] { return lock.acquire(); });
     };
-    EXPECT_TRUE(names("other:a", mutex{redis, "a", {.prefix = "other:"}}));
-    EXPECT_TRUE(names("other:b", semaphore{redis, "b", 1, {.prefix = "other:"}}));
+    EXPECT_TRUE(error_names_key("other:a", mutex{redis, "a", {.prefix = "other:"}}));
+    EXPECT_TRUE(error_names_key("other:b", semaphore{redis, "b", 1, {.prefix = "other:"}}));
     EXPECT_TRUE(mutex(redis, "a").acquire());
-    EXPECT_TRUE(names("other:c", mutex{redis, "c", {.prefix = "other:"}})) << "also after the rights were checked";
+    EXPECT_TRUE(error_names_key("other:c", mutex{redis, "c", {.prefix = "other:"}}))
+        << "after a successful permission check";
 }
 
 }  // namespace

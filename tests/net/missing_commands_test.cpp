@@ -1,4 +1,4 @@
-// Servers that lack a command: the client falls back, or its error names the cure.
+// Tests that if the server lacks a command, the client either falls back or suggests a fix in its error message.
 
 namespace tranca::testing {
 namespace {
@@ -19,7 +19,7 @@ void expect_scripts_are_sent_as_text(redis_server& server, const std::string& us
     use(semaphore{redis, "b", 2});
     use(shared_mutex{redis, "c"});
     use(multi_mutex{redis, {"d", "e"}});
-    EXPECT_EQ(proxy.commands(named("EVALSHA")), 0U) << "the client finds it out once";
+    EXPECT_EQ(proxy.commands(named("EVALSHA")), 0U) << "the client must remember that EVALSHA is unavailable";
 }
 
 TEST(MissingCommand, WithoutEvalshaScriptsAreSentAsText) {
@@ -27,7 +27,7 @@ TEST(MissingCommand, WithoutEvalshaScriptsAreSentAsText) {
     expect_scripts_are_sent_as_text(server, "");
 }
 
-TEST(MissingCommand, WithoutTheRightToEvalshaScriptsAreSentAsText) {
+TEST(MissingCommand, WithoutEvalshaPermissionScriptsAreSentAsText) {
     auto& server = fresh();
     const auto user = user_without(server, {"evalsha"});
     expect_scripts_are_sent_as_text(server, user.name() + ":" + user.password() + "@");
@@ -37,7 +37,8 @@ TEST(MissingCommand, WithoutStreamsTheErrorNamesFencingOff) {
     redis_server server{lacking("XADD")};
     const client redis{server.url()};
     EXPECT_TRUE(fails_with(errc::server, "fencing::off", [&] { return mutex(redis, "a").acquire(); }));
-    EXPECT_TRUE(mutex(redis, "a", {.fencing = fencing::off}).try_acquire()) << "the failure has left the lock free";
+    EXPECT_TRUE(mutex(redis, "a", {.fencing = fencing::off}).try_acquire())
+        << "the failed acquire must leave the lock free";
     EXPECT_TRUE(semaphore(redis, "b", 2).try_acquire());
     EXPECT_TRUE(shared_mutex(redis, "c").try_acquire());
 }
@@ -47,7 +48,7 @@ TEST(MissingCommand, WithoutWaitTheErrorNamesReplicas) {
     const client redis{server.url()};
     const mutex replicated{redis, "a", {.replicas = {.count = 1}}};
     EXPECT_TRUE(fails_with(errc::server, "`replicas`", [&] { return replicated.acquire(); }));
-    EXPECT_TRUE(mutex(redis, "a").try_acquire_for(2s)) << "the grant is undone";
+    EXPECT_TRUE(mutex(redis, "a").try_acquire_for(2s)) << "the grant must be rolled back";
 }
 
 TEST(MissingCommand, WithoutScanTheErrorNamesInspect) {

@@ -1,4 +1,4 @@
-// When the files of TLS are read, and what its errors advise.
+// Tests the caching and reloading of TLS certificates, and the hints in TLS error messages.
 #include <sys/inotify.h>
 #include <unistd.h>
 
@@ -7,36 +7,36 @@ namespace {
 
 class TlsFiles : public ::testing::Test {
 protected:
-    /// As cert-manager does it: by a new file with the same name.
+    /// Replaces a file atomically with a new one of the same name, as happens in a cert-manager rotation.
     void install(const std::filesystem::path& source, std::string_view name) const {
         std::filesystem::copy(source, home / "next");
         std::filesystem::rename(home / "next", home / name);
     }
 
-    [[nodiscard]] static error refusal_at(const std::string& url) {
+    [[nodiscard]] static error acquire_error(const std::string& url) {
         const client redis{url};
         return error_of([&] { return mutex(redis, "a").acquire(); });
     }
 
     const temporary_directory home;
-    const std::string trusting = "?ca_file=" + (home / "ca.crt").native();
+    const std::string ca_option = "?ca_file=" + (home / "ca.crt").native();
 };
 
-TEST_F(TlsFiles, AuthoritiesAreReadOnceForAllConnections) {
+TEST_F(TlsFiles, CaFileIsReadOnceForAllConnections) {
     redis_server server{{.tls = &certificates()}};
     install(certificates().ca(), "ca.crt");
-    EXPECT_EQ(client{server.tls_url() + trusting}.command("PING").text(), "PONG");
-    const unique_fd openings{::inotify_init1(IN_NONBLOCK | IN_CLOEXEC)};
-    if (::inotify_add_watch(openings.get(), (home / "ca.crt").c_str(), IN_OPEN) < 0) GTEST_SKIP() << "no inotify";
+    EXPECT_EQ(client{server.tls_url() + ca_option}.command("PING").text(), "PONG");
+    const unique_fd open_events{::inotify_init1(IN_NONBLOCK | IN_CLOEXEC)};
+    if (::inotify_add_watch(open_events.get(), (home / "ca.crt").c_str(), IN_OPEN) < 0) GTEST_SKIP() << "no inotify";
     for (int i = 0; i < 3; ++i)
-        EXPECT_EQ(client{server.tls_url() + trusting}.command("PING").text(), "PONG");
+        EXPECT_EQ(client{server.tls_url() + ca_option}.command("PING").text(), "PONG");
     std::array<char, 256> events{};
-    EXPECT_EQ(::read(openings.get(), events.data(), events.size()), -1) << "the file was opened again";
+    EXPECT_EQ(::read(open_events.get(), events.data(), events.size()), -1) << "the file was opened again";
 }
 
-TEST_F(TlsFiles, AuthorityIsReadAgainWhenItChanges) {
+TEST_F(TlsFiles, CaFileIsReloadedWhenItChanges) {
     redis_server server{{.tls = &certificates()}};
-    client redis{server.tls_url() + trusting};
+    client redis{server.tls_url() + ca_option};
     install(certificates().ca(), "ca.crt");
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     install(certificates().unrelated_ca(), "ca.crt");
@@ -44,19 +44,19 @@ TEST_F(TlsFiles, AuthorityIsReadAgainWhenItChanges) {
     EXPECT_TRUE(fails_with(errc::tls_failed, [&] { return redis.command("PING"); }));
 }
 
-TEST_F(TlsFiles, LockOutlivesTheRotationOfTheClientCertificate) {
+TEST_F(TlsFiles, LockSurvivesClientCertificateRotation) {
     redis_server server{{.tls = &certificates(), .tls_client_certificate = true}};
     const tls_certificates next;
     install(certificates().ca(), "ca.crt");
     install(certificates().client_certificate(), "client.crt");
     install(certificates().client_key(), "client.key");
-    const client redis{server.tls_url() + trusting + "&certificate=" + (home / "client.crt").native() +
+    const client redis{server.tls_url() + ca_option + "&certificate=" + (home / "client.crt").native() +
                        "&private_key=" + (home / "client.key").native()};
     auto held = mutex(redis, "a").acquire();
 
     install(next.client_certificate(), "client.crt");
     kill_connections(server);
-    EXPECT_TRUE(held.extend()) << "the old pair serves until the new key is there, too";
+    EXPECT_TRUE(held.extend()) << "the old key pair must be used until the new key is installed";
 
     install(next.client_key(), "client.key");
     server.must({"CONFIG", "SET", "tls-ca-cert-file", next.ca().native()});
@@ -65,14 +65,15 @@ TEST_F(TlsFiles, LockOutlivesTheRotationOfTheClientCertificate) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(TlsFiles, ErrorsNameTheCure) {
+TEST_F(TlsFiles, ErrorsSuggestAFix) {
     redis_server server{{.tls = &certificates()}};
     install(certificates().ca(), "ca.crt");
-    EXPECT_THAT(refusal_at(server.tls_url() + system_authorities).what(), HasSubstr("ca_file="));
-    EXPECT_THAT(refusal_at(server.tls_url() + trusting + "&server_name=elsewhere").what(), HasSubstr("server_name="));
+    EXPECT_THAT(acquire_error(server.tls_url() + system_ca_options).what(), HasSubstr("ca_file="));
+    EXPECT_THAT(acquire_error(server.tls_url() + ca_option + "&server_name=elsewhere").what(),
+                HasSubstr("server_name="));
     for (const auto* userinfo : {"", ":secret@"})
-        EXPECT_THAT(refusal_at("redis://"s + userinfo + server.tls().text()).what(), HasSubstr("use rediss://"));
-    EXPECT_THAT(refusal_at("rediss://" + server.tcp().text() + trusting + "&connect_timeout=500ms").what(),
+        EXPECT_THAT(acquire_error("redis://"s + userinfo + server.tls().text()).what(), HasSubstr("use rediss://"));
+    EXPECT_THAT(acquire_error("rediss://" + server.tcp().text() + ca_option + "&connect_timeout=500ms").what(),
                 HasSubstr("use redis://"));
 }
 

@@ -1,4 +1,4 @@
-// How locks behave when the master changes or the sentinels fail. The servers are real, and the sentinel is scripted.
+// Tests locks while the master changes or the sentinels fail. The servers are real, and the sentinel is scripted.
 #include <fstream>
 
 #include "support/sentinel_fixture.hpp"
@@ -8,10 +8,10 @@ namespace {
 
 class Topology : public ::testing::Test {
 protected:
-    void name_master(std::uint16_t port) { sentinel.reply_with(after_handshake(always(naming(port)))); }
+    void report_master(std::uint16_t port) { sentinel.reply_with(after_handshake(always(master_address_reply(port)))); }
 
     void switch_master() {
-        name_master(new_master.port());
+        report_master(new_master.port());
         ASSERT_TRUE(eventually(2s, [&] { return redis.server().port == new_master.port(); }));
     }
 
@@ -26,7 +26,7 @@ protected:
     redis_server& old_master = fresh(0);
     redis_server& new_master = fresh(1);
     tcp_proxy link{old_master.tcp()};
-    fake_server sentinel{after_handshake(always(naming(link.where().port)))};
+    fake_server sentinel{after_handshake(always(master_address_reply(link.where().port)))};
     const std::string url = "redis-sentinel://" + sentinel.where().text() + "/main";
     const counters events;
     const client redis{url + "?command_timeout=5s", {.on_event = events}};
@@ -47,7 +47,7 @@ TEST_F(Topology, EveryLeaseIsVerifiedOnTheNewMasterWithoutBeingExtended) {
     EXPECT_EQ(events.count(event::kind::topology_changed), 1U);
 }
 
-TEST_F(Topology, LateGrantOfTheFormerMasterDoesNotCount) {
+TEST_F(Topology, IgnoresLateGrantFromFormerMaster) {
     const client direct{new_master.url()};
     const auto rival = mutex{direct, "thing"}.acquire();
     const auto keeps_polling = mutex{redis, "other"}.acquire();
@@ -59,7 +59,7 @@ TEST_F(Topology, LateGrantOfTheFormerMasterDoesNotCount) {
     EXPECT_TRUE(attempt.get().empty());
 }
 
-TEST_F(Topology, WaiterRepeatsItsRequestAtTheNewMaster) {
+TEST_F(Topology, WaiterRetriesOnNewMaster) {
     const client direct{old_master.url()};
     const auto holder = mutex{direct, "thing"}.acquire();
     auto waiter = std::async(std::launch::async, [&] { return mutex{redis, "thing"}.try_acquire_for(10s); });
@@ -86,39 +86,41 @@ TEST_F(Topology, HolderKeepsItsLockWithoutSentinelsEvenIfItMustReconnect) {
 TEST_F(Topology, ReusedAddressNeitherEndsALeaseNorGrantsOne) {
     auto held = mutex{redis, "thing"}.acquire();
     replicate("lock:thing");
-    auto& stranger = fresh(2);
-    link.redirect(stranger.tcp());
+    auto& unrelated = fresh(2);
+    link.redirect(unrelated.tcp());
     link.cut();
-    sentinel.reply_with(
-        [port = new_master.port()](const seen_command&) { return fake_reply{.bytes = naming(port), .after = 80ms}; });
+    sentinel.reply_with([port = new_master.port()](const seen_command&) {
+        return fake_reply{.bytes = master_address_reply(port), .after = 80ms};
+    });
     std::this_thread::sleep_for(100ms);
     auto other = std::async(std::launch::async, [&] { return mutex{redis, "other"}.try_acquire(); });
     EXPECT_TRUE(held.extend());
     const auto acquired = other.get();
     EXPECT_EQ(new_master.raw().exists("lock:other"), 1);
-    EXPECT_EQ(stranger.raw().dbsize(), 0);
+    EXPECT_EQ(unrelated.raw().dbsize(), 0);
 }
 
 TEST_F(Topology, IdleClientDoesNotPollButConfirmsItsRouteBeforeAnAcquire) {
     mutex{redis, "thing"}.acquire().release();
-    sentinel.reply_with(
-        [port = new_master.port()](const seen_command&) { return fake_reply{.bytes = naming(port), .after = 80ms}; });
+    sentinel.reply_with([port = new_master.port()](const seen_command&) {
+        return fake_reply{.bytes = master_address_reply(port), .after = 80ms};
+    });
     std::this_thread::sleep_for(20s);
     EXPECT_EQ(rounds(), 1U);
     const auto held = mutex{redis, "thing"}.try_acquire();
     EXPECT_EQ(new_master.raw().exists(lock_key), 1);
 }
 
-TEST_F(Topology, AnnouncementOfAFailoverIsFollowedAtOnce) {
+TEST_F(Topology, FollowsFailoverAnnouncementImmediately) {
     sentinel.reply_with([port = old_master.port()](const seen_command& command) -> fake_reply {
         if (command.text() == "SUBSCRIBE +promoted-slave")
             return {.bytes = "*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$12\r\nmain a 1 b 2\r\n", .after = 2s};
-        return {naming(port)};
+        return {master_address_reply(port)};
     });
     const client rarely_polling{url + "?check_every=600s"};
     const auto held = mutex{rarely_polling, "thing", {.lease = never_renewed}}.acquire();
     std::this_thread::sleep_for(1s);
-    name_master(new_master.port());
+    report_master(new_master.port());
     EXPECT_TRUE(eventually(1'200ms, [&] { return !held; }));
 }
 

@@ -1,12 +1,12 @@
-// All locks of a client share one pipelined connection. These tests use only the public API.
+// Tests the pipelined connection that all locks of a client share, by driving it through the public API.
 #include <tranca/detail/protocol/scripts.hpp>
 
 namespace tranca::testing {
 namespace {
 
-constexpr lease_options long_lease{.ttl = 10min};  // no renewal is due during a test
+constexpr lease_options long_lease{.ttl = 10min};  // Long enough that no renewal happens during a test.
 
-// Starts acquisitions without a thread for each, and keeps their guards.
+// Starts asynchronous acquisitions and keeps their guards.
 class async_acquisitions {
 public:
     void start(const acquirable& lock) {
@@ -16,18 +16,9 @@ public:
         });
     }
 
-    /// Waits until so many have ended.
-    [[nodiscard]] bool have_ended(std::size_t count) {
+    /// Waits until `count` acquisitions have completed.
+    [[nodiscard]] bool have_completed(std::size_t count) {
         return eventually(30s, [&] { return events_.run(), guards_.size() == count; });
-    }
-
-    /// Waits until the I/O thread of this lock's client has run once more.
-    [[nodiscard]] bool has_io_thread_run(const acquirable& lock) {
-        std::stop_source stop;
-        stop.request_stop();
-        const auto ignore = [](const std::exception_ptr&, async::guard) {};
-        async::acquire(lock, 0ms, events_.executor(), ignore, stop.get_token());
-        return eventually(30s, [&] { return events_.run() > 0; });
     }
 
 private:
@@ -37,7 +28,7 @@ private:
 
 class Transport : public redis_fixture {
 protected:
-    /// Connects, and checks the rights for mutexes.
+    /// Makes the client connect and run its one-time permission check for mutexes.
     static void warm_up(const client& redis) { EXPECT_TRUE(mutex(redis, "warm-up").try_acquire_for(generous_timeout)); }
 
     [[nodiscard]] bool is_free_soon(const std::string& key) {
@@ -45,13 +36,13 @@ protected:
     }
 
     tcp_proxy proxy{server.tcp()};
-    const std::string patient_url = proxy.url() + "?command_timeout=30s";
+    const std::string long_timeout_url = proxy.url() + "?command_timeout=30s";
 };
 
 TEST_F(Transport, ManyThreadsAndWaitersShareTwoConnections) {
     constexpr std::size_t count = 40;
     const client holder{server.url()};
-    const client redis{patient_url};
+    const client redis{long_timeout_url};
     std::vector<guard> held;
     std::vector<std::jthread> waiters;
     for (std::size_t i = 0; i < count; ++i) {
@@ -68,10 +59,10 @@ TEST_F(Transport, ManyThreadsAndWaitersShareTwoConnections) {
     EXPECT_EQ(proxy.connections_seen(), 2U);
 }
 
-// They arrive while the connection is still being made.
+// Holding back the handshake reply makes the requests accumulate until the connection is ready.
 TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
     constexpr std::size_t count = 100;
-    const client redis{patient_url + "&connect_timeout=30s&client_name=worker", {.max_idle_time = 0ms}};
+    const client redis{long_timeout_url + "&connect_timeout=30s&client_name=worker", {.max_idle_time = 0ms}};
     warm_up(redis);
     proxy.hold_reply("CLIENT");
     async_acquisitions acquisitions;
@@ -81,14 +72,14 @@ TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
     const auto reads = [&] { return std::stoul(raw.info("total_reads_processed")); };
     const auto before = reads();
     proxy.let_go();
-    EXPECT_TRUE(acquisitions.have_ended(count));
+    EXPECT_TRUE(acquisitions.have_completed(count));
     EXPECT_LT(reads() - before, count / 4);
     EXPECT_EQ(raw.keys("lock:*[0-9]").size(), count);
 }
 
-// A resent acquire would be executed after the release, and nobody would release its grant.
-TEST_F(Transport, OnlyTheReleaseIsResentForAnEndedToken) {
-    const client redis{patient_url};
+// If the acquire were resent after NOSCRIPT, it would run after the release and leave an orphaned permit.
+TEST_F(Transport, ResendsOnlyReleaseAfterCanceledAcquire) {
+    const client redis{long_timeout_url};
     const semaphore permits{redis, "a", 1, {.lease = long_lease}};
     permits.acquire().release();
     flush_scripts(server);
@@ -108,7 +99,7 @@ TEST_F(Transport, OnlyTheReleaseIsResentForAnEndedToken) {
     EXPECT_TRUE(permits.try_acquire());
 }
 
-TEST_F(Transport, ReleaseIsRepeatedUntilItIsAnswered) {
+TEST_F(Transport, RetriesReleaseUntilServerReplies) {
     const client redis{proxy.url() + short_timeouts};
     auto held = mutex{redis, "a", {.lease = long_lease}}.try_acquire_for(generous_timeout);
     ASSERT_TRUE(held);
@@ -122,8 +113,8 @@ TEST_F(Transport, ReleaseIsRepeatedUntilItIsAnswered) {
     EXPECT_TRUE(is_free_soon("lock:a"));
 }
 
-TEST_F(Transport, RenewalReplacesASilentConnectionBehindAPatientRequest) {
-    const client redis{patient_url};
+TEST_F(Transport, RenewalReplacesStalledConnectionDespiteLongCommandTimeout) {
+    const client redis{long_timeout_url};
     const auto held = mutex{redis, "a", {.lease = {.ttl = 3s}}}.acquire();
     proxy.hold(text_like("lock:b"));
     const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(generous_timeout)); }};
@@ -132,8 +123,8 @@ TEST_F(Transport, RenewalReplacesASilentConnectionBehindAPatientRequest) {
     proxy.cut_held();
 }
 
-TEST_F(Transport, GuardReleasesAKeyThatARenewalWithoutAReplyHasKept) {
-    const client redis{patient_url};
+TEST_F(Transport, GuardReleasesKeyExtendedByUnacknowledgedRenewal) {
+    const client redis{long_timeout_url};
     auto held = mutex{redis, "a", {.lease = {.ttl = 3s, .renew_every = 2s}}}.acquire();
     const auto first_lease_ends = clock::now() + 3100ms;
     proxy.black_hole(direction::to_client);
@@ -144,11 +135,12 @@ TEST_F(Transport, GuardReleasesAKeyThatARenewalWithoutAReplyHasKept) {
     EXPECT_TRUE(eventually(1s, [&] { return raw.exists("lock:a") == 0; }));
 }
 
-TEST_F(Transport, QuorumWaitGoesOnIfAResendAfterNoscriptIsLate) {
-    const client redis{patient_url};
+TEST_F(Transport, QuorumWaitSurvivesSlowResendAfterNoscript) {
+    const client redis{long_timeout_url};
     const quorum_mutex lock{{redis}, "a", {.lease = long_lease, .time_limit = 200ms}};
     lock.acquire().release();
-    raw.must({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});  // the next fence needs a script
+    // A stream ID in the future forces the next acquire to raise its fencing token, which takes a script.
+    raw.must({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});
     proxy.hold("EVAL");
     auto next = std::async(std::launch::async, [&] { return lock.try_acquire_for(generous_timeout); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
@@ -162,8 +154,8 @@ TEST_F(Transport, SlowConnectDoesNotHoldAWaiterBeyondItsDeadline) {
     const fake_server never_replies{never_replying()};
     for (const auto& url : {never_accepts.url(), never_replies.tls_url(), never_replies.url() + "/5"}) {
         EXPECT_TRUE(takes_between(300ms, 2s, [&] {
-            const client redis{url +
-                               "?connect_timeout=30s&command_timeout=30s"};  // its destructor must not wait, either
+            // The client is created inside the timed section because its destructor must not block either.
+            const client redis{url + "?connect_timeout=30s&command_timeout=30s"};
             const auto failure = error_of([&] { return mutex{redis, "a"}.try_acquire_for(300ms); });
             EXPECT_THAT(failure.reason(), AnyOf(errc::connect_failed, errc::timeout)) << failure.what();
             EXPECT_FALSE(failure.in_doubt());
@@ -172,7 +164,7 @@ TEST_F(Transport, SlowConnectDoesNotHoldAWaiterBeyondItsDeadline) {
 }
 
 TEST_F(Transport, BlockingCommandDoesNotDelayLocks) {
-    client redis{patient_url};
+    client redis{long_timeout_url};
     const std::jthread blocked{[&] { EXPECT_EQ(redis.command("BLPOP", "list", 0)[1].text(), "x"); }};
     EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.info("blocked_clients") == "1"; }));
     EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
@@ -182,7 +174,7 @@ TEST_F(Transport, BlockingCommandDoesNotDelayLocks) {
 }
 
 TEST_F(Transport, ResendsScriptsInTheirOriginalOrder) {
-    const client redis{patient_url};
+    const client redis{long_timeout_url};
     std::array guards{mutex{redis, "first"}.acquire(), mutex{redis, "second"}.acquire()};
     flush_scripts(server);
     proxy.forget_commands();
@@ -199,7 +191,7 @@ TEST_F(Transport, ResendsScriptsInTheirOriginalOrder) {
 }
 
 TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
-    client redis{patient_url};
+    client redis{long_timeout_url};
     const auto held = mutex{redis, "renewed", {.lease = {.ttl = 60s, .renew_every = 20ms}}}.acquire();
     proxy.throttle_requests(1'024, 1ms);
     auto large = std::async(std::launch::async, [&] { redis.command("SET", "large", std::string(8 << 20, 'x')); });
@@ -213,7 +205,7 @@ TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
 }
 
 TEST_F(Transport, FencedValueDoesNotShareTheConnectionOfTheLocks) {
-    const client redis{patient_url};
+    const client redis{long_timeout_url};
     proxy.hold_reply(text_like(" report "));
     const std::jthread reader{[&] { EXPECT_FALSE(fenced_read(redis, "report", 1).refused); }};
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
@@ -221,8 +213,8 @@ TEST_F(Transport, FencedValueDoesNotShareTheConnectionOfTheLocks) {
     proxy.let_go();
 }
 
-// The reply arrives while the process is stopped for longer than its time limit.
-TEST_F(Transport, OwnPauseIsNotBlamedOnTheServer) {
+// The reply arrives while the client process is stopped for longer than its command timeout.
+TEST_F(Transport, ClientProcessPauseDoesNotCauseTimeout) {
     proxy.hold_reply(text_like("^SET lock:second "));
     child_process paused_client{[&] {
         const client redis{proxy.url() + "?command_timeout=2s"};
@@ -239,7 +231,7 @@ TEST_F(Transport, OwnPauseIsNotBlamedOnTheServer) {
 }
 
 TEST_F(Transport, RenewalIsWrittenAheadOfABacklog) {
-    const client redis{patient_url};
+    const client redis{long_timeout_url};
     const semaphore permits{redis, "a", 1};
     permits.acquire().release();
     const auto held = mutex{redis, "b", {.lease = {.ttl = 60s, .renew_every = 2s}}}.acquire();
@@ -255,7 +247,7 @@ TEST_F(Transport, RenewalIsWrittenAheadOfABacklog) {
 }
 
 TEST_F(Transport, RejectsCommandsThatChangeTheConnectionBeforeSendingThem) {
-    client redis{patient_url};
+    client redis{long_timeout_url};
     for (const auto* const command :
          {"WATCH", "multi", "EXEC", "DISCARD", "SELECT", "AUTH", "SUBSCRIBE", "UNSUBSCRIBE"}) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, command, [&] { return redis.command(command, "1"); }));

@@ -17,7 +17,7 @@ add_library(
   test_main.cpp)
 target_compile_features(tranca_test_support PUBLIC cxx_std_20)
 target_compile_options(tranca_test_support PUBLIC ${TRANCA_SYSTEM_CFLAGS}) # for std::jthread in libc++
-target_compile_definitions(tranca_test_support PRIVATE "TRANCA_REFERENCE=\"${PROJECT_SOURCE_DIR}/docs/reference.md\"")
+target_compile_definitions(tranca_test_support PRIVATE "TRANCA_ACL_PAGE=\"${PROJECT_SOURCE_DIR}/docs/acl.md\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
 target_link_libraries(tranca_test_support PUBLIC GTest::gmock GTest::gtest Threads::Threads tranca::basic)
 set_target_properties(tranca_test_support PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 0)
@@ -27,7 +27,7 @@ tranca_test_flags(tranca_test_support)
 tranca_warnings(tranca_test_support)
 tranca_sanitize(tranca_test_support)
 
-# What every test includes, compiled once.
+# Precompiles the headers that every test includes.
 add_library(tranca_test_headers OBJECT headers.cpp)
 target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca_test_support)
 tranca_warnings(tranca_test_headers)

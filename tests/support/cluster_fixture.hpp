@@ -1,5 +1,5 @@
-// cluster_fixture: the base of tests with a real Cluster: one set a test binary, whole, empty and running at the start
-// of each.
+// The fixture for tests against a real Redis Cluster. All tests in a binary share one Cluster, which is restored to a
+// healthy, empty state before each test.
 //
 //     using ClusterSlots = cluster_fixture;
 //     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... }
@@ -11,10 +11,10 @@
 
 namespace tranca::testing {
 
-/// Renewed soon, and not lost to a busy machine.
+/// The interval is short so that tests see renewals quickly, and the TTL is long enough to survive a busy machine.
 inline constexpr lease_options renewed_often{.ttl = 10s, .renew_every = 150ms};
 
-/// True once it has been renewed twice, since one renewal may have been under way.
+/// Waits for two renewals, because one may already have been in flight. Returns false if the lock is lost first.
 [[nodiscard]] inline bool is_renewed(const guard& held) {
     const auto end = held.safe_until() + 200ms;
     return eventually(20s, [&] { return held.safe_until() > end || !held; }) && held;
@@ -23,9 +23,9 @@ inline constexpr lease_options renewed_often{.ttl = 10s, .renew_every = 150ms};
 class cluster_fixture : public ::testing::Test {
 protected:
     cluster_fixture() : cluster_fixture{shared_set()} {}
-    explicit cluster_fixture(cluster_set& another) : set{another} { set.clear(); }
+    explicit cluster_fixture(cluster_set& cluster) : set{cluster} { set.clear(); }
 
-    /// A name that lives at the master number `which`, 0 to 2, with whatever prefix; another one for every `salt`.
+    /// Returns a lock name that hashes to master `which` (0 to 2) with any prefix. Each `salt` gives a different name.
     [[nodiscard]] std::string name_at(std::size_t which, int salt = 0) {
         const auto& owner = set.server(set.master_indices().at(which));
         for (int i = 0;; ++i) {
@@ -35,13 +35,12 @@ protected:
     }
     [[nodiscard]] redis_server& owner_of(const std::string& name) { return set.owner_of(hash_slot(name)); }
 
-    /// A master that does not own it.
-    [[nodiscard]] redis_server& another_than(const redis_server& owner) {
+    [[nodiscard]] redis_server& master_other_than(const redis_server& owner) {
         const auto first = set.master_indices().at(0);
         return set.server(&set.server(first) == &owner ? set.master_indices().at(1) : first);
     }
     void move_elsewhere(const std::string& name) {
-        set.move_slot(hash_slot(name), set.index_of(another_than(owner_of(name))));
+        set.move_slot(hash_slot(name), set.index_of(master_other_than(owner_of(name))));
     }
 
     [[nodiscard]] static bool has_a_waiter(const redis_server& server) {
@@ -59,7 +58,7 @@ private:
     }
 };
 
-/// A name, its hash slot, the master that owns it, and another master.
+/// Adds a lock name, its hash slot, and the source and target masters for migrating that slot.
 class slot_fixture : public cluster_fixture {
 protected:
     explicit slot_fixture(int salt = 0) : name{name_at(0, salt)} {}
@@ -67,7 +66,7 @@ protected:
     const std::string name;
     const unsigned slot = hash_slot(name);
     redis_server* const from = &owner_of(name);
-    redis_server* const to = &another_than(*from);
+    redis_server* const to = &master_other_than(*from);
 };
 
 }  // namespace tranca::testing

@@ -21,7 +21,7 @@ std::vector<std::string> node_settings(milliseconds node_timeout, const tls_cert
     add("--cluster-config-file", "nodes.conf");
     add("--cluster-node-timeout", std::to_string(node_timeout.count()));
     add("--cluster-replica-validity-factor", "0");
-    add("--cluster-migration-barrier", "100");  // replicas stay with their masters
+    add("--cluster-migration-barrier", "100");  // Disables replica migration.
     if (tls == nullptr) return words;
     add("--tls-cluster", "yes");
     add("--tls-replication", "yes");
@@ -30,15 +30,15 @@ std::vector<std::string> node_settings(milliseconds node_timeout, const tls_cert
     return words;
 }
 
-// The port of the slot's owner, as this node sees it. 0: it has none.
+// Returns the port of the slot's owner according to `node`, or 0 if the slot is unassigned.
 std::int64_t owner_port(redis_server& node, unsigned slot) {
     for (const auto& range : node.must({"CLUSTER", "SLOTS"}).items)
         if (range[0].integer <= slot && slot <= range[1].integer) return range[2][1].integer;
     return 0;
 }
 
-// By which the other nodes know it.
-std::uint16_t own_port(const redis_server& node) { return node.tls().port != 0 ? node.tls().port : node.port(); }
+// Returns the port by which the other nodes know `node`.
+std::uint16_t announced_port(const redis_server& node) { return node.tls().port != 0 ? node.tls().port : node.port(); }
 
 }  // namespace
 
@@ -47,25 +47,25 @@ cluster_set::cluster_set(milliseconds node_timeout, const tls_certificates* tls)
         each = std::make_unique<redis_server>(
             redis_server_options{.arguments = node_settings(node_timeout, tls), .tls = tls});
     join();
-    share_out();
-    follow_masters();
-    wait_until_whole();
+    assign_slots();
+    attach_replicas();
+    wait_until_healthy();
 }
 
 void cluster_set::join() {
     for (std::size_t i = 0; i < size; ++i)
         server(i).must({"CLUSTER", "SET-CONFIG-EPOCH", std::to_string(i + 1)});
     for (std::size_t i = 1; i < size; ++i)
-        server(0).must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(own_port(server(i)))});
+        server(0).must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(announced_port(server(i)))});
     const auto all_known = [&] {
         return std::ranges::all_of(servers_, [](const auto& each) {
             return each->must({"CLUSTER", "INFO"}).field("cluster_known_nodes") == std::to_string(size);
         });
     };
-    wait_or_throw(30s, "the nodes of a Cluster did not come together", all_known);
+    wait_or_throw(30s, "the Cluster nodes did not discover each other", all_known);
 }
 
-void cluster_set::share_out() {
+void cluster_set::assign_slots() {
     for (std::size_t i = 0; i < masters; ++i) {
         command_text words{"CLUSTER", "ADDSLOTS"};
         for (auto slot = i * slots / masters; slot < (i + 1) * slots / masters; ++slot)
@@ -74,7 +74,7 @@ void cluster_set::share_out() {
     }
 }
 
-void cluster_set::follow_masters() {
+void cluster_set::attach_replicas() {
     for (std::size_t i = masters; i < size; ++i) {
         const auto master = id_of(server(i - masters));
         wait_or_throw(10s, "a replica does not know its master", [&] {
@@ -101,7 +101,7 @@ std::string cluster_set::id_of(redis_server& server) { return server.must({"CLUS
 std::size_t cluster_set::index_of(const redis_server& server) const {
     for (std::size_t i = 0; i < size; ++i)
         if (servers_[i].get() == &server) return i;
-    throw std::runtime_error{"a server of another set"};
+    throw std::runtime_error{"the server is not part of this Cluster"};
 }
 
 redis_server& cluster_set::owner_of(unsigned slot) {
@@ -109,7 +109,7 @@ redis_server& cluster_set::owner_of(unsigned slot) {
     const auto port = live == servers_.end() ? 0 : owner_port(**live, slot);
     for (auto& owner : servers_)
         if (owner->port() == port) return *owner;
-    throw std::runtime_error{"nobody owns slot " + std::to_string(slot)};
+    throw std::runtime_error{"no node owns slot " + std::to_string(slot)};
 }
 
 std::vector<std::size_t> cluster_set::master_indices() {
@@ -126,7 +126,7 @@ void cluster_set::begin_move(unsigned slot, redis_server& from, redis_server& to
 
 void cluster_set::move_keys(unsigned slot, redis_server& from, redis_server& to, std::string_view prefix) {
     const auto keys = from.must({"CLUSTER", "GETKEYSINSLOT", std::to_string(slot), "1000"});
-    command_text words{"MIGRATE", "127.0.0.1", std::to_string(own_port(to)), "", "0", "5000", "KEYS"};
+    command_text words{"MIGRATE", "127.0.0.1", std::to_string(announced_port(to)), "", "0", "5000", "KEYS"};
     for (const auto& each : keys.items)
         if (each.text.starts_with(prefix)) words.push_back(each.text);
     if (words.size() > 7) from.must(words);
@@ -135,14 +135,14 @@ void cluster_set::move_keys(unsigned slot, redis_server& from, redis_server& to,
 void cluster_set::end_move(unsigned slot, redis_server& from, redis_server& to) {
     const auto number = std::to_string(slot);
     const auto owner = id_of(to);
-    // What is left must have gone before any node learns of the new owner: the old one then deletes what it has.
-    wait_or_throw(10s, "a slot does not become empty", [&] {
+    // The remaining keys must migrate before the new owner is announced, because the old owner then deletes them.
+    wait_or_throw(10s, "the migrating slot did not become empty", [&] {
         move_keys(slot, from, to);
         return from.must({"CLUSTER", "COUNTKEYSINSLOT", number}) == 0;
     });
     to.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
     from.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
-    for (auto& each : servers_)  // a replica refuses, and learns it from its master
+    for (auto& each : servers_)  // Replicas reject this command and learn of the change from their masters.
         if (each->running()) static_cast<void>(each->command({"CLUSTER", "SETSLOT", number, "NODE", owner}));
 }
 
@@ -154,7 +154,7 @@ void cluster_set::move_slot(unsigned slot, std::size_t to) {
     end_move(slot, from, server(to));
 }
 
-bool cluster_set::is_whole() {
+bool cluster_set::is_healthy() {
     try {
         std::size_t replicas = 0;
         for (auto& each : servers_) {
@@ -174,12 +174,12 @@ bool cluster_set::is_whole() {
             if (server(owner).raw().info("connected_slaves") == "0") return false;
         return replicas == size - masters;
     } catch (const std::runtime_error&) {
-        return false;  // one that changes its role closes its connections
+        return false;  // A node closes its connections when it changes role.
     }
 }
 
-void cluster_set::wait_until_whole() {
-    wait_or_throw(60s, "the Cluster does not become whole", [&] { return is_whole(); });
+void cluster_set::wait_until_healthy() {
+    wait_or_throw(60s, "the Cluster did not become healthy", [&] { return is_healthy(); });
     wait_in_sync();
 }
 
@@ -188,16 +188,16 @@ void cluster_set::wait_in_sync() {
         auto raw = each->raw();
         if (raw.info("role") != "slave") continue;
         const auto port = raw.info("master_port");
-        const auto master =
-            std::ranges::find_if(servers_, [&](const auto& one) { return std::to_string(own_port(*one)) == port; });
+        const auto master = std::ranges::find_if(
+            servers_, [&](const auto& one) { return std::to_string(announced_port(*one)) == port; });
         const auto written = std::stoll("0" + (*master)->raw().info("master_repl_offset"));
-        wait_or_throw(15s, "a replica does not follow its master",
+        wait_or_throw(15s, "a replica did not catch up with its master",
                       [&] { return std::stoll("0" + raw.info("slave_repl_offset")) >= written; });
     }
 }
 
 void cluster_set::wait_for_failover(const redis_server& dead, unsigned slot) {
-    wait_or_throw(40s, "no replica takes the place of a master", [&] {
+    wait_or_throw(40s, "no replica was promoted to replace the master", [&] {
         for (auto& each : servers_) {
             if (each.get() == &dead) continue;
             if (const auto port = owner_port(*each, slot); port == 0 || port == dead.port()) return false;
@@ -219,7 +219,7 @@ void cluster_set::clear() {
         if (!each->running()) each->start_again();
         each->resume();
     }
-    wait_until_whole();
+    wait_until_healthy();
     for (auto& each : servers_)
         close_open_slots(*each);
     for (const auto index : master_indices()) {
@@ -234,8 +234,8 @@ void cluster_set::clear() {
 void cluster_set::set_user(const std::string& user, const std::string& password, const std::string& permissions) {
     command_text words{"ACL", "SETUSER", user, "reset", "on", ">" + password, "~*"};
     std::istringstream list{permissions};
-    for (std::string right; list >> right;)
-        words.push_back(right);
+    for (std::string rule; list >> rule;)
+        words.push_back(rule);
     for (auto& each : servers_)
         each->must(words);
 }

@@ -1,12 +1,13 @@
-// cluster_set: a Redis Cluster of three masters and three replicas on free loopback ports.
+// Runs a Redis Cluster of three masters and three replicas on free loopback ports.
 //
 //     cluster_set set{1'500ms};
-//     client redis{set.url()};                         // redis-cluster:// with the first three nodes
-//     set.move_slot(866, 2);                           // to server number 2
-//     auto& dead = set.owner_of(866);  dead.kill_hard();  set.wait_for_failover(dead);
+//     client redis{set.url()};
+//     auto& dead = set.owner_of(866);
+//     dead.kill_hard();
+//     set.wait_for_failover(dead, 866);
 //
-// The argument is the cluster-node-timeout. Tests without a failover use a long one, so that a node that is slow
-// on a busy machine does not look dead. Everything here asks the servers; nothing is remembered.
+// The constructor takes the cluster-node-timeout. Tests without a failover use a long one, so that a slow node on a
+// busy machine is not considered down. The topology is never cached; every function queries the servers.
 #pragma once
 
 #include <array>
@@ -24,11 +25,11 @@ namespace tranca::testing {
 class cluster_set {
 public:
     static constexpr std::size_t size = 6;
-    static constexpr std::size_t masters = 3;  // at the start the first three
+    static constexpr std::size_t masters = 3;  // Initially, these are the first three servers.
     static constexpr unsigned slots = 16'384;
 
-    // With certificates, which must outlive it, the nodes speak TLS with one another, and with clients at a second
-    // port.
+    // If `tls` is given, the nodes use TLS among themselves and offer it to clients on a second port. The certificates
+    // must outlive the Cluster.
     explicit cluster_set(std::chrono::milliseconds node_timeout, const tls_certificates* tls = nullptr);
 
     [[nodiscard]] std::string url(std::string_view credentials = {}) const;
@@ -36,44 +37,44 @@ public:
     [[nodiscard]] redis_server& server(std::size_t index) { return *servers_.at(index); }
     [[nodiscard]] std::size_t index_of(const redis_server& server) const;
 
-    // As a live node of the majority sees it; throws if nobody owns it.
+    // Returns the slot's owner according to the first running node. Throws if the slot is unassigned.
     [[nodiscard]] redis_server& owner_of(unsigned slot);
     [[nodiscard]] std::vector<std::size_t> master_indices();
 
-    // A slot is moved in three steps; in between, some of its keys are here and some there.
+    // These are the three steps of a slot migration. Between them, the slot's keys can be split across both nodes.
     void begin_move(unsigned slot, redis_server& from, redis_server& to);
-    // Those keys of the slot that begin with `prefix`.
+    // Migrates the keys of the slot that start with `prefix`.
     void move_keys(unsigned slot, redis_server& from, redis_server& to, std::string_view prefix = {});
     void end_move(unsigned slot, redis_server& from, redis_server& to);
-    // All of it, also while it is in use.
+    // Runs a complete migration to the server with index `to`. Clients may keep using the slot meanwhile.
     void move_slot(unsigned slot, std::size_t to);
 
-    // Returns when every live node says that the Cluster is whole, with a replica for each master, in sync.
-    void wait_until_whole();
-    // Returns when each replica has what its master has now.
+    // Waits until every running node reports a healthy Cluster and each master has an up-to-date replica.
+    void wait_until_healthy();
+    // Waits until each replica has caught up with its master.
     void wait_in_sync();
-    // Returns when another server owns what `dead` had owned, and all live nodes know.
+    // Waits until all other nodes agree that `slot` has passed from `dead` to a new owner.
     void wait_for_failover(const redis_server& dead, unsigned slot);
-    // Whole again, empty, every slot stable, all running.
+    // Restarts dead nodes, cancels unfinished migrations, and deletes all keys, scripts and statistics.
     void clear();
 
-    // ACL SETUSER at every node, for all keys.
+    // Creates an ACL user with access to all keys on every node.
     void set_user(const std::string& user, const std::string& password, const std::string& permissions);
 
-    // Since clear(), by all nodes together: error replies with this first word, and calls of a command.
+    // These count the error replies that start with `word`, or the calls of `command`, on all nodes since clear().
     [[nodiscard]] std::int64_t error_count(std::string_view word);
     [[nodiscard]] std::int64_t calls(std::string_view command);
-    // Connections of this name (client_name in a URL) to all nodes together.
+    // Counts the connections with this client_name on all nodes.
     [[nodiscard]] std::int64_t clients_named(std::string_view name);
 
 private:
     [[nodiscard]] std::string hosts(address (redis_server::*where)() const) const;
-    [[nodiscard]] bool is_whole();
+    [[nodiscard]] bool is_healthy();
     [[nodiscard]] std::string id_of(redis_server& server);
     void join();
-    void share_out();
+    void assign_slots();
     void close_open_slots(redis_server& server);
-    void follow_masters();
+    void attach_replicas();
 
     std::array<std::unique_ptr<redis_server>, size> servers_;
 };

@@ -1,14 +1,14 @@
-// contenders: eight threads that want one lock, each with a client of its own, while something happens to the servers.
+// Runs eight threads, each with its own client, that compete for one lock while a test disrupts the servers.
 //
 //     contenders all{[&](const client& own) { return mutex{own, "thing"}.try_acquire_for(60s); }, {url}};
 //     EXPECT_TRUE(all.all_progress());
 //     server.kill_hard();
-//     EXPECT_TRUE(all.all_progress());                   // everybody has held it again since then
-//     all.finish();                                 // no wait has failed, and later holders have larger fences
+//     EXPECT_TRUE(all.all_progress());
+//     all.finish();
 //     EXPECT_EQ(all.overlaps(), 0u);
 //
-// A hold is counted from the first to the last moment at which its guard said yes, so two that are counted as
-// overlapping did overlap.
+// A hold is recorded from the first to the last moment at which its guard was seen to be valid, so a reported overlap
+// is never a false positive.
 #pragma once
 
 #include <tranca/detail/protocol/fence.hpp>
@@ -16,7 +16,7 @@
 namespace tranca::testing {
 
 struct hold {
-    clock::time_point asked{};  // before its acquire began
+    clock::time_point requested{};  // Taken just before the acquire call.
     clock::time_point first{};
     clock::time_point last{};
     std::uint64_t fence = 0;
@@ -25,12 +25,12 @@ struct hold {
 class contenders {
 public:
     static constexpr std::size_t size = 8;
-    static constexpr milliseconds progress_limit{60'000};  // for a failover on a busy machine
-    using taking = std::function<guard(const client&)>;
+    static constexpr milliseconds progress_limit{60'000};  // Long enough for a failover on a busy machine.
+    using acquire_function = std::function<guard(const client&)>;
 
-    /// `urls`: those of the clients in turn. `may_fail`: a wait that ends so is repeated.
-    contenders(taking take, std::vector<std::string> urls, std::optional<errc> may_fail = {})
-        : take_(std::move(take)), urls_(std::move(urls)), may_fail_(may_fail) {
+    /// Assigns `urls` to the clients round-robin. An acquire that fails with `may_fail` is retried and not reported.
+    contenders(acquire_function acquire, std::vector<std::string> urls, std::optional<errc> may_fail = {})
+        : acquire_(std::move(acquire)), urls_(std::move(urls)), may_fail_(may_fail) {
         for (std::size_t worker = 0; worker < size; ++worker)
             threads_.emplace_back([this, worker] { work(worker); });
     }
@@ -38,7 +38,7 @@ public:
     contenders(const contenders&) = delete;
     contenders& operator=(const contenders&) = delete;
 
-    /// From now on everybody holds it at least twice more: one hold may have been under way.
+    /// Waits until every thread has held the lock two more times, because one hold may already have been in progress.
     [[nodiscard]] bool all_progress() const {
         std::array<std::uint64_t, size> before{};
         std::copy(done_.begin(), done_.end(), before.begin());
@@ -48,10 +48,11 @@ public:
         });
     }
 
-    /// A holder keeps it for as long as its guard says yes.
-    void stay(bool on) { stay_ = on; }
+    /// While this is on, holders keep the lock for as long as their guards are valid.
+    void keep_holding(bool on) { keep_holding_ = on; }
     [[nodiscard]] std::size_t inside() const { return inside_; }
 
+    /// Stops the threads, and checks that no acquire failed and that the fencing tokens increased.
     void finish() {
         stop_ = true;
         threads_.clear();
@@ -61,7 +62,7 @@ public:
         EXPECT_EQ(fences_out_of_order(), 0u);
     }
 
-    /// After finish(): how many holds began while another one lasted.
+    /// Returns the number of holds that began before another one had ended. Call finish() first.
     [[nodiscard]] std::size_t overlaps() const {
         std::vector<recorded_hold> recorded;
         for (const auto& held : holds_)
@@ -70,21 +71,21 @@ public:
     }
 
 private:
-    // Those whose fence is not larger than that of every hold that had begun before they asked, whichever server
-    // granted it. Where two masters grant side by side, it may be smaller by what their clocks differ: some
+    // Counts the holds whose fencing token does not exceed that of every hold that began before it was requested.
+    // If two masters granted the lock concurrently, the check tolerates their clock skew, which can reach several
     // milliseconds on a busy machine.
     [[nodiscard]] std::size_t fences_out_of_order() const {
-        auto asking = holds_;
-        std::ranges::sort(asking, {}, &hold::asked);
+        auto by_request_time = holds_;
+        std::ranges::sort(by_request_time, {}, &hold::requested);
         std::size_t found = 0;
-        const auto clocks_differ_by =
+        const auto skew_tolerance =
             overlaps() == 0 ? 0 : 20 * detail::grants_per_millisecond * detail::fences_per_grant;
         std::uint64_t largest = 0;
         auto earlier = holds_.begin();
-        for (const auto& one : asking) {
-            for (; earlier != holds_.end() && earlier->first < one.asked; ++earlier)
+        for (const auto& one : by_request_time) {
+            for (; earlier != holds_.end() && earlier->first < one.requested; ++earlier)
                 largest = std::max(largest, earlier->fence);
-            if (largest > 0 && one.fence + clocks_differ_by <= largest) ++found;
+            if (largest > 0 && one.fence + skew_tolerance <= largest) ++found;
         }
         return found;
     }
@@ -92,38 +93,39 @@ private:
     void work(std::size_t worker) {
         const client own{urls_[worker % urls_.size()]};
         while (!stop_) {
-            hold mine{.asked = clock::now()};
+            hold current{.requested = clock::now()};
             guard held;
-            const auto failure = thrown_by([&] { held = take_(own); });
+            const auto failure = thrown_by([&] { held = acquire_(own); });
             if (failure && failure->reason() == may_fail_) continue;
             if (failure || held.empty()) {
                 const std::lock_guard lock{mutex_};
-                failures_.emplace_back(failure ? failure->what() : "not in time");
+                failures_.emplace_back(failure ? failure->what() : "the acquire timed out");
                 continue;
             }
-            mine.fence = held.fence().value_or(0);
-            mine.first = clock::now();
+            current.fence = held.fence().value_or(0);
+            current.first = clock::now();
             ++inside_;
-            for (auto now = mine.first; held && (stay_ || now < mine.first + milliseconds{3}); now = clock::now()) {
-                mine.last = now;
+            for (auto now = current.first; held && (keep_holding_ || now < current.first + milliseconds{3});
+                 now = clock::now()) {
+                current.last = now;
                 std::this_thread::sleep_for(milliseconds{1});
             }
             --inside_;
             held.release();
             ++done_[worker];
-            if (mine.last < mine.first) continue;  // it was over when it began
+            if (current.last < current.first) continue;  // The guard was never seen to be valid.
             const std::lock_guard lock{mutex_};
-            holds_.push_back(mine);
+            holds_.push_back(current);
         }
     }
 
-    const taking take_;
+    const acquire_function acquire_;
     const std::vector<std::string> urls_;
     const std::optional<errc> may_fail_;
     std::array<std::atomic<std::uint64_t>, size> done_{};
     std::atomic<std::size_t> inside_{0};
     std::atomic<bool> stop_{false};
-    std::atomic<bool> stay_{false};
+    std::atomic<bool> keep_holding_{false};
     std::mutex mutex_;
     std::vector<std::string> failures_;
     std::vector<hold> holds_;

@@ -1,4 +1,4 @@
-// deadline: polling with a timeout, and a stopwatch, so that tests need no fixed sleeps.
+// Helpers for polling with a timeout and for measuring time, so that tests need no fixed sleeps.
 //
 //     EXPECT_TRUE(eventually(2s, [&] { return raw.exists("lock:a") == 0; }));
 //     const stopwatch since_start;
@@ -58,13 +58,13 @@ template <typename Predicate>
     }
 }
 
-// The same for the setup of a test: throws `failure` when the time is over.
+// Polls like eventually(), but throws with the message `failure` on timeout. This is meant for test setup.
 template <typename Predicate>
 void wait_or_throw(steady::duration limit, const char* failure, Predicate&& predicate) {
     if (!eventually(limit, predicate)) throw std::runtime_error{failure};
 }
 
-// The opposite: true if `predicate` never failed during the whole of `span`. Costs that span; keep it short.
+// Returns true if `predicate` stays true for all of `span`. A passing check takes that long, so keep the span short.
 template <typename Predicate>
 [[nodiscard]] bool throughout(steady::duration span, Predicate&& predicate) {
     return !eventually(span, [&] { return !predicate(); });

@@ -8,19 +8,20 @@
 namespace tranca::testing {
 
 std::vector<std::string> documented_rules(const std::vector<std::string>& additions) {
-    std::ifstream reference{TRANCA_REFERENCE};
+    std::ifstream page{TRANCA_ACL_PAGE};
     const std::string start = "ACL SETUSER app on >password ";
     std::string line;
     while (!line.starts_with(start))
-        if (!std::getline(reference, line)) throw std::runtime_error{"docs/reference.md has no line " + start};
+        if (!std::getline(page, line)) throw std::runtime_error{"docs/acl.md has no line " + start};
     std::istringstream words{"resetchannels " + line.substr(start.size())};
     std::vector<std::string> rules{std::istream_iterator<std::string>{words}, {}};
 
     std::string rest_of_section;
-    std::getline(reference, rest_of_section, '#');
+    while (std::getline(page, line) && !line.starts_with('#'))
+        rest_of_section += line + '\n';
     for (const auto& addition : additions) {
         if (rest_of_section.find('`' + addition + '`') == std::string::npos)
-            throw std::runtime_error{"docs/reference.md does not list " + addition};
+            throw std::runtime_error{"docs/acl.md does not list " + addition};
         rules.push_back(addition);
     }
     return rules;

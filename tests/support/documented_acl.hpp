@@ -1,21 +1,22 @@
-// documented_acl: an ACL user with the ACL rules that docs/reference.md gives.
+// Creates ACL users from the rules in docs/acl.md, so that the tests verify what the documentation recommends.
 //
-//     const acl_user user = documented_user(server, {"+@transaction"});
+//     const acl_user user = documented_user(server, {"+@connection"});
 #pragma once
 
 #include "support/faults.hpp"
 
 namespace tranca::testing {
 
-/// The rules of that page's ACL SETUSER line, and `additions`. Throws for an addition that the page does not list.
+/// Returns the rules of the page's ACL SETUSER line, followed by `additions`. Throws if an addition does not appear in
+/// backticks between that line and the next heading.
 [[nodiscard]] std::vector<std::string> documented_rules(const std::vector<std::string>& additions = {});
 
-/// An ACL user with these rules and no others.
+/// Creates a temporary ACL user that has exactly the documented_rules().
 [[nodiscard]] inline acl_user documented_user(redis_server& server, const std::vector<std::string>& additions = {}) {
     return user_with(server, documented_rules(additions));
 }
 
-/// Adds such an ACL user as "app" with the password "password", until the server ends.
+/// Creates the ACL user "app" with the password "password" and the documented_rules(). The user is never deleted.
 inline void add_documented_user(redis_server& server, const std::vector<std::string>& additions) {
     command_text words{"ACL", "SETUSER", "app", "on", ">password"};
     std::ranges::copy(documented_rules(additions), std::back_inserter(words));

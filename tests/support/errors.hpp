@@ -1,5 +1,5 @@
-// errors: the tranca::error that a piece of code throws. Its result is ignored; any other exception passes and fails
-// the test.
+// Helpers for checking the tranca::error that a callable throws. They discard its return value, and let any other
+// exception propagate and fail the test.
 //
 //     EXPECT_TRUE(fails_with(errc::stopped, [&] { return lock.acquire(); }));
 //     EXPECT_TRUE(error_of([&] { return lock.try_acquire(); }).in_doubt());
@@ -7,7 +7,7 @@
 
 namespace tranca::testing {
 
-/// For code that may throw.
+/// Returns the error that `body` throws, if any.
 [[nodiscard]] std::optional<error> thrown_by(const auto& body) {
     try {
         static_cast<void>(body());
@@ -17,14 +17,14 @@ namespace tranca::testing {
     return std::nullopt;
 }
 
-/// For code that must throw.
+/// Returns the error that `body` throws, and fails the test if there is none.
 [[nodiscard]] error error_of(const auto& body) {
     const auto failure = thrown_by(body);
     if (!failure) ADD_FAILURE() << "nothing was thrown";
     return failure.value_or(error{errc{}, "nothing was thrown"});
 }
 
-/// For code that must throw for this reason, with `text` somewhere in what().
+/// Succeeds if `body` throws an error with this reason whose what() contains `text`.
 [[nodiscard]] ::testing::AssertionResult fails_with(errc reason, const std::string& text, const auto& body) {
     const auto failure = thrown_by(body);
     if (!failure) return ::testing::AssertionFailure() << "nothing was thrown";

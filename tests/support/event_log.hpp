@@ -1,4 +1,4 @@
-// event_log: the failures that a client has reported.
+// Records the failure events that a client reports.
 //
 //     event_log events;
 //     const client redis{url, events.options()};
@@ -21,13 +21,13 @@ public:
 
     [[nodiscard]] std::ptrdiff_t count(event::kind kind) const {
         const std::lock_guard lock{all_->mutex};
-        return std::ranges::count(all_->events, kind, &seen::what);
+        return std::ranges::count(all_->events, kind, &logged_event::what);
     }
     [[nodiscard]] std::size_t size() const {
         const std::lock_guard lock{all_->mutex};
         return all_->events.size();
     }
-    /// All of them in their order: "release_expired lock:thing: why; "
+    /// Formats all events in order, each like "release_expired lock:thing: <detail>; ".
     [[nodiscard]] std::string text() const {
         const std::lock_guard lock{all_->mutex};
         std::string all;
@@ -37,7 +37,7 @@ public:
     }
 
 private:
-    struct seen {
+    struct logged_event {
         event::kind what;
         std::string key;
         std::string detail;
@@ -45,10 +45,10 @@ private:
 
     struct record {
         std::mutex mutex;
-        std::vector<seen> events;
+        std::vector<logged_event> events;
     };
 
-    // Shared, so that the log may be destroyed before the client.
+    // The callback shares ownership, so that the log may be destroyed before the client.
     std::shared_ptr<record> all_{std::make_shared<record>()};
 };
 

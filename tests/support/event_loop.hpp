@@ -1,26 +1,26 @@
-// event_loop: runs the completions of tranca::async in a test.
+// Helpers for testing tranca::async.
 #pragma once
 
 #include <poll.h>
 
 namespace tranca::testing {
 
-/// The event loop of a test: runs completions on the thread of the test.
+/// An event loop that runs completion handlers on the test's thread.
 class event_loop : public async::event_queue {
 public:
-    /// Runs completions until `is_done`.
+    /// Runs completion handlers until `is_done` returns true. Returns false on timeout.
     [[nodiscard]] bool run_until(std::chrono::milliseconds limit, const std::function<bool()>& is_done) {
         for (const deadline end{limit}; !end.expired();) {
             run();
             if (is_done()) return true;
             pollfd completions{descriptor(), POLLIN, 0};
-            ::poll(&completions, 1, 5);  // another thread may make `is_done` true
+            ::poll(&completions, 1, 5);  // The timeout is short because another thread may make `is_done` true.
         }
         return false;
     }
 };
 
-/// A coroutine that nobody waits for.
+/// The return type of a fire-and-forget coroutine.
 struct background {
     struct promise_type {
         [[nodiscard]] background get_return_object() const noexcept { return {}; }

@@ -1,4 +1,4 @@
-// fake_server: a listener whose every reply is decided by the test.
+// A fake Redis server whose replies are scripted by the test.
 //
 //     fake_server server{after_handshake(always("-NOSCRIPT No matching script.\r\n"))};
 //     client redis{server.url()};
@@ -18,7 +18,7 @@ public:
         reply_with(std::move(reply), std::move(first));
     }
 
-    // Sends `first` to every new connection, and never replies.
+    // Returns a server that sends `first` to every new connection and never replies to commands.
     [[nodiscard]] static fake_server greeting(fake_reply first) {
         return fake_server{[](const seen_command&) { return fake_reply{}; }, transport::tcp, std::move(first)};
     }
@@ -26,7 +26,7 @@ public:
     using tcp_proxy::commands;
     using tcp_proxy::connections_seen;
     using tcp_proxy::reply_with;
-    using tcp_proxy::tls_url;  // of a server that cannot speak TLS
+    using tcp_proxy::tls_url;  // The server does not support TLS, so this URL is for testing failed handshakes.
     using tcp_proxy::url;
     using tcp_proxy::where;
 };
@@ -37,9 +37,10 @@ public:
 
 [[nodiscard]] inline responder always_error(const std::string& text) { return always("-" + text + "\r\n"); }
 [[nodiscard]] inline responder never_replying() { return always(""); }
-[[nodiscard]] inline responder closing(ending how) { return always("", how); }  // after it has read a command
+// Closes the connection after reading a command.
+[[nodiscard]] inline responder closing(ending how) { return always("", how); }
 
-// Bytes that are not RESP.
+// Replies with bytes that are not valid RESP.
 [[nodiscard]] inline responder garbage() {
     using namespace std::string_literals;
     return always("\x01\xff\x80 this is not Redis\r\n\0\r\n"s);

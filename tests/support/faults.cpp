@@ -27,14 +27,14 @@ void configure(redis_server& server, const std::string& name, const std::string&
     server.must({"CONFIG", "SET", name, value});
 }
 
-// Sets it for as long as the fault lasts.
+// Changes a configuration parameter for the lifetime of the returned fault.
 fault configured(redis_server& server, const std::string& name, const std::string& value) {
     const std::string before = config(server, name);
     configure(server, name, value);
     return fault{[&server, name, before] { configure(server, name, before); }};
 }
 
-// One field of a line of CLIENT LIST: "id=3 addr=... name=... flags=N".
+// Extracts one field from a line of CLIENT LIST, such as "id=3 addr=... name=... flags=N".
 std::string field(const std::string& line, const std::string& name) {
     const std::string text = " " + line + " ";
     const auto start = text.find(" " + name + "=") + name.size() + 2;
@@ -50,11 +50,11 @@ std::int64_t keys_with_ttl(redis_server& server) {
     return sum;
 }
 
-bool replies(redis_server& server, const char* error) { return server.command({"PING"}).is_error(error); }
-bool is_well(redis_server& server) { return server.command({"PING"}) == "PONG"; }
+bool ping_fails_with(redis_server& server, const char* error) { return server.command({"PING"}).is_error(error); }
+bool answers_ping(redis_server& server) { return server.command({"PING"}) == "PONG"; }
 
-// With long names: while it loads, a server looks at its clients after each kilobyte.
-void many_keys(redis_server& server, const char* command) {
+// The key names are long because a loading server serves its clients only once per kilobyte that it reads.
+void for_each_filler_key(redis_server& server, const char* command) {
     server.must({"EVAL",
                  "for i = 1, 3000 do redis.call('" + std::string{command} + "', KEYS[1] .. i" +
                      (std::string_view{command} == "SET" ? ", ''" : "") + ") end",
@@ -90,17 +90,17 @@ bool can_prolong_loading(redis_server& server) {
 }
 
 fault loading(redis_server& server) {
-    many_keys(server, "SET");
+    for_each_filler_key(server, "SET");
     configure(server, "rdbcompression", "no");
     server.must({"SAVE"});
     server.start_again({"--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024"},
                        readiness::replies);
-    if (!replies(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
+    if (!ping_fails_with(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
     return fault{[&server] {
         configure(server, "key-load-delay", "0");
-        wait_or_throw(10s, "not reached: loaded", [&] { return is_well(server); });
-        many_keys(server, "DEL");
-        std::filesystem::remove(server.directory() / "dump.rdb");  // so that the next restart forgets again
+        wait_or_throw(10s, "the server did not finish loading", [&] { return answers_ping(server); });
+        for_each_filler_key(server, "DEL");
+        std::filesystem::remove(server.directory() / "dump.rdb");  // The next restart must come up empty.
     }};
 }
 
@@ -108,11 +108,11 @@ fault busy_script(redis_server& server) {
     auto threshold = std::make_shared<fault>(configured(server, "lua-time-limit", "10"));
     auto runner = std::make_shared<raw_client>(server.raw());
     runner->send({"EVAL", "while true do end", "0"});
-    wait_or_throw(10s, "not reached: busy", [&] { return replies(server, "BUSY"); });
+    wait_or_throw(10s, "the server did not become busy", [&] { return ping_fails_with(server, "BUSY"); });
     return fault{[&server, threshold, runner] {
         server.must({"SCRIPT", "KILL"});
         runner->receive();
-        wait_or_throw(10s, "not reached: no longer busy", [&] { return is_well(server); });
+        wait_or_throw(10s, "the server is still busy", [&] { return answers_ping(server); });
         threshold->end();
     }};
 }
@@ -123,7 +123,7 @@ fault demoted(redis_server& server) {
 }
 
 fault no_replicas(redis_server& server) {
-    return configured(server, "min-replicas-to-write", "99");  // no test has so many
+    return configured(server, "min-replicas-to-write", "99");  // No test has that many replicas.
 }
 
 fault out_of_memory(redis_server& server) {
@@ -150,21 +150,21 @@ std::int64_t evict_keys_with_ttl(redis_server& server) {
     const fault filled{[&server] { server.must({"DEL", filler}); }};
     const fault memory = configured(server, "maxmemory", "0");
     run_slowly(server, {"CONFIG", "SET", "maxmemory", "1500000"});
-    wait_or_throw(10s, "not reached: keys with a TTL evicted", [&] {
-        server.command({"APPEND", filler, "x"});  // whatever it says, it makes room first
+    wait_or_throw(10s, "the keys with a TTL were not evicted", [&] {
+        server.command({"APPEND", filler, "x"});  // A write triggers eviction even if it then fails.
         return keys_with_ttl(server) == 0;
     });
     return before;
 }
 
-// A dump cannot replace a directory: every BGSAVE fails, as on a disk that is gone.
+// The RDB file cannot replace a directory, so every BGSAVE fails as it would on a broken disk.
 fault disk_error(redis_server& server) {
     const auto dump = server.directory() / "dump.rdb";
     auto points = std::make_shared<fault>(configured(server, "save", "3600 1000000000"));
     std::filesystem::remove(dump);
     std::filesystem::create_directory(dump);
     server.must({"BGSAVE"});
-    wait_or_throw(10s, "not reached: disk error",
+    wait_or_throw(10s, "BGSAVE did not fail",
                   [&] { return server.must({"INFO"}).field("rdb_last_bgsave_status") == "err"; });
     return fault{[&server, dump, points] {
         std::filesystem::remove(dump);
@@ -186,20 +186,21 @@ fault paused(redis_server& server, std::chrono::milliseconds span, paused_comman
     return fault{[&server] { server.must({"CLIENT", "UNPAUSE"}); }};
 }
 
-// The server looks through its connections about once a second; one that is idle after two seconds would be gone.
+// The server checks for idle connections about once per second. One that is still open and active after two seconds
+// is in use, so this function does not wait for it.
 void close_idle_connections(redis_server& server) {
     const fault limit = configured(server, "timeout", "1");
     const stopwatch since_start;
     const auto open = server.must({"CLIENT", "LIST"}).text;
     const auto own = std::to_string(server.must({"CLIENT", "ID"}).integer);
-    const auto must_go = [&](const std::string& line) {
+    const auto should_close = [&](const std::string& line) {
         const bool exempt = field(line, "flags").find_first_of("bOPSM") != std::string::npos;
-        const bool there = open.find("id=" + field(line, "id") + " ") != std::string::npos;
+        const bool was_open = open.find("id=" + field(line, "id") + " ") != std::string::npos;
         const bool busy = since_start.elapsed() > 2100ms && field(line, "idle") == "0";
-        return there && !exempt && !busy && field(line, "id") != own;
+        return was_open && !exempt && !busy && field(line, "id") != own;
     };
-    const auto all_gone = [&] { return std::ranges::none_of(server.must({"CLIENT", "LIST"}).lines(), must_go); };
-    wait_or_throw(10s, "not reached: idle connections closed", all_gone);
+    const auto all_gone = [&] { return std::ranges::none_of(server.must({"CLIENT", "LIST"}).lines(), should_close); };
+    wait_or_throw(10s, "the idle connections were not closed", all_gone);
 }
 
 std::int64_t kill_connections(redis_server& server, std::string_view name) {
@@ -234,7 +235,7 @@ std::string acl_user::url() const { return server_->url_as(name_, password_); }
 
 acl_user user_with(redis_server& server, const std::vector<std::string>& rules) {
     static std::atomic<int> count{0};
-    return acl_user{server, "account-" + std::to_string(++count), rules};
+    return acl_user{server, "test-user-" + std::to_string(++count), rules};
 }
 
 acl_user user_without(redis_server& server, const std::vector<std::string>& commands) {

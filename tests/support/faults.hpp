@@ -1,12 +1,10 @@
-// faults: every state that turns a Redis server into a problem, each by one call.
+// Injects faults into a real Redis server.
 //
-//     const fault busy = busy_script(server);        // in force when the call returns, over when `busy` goes
-//     flush_scripts(server);                         // done and over
-//     const acl_user reader = user_with(server, {"~*", "&*", "+@read"});      // an ACL user, for client{reader.url()}
+//     const fault busy = busy_script(server);  // In effect until `busy` is destroyed.
+//     flush_scripts(server);                   // A one-time event, with nothing to undo.
 //
-// For one server; the network's faults are in tcp_proxy.hpp, a wholly invented server is fake_server.hpp, a dying
-// client is in process.hpp. Two faults on one server at a time are fine unless both set the same thing (memory and
-// eviction).
+// Faults can be combined unless they change the same setting, as out_of_memory() and evict_keys_with_ttl() do. See
+// tcp_proxy.hpp for network faults, fake_server.hpp for scripted replies, and process.hpp for crashing clients.
 #pragma once
 
 #include <chrono>
@@ -22,7 +20,7 @@
 
 namespace tranca::testing {
 
-// Something wrong with a server, until the object goes.
+// An RAII handle that undoes an injected fault when it is destroyed.
 class [[nodiscard]] fault {
 public:
     explicit fault(std::function<void()> undo) : undo_{std::move(undo)} {}
@@ -31,60 +29,59 @@ public:
         std::swap(undo_, other.undo_);
         return *this;
     }
-    ~fault();  // end(), and a test failure if that throws
+    ~fault();  // Calls end(), and fails the test if that throws.
 
-    void end();  // undoes it now; returns when the server is well again; a second call does nothing
+    void end();  // Undoes the fault and waits for the server to recover. Further calls do nothing.
 
 private:
     std::function<void()> undo_;
 };
 
-// The process.
-fault frozen(redis_server& server);       // SIGSTOP: accepts connections, never replies
-fault unreachable(redis_server& server);  // SIGKILL: refuses connections; undo starts it again, empty
-fault loading(redis_server& server);      // restarts with its keys, replies -LOADING to everything
-fault busy_script(redis_server& server);  // -BUSY to everything; undo is SCRIPT KILL
+// Process faults.
+fault frozen(redis_server& server);       // Sends SIGSTOP, so connections succeed but get no replies.
+fault unreachable(redis_server& server);  // Kills the server. Ending the fault restarts it without its data.
+fault loading(redis_server& server);      // Restarts the server with its data. Commands fail with -LOADING.
+fault busy_script(redis_server& server);  // Runs an endless script. Commands fail with -BUSY.
 
-// Whether loading() works on this server. Early releases of Redis 6.2 lack a setting that it needs.
+// Returns whether loading() works on this server. Early releases of Redis 6.2 lack a setting that it needs.
 [[nodiscard]] bool can_prolong_loading(redis_server& server);
 
-// The role.
-fault demoted(redis_server& server);      // a replica of nobody: writes get -READONLY
-fault no_replicas(redis_server& server);  // writes get -NOREPLICAS
+// Replication faults.
+fault demoted(redis_server& server);      // Makes the server a replica. Writes fail with -READONLY.
+fault no_replicas(redis_server& server);  // Writes fail with -NOREPLICAS.
 
 // Memory and disk.
-fault out_of_memory(redis_server& server);               // writes that need memory get -OOM
-fault disk_error(redis_server& server);                  // writes get -MISCONF, DEL too
-std::int64_t evict_keys_with_ttl(redis_server& server);  // by volatile-ttl; returns how many went
-// Blocks the server for some milliseconds, then runs the command. For commands that lose keys: fences are not
-// guaranteed to grow if two grants and the loss between them fall into one millisecond.
+fault out_of_memory(redis_server& server);               // Writes that need memory fail with -OOM.
+fault disk_error(redis_server& server);                  // All writes, including DEL, fail with -MISCONF.
+std::int64_t evict_keys_with_ttl(redis_server& server);  // Returns the number of evicted keys.
+// Blocks the server for a few milliseconds and then runs `command`. Use this for commands that destroy keys, because
+// fencing tokens need not increase if two grants and the data loss between them fall within one millisecond.
 void run_slowly(redis_server& server, const std::vector<std::string>& command);
 
 // Scripts.
-void flush_scripts(redis_server& server);  // the next EVALSHA gets -NOSCRIPT
+void flush_scripts(redis_server& server);  // The next EVALSHA fails with -NOSCRIPT.
 
 // Connections.
 enum class paused_commands { writes, all };
-fault too_many_clients(redis_server& server);  // lets in none beyond those that are open
+fault too_many_clients(redis_server& server);  // Lowers maxclients to the number of open connections.
 fault paused(redis_server& server, std::chrono::milliseconds span, paused_commands which = paused_commands::writes);
-void close_idle_connections(redis_server& server);  // by `timeout 1`, takes up to 3 s; blocked ones stay
-// CLIENT KILL of the connections with this name, or of all but raw_clients. Returns how many.
+void close_idle_connections(redis_server& server);  // Takes up to 3 s. Blocked clients and subscribers are exempt.
+// Kills the connections with this name, or by default all except those of a raw_client, and returns their number.
 std::int64_t kill_connections(redis_server& server, std::string_view name = {});
 
 // Keys.
-void make_wrong_type(redis_server& server, const std::string& key);  // a list stands where the lock was
+void make_wrong_type(redis_server& server, const std::string& key);  // Replaces the key with a list.
 
-// Permissions.
-fault password_required(redis_server& server,
-                        const std::string& password);  // of new connections; server.url() contains it
+// Requires a password from new connections. The URLs that `server` returns include it while the fault lasts.
+fault password_required(redis_server& server, const std::string& password);
 
-// An ACL user, deleted (and its connections closed) with the object.
+// A temporary ACL user. The destructor deletes the user, which also closes its connections.
 class acl_user {
 public:
-    // Rules as of ACL SETUSER, applied to a user without any right.
+    // Applies `rules`, in the syntax of ACL SETUSER, to a user that starts without any permissions.
     acl_user(redis_server& server, std::string name, const std::vector<std::string>& rules);
 
-    [[nodiscard]] std::string url() const;  // logs in as this user
+    [[nodiscard]] std::string url() const;  // Includes this user's credentials.
     [[nodiscard]] const std::string& name() const { return name_; }
     [[nodiscard]] const std::string& password() const { return password_; }
 
@@ -95,7 +92,9 @@ private:
     fault deletion_;
 };
 
-acl_user user_without(redis_server& server, const std::vector<std::string>& commands);  // {"client", "info", "hello"}
-acl_user user_with(redis_server& server, const std::vector<std::string>& rules);        // any: {"~*", "+set", "+get"}
+// Creates a user that may run everything except `commands`, such as {"client", "info"}.
+acl_user user_without(redis_server& server, const std::vector<std::string>& commands);
+// Creates a user that has only these ACL rules, such as {"~*", "+set", "+get"}.
+acl_user user_with(redis_server& server, const std::vector<std::string>& rules);
 
 }  // namespace tranca::testing

@@ -1,1 +1,1 @@
-// Nothing: the target it belongs to compiles the headers that every test includes.
+// This file is intentionally empty. CMake needs a source file for the target that builds the precompiled header.

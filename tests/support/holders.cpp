@@ -39,7 +39,7 @@ void critical_section::enter_and_leave(const std::vector<std::string>& names) {
 std::size_t critical_section::enter(const std::vector<std::string>& names) {
     const std::lock_guard lock{mutex_};
     const auto conflict = holders_.enter(++entries_, {.names = names, .mode = mode_});
-    most_inside_ = std::max(most_inside_, holders_.size());
+    max_holders_ = std::max(max_holders_, holders_.size());
     if (conflict && !std::exchange(has_failed_, true)) ADD_FAILURE() << "exclusion is broken: " << *conflict;
     return entries_;
 }
@@ -54,13 +54,13 @@ std::size_t critical_section::entries() const {
     return entries_;
 }
 
-std::size_t critical_section::most_inside() const {
+std::size_t critical_section::max_holders() const {
     const std::lock_guard lock{mutex_};
-    return most_inside_;
+    return max_holders_;
 }
 
 std::vector<hold_conflict> find_conflicts(const std::vector<recorded_hold>& holds, std::int64_t limit) {
-    std::vector<std::tuple<std::int64_t, bool, std::size_t>> changes;  // at the same time, ends come first
+    std::vector<std::tuple<std::int64_t, bool, std::size_t>> changes;  // On a tie, ends sort before beginnings.
     for (std::size_t index = 0; index < holds.size(); ++index) {
         if (holds[index].end <= holds[index].begin) continue;
         changes.emplace_back(holds[index].begin, true, index);

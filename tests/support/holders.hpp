@@ -1,10 +1,11 @@
-// holders: how every test detects two holders of a lock, or more holders than permits.
+// Detects violations of mutual exclusion: two holders of a lock, or more holders than permits.
 //
-//     critical_section section{server};              // for threads; the test fails if two are inside
+//     critical_section section{server};
 //     const auto held = lock.acquire();
-//     section.enter_and_leave();                                // stays inside for a round trip
+//     section.enter_and_leave();  // Fails the test if another thread is inside.
 //
-// holder_set has the rules. critical_section applies them while a test runs, and find_conflicts() afterwards.
+// holder_set defines the invariants. critical_section checks them while a test runs, and find_conflicts() checks them
+// on a recorded history.
 #pragma once
 
 #include <cstddef>
@@ -19,9 +20,9 @@
 
 namespace tranca::testing {
 
-enum class mode { exclusive, counted, shared };  // counted: against the limit
+enum class mode { exclusive, counted, shared };  // A counted hold uses permits of a semaphore.
 
-/// What a client says that it holds.
+/// Describes what a client believes it holds.
 struct held_lock {
     std::vector<std::string> names{"thing"};
     testing::mode mode = testing::mode::exclusive;
@@ -29,12 +30,13 @@ struct held_lock {
     std::vector<std::int64_t> permit_numbers{};
 };
 
-/// An exclusive holder is alone. Counted holders keep the limit, and no two have the same number. Not thread-safe.
+/// Tracks the current holders. An exclusive holder must be the only one, and counted holders must neither exceed the
+/// limit nor share a permit number. This class is not thread-safe.
 class holder_set {
 public:
     explicit holder_set(std::int64_t limit) : limit_{limit} {}
 
-    /// Replaces what this holder held before. Returns the rule that is broken now.
+    /// Records a hold, replacing any earlier one of this holder. Returns a description of the violation, if any.
     [[nodiscard]] std::optional<std::string> enter(std::size_t holder, const held_lock& held);
     void leave(std::size_t holder) { holds_.erase(holder); }
 
@@ -48,21 +50,21 @@ private:
     std::map<std::size_t, held_lock> holds_;
 };
 
-/// Fails the test if more are inside than `limit`. Thread-safe.
+/// Fails the test if more than `limit` holders are inside at once. This class is thread-safe.
 class critical_section {
 public:
     explicit critical_section(redis_server& server, std::int64_t limit = 1)
         : server_{server}, mode_{limit == 1 ? mode::exclusive : mode::counted}, holders_{limit} {}
 
-    /// Enters, waits for a round trip to the server, and leaves. So a second holder has time to come in.
+    /// Stays inside for one round trip to the server, which gives a conflicting holder time to enter.
     void enter_and_leave(const std::vector<std::string>& names = {"thing"});
 
-    /// For a coroutine, which awaits a round trip of its own in between. enter() returns the argument of leave().
+    /// These are for coroutines, which await their own round trip in between. Pass the result of enter() to leave().
     [[nodiscard]] std::size_t enter(const std::vector<std::string>& names = {"thing"});
     void leave(std::size_t entry);
 
     [[nodiscard]] std::size_t entries() const;
-    [[nodiscard]] std::size_t most_inside() const;
+    [[nodiscard]] std::size_t max_holders() const;
 
 private:
     redis_server& server_;
@@ -70,11 +72,11 @@ private:
     mutable std::mutex mutex_;
     holder_set holders_;
     std::size_t entries_ = 0;
-    std::size_t most_inside_ = 0;
+    std::size_t max_holders_ = 0;
     bool has_failed_ = false;
 };
 
-/// Held from `begin` to just before `end`, in any unit of time.
+/// A hold during the half-open interval [begin, end), in any unit of time.
 struct recorded_hold {
     std::int64_t begin;
     std::int64_t end;
@@ -82,7 +84,7 @@ struct recorded_hold {
 };
 
 struct hold_conflict {
-    std::size_t index;  // of the hold that began later
+    std::size_t index;  // Identifies the hold that began later.
     std::string text;
 };
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// Included before everything else in each test program, together with gmock and tranca.hpp: what most tests need,
-// compiled once. Tests name the library's internals without `detail::`.
+// The includes and using-declarations that most tests need. This header is precompiled together with gmock and
+// tranca.hpp and is implicitly included in each test file, so tests can name library internals without `detail::`.
 
 #include <algorithm>
 #include <array>

@@ -1,10 +1,10 @@
-// monitor_reader: every command that a server runs, in its order, by MONITOR on a connection of its own.
+// Uses MONITOR on a separate connection to record the commands that a server executes, in order.
 //
 //     monitor_reader monitor{server};
 //     EXPECT_EQ(monitor.take_names(), (command_text{"EVALSHA", "GET"}));
 //
-// All commands that were run before a call are seen, so a test needs no pause. The server reports what scripts call as
-// well; it never reports AUTH. For one thread at a time.
+// A call sees every command that was executed before it, so tests do not need to sleep. The output includes commands
+// that scripts call, but tests should not rely on seeing AUTH. This class is not thread-safe.
 #pragma once
 
 #include <cctype>
@@ -23,9 +23,9 @@
 namespace tranca::testing {
 
 struct monitored_command {
-    std::chrono::microseconds time{0};  // the server's wall clock
-    bool is_of_script{false};
-    std::vector<std::string> arguments{};  // the name in upper case; bytes that are not printable stay escaped
+    std::chrono::microseconds time{0};  // Read from the server's wall clock.
+    bool is_from_script{false};
+    std::vector<std::string> arguments{};  // The command name is in uppercase. Hex escapes are not decoded.
 
     [[nodiscard]] const std::string& name() const { return arguments.at(0); }
 
@@ -40,7 +40,7 @@ public:
         stream_.must({"MONITOR"});
     }
 
-    /// The commands since the last call, or since the start. A command of its own proves that all before it were read.
+    /// Returns the commands since the previous call or since construction. An ECHO marks where to stop reading.
     std::vector<monitored_command> take() {
         const command_text end{"ECHO", "end-of-monitor"};
         marker_.must(end);
@@ -51,11 +51,11 @@ public:
         }
     }
 
-    /// The same, but only the names, and without what scripts called.
+    /// Works like take(), but returns only the names and omits the commands that scripts called.
     [[nodiscard]] std::vector<std::string> take_names() {
         std::vector<std::string> all;
         for (const auto& command : take())
-            if (!command.is_of_script) all.push_back(command.name());
+            if (!command.is_from_script) all.push_back(command.name());
         return all;
     }
 
@@ -67,12 +67,12 @@ private:
         char dot = 0;
         std::string database, client, word;
         words >> seconds >> dot >> micros >> database >> client;
-        monitored_command made{std::chrono::seconds{seconds} + std::chrono::microseconds{micros}, client == "lua]"};
+        monitored_command parsed{std::chrono::seconds{seconds} + std::chrono::microseconds{micros}, client == "lua]"};
         while (words >> std::quoted(word))
-            made.arguments.push_back(word);
-        for (char& letter : made.arguments.at(0))
+            parsed.arguments.push_back(word);
+        for (char& letter : parsed.arguments.at(0))
             letter = static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-        return made;
+        return parsed;
     }
 
     raw_client marker_;

@@ -14,19 +14,19 @@
 
 namespace tranca::testing {
 
-poll_thread::poll_thread(preparing prepare, handling handle)
+poll_thread::poll_thread(prepare_function prepare, event_handler handle)
     : prepare_{std::move(prepare)},
       handle_{std::move(handle)},
       wakeup_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)},
       owner_{::getpid()} {
     if (!wakeup_) throw std::system_error{errno, std::generic_category(), "eventfd"};
-    const signals_blocked quiet;  // inherited by the thread: signals are for the threads under test
+    const signals_blocked quiet;  // The new thread inherits this mask, so signals go to the threads under test.
     thread_ = std::thread{[this] { loop(); }};
 }
 
 poll_thread::~poll_thread() {
     if (owner_ != ::getpid()) {
-        new std::thread{std::move(thread_)};  // a forked copy has no such thread: nothing to join, nothing to destroy
+        new std::thread{std::move(thread_)};  // Leaked on purpose: the thread does not exist in a forked child.
         return;
     }
     post([this] { stop_ = true; });
@@ -68,7 +68,7 @@ void poll_thread::wait(std::vector<pollfd>& watched, steady::time_point until) c
         for (auto& entry : watched)
             entry.revents = 0;
     std::uint64_t ignored = 0;
-    if (::read(wakeup_.get(), &ignored, sizeof ignored) < 0) return;  // nobody called
+    if (::read(wakeup_.get(), &ignored, sizeof ignored) < 0) return;  // No wakeup was pending.
 }
 
 void poll_thread::do_jobs() {

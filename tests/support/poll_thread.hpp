@@ -1,9 +1,9 @@
-// poll_thread: a thread that waits for sockets and in between does what other threads ask of it.
+// A thread that polls sockets and, between polls, runs jobs submitted by other threads.
 //
 //     poll_thread thread{prepare, handle};
-//     const auto count = thread.run([&] { return connections.size(); });   // done when it returns
+//     const auto count = thread.run([&] { return connections.size(); });  // Blocks until the job has run.
 //
-// Everything the three functions touch belongs to that thread, so it needs no locks.
+// Both callbacks and all jobs run on that thread, so the state that they share needs no locking.
 #pragma once
 
 #include <poll.h>
@@ -24,12 +24,12 @@ namespace tranca::testing {
 
 class poll_thread {
 public:
-    // Fills in what to wait for; returns when to wake up at the latest.
-    using preparing = std::function<steady::time_point(std::vector<pollfd>&)>;
-    // Called after each wait with the same list.
-    using handling = std::function<void(const std::vector<pollfd>&)>;
+    // Adds the descriptors to poll, and returns the latest time at which to wake up.
+    using prepare_function = std::function<steady::time_point(std::vector<pollfd>&)>;
+    // Receives the polled descriptors after each wait.
+    using event_handler = std::function<void(const std::vector<pollfd>&)>;
 
-    poll_thread(preparing prepare, handling handle);
+    poll_thread(prepare_function prepare, event_handler handle);
     ~poll_thread();
     poll_thread(const poll_thread&) = delete;
     poll_thread& operator=(const poll_thread&) = delete;
@@ -37,8 +37,8 @@ public:
     template <typename Job>
     std::invoke_result_t<Job&> run(Job job) {
         using signature = std::invoke_result_t<Job&>();
-        std::packaged_task<signature> task{
-            std::function<signature>{std::move(job)}};  // one instantiation for each result
+        // Going through std::function instantiates the task once per result type instead of once per lambda.
+        std::packaged_task<signature> task{std::function<signature>{std::move(job)}};
         auto result = task.get_future();
         post([&task] { task(); });
         return result.get();
@@ -50,8 +50,8 @@ private:
     void wait(std::vector<pollfd>& watched, steady::time_point until) const;
     void do_jobs();
 
-    preparing prepare_;
-    handling handle_;
+    prepare_function prepare_;
+    event_handler handle_;
     unique_fd wakeup_;
     std::mutex mutex_;
     std::deque<std::function<void()>> jobs_;

@@ -30,13 +30,13 @@ namespace {
     throw std::system_error{error, std::generic_category(), what};
 }
 
-// In the child. The parent may have died before the request reached the kernel.
+// Makes the kernel kill this child when its parent dies, and exits if the parent has died already.
 void die_with(pid_t parent) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(127);
 }
 
-// Marks all descriptors but the standard ones, so that no connection of the test lives on in a server.
+// Sets close-on-exec on all but the standard descriptors, so that a server cannot keep the test's connections open.
 void close_the_rest_on_exec() {
     constexpr unsigned first = 3;
     constexpr unsigned on_exec = 4;  // CLOSE_RANGE_CLOEXEC
@@ -49,14 +49,14 @@ struct program {
     std::vector<char*> words;
     const char* directory;
     int output;
-    int failure;  // the write end of a pipe: errno when exec fails
+    int failure;  // The write end of a pipe that receives errno if exec fails.
     pid_t parent;
 };
 
-// In the child: async-signal-safe calls only.
-[[noreturn]] void become(const program& what) {
+// Runs in the child between fork and exec, so it may make only async-signal-safe calls.
+[[noreturn]] void exec_program(const program& what) {
     die_with(what.parent);
-    ::setpgid(0, 0);  // Ctrl-C is for the test, which then takes its children along
+    ::setpgid(0, 0);  // Ctrl-C should reach only the test process, whose children then die with it.
     sigset_t none;
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -82,8 +82,8 @@ unique_fd open_output(const std::filesystem::path& path) {
 
 bool on_main_thread() { return ::syscall(SYS_gettid) == ::getpid(); }
 
-// Never destroyed: children must not die while static objects of the test binary go. A forked process makes its own.
-poll_thread& lasting_thread() {
+// The thread is leaked so that child processes survive static destruction. A forked process starts its own thread.
+poll_thread& long_lived_thread() {
     static std::mutex mutex;
     static poll_thread* thread = nullptr;
     static pid_t owner = -1;
@@ -95,9 +95,9 @@ poll_thread& lasting_thread() {
     return *thread;
 }
 
-// PR_SET_PDEATHSIG fires when the thread that forked ends. A child made here outlives a test's short-lived thread.
-pid_t on_lasting_thread(const std::function<pid_t()>& job) {
-    return on_main_thread() ? job() : lasting_thread().run([&job] { return job(); });
+// PR_SET_PDEATHSIG fires when the thread that forked exits, so the fork must not happen on a short-lived thread.
+pid_t on_long_lived_thread(const std::function<pid_t()>& job) {
+    return on_main_thread() ? job() : long_lived_thread().run([&job] { return job(); });
 }
 
 bool expectation_failed() {
@@ -105,8 +105,8 @@ bool expectation_failed() {
     return result != nullptr && result->result()->Failed();
 }
 
-// In the child. The thread sanitizer assumes that the parent's threads live on here, and refuses a thread of the child
-// that gets the stack of one of them; larger stacks are always new ones.
+// In a forked child, ThreadSanitizer assumes that the parent's threads still exist and aborts if a new thread reuses
+// one of their stacks. Increasing the stack size prevents that reuse.
 void use_new_stacks() {
     pthread_attr_t attributes;
     std::size_t size = 0;
@@ -117,7 +117,7 @@ void use_new_stacks() {
     ::pthread_attr_destroy(&attributes);
 }
 
-// In the child.
+// Runs `body` in the forked child and returns the exit status.
 int run(const std::function<int()>& body) noexcept {
     int status = 0;
     const bool failed_before = expectation_failed();
@@ -129,7 +129,7 @@ int run(const std::function<int()>& body) noexcept {
         std::cerr << "a child process threw: " << error.what() << '\n';
         status = child_process::threw;
     } catch (...) {
-        std::cerr << "a child process threw something\n";
+        std::cerr << "a child process threw an unknown exception\n";
         status = child_process::threw;
     }
     std::cout.flush();
@@ -172,9 +172,9 @@ process process::start(const std::vector<std::string>& words, const options& set
         what.words.push_back(const_cast<char*>(word.c_str()));
     what.words.push_back(nullptr);
 
-    const pid_t child = on_lasting_thread([&what] {
+    const pid_t child = on_long_lived_thread([&what] {
         const pid_t pid = ::fork();
-        if (pid == 0) become(what);
+        if (pid == 0) exec_program(what);
         return pid;
     });
     if (child < 0) fail("fork");
@@ -189,10 +189,10 @@ process process::start(const std::vector<std::string>& words, const options& set
 }
 
 process process::fork(const std::function<int()>& body) {
-    std::cout.flush();  // else the child would print it once more
+    std::cout.flush();  // Otherwise the child would print the buffered output again.
     std::fflush(nullptr);
     const pid_t parent = ::getpid();
-    const pid_t child = on_lasting_thread([&body, parent] {
+    const pid_t child = on_long_lived_thread([&body, parent] {
         const pid_t pid = ::fork();
         if (pid == 0) {
             die_with(parent);
@@ -206,7 +206,7 @@ process process::fork(const std::function<int()>& body) {
 
 bool process::alive() const { return pid_ > 0 && owner_ == ::getpid() && !status_; }
 
-void process::look(int flags) {
+void process::update_status(int flags) {
     int status = 0;
     pid_t who = 0;
     while ((who = ::waitpid(pid_, &status, flags)) < 0 && errno == EINTR) {
@@ -222,7 +222,7 @@ void process::look(int flags) {
 }
 
 bool process::running() {
-    if (alive()) look(WNOHANG);
+    if (alive()) update_status(WNOHANG);
     return alive();
 }
 
@@ -231,7 +231,7 @@ void process::freeze() {
     while (!frozen_ && alive()) {
         signal(SIGSTOP);
         std::this_thread::sleep_for(std::chrono::microseconds{100});
-        look(WUNTRACED | WNOHANG);
+        update_status(WUNTRACED | WNOHANG);
     }
 }
 
@@ -247,7 +247,7 @@ void process::signal(int number) {
 exit_status process::kill_hard() {
     signal(SIGKILL);
     while (alive())
-        look(0);
+        update_status(0);
     frozen_ = false;
     return status_.value_or(exit_status{});
 }

@@ -1,11 +1,11 @@
-// process: one child process, ended by its pid when the object goes.
+// An RAII handle for a child process, which the destructor kills.
 //
 //     process server = process::start({"redis-server", "--port", "7001"}, {.output = log_path});
 //     server.freeze();
 //     server.resume();
 //
-// The child is killed by the kernel when the test process dies, even by kill -9. In a forked copy of the test process
-// the object does nothing.
+// The kernel also kills the child if the test process dies, even from SIGKILL. A handle that was inherited through
+// fork() does nothing.
 #pragma once
 
 #include <sys/types.h>
@@ -37,7 +37,7 @@ inline constexpr bool thread_sanitizer = false;
 
 struct exit_status {
     bool by_signal{false};
-    int code{0};  // exit status or signal number
+    int code{0};  // The exit code or the signal number.
 
     [[nodiscard]] bool ok() const { return !by_signal && code == 0; }
     friend bool operator==(const exit_status&, const exit_status&) = default;
@@ -45,17 +45,17 @@ struct exit_status {
 };
 
 struct process_options {
-    std::filesystem::path output{};     // stdout and stderr are appended here; empty: those of the test
-    std::filesystem::path directory{};  // working directory; empty: that of the test
+    std::filesystem::path output{};     // Receives stdout and stderr in append mode. Inherited if empty.
+    std::filesystem::path directory{};  // The working directory. Inherited if empty.
 };
 
 class process {
 public:
     using options = process_options;
 
-    // Runs a program found in PATH. Nothing but the three standard descriptors is passed on.
+    // Starts a program found in PATH. The program gets no descriptors other than the three standard ones.
     [[nodiscard]] static process start(const std::vector<std::string>& words, const options& settings = {});
-    // Runs `body` in a forked copy of this process and ends it with the status returned, by _exit.
+    // Runs `body` in a forked child, and passes its result to _exit().
     [[nodiscard]] static process fork(const std::function<int()>& body);
 
     process() = default;
@@ -64,18 +64,18 @@ public:
     ~process();
 
     [[nodiscard]] pid_t pid() const { return pid_; }
-    [[nodiscard]] bool running();  // has not ended; frozen counts as running
+    [[nodiscard]] bool running();  // A frozen process counts as running.
 
-    void freeze();  // SIGSTOP; returns when it stands still
-    void resume();  // SIGCONT
+    void freeze();  // Sends SIGSTOP and waits until the process has stopped.
+    void resume();  // Sends SIGCONT.
     void signal(int number);
-    exit_status kill_hard();                                           // SIGKILL; returns when it is gone
-    std::optional<exit_status> wait(std::chrono::milliseconds limit);  // nullopt: still running
+    exit_status kill_hard();                                           // Sends SIGKILL and reaps the process.
+    std::optional<exit_status> wait(std::chrono::milliseconds limit);  // Returns nullopt on timeout.
 
 private:
     explicit process(pid_t pid);
-    void look(int flags);              // waitpid() with these flags
-    [[nodiscard]] bool alive() const;  // of this very process, and not known to have ended
+    void update_status(int flags);     // Calls waitpid() with these flags.
+    [[nodiscard]] bool alive() const;  // Returns true for a child of this process that has not been reaped.
 
     pid_t pid_{-1};
     pid_t owner_{-1};
@@ -85,13 +85,12 @@ private:
 
 // Runs a function in a forked process.
 //
-//     child_process holder{[&] { client redis{url}; auto held = mutex{redis, "a"}.acquire(); barrier.wait(); }};
-//     holder.kill_hard();
+//     child_process holder{[&] { client redis{url}; EXPECT_TRUE(mutex(redis, "a").try_acquire()); }};
 //     EXPECT_EQ(holder.wait(2s), exited(0));
 //
-// The function may return a status. An exception ends the child with status 101 and its text on stderr, a failed EXPECT
-// with 102. The child ends by _exit, so that it destroys nothing it inherited; it is killed when its parent dies. Start
-// children before threads where you can: only the calling thread lives on in the child.
+// The function may return an exit status. An exception is printed to stderr and results in status 101, and a failed
+// EXPECT results in 102. The child leaves through _exit(), so it does not destroy the objects that it inherited. Fork
+// before starting threads where possible, because the other threads do not exist in the child.
 class child_process : public process {
 public:
     static constexpr int threw = 101;

@@ -1,4 +1,4 @@
-// process_usage: the resources that this process uses, to find leaks.
+// Measures the resource usage of this process, so that tests can detect leaks.
 //
 //     const auto before = open_descriptors();
 //     work();
@@ -20,13 +20,13 @@ namespace tranca::testing {
 }
 
 [[nodiscard]] inline std::size_t open_descriptors() {
-    return entries_of("/proc/self/fd") - 1;  // without the one that reads
+    return entries_of("/proc/self/fd") - 1;  // Excludes the descriptor that lists the directory.
 }
 [[nodiscard]] inline std::size_t thread_count() { return entries_of("/proc/self/task"); }
 
 [[nodiscard]] inline std::size_t resident_bytes() {
     std::size_t pages = 0;
-    std::ifstream{"/proc/self/statm"} >> pages >> pages;  // the second number
+    std::ifstream{"/proc/self/statm"} >> pages >> pages;  // The second field is the resident set size.
     return pages * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
 }
 

@@ -131,7 +131,7 @@ std::int64_t raw_client::pttl(std::string_view key) { return must({"PTTL", std::
 std::int64_t raw_client::expires_at(std::string_view key) {
     const auto reply = command({"PEXPIRETIME", std::string{key}});
     if (!reply.is_error()) return reply.integer;
-    // Redis 6.2 does not have it.
+    // Redis 6.2 does not have PEXPIRETIME.
     return must({"EVAL",
                  "local left, time = redis.call('PTTL', KEYS[1]), redis.call('TIME') "
                  "return left < 0 and left or left + time[1] * 1000 + math.floor(time[2] / 1000)",

@@ -1,13 +1,13 @@
-// raw_client: the test's own direct connection to a server, on top of basic::connection.
+// A direct connection with which a test inspects and modifies a server. It is built on basic::connection.
 //
 //     raw_client raw{server.tcp()};
 //     raw.set("lock:a", "foreign");
 //     EXPECT_EQ(raw.command({"GET", "lock:a"}), "foreign");
 //
-// A transport error throws raw_error, an error reply is a value; the helpers below `command` throw on both. A
-// connection that the server has closed meanwhile is made anew before a command. One thread at a time. Neither SIGPIPE
-// nor another signal disturbs it. Named "tranca-test", so that a test can distinguish its own connections from the
-// library's.
+// Transport errors throw raw_error. command() and receive() return error replies as values, whereas must() and the
+// convenience functions throw. The client reconnects if the server has closed the connection, and it is unaffected by
+// signals, including SIGPIPE. It is not thread-safe. The connection is named "tranca-test" so that tests can tell it
+// from the library's connections.
 #pragma once
 
 #include <chrono>
@@ -25,20 +25,20 @@
 
 namespace tranca::testing {
 
-// One reply of Redis as a plain owned value.
+// An owning copy of a Redis reply.
 //
 //     const redis_value value = raw.command({"HGET", "h", "f"});
-//     EXPECT_EQ(value, "text");                  // string or status with these bytes
-//     EXPECT_TRUE(value.is_error("WRONGTYPE"));  // error whose first word is this
+//     EXPECT_EQ(value, "text");  // Matches a string or a status.
+//     EXPECT_TRUE(value.is_error("WRONGTYPE"));  // Matches the first word of an error.
 //
-// Compares with integers and texts; prints itself in GoogleTest messages.
+// Values can be compared with integers and strings, and GoogleTest can print them.
 struct redis_value {
     enum class type { nil, integer, string, status, error, array };
 
     type kind{type::nil};
     std::int64_t integer{0};
-    std::string text;                // of a string, status or error
-    std::vector<redis_value> items;  // of an array
+    std::string text;                // The content of a string, status or error.
+    std::vector<redis_value> items;  // The elements of an array.
 
     [[nodiscard]] bool is_nil() const { return kind == type::nil; }
     [[nodiscard]] bool is_text() const { return kind == type::string || kind == type::status; }
@@ -48,9 +48,9 @@ struct redis_value {
         return is_error() && all.substr(0, all.find(' ')) == first_word;
     }
 
-    // For the text of INFO, CLUSTER INFO and CLIENT LIST.
+    // These parse the output of INFO, CLUSTER INFO and CLIENT LIST.
     [[nodiscard]] std::vector<std::string> lines() const;
-    [[nodiscard]] std::string field(std::string_view name) const;  // of the line "name:value"; empty when absent
+    [[nodiscard]] std::string field(std::string_view name) const;  // Returns the value in "name:value", or "".
 
     [[nodiscard]] std::size_t size() const { return items.size(); }
     [[nodiscard]] const redis_value& operator[](std::size_t index) const { return items.at(index); }
@@ -76,7 +76,7 @@ public:
 struct raw_options {
     std::string password{};
     std::chrono::milliseconds timeout{60'000};
-    std::string name{"tranca-test"};  // empty: sends no CLIENT SETNAME
+    std::string name{"tranca-test"};  // If empty, CLIENT SETNAME is not sent.
 };
 
 class raw_client {
@@ -88,25 +88,25 @@ public:
     raw_client& operator=(raw_client&&) noexcept;
     ~raw_client();
 
-    redis_value command(const command_text& words);  // one round trip
-    redis_value must(const command_text& words);     // the same; an error reply throws raw_error
-    void send(const command_text& words);            // writes only: for commands that block
-    redis_value receive();                           // the next reply
+    redis_value command(const command_text& words);  // Sends a command and returns its reply.
+    redis_value must(const command_text& words);     // Works like command(), but throws raw_error on an error reply.
+    void send(const command_text& words);            // Sends without waiting for the reply, for commands that block.
+    redis_value receive();                           // Waits for the next reply.
 
     std::optional<std::string> get(std::string_view key);
     void set(std::string_view key, std::string_view value);
     void set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl);
     std::int64_t del(std::string_view key);
     std::int64_t exists(std::string_view key);
-    std::int64_t pttl(std::string_view key);                        // -1: no expiry, -2: no key
-    std::int64_t expires_at(std::string_view key);                  // in ms of the server's clock; the same codes
-    std::vector<std::string> keys(std::string_view pattern = "*");  // sorted
+    std::int64_t pttl(std::string_view key);                        // -1 if there is no TTL, -2 if there is no key.
+    std::int64_t expires_at(std::string_view key);                  // Unix time in ms, or -1 or -2 as for pttl().
+    std::vector<std::string> keys(std::string_view pattern = "*");  // The result is sorted.
     std::int64_t dbsize();
     void flush();  // FLUSHALL
 
-    std::string info(std::string_view field);      // of any section, empty when absent: info("role")
-    std::int64_t calls(std::string_view command);  // of commandstats, in lower case: "set", "client|unblock"
-    std::int64_t calls();                          // of all commands together, the test's own included
+    std::string info(std::string_view field);      // Returns a field of INFO ALL, or "" if it is absent.
+    std::int64_t calls(std::string_view command);  // Takes a name from INFO COMMANDSTATS, such as "client|unblock".
+    std::int64_t calls();                          // Counts the calls of all commands, including the test's own.
     std::int64_t connections_received();
     void reset_stats();
 

@@ -11,12 +11,13 @@
 namespace tranca::testing {
 namespace {
 
-// Empty: not installed. Debian puts both proxies into /usr/sbin, which a user's PATH lacks.
+// Returns an empty string if the program is not installed. Debian puts both proxies in /usr/sbin, which is not in the
+// PATH of ordinary users.
 std::string path_of_program(const std::string& program) {
     const char* const path = std::getenv("PATH");
-    std::istringstream folders{std::string{path != nullptr ? path : ""} + ":/usr/sbin"};
-    for (std::string folder; std::getline(folders, folder, ':');)
-        if (auto file = folder + "/" + program; ::access(file.c_str(), X_OK) == 0) return file;
+    std::istringstream directories{std::string{path != nullptr ? path : ""} + ":/usr/sbin"};
+    for (std::string directory; std::getline(directories, directory, ':');)
+        if (auto file = directory + "/" + program; ::access(file.c_str(), X_OK) == 0) return file;
     return {};
 }
 
@@ -31,8 +32,8 @@ bool accepts_connections(const address& listener) try {
 
 bool is_installed(const std::string& program) { return !path_of_program(program).empty(); }
 
-real_proxy::real_proxy(const configurer& configure) {
-    for (int attempt = 0; attempt < 5; ++attempt) {  // another test may take a port first
+real_proxy::real_proxy(const config_writer& configure) {
+    for (int attempt = 0; attempt < 5; ++attempt) {  // Another process may take the port first.
         address_ = address::tcp(free_port());
         process_ = process::start(configure(address_, home_ / "settings"), {.output = home_ / "log"});
         const auto has_settled = [&] { return accepts_connections(address_) || !process_.running(); };
@@ -51,7 +52,7 @@ real_proxy real_proxy::twemproxy(const std::vector<address>& servers, hash_tags 
         settings << "  servers:\n";
         for (std::size_t i = 0; i < servers.size(); ++i)
             settings << "   - " << servers[i].text() << ":1 shard" << i << '\n';
-        const auto statistics_port = std::to_string(listener.port + 10'000);  // see free_port()
+        const auto statistics_port = std::to_string(listener.port + 10'000);  // free_port() has checked this port too.
         return command_text{path_of_program("nutcracker"), "-c", file, "-a", "127.0.0.1", "-s", statistics_port};
     }};
 }

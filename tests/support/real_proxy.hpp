@@ -1,10 +1,10 @@
-// real_proxy: a private twemproxy or HAProxy in front of the test's servers, on a loopback port.
+// Runs a private twemproxy or HAProxy on a loopback port, in front of the test's servers.
 //
 //     if (!is_installed("nutcracker")) GTEST_SKIP() << "missing tool: nutcracker";
 //     const auto proxy = real_proxy::twemproxy({first.tcp(), second.tcp()});
 //     tranca::client redis{proxy.url()};
 //
-// Ready when it is returned; ended by pid in the destructor.
+// The proxy is ready for connections when the factory function returns, and the destructor kills it.
 #pragma once
 
 #include <functional>
@@ -17,31 +17,32 @@
 
 namespace tranca::testing {
 
-/// Is the program in PATH or in /usr/sbin?
+/// Returns true if the program is in PATH or in /usr/sbin.
 [[nodiscard]] bool is_installed(const std::string& program);
 
-/// What TRANCA_TEST_DEPLOYMENT names; see contract/deployment.hpp.
+/// Returns the value of TRANCA_TEST_DEPLOYMENT; see contract/deployment.hpp.
 [[nodiscard]] std::string chosen_deployment();
 
 enum class hash_tags { respected, ignored };
 
 class real_proxy {
 public:
-    /// Shards the keys. The same key always goes to the same position in `servers`, whatever the ports are.
+    /// Starts a sharding proxy. A given key always maps to the same index in `servers`, regardless of the ports.
     [[nodiscard]] static real_proxy twemproxy(const std::vector<address>& servers,
                                               hash_tags tags = hash_tags::respected);
-    /// Passes bytes on. It accepts a connection and closes it if the server is down.
+    /// Starts a TCP proxy. While the server is down, the proxy still accepts connections and then closes them.
     [[nodiscard]] static real_proxy haproxy(const address& server);
 
     [[nodiscard]] address tcp() const { return address_; }
     [[nodiscard]] std::string url() const { return address_.url(); }
-    [[nodiscard]] raw_client raw() const { return raw_client{address_, {.name = ""}}; }  // twemproxy has no CLIENT
+    /// The connection is unnamed because twemproxy does not support CLIENT.
+    [[nodiscard]] raw_client raw() const { return raw_client{address_, {.name = ""}}; }
 
 private:
-    // Writes the settings for an address, and returns the command line that uses the file.
-    using configurer = std::function<command_text(const address& listener, const std::string& file)>;
+    // Writes the configuration to `file` and returns the command line that starts the proxy with it.
+    using config_writer = std::function<command_text(const address& listener, const std::string& file)>;
 
-    explicit real_proxy(const configurer& configure);
+    explicit real_proxy(const config_writer& configure);
 
     temporary_directory home_;
     address address_;

@@ -1,9 +1,9 @@
-// redis_fixture: the base of tests that need an empty server.
+// The fixture for tests that need an empty Redis server.
 //
 //     using Mutex = redis_fixture;
 //     TEST_F(Mutex, IsFreeAfterRelease) { client redis{server.url()}; ... EXPECT_EQ(raw.exists("lock:a"), 0); }
 //
-// The server is the one of the test binary, emptied before each test.
+// All tests in a binary share the server, which is cleared before each test.
 #pragma once
 
 #include <algorithm>
@@ -15,11 +15,12 @@
 
 namespace tranca::testing {
 
-// Of a mutex named "thing".
+// The keys of a mutex named "thing".
 inline const std::string lock_key = "lock:thing";
 inline const std::string fence_key = detail::helper_key(lock_key, "fences");
 
-/// The tickets in all queues of a server: "<expiry> <stamp> <life of the fence key> <channel>".
+/// Returns the tickets (the entries of waiting clients) in all queues on a server. Each has the form
+/// "<expiry> <stamp> <TTL of the fencing key> <channel>".
 [[nodiscard]] inline std::vector<std::string> tickets_on(raw_client& raw) {
     std::vector<std::string> tickets;
     for (const auto& key : raw.keys("*}:*tickets"))
@@ -28,7 +29,7 @@ inline const std::string fence_key = detail::helper_key(lock_key, "fences");
     return tickets;
 }
 
-/// How many waiters sleep until a notification comes. The others poll.
+/// Counts the waiters that sleep until a Pub/Sub notification arrives, as opposed to polling.
 [[nodiscard]] inline std::size_t sleepers_on(raw_client& raw) {
     const auto has_channel = [](const std::string& ticket) { return !ticket.ends_with(' '); };
     return static_cast<std::size_t>(std::ranges::count_if(tickets_on(raw), has_channel));
@@ -36,12 +37,12 @@ inline const std::string fence_key = detail::helper_key(lock_key, "fences");
 
 class redis_fixture : public ::testing::Test {
 protected:
-    /// Waits until so many waiters have a ticket.
+    /// Waits until exactly `count` waiters have a ticket.
     [[nodiscard]] bool queued(std::size_t count) {
         return eventually(std::chrono::seconds{20}, [&] { return tickets_on(raw).size() == count; });
     }
 
-    /// Waits until so many waiters sleep. Waiters for another program's lock never do.
+    /// Waits until exactly `count` waiters expect a notification. Waiters for another library's lock always poll.
     [[nodiscard]] bool asleep(std::size_t count) {
         return eventually(std::chrono::seconds{20}, [&] { return sleepers_on(raw) == count; });
     }
@@ -50,12 +51,12 @@ protected:
     raw_client raw{server.raw()};
 };
 
-/// In milliseconds, as the server gives the time at which a key expires.
+/// Returns the Unix time in milliseconds, for comparison with the expiry time of a key.
 [[nodiscard]] inline std::int64_t wall_time() {
     return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
 }
 
-/// Whether the loss of a lease was reported, and when.
+/// Records whether and when the lost() stop token of a guard is triggered.
 class loss_watch {
 public:
     explicit loss_watch(const guard& held)
@@ -70,34 +71,34 @@ public:
     }
 
     std::atomic<clock::time_point> time{clock::time_point::max()};
-    std::atomic<std::int64_t> at{std::numeric_limits<std::int64_t>::max()};  // the same as a wall_time()
+    std::atomic<std::int64_t> at{std::numeric_limits<std::int64_t>::max()};  // `time` as a wall_time() value.
     std::atomic<int> calls{0};
 
 private:
     std::stop_callback<std::function<void()>> on_loss_;
 };
 
-/// The id of a fence from a server whose clock is ahead.
+/// Returns the stream ID behind a fencing token issued by a server whose clock is fast by `ahead`.
 [[nodiscard]] inline std::string fence_id(milliseconds ahead) {
     return std::to_string(wall_time() + ahead.count()) + "-0";
 }
 
-/// Calls `what` after `time`, on a thread of its own.
-[[nodiscard]] inline std::jthread call_after(milliseconds time, std::function<void()> what) {
-    return std::jthread{[time, what = std::move(what)] {
+/// Calls `action` on a new thread after a delay of `time`.
+[[nodiscard]] inline std::jthread call_after(milliseconds time, std::function<void()> action) {
+    return std::jthread{[time, action = std::move(action)] {
         std::this_thread::sleep_for(time);
-        what();
+        action();
     }};
 }
 
-/// Runs `body` once. It must take at least `least`, and less than `most`.
-[[nodiscard]] inline ::testing::AssertionResult takes_between(milliseconds least, milliseconds most,
+/// Runs `body` once, and succeeds if its duration is in the range [minimum, maximum).
+[[nodiscard]] inline ::testing::AssertionResult takes_between(milliseconds minimum, milliseconds maximum,
                                                               const std::function<void()>& body) {
     const stopwatch since_start;
     body();
     const auto took = since_start.elapsed_ms();
-    if (least <= took && took < most) return ::testing::AssertionSuccess();
-    return ::testing::AssertionFailure() << "it took " << took.count() << " ms";
+    if (minimum <= took && took < maximum) return ::testing::AssertionSuccess();
+    return ::testing::AssertionFailure() << "the call took " << took.count() << " ms";
 }
 
 }  // namespace tranca::testing

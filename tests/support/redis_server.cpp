@@ -41,8 +41,8 @@ std::filesystem::path log_directory() {
                                                 : std::filesystem::temp_directory_path() / "tranca-test-logs";
 }
 
-// The first line a server says to PING, empty when it says nothing.
-std::string greeting(const address& where) {
+// Returns the server's reply to PING, or an empty string if there is none.
+std::string ping_reply(const address& where) {
     try {
         const unique_fd link = connect_to(where);
         send_all(link, "PING\r\n");
@@ -65,11 +65,11 @@ redis_server::redis_server(options settings) : settings_{std::move(settings)} {
         if (launch({}, readiness::serves)) return;
         std::filesystem::remove(home_ / "redis.log");
     }
-    throw std::runtime_error{"redis-server finds every port taken"};
+    throw std::runtime_error{"could not find a free port for redis-server"};
 }
 
 redis_server::~redis_server() {
-    process_ = {};  // what it might still have to save goes with its directory
+    process_ = {};  // No clean shutdown is needed, because the data directory is about to be removed.
     keep_log();
 }
 
@@ -117,13 +117,14 @@ bool redis_server::launch(const std::vector<std::string>& more, readiness until)
 }
 
 bool redis_server::ready(readiness until) const {
-    const auto output = greeting(unix_socket());
+    const auto output = ping_reply(unix_socket());
     return !output.empty() && (until == readiness::replies || !output.starts_with("-LOADING"));
 }
 
 void redis_server::start_again(const std::vector<std::string>& more, readiness until) {
     process_.kill_hard();
-    if (!launch(more, until)) throw std::runtime_error{"port " + std::to_string(port_) + " was taken meanwhile"};
+    if (!launch(more, until))
+        throw std::runtime_error{"port " + std::to_string(port_) + " was taken while the server was down"};
 }
 
 std::string redis_server::authority() const {
@@ -167,7 +168,7 @@ redis_value redis_server::command(const command_text& words) {
         if (!control_) control_.emplace(unix_socket(), raw_options{.password = settings_.password});
         return control_->command(words);
     } catch (const raw_error&) {
-        control_.reset();  // its next reply would be that to an earlier command
+        control_.reset();  // Otherwise the next command could receive the late reply to this one.
         throw;
     }
 }
@@ -189,14 +190,14 @@ void redis_server::set_password(const std::string& password) {
     must({"CONFIG", "SET", "requirepass", password});
     settings_.password = password;
     const std::lock_guard lock{control_mutex_};
-    control_.reset();  // the next one logs in with the new password
+    control_.reset();  // The next command reconnects with the new password.
 }
 
 void redis_server::clear() {
     process_.resume();
     if (!process_.running()) start_again();
-    command({"CLIENT", "UNPAUSE"});  // Redis 6.0, which the basic tier supports, does not have it.
-    // The client of the last test may still have to release something.
+    command({"CLIENT", "UNPAUSE"});  // May fail, because the basic tier is also tested on Redis 6.0, which lacks it.
+    // A client from the previous test may still be releasing locks in the background.
     static_cast<void>(eventually(std::chrono::seconds{2}, [&] { return foreign_connections() == 0; }));
     must({"FLUSHALL"});
     must({"SCRIPT", "FLUSH"});
@@ -213,7 +214,7 @@ void redis_server::keep_log() const noexcept {
         std::filesystem::create_directories(log_directory());
         std::filesystem::copy_file(home_ / "redis.log", log_directory() / name,
                                    std::filesystem::copy_options::overwrite_existing);
-        std::cerr << "log of the redis-server: " << (log_directory() / name).string() << '\n';
+        std::cerr << "redis-server log: " << (log_directory() / name).string() << '\n';
     } catch (const std::exception& error) {
         std::cerr << "a server log could not be kept: " << error.what() << '\n';
     }

@@ -1,12 +1,12 @@
-// redis_server: a private redis-server process with a Unix socket and a loopback port of its own.
+// Runs a private redis-server process that listens on a Unix socket and a loopback port.
 //
 //     redis_server server;                                    // or {{.password = "secret"}}
 //     tranca::client redis{server.url()};
 //     server.freeze();
 //
-// Ready when the constructor returns; ended by pid in the destructor, and by the kernel when the test process dies. Its
-// directory is removed; its log is kept, and the path printed, when a test has failed. The program is `redis-server` in
-// PATH or what TRANCA_TEST_SERVER names. Without persistence unless `arguments` says otherwise.
+// The server is ready when the constructor returns. The destructor kills it and removes its directory, but if the test
+// has failed, it saves the log and prints the path. The executable is `redis-server` from PATH unless
+// TRANCA_TEST_SERVER names another. Persistence is off unless `arguments` enables it.
 #pragma once
 
 #include <chrono>
@@ -28,13 +28,13 @@
 namespace tranca::testing {
 
 struct redis_server_options {
-    std::vector<std::string> arguments{};  // {"--appendonly", "yes"}
+    std::vector<std::string> arguments{};  // Extra arguments, such as {"--appendonly", "yes"}.
     std::string password{};                // --requirepass
-    const tls_certificates* tls{nullptr};  // opens a TLS port too; must outlive the server
-    bool tls_client_certificate{false};    // that port insists on a client certificate
+    const tls_certificates* tls{nullptr};  // Opens an additional TLS port. Must outlive the server.
+    bool tls_client_certificate{false};    // Requires a client certificate on the TLS port.
 };
 
-enum class readiness { serves, replies };  // replies: -LOADING will do
+enum class readiness { serves, replies };  // With `replies`, a server that is still loading counts as ready.
 
 class redis_server {
 public:
@@ -45,7 +45,7 @@ public:
     redis_server(const redis_server&) = delete;
     redis_server& operator=(const redis_server&) = delete;
 
-    // Where it is. A password set at the start is part of the URLs.
+    // The URLs include the server's password, if it has one.
     [[nodiscard]] std::string url(int database = 0) const;  // redis://127.0.0.1:PORT[/DB]
     [[nodiscard]] std::string url_as(std::string_view user, std::string_view password) const;
     [[nodiscard]] std::string unix_url() const;  // unix:///.../redis.sock
@@ -55,9 +55,9 @@ public:
     [[nodiscard]] address unix_socket() const;
     [[nodiscard]] address tls() const { return address::tcp(tls_port_); }
     [[nodiscard]] std::uint16_t port() const { return port_; }
-    [[nodiscard]] bool has_ipv6() const;  // this machine may have none
+    [[nodiscard]] bool has_ipv6() const;  // Returns false if the machine has no IPv6 loopback address.
 
-    // The process. start_again() takes the same port and directory; `more` arguments count for this run only.
+    // Process control. start_again() reuses the port and directory, and applies `more` arguments to that run only.
     void freeze() { process_.freeze(); }
     void resume() { process_.resume(); }
     void kill_hard() { process_.kill_hard(); }
@@ -67,16 +67,16 @@ public:
     [[nodiscard]] std::filesystem::path directory() const { return home_.path(); }
     [[nodiscard]] std::string log() const;
 
-    // The server's own control connection: thread-safe, over the Unix socket, made anew when it broke.
+    // command() and must() are thread-safe. They share a connection over the Unix socket, which reconnects as needed.
     redis_value command(const command_text& words);
     redis_value must(const command_text& words);
-    [[nodiscard]] raw_client raw() const;            // a new direct connection over TCP, logged in
-    std::int64_t foreign_connections();              // connections that are not the test's: the library's
-    void set_password(const std::string& password);  // CONFIG SET requirepass, and of the URLs; empty: none
-    void clear();                                    // no keys, no scripts, counters at zero, running, not paused
+    [[nodiscard]] raw_client raw() const;            // Opens a new, authenticated TCP connection.
+    std::int64_t foreign_connections();              // Counts the connections that do not belong to a raw_client.
+    void set_password(const std::string& password);  // Sets requirepass. An empty string removes the password.
+    void clear();                                    // Resumes the server and clears keys, scripts and statistics.
 
 private:
-    bool launch(const std::vector<std::string>& more, readiness until);  // false: a port is taken
+    bool launch(const std::vector<std::string>& more, readiness until);  // Returns false if a port is in use.
     [[nodiscard]] std::vector<std::string> command_line(const std::vector<std::string>& more) const;
     [[nodiscard]] bool ready(readiness until) const;
     [[nodiscard]] std::string authority() const;
@@ -91,19 +91,19 @@ private:
     std::optional<raw_client> control_;
 };
 
-// One of the servers that the tests of a program share. It starts at the first call.
+// Returns one of the servers that all tests in a binary share, starting it on first use.
 redis_server& shared_server(std::size_t index);
 
-// The same, emptied: no keys, no scripts, counters at zero, running.
+// Returns shared_server(index) after calling clear() on it.
 redis_server& fresh(std::size_t index = 0);
 
-// Whether `tests/run --all-primitives` asked for every primitive instead of a sample.
+// Returns true if `tests/run --all-primitives` selected every primitive instead of a sample.
 [[nodiscard]] bool wants_all_primitives();
 
-// `redis-server`, or what TRANCA_TEST_SERVER names.
+// Returns the value of TRANCA_TEST_SERVER, or "redis-server" by default.
 [[nodiscard]] std::string chosen_server();
 
-// Arguments with which a replica is in sync soon.
+// Returns server arguments that speed up the initial synchronization of a replica.
 [[nodiscard]] std::vector<std::string> fast_replication();
 
 }  // namespace tranca::testing

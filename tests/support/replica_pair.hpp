@@ -1,10 +1,10 @@
-// replica_pair: a master and its replica behind one address, for failovers that lose writes.
+// Runs a master and its replica behind one address, for testing failovers that lose writes.
 //
 //     replica_pair pair;
-//     client redis{pair.url()};                          // leads to the current master
-//     pair.stop_replication();                           // from here on writes never reach the replica
+//     client redis{pair.url()};  // Connects to the current master.
+//     pair.stop_replication();  // Later writes do not reach the replica.
 //     auto held = lock.acquire();
-//     pair.fail_over();                                  // master killed, replica promoted: it knows no such lock
+//     pair.fail_over();  // The new master does not have the lock.
 //
 // The address is a tcp_proxy: fail_over() resets its connections and sends new ones to the promoted server.
 #pragma once
@@ -31,28 +31,28 @@ public:
     [[nodiscard]] redis_server& replica() { return replica_; }
     [[nodiscard]] tcp_proxy& proxy() { return proxy_; }
 
-    // Returns when the replica has every write done before the call.
+    // Waits until the replica has received every write made before the call.
     void wait_in_sync() {
         auto master = master_.raw();
         auto replica = replica_.raw();
         const auto written = std::stoll(master.info("master_repl_offset"));
-        wait_or_throw(std::chrono::seconds{15}, "the replica does not follow its master", [&] {
+        wait_or_throw(std::chrono::seconds{15}, "the replica did not catch up with its master", [&] {
             return replica.info("master_link_status") == "up" &&
                    std::stoll(replica.info("slave_repl_offset")) >= written;
         });
     }
 
-    // The replica keeps what it has.
+    // Detaches the replica, which keeps the data that it has received so far.
     void stop_replication() { replica_.must({"REPLICAOF", "NO", "ONE"}); }
 
-    // Kills the master, promotes the replica.
+    // Kills the master and promotes the replica.
     void fail_over() {
         master_.kill_hard();
         promote();
         proxy_.cut();
     }
 
-    // The old master becomes the replica: -READONLY to connections that stay with it.
+    // Swaps the roles. Existing connections stay with the old master, where writes now fail with -READONLY.
     void switch_over() {
         promote();
         master_.must({"REPLICAOF", "127.0.0.1", std::to_string(replica_.port())});

@@ -19,8 +19,8 @@ std::optional<std::int64_t> to_number(std::string_view text) {
     return error == std::errc{} && end == text.data() + text.size() ? std::optional{value} : std::nullopt;
 }
 
-// How many elements follow the header of a collection, for each element it counts.
-std::int64_t elements_each(char type) {
+// Returns the number of elements per entry of an aggregate type, or 0 for any other type.
+std::int64_t elements_per_entry(char type) {
     switch (type) {
     case '*':
     case '~':
@@ -31,32 +31,32 @@ std::int64_t elements_each(char type) {
     }
 }
 
-// One header line, with the bytes of a bulk string.
+// A header line, together with the payload in the case of a bulk string.
 struct element {
-    std::size_t length;    // incomplete, no_resp, or how long it is
-    std::int64_t more{0};  // elements that belong to it and follow
+    std::size_t length;        // The size in bytes, or `incomplete` or `invalid_resp`.
+    std::int64_t children{0};  // The number of nested elements that follow.
 };
 
 element first_element(std::string_view bytes) {
     constexpr std::string_view lines = "+-:_,#(";
     constexpr std::string_view bulks = "$!=";
     const char type = bytes.front();
-    const std::int64_t each = elements_each(type);
+    const std::int64_t per_entry = elements_per_entry(type);
     const bool bulk = bulks.find(type) != std::string_view::npos;
-    if (lines.find(type) == std::string_view::npos && !bulk && each == 0) return {no_resp};
+    if (lines.find(type) == std::string_view::npos && !bulk && per_entry == 0) return {invalid_resp};
 
     const auto end = bytes.find(line_end);
     if (end == std::string_view::npos) return {incomplete};
     const std::size_t header = end + line_end.size();
-    if (!bulk && each == 0) return {header};
+    if (!bulk && per_entry == 0) return {header};
 
     const auto count = to_number(bytes.substr(1, end - 1));
-    if (!count || *count < -1) return {no_resp};
+    if (!count || *count < -1) return {invalid_resp};
     if (*count == -1) return {header};
-    if (each != 0) return {header, *count * each + (type == '|' ? 1 : 0)};
+    if (per_entry != 0) return {header, *count * per_entry + (type == '|' ? 1 : 0)};
     const std::size_t whole = header + static_cast<std::size_t>(*count) + line_end.size();
     if (bytes.size() < whole) return {incomplete};
-    return {bytes.substr(whole - line_end.size(), line_end.size()) == line_end ? whole : no_resp};
+    return {bytes.substr(whole - line_end.size(), line_end.size()) == line_end ? whole : invalid_resp};
 }
 
 }  // namespace
@@ -66,9 +66,9 @@ std::size_t frame_length(std::string_view bytes) {
     for (std::int64_t missing = 1; missing > 0; --missing) {
         if (length == bytes.size()) return incomplete;
         const element next = first_element(bytes.substr(length));
-        if (next.length == incomplete || next.length == no_resp) return next.length;
+        if (next.length == incomplete || next.length == invalid_resp) return next.length;
         length += next.length;
-        missing += next.more;
+        missing += next.children;
     }
     return length;
 }
@@ -77,7 +77,7 @@ std::size_t request_length(std::string_view bytes) {
     if (bytes.empty()) return incomplete;
     if (bytes.front() == '*') return frame_length(bytes);
     const auto first = static_cast<unsigned char>(bytes.front());
-    if (first < 0x20 && first != '\r' && first != '\n') return no_resp;  // a TLS record, for one
+    if (first < 0x20 && first != '\r' && first != '\n') return invalid_resp;  // For example, a TLS record.
     const auto end = bytes.find('\n');
     return end == std::string_view::npos ? incomplete : end + 1;
 }
@@ -126,9 +126,9 @@ command_match text_like(const std::string& regex) {
 }
 
 command_match nth(std::size_t number, command_match match) {
-    auto met = std::make_shared<std::atomic<std::size_t>>(0);
-    return command_match{[number, match = std::move(match), met = std::move(met)](const seen_command& command) {
-        return match(command) && ++*met == number;
+    auto matches = std::make_shared<std::atomic<std::size_t>>(0);
+    return command_match{[number, match = std::move(match), matches = std::move(matches)](const seen_command& command) {
+        return match(command) && ++*matches == number;
     }};
 }
 

@@ -1,10 +1,11 @@
-// sanitizer_locks: makes fork() safe under the address sanitizer of clang 16 and older. Only process.cpp includes it.
+// Makes fork() safe under the AddressSanitizer of clang 16 and older. Only process.cpp includes this header.
 //
-// That sanitizer does not lock its allocator around fork(). A lock that another thread holds at the fork stays held
-// in the child, so the child's next thread deadlocks at its start. Clang 17 takes these locks itself.
-// Does nothing for the thread sanitizer, which does not let anybody take its locks.
-// Handlers run backwards before a fork: this one has to be installed first, before anything that installs another,
-// since nobody allocates once it has run.
+// Those versions do not lock the allocator around fork(). If another thread holds that lock during the fork, it stays
+// held in the child, whose next thread then deadlocks on startup. ThreadSanitizer has the same problem, but does not
+// expose its locks.
+//
+// This handler must be registered before any other, because nothing can allocate once it has run and pthread_atfork()
+// runs prepare handlers in reverse order of registration.
 #pragma once
 
 #include <pthread.h>
@@ -12,7 +13,7 @@
 #if defined(__clang__) && __clang_major__ < 17
 #if __has_feature(address_sanitizer)
 
-// The sanitizer's own names; it is linked into the program.
+// These are internal functions of the sanitizer runtime, which is linked into the program.
 namespace __lsan {  // NOLINT(bugprone-reserved-identifier)
 void LockThreadRegistry();
 void UnlockThreadRegistry();

@@ -1,4 +1,4 @@
-// script_calls: recognizes the library's scripts among the commands that a proxy sees.
+// Recognizes the library's scripts among the commands that a proxy sees.
 //
 //     proxy.hold(calling(scripts::mutex_acquire));
 #pragma once

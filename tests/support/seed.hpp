@@ -1,9 +1,7 @@
-// seed: the one source of randomness in the tests; printed at the start, repeatable.
+// Provides the seed for randomized tests, which should use it instead of std::random_device. Each test binary prints
+// the seed on startup, and setting TRANCA_TEST_SEED to that value reproduces the run.
 //
-//     std::mt19937_64 random{seed("kill worker")};       // a stream of its own for each purpose
-//     // TRANCA_TEST_SEED=12345 repeats a run
-//
-// No test calls std::random_device itself.
+//     std::mt19937_64 random{seed("kill worker")};  // Each purpose gets an independent sequence.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +21,7 @@ namespace tranca::testing {
 }
 
 [[nodiscard]] inline std::uint64_t seed(std::string_view purpose) {
-    std::uint64_t mixed = seed() ^ 0xcbf29ce484222325U;  // FNV-1a: the same on every machine
+    std::uint64_t mixed = seed() ^ 0xcbf29ce484222325U;  // FNV-1a, because std::hash differs between platforms.
     for (const char c : purpose)
         mixed = (mixed ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
     return mixed;

@@ -1,5 +1,5 @@
-// sentinel_fixture: the base of tests with a set of servers and sentinels: one set a test binary, whole at the start of
-// each.
+// The fixture for tests against a real Sentinel deployment. All tests in a binary share one sentinel_set, which is
+// restored to a healthy, empty state before each test.
 //
 //     using Failover = sentinel_fixture;
 //     TEST_F(Failover, IsFollowed) { mutex lock{redis, "thing"}; ... set.master().kill_hard(); ... }
@@ -9,13 +9,13 @@
 
 namespace tranca::testing {
 
-/// What a sentinel says that takes 127.0.0.1:port for the master.
-[[nodiscard]] inline std::string naming(std::uint16_t port) {
+/// Returns a reply to SENTINEL GET-MASTER-ADDR-BY-NAME that reports 127.0.0.1:port as the master.
+[[nodiscard]] inline std::string master_address_reply(std::uint16_t port) {
     const auto digits = std::to_string(port);
     return "*2\r\n$9\r\n127.0.0.1\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
 }
 
-[[nodiscard]] inline endpoint asking(const std::vector<std::uint16_t>& ports) {
+[[nodiscard]] inline endpoint endpoint_with_sentinels(const std::vector<std::uint16_t>& ports) {
     endpoint where{.servers = endpoint::deployment::sentinel};
     for (const auto port : ports)
         where.seeds.push_back({"127.0.0.1", port});
@@ -42,25 +42,25 @@ protected:
             set.server(i).resume();
             set.resume_sentinel(i);
         }
-        set.wait_until_whole();
+        set.wait_until_healthy();
         for (std::size_t i = 0; i < sentinel_set::size; ++i)
             set.server(i).must({"CONFIG", "SET", "replica-priority", "100"});
         set.master().must({"FLUSHALL"});
         set.wait_in_sync();
     }
 
-    /// Asks the master of this moment; -1 if it does not reply. Sentinels may change their minds once more.
-    [[nodiscard]] std::int64_t at_master(const std::function<std::int64_t(raw_client&)>& ask) {
+    /// Runs `query` on the current master. Returns -1 if that fails, as it can during another failover.
+    [[nodiscard]] std::int64_t query_master(const std::function<std::int64_t(raw_client&)>& query) {
         try {
             auto master = set.master().raw();
-            return ask(master);
+            return query(master);
         } catch (const std::runtime_error&) {
             return -1;
         }
     }
 
     sentinel_set& set{shared_set()};
-    // Patient enough for a busy machine, and no longer than a failover takes.
+    // The timeouts are long enough for a busy machine, but no longer than a failover takes.
     const std::string url{set.url() + "?command_timeout=500ms&connect_timeout=500ms"};
 };
 

@@ -38,7 +38,7 @@ sentinel_set::sentinel_set(options settings) : settings_{std::move(settings)} {
     }
     for (std::size_t i = 0; i < size; ++i)
         start_sentinel(i);
-    wait_until_whole();
+    wait_until_healthy();
 }
 
 void sentinel_set::start_servers() {
@@ -50,10 +50,10 @@ void sentinel_set::start_servers() {
         words.insert(words.end(), directive.begin(), directive.end());
     }
     if (settings_.tls != nullptr) words.insert(words.end(), {"--tls-replication", "yes"});
-    const redis_server_options each_of_them{
+    const redis_server_options server_options{
         .arguments = words, .password = settings_.server_password, .tls = settings_.tls};
     for (auto& each : servers_)
-        each = std::make_unique<redis_server>(each_of_them);
+        each = std::make_unique<redis_server>(server_options);
     if (settings_.through_proxies) put_behind_proxies();
     for (std::size_t i = 1; i < size; ++i)
         servers_[i]->must({"REPLICAOF", "127.0.0.1", std::to_string(port(0))});
@@ -73,14 +73,14 @@ std::uint16_t sentinel_set::port(std::size_t index) const {
 }
 
 std::string sentinel_set::settings_of(std::size_t index) const {
-    const std::string of{name};
+    const std::string master_name{name};
     std::ostringstream text;
     text << "port " << sentinels_[index].port << "\nbind 127.0.0.1\ndir " << home_.path().native() << "\nsentinel myid "
-         << sentinels_[index].id << "\nsentinel monitor " << of << on_loopback(port(0)) << ' ' << quorum
-         << "\nsentinel down-after-milliseconds " << of << ' ' << no_failure_detection.count()
-         << "\nsentinel failover-timeout " << of << " 2000\nsentinel parallel-syncs " << of << " 2\n";
+         << sentinels_[index].id << "\nsentinel monitor " << master_name << on_loopback(port(0)) << ' ' << quorum
+         << "\nsentinel down-after-milliseconds " << master_name << ' ' << no_failure_detection.count()
+         << "\nsentinel failover-timeout " << master_name << " 2000\nsentinel parallel-syncs " << master_name << " 2\n";
     if (!settings_.server_password.empty())
-        text << "sentinel auth-pass " << of << ' ' << settings_.server_password << '\n';
+        text << "sentinel auth-pass " << master_name << ' ' << settings_.server_password << '\n';
     if (!settings_.sentinel_password.empty())
         text << "requirepass " << settings_.sentinel_password << "\nsentinel sentinel-pass "
              << settings_.sentinel_password << '\n';
@@ -91,11 +91,11 @@ std::string sentinel_set::settings_of(std::size_t index) const {
     }
     if (settings_.tls != nullptr) text << tls_settings(index);
     for (std::size_t i = 1; i < size; ++i)
-        text << "sentinel known-replica " << of << on_loopback(port(i)) << '\n';
+        text << "sentinel known-replica " << master_name << on_loopback(port(i)) << '\n';
     for (std::size_t i = 0; i < size; ++i)
         if (i != index)
-            text << "sentinel known-sentinel " << of << on_loopback(sentinels_[i].own_port()) << ' ' << sentinels_[i].id
-                 << '\n';
+            text << "sentinel known-sentinel " << master_name << on_loopback(sentinels_[i].announced_port()) << ' '
+                 << sentinels_[i].id << '\n';
     return text.str();
 }
 
@@ -110,16 +110,16 @@ std::string sentinel_set::tls_settings(std::size_t index) const {
 void sentinel_set::start_sentinel(std::size_t index) {
     const auto file = home_ / ("sentinel-" + std::to_string(index) + ".conf");
     std::ofstream{file} << settings_of(index);
-    auto& mine = sentinels_[index];
-    mine.running =
+    auto& instance = sentinels_[index];
+    instance.running =
         process::start({chosen_server(), file.native(), "--sentinel"},
                        {.output = home_ / ("sentinel-" + std::to_string(index) + ".log"), .directory = home_.path()});
-    wait_or_throw(10s, "a sentinel did not start", [&] { return named_by(index) != 0; });
+    wait_or_throw(10s, "a sentinel did not start", [&] { return master_reported_by(index) != 0; });
     // Shorter periods speed up a failover. Four publish periods must still exceed failover-timeout, because after that
     // time the other sentinels undo a promotion that has not been announced. TILT mode is disabled because it suspends
     // a sentinel for 30 s after every pause of 2 s. Redis 6.2 rejects this command and keeps its defaults.
-    ask(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "1000",
-                "TILT-TRIGGER", "3600000"});
+    sentinel_command(index, {"SENTINEL", "DEBUG", "INFO-PERIOD", "200", "ASK-PERIOD", "200", "PUBLISH-PERIOD", "1000",
+                             "TILT-TRIGGER", "3600000"});
 }
 
 std::string sentinel_set::url(std::string_view credentials) const {
@@ -142,15 +142,15 @@ std::string sentinel_set::tls_url() const {
     return "rediss-sentinel://" + hosts + "/" + std::string{name};
 }
 
-redis_value sentinel_set::ask(std::size_t index, const command_text& words) {
+redis_value sentinel_set::sentinel_command(std::size_t index, const command_text& words) {
     raw_client raw{address::tcp(sentinels_.at(index).port),
                    {.password = settings_.sentinel_password, .timeout = 30s, .name = {}}};
     return raw.command(words);
 }
 
-std::uint16_t sentinel_set::named_by(std::size_t index) {
+std::uint16_t sentinel_set::master_reported_by(std::size_t index) {
     try {
-        const auto reply = ask(index, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", std::string{name}});
+        const auto reply = sentinel_command(index, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", std::string{name}});
         return reply.items.size() == 2 ? static_cast<std::uint16_t>(std::stoi(reply.items[1].text)) : std::uint16_t{0};
     } catch (const raw_error&) {
         return 0;
@@ -160,12 +160,12 @@ std::uint16_t sentinel_set::named_by(std::size_t index) {
 std::uint16_t sentinel_set::master_port() {
     std::map<std::uint16_t, int> votes;
     for (std::size_t i = 0; i < size; ++i)
-        if (sentinels_[i].running.running()) ++votes[named_by(i)];
+        if (sentinels_[i].running.running()) ++votes[master_reported_by(i)];
     votes.erase(0);
-    std::uint16_t most = 0;
+    std::uint16_t winner = 0;
     for (const auto& [port, count] : votes)
-        if (most == 0 || count > votes[most]) most = port;
-    return most;
+        if (winner == 0 || count > votes[winner]) winner = port;
+    return winner;
 }
 
 std::string sentinel_set::role_of(std::uint16_t port) {
@@ -180,17 +180,18 @@ redis_server& sentinel_set::wait_for_another_master(std::uint16_t old) {
     if (replacing_ != old) enable_failure_detection();
     std::uint16_t next = 0;
     const bool found = eventually(40s, [&] {
-        // One that was asked for and came to nothing (a busy machine) is not begun again by itself; while it goes on,
-        // it is refused.
-        if (replacing_ == old && named_by(0) == old) ask(0, {"SENTINEL", "FAILOVER", std::string{name}});
+        // Sentinel does not retry a manual failover that was aborted, which can happen on a busy machine. Repeating the
+        // command is harmless because it is rejected while a failover is in progress.
+        if (replacing_ == old && master_reported_by(0) == old)
+            sentinel_command(0, {"SENTINEL", "FAILOVER", std::string{name}});
         next = master_port();
         return next != 0 && next != old && role_of(next) == "master";
     });
     replacing_ = 0;
     // If the new master stalled after the old one returned, the sentinels would fail back. Setting replica-priority to
     // 0 does not prevent that, because a server reports its priority only while it is a replica.
-    call_dead_after(no_failure_detection);
-    if (!found) throw std::runtime_error{"the sentinels agree on no other master"};
+    set_down_after(no_failure_detection);
+    if (!found) throw std::runtime_error{"the sentinels did not agree on a new master"};
     wait_or_throw(60s, "the sentinels did not finish the failover", [&] { return is_settled(); });
     return master();
 }
@@ -200,8 +201,8 @@ bool sentinel_set::is_settled() {
     try {
         const auto port = master_port();
         for (std::size_t i = 0; i < size; ++i) {
-            if (named_by(i) != port) return false;
-            const auto fields = ask(i, {"SENTINEL", "MASTER", std::string{name}}).items;
+            if (master_reported_by(i) != port) return false;
+            const auto fields = sentinel_command(i, {"SENTINEL", "MASTER", std::string{name}}).items;
             for (std::size_t field = 0; field + 1 < fields.size(); field += 2)
                 if (fields[field].text == "flags" && fields[field + 1].text != "master") return false;
         }
@@ -212,35 +213,35 @@ bool sentinel_set::is_settled() {
 }
 
 bool sentinel_set::sees_replicas(std::size_t index) {
-    const auto replicas = ask(index, {"SENTINEL", "REPLICAS", std::string{name}});
+    const auto replicas = sentinel_command(index, {"SENTINEL", "REPLICAS", std::string{name}});
     if (replicas.items.size() != size - 1) return false;
     for (const auto& each : replicas.items)
         for (std::size_t field = 0; field + 1 < each.items.size(); field += 2) {
             const auto& value = each.items[field + 1].text;
-            if (each.items[field].text == "flags" && value != "slave") return false;  // down, or no link to it
+            if (each.items[field].text == "flags" && value != "slave") return false;  // Down or disconnected.
             if (each.items[field].text == "master-link-status" && value != "ok") return false;
         }
     return true;
 }
 
-bool sentinel_set::is_whole() {
+bool sentinel_set::is_healthy() {
     try {
         const auto port = master_port();
         if (port == 0 || server_at(port).raw().info("connected_slaves") != std::to_string(size - 1)) return false;
         for (std::size_t i = 0; i < size; ++i)
-            if (named_by(i) != port || !sees_replicas(i)) return false;
+            if (master_reported_by(i) != port || !sees_replicas(i)) return false;
         return true;
     } catch (const raw_error&) {
-        return false;  // one that changes its role closes its connections
+        return false;  // A server closes its connections when it changes role.
     }
 }
 
-void sentinel_set::wait_until_whole() {
-    wait_or_throw(60s, "the replicas and sentinels did not come together", [&] { return is_whole(); });
+void sentinel_set::wait_until_healthy() {
+    wait_or_throw(60s, "the Sentinel deployment did not become healthy", [&] { return is_healthy(); });
     wait_in_sync();
 }
 
-// Looked at anew each time: a master that is replaced meanwhile may have written more than the next one ever knew.
+// Each attempt reads the master's offset again, because after a failover the replicas may never reach the old one.
 void sentinel_set::wait_in_sync() {
     const auto in_sync = [&] {
         try {
@@ -251,23 +252,25 @@ void sentinel_set::wait_in_sync() {
                     return false;
             return true;
         } catch (const std::runtime_error&) {
-            return false;  // one that changes its role closes its connections; no sentinel may know a master
+            return false;  // A server is changing role, or no sentinel reports a master yet.
         }
     };
-    wait_or_throw(60s, "a replica does not follow its master", in_sync);
+    wait_or_throw(60s, "a replica did not catch up with its master", in_sync);
 }
 
-void sentinel_set::call_dead_after(milliseconds silence) {
+void sentinel_set::set_down_after(milliseconds silence) {
     for (std::size_t i = 0; i < size; ++i)
-        ask(i, {"SENTINEL", "SET", std::string{name}, "down-after-milliseconds", std::to_string(silence.count())});
+        sentinel_command(
+            i, {"SENTINEL", "SET", std::string{name}, "down-after-milliseconds", std::to_string(silence.count())});
 }
 
-void sentinel_set::enable_failure_detection() { call_dead_after(300ms); }
+void sentinel_set::enable_failure_detection() { set_down_after(300ms); }
 
 void sentinel_set::fail_over() {
     const auto old = master_port();
-    wait_or_throw(20s, "the sentinel will not fail over", [&] {
-        return !ask(0, {"SENTINEL", "FAILOVER", std::string{name}}).is_error() || named_by(0) != old;
+    wait_or_throw(20s, "the sentinel did not start a failover", [&] {
+        return !sentinel_command(0, {"SENTINEL", "FAILOVER", std::string{name}}).is_error() ||
+               master_reported_by(0) != old;
     });
     replacing_ = old;
 }

@@ -1,17 +1,17 @@
-// sentinel_set: a master, two replicas and three sentinels that watch them, on free loopback ports.
+// Runs a master, two replicas and three sentinels on free loopback ports.
 //
 //     sentinel_set set;
-//     client redis{set.url()};                           // redis-sentinel:// with all three sentinels
+//     client redis{set.url()};
 //     set.master().kill_hard();
-//     set.wait_for_another_master(old_port);             // until the sentinels name another one, and it says it is
+//     set.wait_for_another_master(old_port);
 //
 // The sentinels detect failures only while a test expects a failover, so that a slow machine cannot cause one.
 //
-// With `through_proxies` everybody reaches a server by its proxy only: what is named, announced and asked for is the proxy's
-// port. Servers and sentinels then come from an address of their own, so that a proxy can distinguish them from the
-// clients:
+// With `through_proxies`, each server is announced by the port of a tcp_proxy, so that all traffic passes through it.
+// Servers and sentinels then connect from a separate source address, which lets a test partition them while clients
+// stay connected:
 //
-//     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);  // clients still reach it
+//     set.proxy_at(set.master_port()).black_hole_from(sentinel_set::own_address);
 #pragma once
 
 #include <array>
@@ -34,33 +34,33 @@ struct sentinel_set_options {
     std::string server_password{};
     std::string sentinel_password{};
     bool through_proxies{false};
-    const tls_certificates* tls{nullptr};  // all speak it with one another and with clients; must outlive the set
+    const tls_certificates* tls{nullptr};  // Enables TLS between the nodes and for clients. Must outlive the set.
 };
 
 class sentinel_set {
 public:
     using options = sentinel_set_options;
-    static constexpr std::size_t size = 3;  // servers, and sentinels
+    static constexpr std::size_t size = 3;  // The number of servers, and also of sentinels.
     static constexpr std::string_view name = "themaster";
     static constexpr const char* own_address = "127.0.0.2";
 
     explicit sentinel_set(options settings = {});
 
-    // redis-sentinel:// with all three sentinels, without passwords; those that are dead too.
+    // Returns a redis-sentinel:// URL that lists all three sentinels. Passwords are not added automatically.
     [[nodiscard]] std::string url(std::string_view credentials = {}) const;
     [[nodiscard]] std::string tls_url() const;  // rediss-sentinel://
     [[nodiscard]] std::uint16_t sentinel_port(std::size_t index) const { return sentinels_.at(index).port; }
     [[nodiscard]] redis_server& server(std::size_t index) { return *servers_.at(index); }
-    // The port by which it is known: its proxy's where it has one, that of TLS where they speak it.
+    // Returns the announced port of a server, which is its proxy port or TLS port if it has one.
     [[nodiscard]] std::uint16_t port(std::size_t index) const;
     [[nodiscard]] redis_server& server_at(std::uint16_t port) { return *servers_.at(index_of(port)); }
     [[nodiscard]] tcp_proxy& proxy_at(std::uint16_t port) { return *proxies_.at(index_of(port)); }
 
-    // The server that most sentinels name.
+    // These identify the master that most sentinels report.
     [[nodiscard]] std::uint16_t master_port();
     [[nodiscard]] redis_server& master() { return server_at(master_port()); }
 
-    // "master", "slave"; empty when it does not say, or closes the connection meanwhile.
+    // Returns "master" or "slave", or an empty string if the server does not reply.
     [[nodiscard]] std::string role_of(std::uint16_t port);
 
     // Makes the sentinels consider a server down after 300 ms without a reply.
@@ -68,17 +68,17 @@ public:
     // Returns once all sentinels have finished replacing `old`. Failure detection is enabled meanwhile, unless
     // fail_over() was called, and is disabled afterwards.
     redis_server& wait_for_another_master(std::uint16_t old);
-    // Returns when both replicas follow the master and the sentinels see them.
-    void wait_until_whole();
-    // Returns when the replicas that follow have every write done before the call.
+    // Waits until both replicas are in sync with the master and every sentinel sees them.
+    void wait_until_healthy();
+    // Waits until the replicas have received every write made before the call.
     void wait_in_sync();
-    // Sets the silence after which the sentinels take a server for dead.
-    void call_dead_after(milliseconds silence);
-    // Has the sentinels replace a live master.
+    // Sets down-after-milliseconds on all sentinels.
+    void set_down_after(milliseconds silence);
+    // Starts a manual failover while the master is still running.
     void fail_over();
 
-    // One sentinel.
-    redis_value ask(std::size_t index, const command_text& words);
+    // Sends a command to one sentinel.
+    redis_value sentinel_command(std::size_t index, const command_text& words);
     void resume_sentinel(std::size_t index) { sentinels_.at(index).running.resume(); }
 
 private:
@@ -87,8 +87,7 @@ private:
         std::uint16_t tls_port{0};
         std::string id;
 
-        // By which the others know it.
-        [[nodiscard]] std::uint16_t own_port() const { return tls_port != 0 ? tls_port : port; }
+        [[nodiscard]] std::uint16_t announced_port() const { return tls_port != 0 ? tls_port : port; }
         process running;
     };
 
@@ -98,17 +97,17 @@ private:
     [[nodiscard]] std::size_t index_of(std::uint16_t port) const;
     void start_sentinel(std::size_t index);
     [[nodiscard]] std::string settings_of(std::size_t index) const;
-    [[nodiscard]] bool is_whole();
+    [[nodiscard]] bool is_healthy();
     [[nodiscard]] bool is_settled();
     [[nodiscard]] bool sees_replicas(std::size_t index);
-    [[nodiscard]] std::uint16_t named_by(std::size_t index);  // 0: it does not reply
+    [[nodiscard]] std::uint16_t master_reported_by(std::size_t index);  // Returns a port, or 0 if there is no reply.
 
     options settings_;
     temporary_directory home_;
     std::array<std::unique_ptr<redis_server>, size> servers_;
     std::array<std::unique_ptr<tcp_proxy>, size> proxies_;
     std::array<sentinel, size> sentinels_;
-    std::uint16_t replacing_ = 0;  // by fail_over(); 0: none
+    std::uint16_t replacing_ = 0;  // The port of the master that fail_over() is replacing, or 0.
 };
 
 }  // namespace tranca::testing

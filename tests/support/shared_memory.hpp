@@ -1,11 +1,10 @@
-// shared_memory: one object seen by this process and by all children forked later.
+// Places an object in memory that this process shares with the children it forks afterwards.
 //
 //     struct counts { std::atomic<std::uint64_t> done{0}; };
 //     shared_memory<counts> shared;
 //     child_process worker{[&] { shared->done.fetch_add(1); }};
 //
-// Put nothing in but lock-free atomics and plain data that is written before the fork: a child may die at any
-// instruction.
+// Because a child can be killed at any instruction, use lock-free atomics for anything that is accessed concurrently.
 #pragma once
 
 #include <sys/mman.h>
@@ -20,7 +19,7 @@ namespace tranca::testing {
 
 template <typename Object>
 class shared_memory {
-    static_assert(std::is_trivially_destructible_v<Object>, "a dead child runs no destructor");
+    static_assert(std::is_trivially_destructible_v<Object>, "the shared object is never destroyed");
 
 public:
     template <typename... Arguments>

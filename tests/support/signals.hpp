@@ -1,9 +1,4 @@
-// signals: keeps signals away from the support code.
-//
-//     const signals_blocked quiet;     // until the end of the scope, on this thread
-//
-// Tests send signals by the thousand and leave SIGPIPE at its default, deadly action; a SIGPIPE raised inside the scope
-// is swallowed. Signals that report a crash stay as they are.
+// Helpers for blocking and generating signals.
 #pragma once
 
 #include <signal.h>
@@ -17,6 +12,9 @@
 
 namespace tranca::testing {
 
+// Blocks signals on the calling thread until the end of the scope, and discards any SIGPIPE raised meanwhile. The
+// support code needs this because some tests send thousands of signals and leave SIGPIPE at its fatal default action.
+// Signals that report a crash are not blocked.
 class signals_blocked {
 public:
     signals_blocked() {
@@ -29,7 +27,7 @@ public:
     }
 
     ~signals_blocked() {
-        if (!pipe_was_pending_ && pipe_pending()) swallow_pipe();
+        if (!pipe_was_pending_ && pipe_pending()) discard_sigpipe();
         ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
     }
 
@@ -43,25 +41,25 @@ private:
         return ::sigismember(&pending, SIGPIPE) == 1;
     }
 
-    static void swallow_pipe() {
+    static void discard_sigpipe() {
         sigset_t pipe;
         ::sigemptyset(&pipe);
         ::sigaddset(&pipe, SIGPIPE);
-        const timespec at_once{};
-        ::sigtimedwait(&pipe, nullptr, &at_once);
+        const timespec no_wait{};
+        ::sigtimedwait(&pipe, nullptr, &no_wait);
     }
 
     sigset_t before_{};
     bool pipe_was_pending_{false};
 };
 
-// A signal every millisecond that interrupts whatever system call the process is in.
+// Raises a signal every millisecond, so that blocking system calls fail with EINTR.
 //
 //     const signal_storm storm;                       // SIGALRM without SA_RESTART, until the end of the scope
 //     EXPECT_TRUE(lock.try_acquire_for(1s));
 //     EXPECT_GT(storm.count(), 0u);
 //
-// One at a time. The threads and calls of the support code are not disturbed by it.
+// Only one instance may exist at a time. The support code is not affected by the signals.
 class signal_storm {
 public:
     signal_storm() {
@@ -71,7 +69,7 @@ public:
         ::sigaction(SIGALRM, &action, &before_);
         const itimerval every_millisecond{{0, 1000}, {0, 1000}};
         ::setitimer(ITIMER_REAL, &every_millisecond, nullptr);
-        // That timer runs in real time, of which a wait on the virtual clock takes almost none.
+        // The timer runs in real time and rarely fires during a wait on the virtual clock, so a thread sends more.
         const signals_blocked inherited_by_sender;
         sender_ = std::jthread{[](const std::stop_token& stop) {
             for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds{5}))
@@ -83,7 +81,7 @@ public:
         sender_ = {};
         const itimerval off{};
         ::setitimer(ITIMER_REAL, &off, nullptr);
-        ignore_the_last_one();
+        discard_pending_alarm();
         ::sigaction(SIGALRM, &before_, nullptr);
     }
 
@@ -98,8 +96,8 @@ private:
         return count;
     }
 
-    // Ignoring a signal discards one that is still pending, which would otherwise meet the old, deadly action.
-    static void ignore_the_last_one() {
+    // Setting SIG_IGN discards a pending SIGALRM, which would kill the process once the default action is restored.
+    static void discard_pending_alarm() {
         struct sigaction action {};
         action.sa_handler = SIG_IGN;
         ::sigaction(SIGALRM, &action, nullptr);

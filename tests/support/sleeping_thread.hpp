@@ -1,7 +1,7 @@
-// sleeping_thread: a thread that runs something that blocks, and that can be asked whether it sleeps.
+// Runs a blocking call on a new thread, and lets the test wait until that thread is blocked.
 //
 //     sleeping_thread waiter{[&] { held = lock.acquire(); }};
-//     ASSERT_TRUE(waiter.sleeps());        // it is in the queue: there is nothing else it could wait for
+//     ASSERT_TRUE(waiter.sleeps());  // The thread is now waiting for the lock.
 #pragma once
 
 #include <poll.h>
@@ -15,13 +15,13 @@ public:
     template <class Body>
     explicit sleeping_thread(Body body)
         : thread_{[this, run = std::move(body)]() mutable {
-              number_ = ::gettid();
+              thread_id_ = ::gettid();
               run();
               done_ = true;
           }} {}
 
     [[nodiscard]] bool sleeps() const {
-        int asleep = 0;  // a few times in a row: not for the moment of an allocation
+        int asleep = 0;  // Several consecutive samples rule out a brief wait, such as one in the allocator.
         return eventually(std::chrono::seconds{5}, [&] {
             asleep = state() == 'S' ? asleep + 1 : 0;
             return asleep == 3;
@@ -32,7 +32,7 @@ public:
     }
     [[nodiscard]] bool done() const { return done_; }
 
-    /// It gets no CPU until the fault ends: a signal handler keeps it. Call it while it sleeps.
+    /// Suspends the thread in a signal handler until the fault ends. Call this only while the thread is blocked.
     [[nodiscard]] fault stalled() {
         ::signal(SIGUSR1, [](int) {
             const int interrupted_errno = errno;
@@ -41,23 +41,23 @@ public:
             errno = interrupted_errno;
         });
         ::pthread_kill(thread_.native_handle(), SIGUSR1);
-        wait_or_throw(generous_timeout, "the thread does not get its signal", [] { return is_stalled.load(); });
+        wait_or_throw(generous_timeout, "the thread did not receive the signal", [] { return is_stalled.load(); });
         return fault{[] { is_stalled = false; }};
     }
 
 private:
-    static inline std::atomic<bool> is_stalled{false};  // one thread at a time
+    static inline std::atomic<bool> is_stalled{false};  // Only one thread can be stalled at a time.
 
-    // As /proc reports it: "4711 (name) S ..."
+    // Returns the state letter from the thread's stat file, which looks like "4711 (name) S ...".
     [[nodiscard]] char state() const {
-        if (number_ == 0 || done_) return '?';
+        if (thread_id_ == 0 || done_) return '?';
         std::string line;
-        std::getline(std::ifstream{"/proc/self/task/" + std::to_string(number_) + "/stat"}, line);
+        std::getline(std::ifstream{"/proc/self/task/" + std::to_string(thread_id_) + "/stat"}, line);
         const auto name_ends = line.rfind(')');
         return name_ends == std::string::npos ? '?' : line.at(name_ends + 2);
     }
 
-    std::atomic<pid_t> number_{0};
+    std::atomic<pid_t> thread_id_{0};
     std::atomic<bool> done_{false};
     std::jthread thread_;
 };

@@ -80,38 +80,38 @@ bool is_free(std::uint16_t port) {
     const unique_fd fd = new_socket(AF_INET);
     set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     const bool is_bound = ::bind(fd.get(), name.get(), name.size) == 0 && ::listen(fd.get(), 1) == 0;
-    ::shutdown(fd.get(), SHUT_RDWR);  // a child that another thread has just forked would keep it listening
+    ::shutdown(fd.get(), SHUT_RDWR);  // Otherwise a child just forked by another thread would keep it listening.
     return is_bound;
 }
 
-// Other users run tests here, too.
+// The directory is world-writable because other users may run the tests on the same machine.
 std::filesystem::path reservation_directory() {
-    const auto folder = std::filesystem::temp_directory_path() / "tranca-test-ports";
+    const auto directory = std::filesystem::temp_directory_path() / "tranca-test-ports";
     std::error_code ignored;
-    if (std::filesystem::create_directory(folder, ignored))
-        std::filesystem::permissions(folder, std::filesystem::perms::all, ignored);
-    return folder;
+    if (std::filesystem::create_directory(directory, ignored))
+        std::filesystem::permissions(directory, std::filesystem::perms::all, ignored);
+    return directory;
 }
 
 bool is_alive(const std::filesystem::path& reservation) {
     pid_t owner = 0;
     std::ifstream{reservation} >> owner;
-    return owner == 0 || ::kill(owner, 0) == 0 || errno == EPERM;  // 0: it is being written
+    return owner == 0 || ::kill(owner, 0) == 0 || errno == EPERM;  // An empty file is still being written.
 }
 
-// Keeps tests that run side by side away from each other's ports, also while nobody listens there: a server that a test
-// has killed still has clients and neighbours who try to reach it. A reservation lasts as long as the process that made
-// it; what it leaves behind is a small file. False: another process has it, or this one had it before.
+// Reserves a port for the lifetime of this process by creating a PID file. Checking that the port is free is not
+// enough for tests that run in parallel, because the clients and peers of a killed server keep connecting to its port.
+// Returns false if a running process, including this one, has already reserved the port.
 bool reserve_port(std::uint16_t port) {
-    static const auto folder = reservation_directory();
-    const auto reservation = folder / std::to_string(port);
+    static const auto directory = reservation_directory();
+    const auto reservation = directory / std::to_string(port);
     for (int attempt = 0; attempt < 2; ++attempt) {
-        const unique_fd made{::open(reservation.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666)};
-        if (made.get() >= 0) {
+        const unique_fd file{::open(reservation.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666)};
+        if (file.get() >= 0) {
             const auto owner = std::to_string(::getpid());
-            return ::write(made.get(), owner.data(), owner.size()) > 0;
+            return ::write(file.get(), owner.data(), owner.size()) > 0;
         }
-        if (errno != EEXIST) return true;  // nowhere to write it down: as it was without reservations
+        if (errno != EEXIST) return true;  // The directory is not writable, so go on without a reservation.
         if (is_alive(reservation)) return false;
         std::filesystem::remove(reservation);
     }
@@ -125,8 +125,8 @@ unique_fd::~unique_fd() {
 }
 
 std::uint16_t free_port() {
-    static thread_local std::random_device random;  // not the test seed: runs side by side must not meet
-    // So that no port of a Cluster's bus, 10,000 above, is anybody's first port.
+    static thread_local std::random_device random;  // Parallel runs must pick different ports even with the same seed.
+    // The range has only 10,000 ports, so a Cluster bus port (port + 10,000) never falls inside it.
     std::uniform_int_distribution<int> range{10'240, 20'239};
     for (int attempt = 0; attempt < 1000; ++attempt) {
         const auto port = static_cast<std::uint16_t>(range(random));
@@ -150,7 +150,7 @@ unique_fd connect_to(const address& where) {
     const auto name = name_of(where);
     unique_fd fd = new_socket(name.bytes.ss_family);
     while (::connect(fd.get(), name.get(), name.size) != 0) {
-        if (errno == EISCONN) break;  // an interrupted call goes on by itself
+        if (errno == EISCONN) break;  // An interrupted connect() has completed in the background.
         if (errno != EINTR && errno != EALREADY) fail_by_errno("connect " + where.text());
     }
     if (where.kind == transport::tcp) set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -186,14 +186,14 @@ void set_nonblocking(const unique_fd& fd) {
     if (flags < 0 || ::fcntl(fd.get(), F_SETFL, flags | O_NONBLOCK) != 0) fail_by_errno("fcntl");
 }
 
-void close_orderly(unique_fd& fd) {
+void close_gracefully(unique_fd& fd) {
     ::shutdown(fd.get(), SHUT_RDWR);
     fd.reset();
 }
 
-void close_by_reset(unique_fd& fd) {
-    const linger at_once{.l_onoff = 1, .l_linger = 0};
-    ::setsockopt(fd.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+void close_with_reset(unique_fd& fd) {
+    const linger no_linger{.l_onoff = 1, .l_linger = 0};
+    ::setsockopt(fd.get(), SOL_SOCKET, SO_LINGER, &no_linger, sizeof no_linger);
     sockaddr nowhere{};
     nowhere.sa_family = AF_UNSPEC;
     if (::connect(fd.get(), &nowhere, sizeof nowhere) != 0) ::shutdown(fd.get(), SHUT_RDWR);

@@ -1,4 +1,4 @@
-// socket: the few socket calls that tests need, none of which raises SIGPIPE.
+// Thin wrappers around the socket calls that tests need. None of them raises SIGPIPE.
 //
 //     const unique_fd listener = listen_on(address::tcp(free_port()));
 //     const unique_fd link = connect_to(server.tcp());
@@ -15,7 +15,7 @@ namespace tranca::testing {
 
 enum class transport { tcp, unix_socket };
 
-// Where something listens: a TCP port or a Unix socket.
+// The address of a TCP or Unix socket listener.
 struct address {
     transport kind{transport::tcp};
     std::string host{"127.0.0.1"};
@@ -34,7 +34,7 @@ struct address {
         return kind == transport::tcp ? "redis://" + host + ":" + std::to_string(port) : "unix://" + path;
     }
 
-    // For people: "127.0.0.1:6379" or the path.
+    // Returns "host:port" or the socket path.
     [[nodiscard]] std::string text() const { return kind == transport::tcp ? host + ":" + std::to_string(port) : path; }
 };
 
@@ -57,26 +57,26 @@ private:
     int fd_{-1};
 };
 
-// A TCP port nobody listens on, below the range the kernel gives to outgoing connections; the port + 10000 is free too.
+// Returns an unused TCP port below the ephemeral range. The matching Cluster bus port (port + 10,000) is also free.
 [[nodiscard]] std::uint16_t free_port();
 
 [[nodiscard]] unique_fd listen_on(const address& where, int backlog = 511);
 unique_fd connect_to(const address& where);
-[[nodiscard]] unique_fd accept_from(const unique_fd& listener);  // empty when nobody waits
-[[nodiscard]] std::string peer_host(const unique_fd& fd);        // "127.0.0.1"; empty unless it is one of IPv4
-void send_all(const unique_fd& fd, std::string_view bytes);      // throws std::system_error
+[[nodiscard]] unique_fd accept_from(const unique_fd& listener);  // Empty if no connection is pending.
+[[nodiscard]] std::string peer_host(const unique_fd& fd);        // Empty unless the peer has an IPv4 address.
+void send_all(const unique_fd& fd, std::string_view bytes);      // Throws std::system_error on failure.
 void set_nonblocking(const unique_fd& fd);
 
-// Both act on the connection itself, so that a copy of the descriptor in a forked child keeps nothing alive.
-void close_orderly(unique_fd& fd);   // FIN
-void close_by_reset(unique_fd& fd);  // RST, what was not sent is lost; Unix sockets know no RST and are closed
+// These end the connection even if a forked child still has a copy of the descriptor.
+void close_gracefully(unique_fd& fd);  // Sends FIN.
+void close_with_reset(unique_fd& fd);  // Sends RST and discards unsent data. A Unix socket is simply closed.
 
-// An address where connect() neither succeeds nor fails.
+// A listener on which connect() hangs.
 //
 //     const full_listener nobody;
 //     EXPECT_THROW(connection{endpoint::parse(nobody.url() + "?connect_timeout=100ms")}, error);
 //
-// A listener whose queue is full and who never accepts: the kernel drops what else wants to connect.
+// The listener never accepts and its backlog is full, so the kernel drops further connection attempts.
 class full_listener {
 public:
     [[nodiscard]] std::string url() const { return where_.url(); }
@@ -85,7 +85,7 @@ public:
 private:
     address where_{address::tcp(free_port())};
     unique_fd listener_{listen_on(where_, 0)};
-    unique_fd queued_{connect_to(where_)};  // a queue of length 0 holds one; the next SYN is dropped
+    unique_fd queued_{connect_to(where_)};  // A backlog of 0 still has room for one connection.
 };
 
 }  // namespace tranca::testing

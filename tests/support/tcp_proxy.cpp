@@ -18,7 +18,7 @@ void watch(std::vector<pollfd>& watched, const unique_fd& fd, bool to_read, bool
     if (events != 0) watched.push_back({.fd = fd.get(), .events = static_cast<short>(events), .revents = 0});
 }
 
-// What a throttled client writes has to wait in its own buffer.
+// A small receive buffer makes the writes of a throttled client back up in its own send buffer.
 void shrink_window(const unique_fd& fd, std::size_t size) {
     const int window = static_cast<int>(size);
     ::setsockopt(fd.get(), SOL_SOCKET, SO_RCVBUF, &window, sizeof window);
@@ -31,32 +31,32 @@ struct tcp_proxy::stream {
     struct message {
         std::string bytes;
         steady::time_point due;
-        hold_id held;  // every_hold: not held
+        hold_id held;  // Equals every_hold if the message is not held.
     };
 
     std::string unframed;
-    std::deque<message> waiting;  // only the first one can leave, so none overtakes another
+    std::deque<message> waiting;  // Messages leave in FIFO order, regardless of their delays.
     std::string outgoing;
     steady::time_point next_send{};
     steady::time_point next_read{};
-    bool opaque{false};  // not RESP: passes in the pieces that come
-    bool ended{false};   // the sender has closed
-    bool broken{false};  // ... by a reset
-    bool shut{false};    // nothing more can be sent to the receiver
-    bool full{false};    // the receiver's window is full
+    bool opaque{false};  // The data is not RESP and is forwarded in the chunks in which it arrives.
+    bool ended{false};   // The sender has closed the connection.
+    bool broken{false};  // The sender has reset the connection.
+    bool shut{false};    // Nothing more can be sent to the receiver.
+    bool full{false};    // The receiver's window is full.
 
     [[nodiscard]] bool empty() const { return unframed.empty() && waiting.empty() && outgoing.empty(); }
 };
 
 struct tcp_proxy::link {
     std::size_t number;
-    unique_fd client;  // empty: the connection has ended
-    unique_fd server;  // empty in a fake_server
+    unique_fd client;  // Empty once the connection has ended.
+    unique_fd server;  // Empty in a fake_server.
     std::string from{peer_host(client)};
     stream to_server{};
     stream to_client{};
-    std::deque<seen_command> pending{};  // without a reply so far
-    bool is_muted{false};                // a reply was swallowed: a client would mistake the next one for it
+    std::deque<seen_command> pending{};  // The commands that are waiting for a reply.
+    bool is_muted{false};                // Set after a dropped reply, as later ones would be mismatched.
 
     [[nodiscard]] stream& lane(direction flow) { return flow == direction::to_server ? to_server : to_client; }
     [[nodiscard]] const unique_fd& source(direction flow) const {
@@ -75,7 +75,7 @@ struct tcp_proxy::link {
 
     void end(ending how) {
         if (how == ending::keep_open || !client) return;
-        const auto close = how == ending::reset ? close_by_reset : close_orderly;
+        const auto close = how == ending::reset ? close_with_reset : close_gracefully;
         close(client);
         if (server) close(server);
     }
@@ -91,7 +91,7 @@ void tcp_proxy::reply_with(responder reply, fake_reply greeting) {
     thread_.run([&] {
         responder_ = std::move(reply);
         greeting_ = std::move(greeting);
-        for (auto& connection : connections_)  // an invented reply would overtake the server's
+        for (auto& connection : connections_)  // A scripted reply must not overtake a real one that is still pending.
             if (!connection.pending.empty()) connection.end(ending::reset);
     });
 }
@@ -104,11 +104,11 @@ void tcp_proxy::pass() {
     accept_connections();
 }
 
-void tcp_proxy::delay_requests(delay_span delay, command_match match) {
+void tcp_proxy::delay_requests(delay_range delay, command_match match) {
     thread_.run([&] { faults_.delays.push_back({direction::to_server, delay, std::move(match)}); });
 }
 
-void tcp_proxy::delay_replies(delay_span delay, command_match match) {
+void tcp_proxy::delay_replies(delay_range delay, command_match match) {
     thread_.run([&] { faults_.delays.push_back({direction::to_client, delay, std::move(match)}); });
 }
 
@@ -126,7 +126,7 @@ void tcp_proxy::black_hole_from(const std::string& host) {
 
 void tcp_proxy::cut() {
     thread_.run([&] {
-        accept_all();  // connect() has already succeeded for clients in the backlog
+        accept_all();  // connect() has already succeeded for clients in the backlog.
         for (auto& connection : connections_)
             connection.end(ending::reset);
     });
@@ -152,10 +152,11 @@ tcp_proxy::hold_id tcp_proxy::hold(command_match match, direction flow) {
 }
 
 bool tcp_proxy::wait_until_held(milliseconds limit, hold_id which) {
-    const auto met = [which](const hold_rule& hold) {
+    const auto has_matched = [which](const hold_rule& hold) {
         return hold.connection != 0 && (which == every_hold || hold.id == which);
     };
-    return eventually(limit, [&] { return thread_.run([&] { return std::ranges::any_of(faults_.holds, met); }); });
+    return eventually(limit,
+                      [&] { return thread_.run([&] { return std::ranges::any_of(faults_.holds, has_matched); }); });
 }
 
 void tcp_proxy::let_go(hold_id which) {
@@ -186,7 +187,7 @@ void tcp_proxy::throttle_requests(std::size_t size, std::chrono::microseconds pa
 void tcp_proxy::refuse_connections() {
     thread_.run([this] {
         accept_all();
-        if (listener_) close_orderly(listener_);
+        if (listener_) close_gracefully(listener_);
     });
 }
 
@@ -256,13 +257,13 @@ steady::time_point tcp_proxy::due(link& connection, direction flow) const {
 }
 
 void tcp_proxy::handle(const std::vector<pollfd>& watched) {
-    const auto happened = [&watched](const unique_fd& fd) {
+    const auto events_on = [&watched](const unique_fd& fd) {
         const auto entry = std::ranges::find(watched, fd.get(), &pollfd::fd);
         return entry == watched.end() ? 0 : entry->revents;
     };
     for (auto& connection : connections_) {
         for (const auto flow : both_directions) {
-            const int in = happened(connection.source(flow));
+            const int in = events_on(connection.source(flow));
             if ((in & (POLLIN | POLLHUP | POLLERR)) != 0) receive(connection, flow);
         }
         for (const auto flow : both_directions) {
@@ -270,7 +271,7 @@ void tcp_proxy::handle(const std::vector<pollfd>& watched) {
             pump(connection, flow);
         }
     }
-    if (listener_ && happened(listener_) != 0) accept_all();
+    if (listener_ && events_on(listener_) != 0) accept_all();
 }
 
 void tcp_proxy::accept_all() {
@@ -286,7 +287,7 @@ void tcp_proxy::accept_all() {
             connections_.back().reply(greeting_);
             pump(connections_.back(), direction::to_client);
         } catch (const std::system_error&) {
-            close_by_reset(client);
+            close_with_reset(client);
         }
     }
 }
@@ -314,12 +315,12 @@ void tcp_proxy::split_messages(link& connection, direction flow) {
     std::string_view bytes = rest;
     while (!bytes.empty() && connection.client) {
         std::size_t length = flow == direction::to_server ? request_length(bytes) : frame_length(bytes);
-        if (responder_ && length == no_resp) length = bytes.size();  // a TLS hello counts as one command
-        lane.opaque |= length == no_resp;
-        const bool as_it_is = lane.opaque || (length == incomplete && lane.ended);
-        if (length == incomplete && !as_it_is) break;
-        const std::size_t taken = as_it_is ? bytes.size() : length;
-        if (as_it_is) enqueue(connection, flow, bytes, {connection.number, {}});
+        if (responder_ && length == invalid_resp) length = bytes.size();  // A TLS ClientHello counts as one command.
+        lane.opaque |= length == invalid_resp;
+        const bool is_verbatim = lane.opaque || (length == incomplete && lane.ended);
+        if (length == incomplete && !is_verbatim) break;
+        const std::size_t taken = is_verbatim ? bytes.size() : length;
+        if (is_verbatim) enqueue(connection, flow, bytes, {connection.number, {}});
         else if (flow == direction::to_server) take_request(connection, bytes.substr(0, taken));
         else take_reply(connection, bytes.substr(0, taken));
         bytes.remove_prefix(taken);
@@ -354,8 +355,8 @@ void tcp_proxy::enqueue(link& connection, direction flow, std::string_view bytes
     auto due = steady::now();
     for (const auto& rule : faults_.delays) {
         if (rule.flow != flow || !rule.match(command)) continue;
-        std::uniform_int_distribution<std::int64_t> span{rule.span.least.count(), rule.span.most.count()};
-        due = steady::now() + milliseconds{span(random_)};  // the rule made last decides
+        std::uniform_int_distribution<std::int64_t> span{rule.span.minimum.count(), rule.span.maximum.count()};
+        due = steady::now() + milliseconds{span(random_)};  // The most recent matching rule wins.
     }
     hold_id held = every_hold;
     for (auto& rule : faults_.holds) {
@@ -388,7 +389,8 @@ void tcp_proxy::pump(link& connection, direction flow) {
     if (lane.shut) lane.outgoing.clear();
     if (!lane.outgoing.empty() && lane.next_send <= now) send(connection, flow);
     if (!connection.client || !lane.ended || !lane.empty()) return;
-    // A server that closed ends the connection. A client that closed may still have a request in flight.
+    // A close by the server ends the connection. A close by the client is forwarded as a half-close, because its last
+    // request may still be in flight.
     if (flow == direction::to_client || responder_) connection.end(lane.broken ? ending::reset : ending::close);
     else if (!std::exchange(lane.shut, true)) ::shutdown(connection.server.get(), SHUT_WR);
 }
@@ -404,14 +406,14 @@ void tcp_proxy::send(link& connection, direction flow) {
     }
     const ssize_t sent = ::send(connection.target(flow).get(), lane.outgoing.data(), size, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-        lane.shut = true;  // the receiver has gone
+        lane.shut = true;  // The receiver has disconnected.
         lane.outgoing.clear();
         return;
     }
-    const std::size_t gone = sent > 0 ? static_cast<std::size_t>(sent) : 0;
-    lane.full = gone < size;
-    lane.outgoing.erase(0, gone);
-    if (limit == faults_.limits.end() || (limit->left -= gone) > 0) return;
+    const std::size_t written = sent > 0 ? static_cast<std::size_t>(sent) : 0;
+    lane.full = written < size;
+    lane.outgoing.erase(0, written);
+    if (limit == faults_.limits.end() || (limit->left -= written) > 0) return;
     connection.end(limit->how);
     faults_.limits.erase(limit);
 }

@@ -1,12 +1,13 @@
-// tcp_proxy: a proxy in front of a server that fails on demand.
+// A proxy that injects network faults between a client and a server.
 //
 //     tcp_proxy proxy{server.tcp()};
 //     client redis{proxy.url()};
-//     proxy.swallow_reply("SET");                          // the server runs it, the client gets a reset instead
+//     proxy.swallow_reply("SET");  // The server executes SET, but the client sees a connection reset.
 //
-// Passes everything until a fault is set. A call returns when it is in force; what an earlier fault has begun (a delay
-// that runs) is not taken back. Connections count from 1 in the order of their arrival. Knows RESP, so that it finds
-// single commands and replies; what is not RESP (TLS) passes in the pieces in which it came. Thread-safe.
+// The proxy forwards everything until a fault is set. Each fault is in effect when its function returns, but does not
+// change delays that have already started. Connections are numbered from 1 in the order of their arrival. The proxy
+// parses RESP so that faults can target individual commands and replies, and it forwards other data, such as TLS, in
+// the chunks in which it arrives. All member functions are thread-safe.
 #pragma once
 
 #include <chrono>
@@ -24,21 +25,21 @@
 namespace tranca::testing {
 
 enum class direction { to_server, to_client };
-enum class ending { reset, close, keep_open };  // reset: RST by SO_LINGER 0;  close: FIN
+enum class ending { reset, close, keep_open };  // `reset` sends RST, and `close` sends FIN.
 
-struct delay_span {
-    milliseconds least;
-    milliseconds most;
+struct delay_range {
+    milliseconds minimum;
+    milliseconds maximum;
 
-    delay_span(milliseconds fixed) : least{fixed}, most{fixed} {}  // NOLINT: 5ms is a span
-    delay_span(milliseconds from, milliseconds to) : least{from}, most{to} {}
+    delay_range(milliseconds fixed) : minimum{fixed}, maximum{fixed} {}  // NOLINT: implicit by design
+    delay_range(milliseconds from, milliseconds to) : minimum{from}, maximum{to} {}
 };
 
-// What a fake_server sends.
+// A scripted reply of a fake_server.
 struct fake_reply {
-    std::string bytes{};  // sent as they are; empty: nothing is sent
+    std::string bytes{};  // Sent verbatim. May be empty.
     ending then{ending::keep_open};
-    milliseconds after{0};  // how long the reply takes
+    milliseconds after{0};  // The delay before the reply is sent.
 };
 using responder = std::function<fake_reply(const seen_command&)>;
 
@@ -55,51 +56,50 @@ public:
     [[nodiscard]] std::string tls_url() const { return "rediss://" + where_.text(); }
     [[nodiscard]] address where() const { return where_; }
 
-    // Ends every fault: what was kept flows, what was held goes, new connections are welcome.
+    // Removes all faults, delivers the data that they held back, and accepts connections again.
     void pass();
 
-    // Later ones never overtake earlier ones of the same connection. A span draws each delay at random, from the test
-    // seed.
-    void delay_requests(delay_span delay, command_match match = any_command());
-    void delay_replies(delay_span delay, command_match match = any_command());
+    // These delay matching messages without reordering a connection. Each delay is drawn from the range at random,
+    // using the test seed.
+    void delay_requests(delay_range delay, command_match match = any_command());
+    void delay_replies(delay_range delay, command_match match = any_command());
 
-    // Nothing gets through that way any more, not even the end of the connection; pass() delivers it late, as TCP
-    // would.
+    // Stops forwarding in one direction, including FIN and RST. pass() delivers the data late, as TCP retransmission
+    // would after a partition.
     void black_hole(direction flow, std::size_t connection = every_connection);
-    // The same, both ways, for those that come from this address (of IPv4), now and later: a partition with others on
-    // this side.
+    // Stops forwarding in both directions for all current and future connections from this IPv4 address.
     void black_hole_from(const std::string& host);
 
-    // Resets open connections on both sides; what was under way is lost.
+    // Resets both sides of all open connections, which discards the data in flight.
     void cut();
-    // Forwards `bytes` more that way, then ends the connection that sent the last of them. One shot.
+    // Forwards `bytes` more bytes in this direction, and then ends the connection that carried the last one.
     void cut_after(std::size_t bytes, direction flow, ending how = ending::reset);
 
-    // Takes away the reply to the next such command, which the server has run. One shot; wait_until_swallowed() waits.
+    // Drops the reply to the next matching command after the server has executed it, and ends the connection as given.
     void swallow_reply(command_match match = any_command(), ending how = ending::reset);
     [[nodiscard]] bool wait_until_swallowed(milliseconds limit);
 
-    // Holds back the next such request (or reply) and what follows it on that connection. A held request goes to the
-    // server on let_go() even when its client is gone meanwhile. One shot for each call.
+    // Holds back the next matching request or reply, and everything behind it on that connection. A held request
+    // reaches the server on let_go() even if its client has disconnected in the meantime.
     hold_id hold(command_match match, direction flow = direction::to_server);
     hold_id hold_reply(command_match match) { return hold(std::move(match), direction::to_client); }
     [[nodiscard]] bool wait_until_held(milliseconds limit, hold_id which = every_hold);
-    void let_go(hold_id which = every_hold);  // also disarms a hold that met nothing yet
-    void cut_held();                          // resets the connection; a held request never reaches the server
+    void let_go(hold_id which = every_hold);  // Also cancels a hold that has not matched yet.
+    void cut_held();                          // Resets the held connections and discards their messages.
 
-    // Replies arrive in pieces of `size` bytes, so that the client reads partially.
+    // Splits replies into chunks of `size` bytes, to force partial reads in the client.
     void fragment_replies(std::size_t size = 1, std::chrono::microseconds pause = std::chrono::microseconds{200});
-    // Reads at most `size` bytes of a client per pause, so that a large request is written partially.
+    // Reads up to `size` bytes from a client per `pause`, to force partial writes of large requests.
     void throttle_requests(std::size_t size, std::chrono::microseconds pause = std::chrono::microseconds{200});
 
-    void refuse_connections();  // connect() is refused
+    void refuse_connections();  // Makes connect() fail with ECONNREFUSED.
     void accept_connections();
-    void redirect(address upstream);  // for connections that come from now on
+    void redirect(address upstream);  // Affects only new connections.
 
     [[nodiscard]] std::size_t connections_seen() const;
     [[nodiscard]] std::size_t connections_open() const;
-    [[nodiscard]] std::vector<seen_command> commands() const;              // in the order of their arrival
-    [[nodiscard]] std::size_t commands(const command_match& match) const;  // how many
+    [[nodiscard]] std::vector<seen_command> commands() const;              // Lists the commands in order of arrival.
+    [[nodiscard]] std::size_t commands(const command_match& match) const;  // Counts the matching commands.
     void forget_commands();
 
 protected:
@@ -111,21 +111,21 @@ private:
     struct link;
     struct delay_rule {
         direction flow;
-        delay_span span;
+        delay_range span;
         command_match match;
     };
     struct hold_rule {
         hold_id id;
         direction flow;
         command_match match;
-        std::size_t connection{0};  // that met it; 0: none yet
+        std::size_t connection{0};  // The connection on which the rule matched, or 0 if it has not yet.
     };
     struct byte_limit {
         direction flow;
         std::size_t left;
         ending how;
     };
-    struct pace {
+    struct rate_limit {
         std::size_t size;
         std::chrono::microseconds pause;
     };
@@ -134,9 +134,9 @@ private:
         std::vector<hold_rule> holds;
         std::vector<std::pair<command_match, ending>> swallows;
         std::vector<std::function<bool(const link&, direction)>> black_holes;
-        std::deque<byte_limit> limits;  // the first one of each direction is in force
-        std::optional<pace> fragments;
-        std::optional<pace> throttle;
+        std::deque<byte_limit> limits;  // Only the first limit for each direction is active.
+        std::optional<rate_limit> fragments;
+        std::optional<rate_limit> throttle;
     };
 
     // Only the proxy's thread calls these functions and changes the members.
@@ -158,7 +158,7 @@ private:
     address upstream_;
     responder responder_;
     fake_reply greeting_;
-    temporary_directory home_;  // of the Unix socket
+    temporary_directory home_;  // Contains the Unix socket.
     const address where_;
     unique_fd listener_{listen_on(where_)};
     std::list<link> connections_;
@@ -167,7 +167,7 @@ private:
     std::size_t connections_seen_{0};
     hold_id last_hold_{0};
     std::mt19937_64 random_{seed("tcp_proxy")};
-    mutable poll_thread thread_;  // the last member: it uses all the others
+    mutable poll_thread thread_;  // Declared last because the thread uses all other members.
 };
 
 }  // namespace tranca::testing

@@ -1,9 +1,9 @@
-// temporary_directory: a fresh directory that is removed with the object.
+// Creates an empty directory, and removes it with its contents on destruction.
 //
 //     const temporary_directory home;
-//     write_file(home / "settings");
+//     std::ofstream{home / "settings"} << "port 7001\n";
 //
-// Short path, fit for Unix sockets. A forked copy of the test process removes nothing.
+// The path is short enough for Unix sockets. The destructor does nothing in a forked child.
 #pragma once
 
 #include <stdlib.h>
@@ -32,7 +32,7 @@ public:
 private:
     static std::filesystem::path make() {
         std::filesystem::path parent = std::filesystem::temp_directory_path();
-        if (parent.native().size() > 60) parent = "/tmp";  // a Unix socket path ends at 107 bytes
+        if (parent.native().size() > 60) parent = "/tmp";  // Unix socket paths are limited to 107 bytes.
         std::string name = (parent / "tranca-XXXXXX").native();
         if (::mkdtemp(name.data()) == nullptr)
             throw std::system_error{errno, std::generic_category(), "mkdtemp " + name};

@@ -1,17 +1,17 @@
-// The main() of every test binary: prints the seed, then runs the tests. Changes no signal action and no global
-// setting.
+// The default main() of the test binaries. It deliberately leaves signal actions and other process-wide settings
+// alone, so that the library is tested with the defaults that an application has.
 #include <gmock/gmock.h>
 
 #include <iostream>
 
 #include "support/seed.hpp"
 
-// Tests fork children that start threads; under the thread sanitizer that is refused unless one asks for it.
-extern "C" const char* __tsan_default_options() { return "die_after_fork=0"; }  // NOLINT: the sanitizer's own name
+// Some tests start threads in forked children, which ThreadSanitizer treats as fatal by default.
+extern "C" const char* __tsan_default_options() { return "die_after_fork=0"; }  // NOLINT: a sanitizer hook
 
 int main(int argc, char** argv) {
     ::testing::InitGoogleMock(&argc, argv);
     if (!::testing::GTEST_FLAG(list_tests))
-        std::cout << "seed " << tranca::testing::seed() << " (TRANCA_TEST_SEED repeats it)" << std::endl;
+        std::cout << "seed " << tranca::testing::seed() << " (set TRANCA_TEST_SEED to reproduce)" << std::endl;
     return RUN_ALL_TESTS();
 }

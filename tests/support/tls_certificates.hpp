@@ -1,10 +1,10 @@
-// tls_certificates: a CA, a server and a client certificate made on the spot, and a CA that signed none of them.
+// Generates a CA, server and client certificates signed by it, and a second, unrelated CA.
 //
-//     const tls_certificates certificates;                        // some 50 ms, by the openssl program
+//     const tls_certificates certificates;  // Runs openssl, which takes about 50 ms.
 //     redis_server server{{.tls = &certificates}};
 //     client redis{server.tls_url() + "?ca_file=" + certificates.ca().string()};
 //
-// EC keys; the server's names are localhost and 127.0.0.1.
+// The server certificate is valid for localhost and 127.0.0.1.
 #pragma once
 
 #include <filesystem>
@@ -22,8 +22,8 @@ namespace tranca::testing {
 class tls_certificates {
 public:
     tls_certificates() {
-        make_authority("ca");
-        make_authority("unrelated");
+        make_ca("ca");
+        make_ca("unrelated");
         sign("server", "subjectAltName=DNS:localhost,IP:127.0.0.1\nextendedKeyUsage=serverAuth\n");
         sign("client", "extendedKeyUsage=clientAuth\n");
     }
@@ -36,7 +36,7 @@ public:
     [[nodiscard]] std::filesystem::path client_key() const { return home_ / "client.key"; }
 
 private:
-    void make_authority(const std::string& name) const {
+    void make_ca(const std::string& name) const {
         openssl({"req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30",
                  "-subj", "/CN=" + name, "-keyout", home_ / (name + ".key"), "-out", home_ / (name + ".crt")});
     }
@@ -64,13 +64,13 @@ private:
     temporary_directory home_;
 };
 
-// Options of a URL that trust only the system's authorities. Reading them takes long on a busy machine.
-inline constexpr const char* system_authorities = "?connect_timeout=20s";
+// URL options for a client that uses the system's trust store, which can be slow to load on a busy machine.
+inline constexpr const char* system_ca_options = "?connect_timeout=20s";
 
-// The certificates of this test binary, made at the first call.
+// Returns the certificates that all tests in a binary share, generating them on first use.
 [[nodiscard]] inline const tls_certificates& certificates() {
-    static const tls_certificates made;
-    return made;
+    static const tls_certificates instance;
+    return instance;
 }
 
 }  // namespace tranca::testing

@@ -1,4 +1,4 @@
-// The base of the tests of the command `tranca`.
+// The fixture for tests of the CLI.
 #pragma once
 
 namespace tranca::testing {
@@ -17,7 +17,7 @@ protected:
     }
     exit_status run(const words& arguments) { return start(arguments).wait(60s).value_or(ended_with(-1)); }
 
-    /// What was printed since the last call.
+    /// Returns the output that was printed since the previous call.
     [[nodiscard]] std::string output() {
         std::ifstream file{home / "output"};
         const std::string all{std::istreambuf_iterator<char>{file}, {}};
@@ -26,8 +26,9 @@ protected:
         return fresh;
     }
 
-    /// Prints "overlap" if another one runs at the same time. Ignores SIGTERM.
-    [[nodiscard]] words alone(const std::string& name, const std::string& work) const {
+    /// Returns a command that runs `work` and ignores SIGTERM. It prints "overlap" if another command with the same
+    /// `name` is still running.
+    [[nodiscard]] words overlap_detector(const std::string& name, const std::string& work) const {
         const auto file = (home / name).native();
         return {"sh", "-c", "trap '' TERM; exec 9>" + file + "; flock -n 9 || echo overlap; " + work};
     }
@@ -38,7 +39,7 @@ protected:
         return options;
     }
 
-    /// Runs a bash script in `home` and in a new process group. `tranca` in it uses the test's server.
+    /// Runs a bash script in `home`, in a new process group. Calls to `tranca` in the script use the test's server.
     [[nodiscard]] process start_script(const std::string& script) {
         const auto path = std::filesystem::path{TRANCA_TOOL}.parent_path().native() + ":" + std::getenv("PATH");
         return process::start(

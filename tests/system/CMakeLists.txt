@@ -1,4 +1,4 @@
-# The library among other programs. Each shard starts a Cluster or sentinels of its own, so these have their own programs.
+# System tests. The Cluster and Sentinel tests are separate executables because each shard starts its own deployment.
 tranca_add_tests(cluster_test cluster_*_test.cpp SHARDS 5 REAL_TIME PROPERTIES PROCESSORS 2)
 target_link_libraries(cluster_test PRIVATE contract_fixtures)
 
@@ -10,7 +10,7 @@ list(FILTER other_tests EXCLUDE REGEX "^(cluster|sentinel|libc|tool)_")
 tranca_add_tests(system_test ${other_tests} REAL_TIME)
 target_compile_definitions(system_test PRIVATE TRANCA_FORMAT_CLIENT="${CMAKE_CURRENT_SOURCE_DIR}/format_client.py")
 
-# The thread sanitizer replaces the same functions of the C library.
+# These tests interpose C library functions that ThreadSanitizer also intercepts.
 if(NOT TRANCA_SANITIZE STREQUAL "thread")
   tranca_add_tests(libc_test libc_*_test.cpp SHARDS 3 REAL_TIME)
   target_link_libraries(libc_test PRIVATE ${CMAKE_DL_LIBS})

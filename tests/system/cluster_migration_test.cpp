@@ -1,4 +1,4 @@
-// Slots that move while their locks are held, waited for, renewed and released.
+// Tests hash slot migration while locks in that slot are held, waited for, renewed and released.
 #include <tranca/detail/protocol/scripts.hpp>
 #include <tranca/detail/runtime/client_state.hpp>
 
@@ -12,21 +12,21 @@ class ClusterMigration : public slot_fixture {
 protected:
     ClusterMigration() : slot_fixture{5} {}
 
-    /// With clients at work in each half-way state.
+    /// Migrates the slot, pausing in each intermediate state so that the clients encounter it.
     void move_slowly() {
         auto& source = owner_of(name);
-        auto& target = another_than(source);
-        const auto let_them_meet_it = [&] {
-            const auto sent_away = [&] { return set.error_count("ASK") + set.error_count("TRYAGAIN"); };
-            const auto before = sent_away();
-            static_cast<void>(eventually(150ms, [&] { return sent_away() > before + 8; }));
+        auto& target = master_other_than(source);
+        const auto wait_for_redirects = [&] {
+            const auto redirect_count = [&] { return set.error_count("ASK") + set.error_count("TRYAGAIN"); };
+            const auto before = redirect_count();
+            static_cast<void>(eventually(150ms, [&] { return redirect_count() > before + 8; }));
         };
         set.begin_move(slot, source, target);
-        let_them_meet_it();
+        wait_for_redirects();
         set.move_keys(slot, source, target, "lock:" + name);
-        let_them_meet_it();
+        wait_for_redirects();
         set.move_keys(slot, source, target);
-        let_them_meet_it();
+        wait_for_redirects();
         set.end_move(slot, source, target);
     }
 
@@ -40,7 +40,7 @@ TEST_F(ClusterMigration, HoldersSurvive) {
     auto permit = permits.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
-    EXPECT_TRUE(is_renewed(held) && is_renewed(permit));  // half-way, by ASK
+    EXPECT_TRUE(is_renewed(held) && is_renewed(permit));  // through ASK redirects
     EXPECT_EQ(set.error_count("MOVED"), 0);
     set.end_move(slot, *from, *to);
     EXPECT_TRUE(is_renewed(held) && is_renewed(permit));
@@ -76,7 +76,7 @@ TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
     std::jthread waiter{[&] { next = mutex{other, name, {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
     ASSERT_TRUE(eventually(10s, [&] { return has_a_waiter(*from); }));
     set.move_slot(slot, set.index_of(*to));
-    EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(*to); }));  // at the latest when it has slept for 3 s
+    EXPECT_TRUE(eventually(10s, [&] { return has_a_waiter(*to); }));  // the waiter retries within 3 s
     EXPECT_FALSE(next);
     EXPECT_EQ(held.release(), release_result::released);
     waiter.join();
@@ -84,8 +84,8 @@ TEST_F(ClusterMigration, WaiterAtTheOldNodeSurvives) {
     EXPECT_GT(next.fence(), held.fence());
 }
 
-// The new node refuses its script, since the keys of the queue exist on neither node yet.
-TEST_F(ClusterMigration, WaiterCanBeStoppedMidway) {
+// The new node rejects the waiter's script with TRYAGAIN, because the queue's keys do not exist on either node yet.
+TEST_F(ClusterMigration, WaiterCanBeCanceledMidway) {
     auto held = mutex{redis, name, {.lease = {.ttl = 60s}}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
@@ -100,16 +100,16 @@ TEST_F(ClusterMigration, WaiterCanBeStoppedMidway) {
     stop.request_stop();
     waiter.join();
     EXPECT_LT(since_request.elapsed(), 1s);
-    EXPECT_TRUE(!failure || failure->in_doubt());  // what it may have left there cannot be released half-way
+    EXPECT_TRUE(!failure || failure->in_doubt());  // the cleanup release cannot run during the migration
     set.end_move(slot, *from, *to);
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(mutex(other, name).try_acquire_for(10s));
 }
 
-// The keys of a lock are here and there, which no script can use. Nobody hammers on the nodes meanwhile.
+// No script can run while the keys of a lock are split between two nodes, and the client must back off meanwhile.
 TEST_F(ClusterMigration, ReleaseIsUnknownMidwayAndSucceedsAfterwards) {
-    const client hasty{set.url() + short_timeouts};
-    auto held = mutex{hasty, name, {.lease = {.ttl = 60s}}}.acquire();
+    const client short_timeout_client{set.url() + short_timeouts};
+    auto held = mutex{short_timeout_client, name, {.lease = {.ttl = 60s}}}.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to, "lock:" + name);
     const auto before = set.error_count("TRYAGAIN");
@@ -126,10 +126,10 @@ TEST_F(ClusterMigration, ReleaseIsUnknownMidwayAndSucceedsAfterwards) {
 
 class RepeatedMigration : public ClusterMigration, public ::testing::WithParamInterface<std::string> {};
 INSTANTIATE_TEST_SUITE_P(, RepeatedMigration, ::testing::Values("mutex", "unfenced", "semaphore"),
-                         [](const auto& shown) { return shown.param; });
+                         [](const auto& test_case) { return test_case.param; });
 
-TEST_P(RepeatedMigration, KeepsExclusion) {
-    const std::map<std::string, contenders::taking> primitives{
+TEST_P(RepeatedMigration, PreservesMutualExclusion) {
+    const std::map<std::string, contenders::acquire_function> primitives{
         {"mutex", [&](const client& own) { return mutex(own, name).try_acquire_for(60s); }},
         {"unfenced",
          [&](const client& own) { return mutex(own, name, {.fencing = fencing::off}).try_acquire_for(60s); }},
@@ -157,49 +157,49 @@ TEST_F(ClusterMigration, FairLockWithAWaiterCanBeReleased) {
     set.end_move(slot, *from, *to);
 }
 
-// The release gets MOVED or ASK. The try is written behind it, and must stay there.
-TEST_F(ClusterMigration, TryAfterOwnReleaseSucceedsDespiteARedirect) {
+// The release gets MOVED or ASK, and the acquire that is pipelined behind it must not overtake it.
+TEST_F(ClusterMigration, TryAcquireSucceedsAfterOwnRedirectedRelease) {
     for (const bool is_moved : {true, false}) {
         const mutex lock{redis, name, {.lease = {.ttl = 60s}}};
         auto held = lock.acquire();
         auto& source = owner_of(name);
-        auto& target = another_than(source);
+        auto& target = master_other_than(source);
         set.begin_move(slot, source, target);
         set.move_keys(slot, source, target);
         if (is_moved) set.end_move(slot, source, target);
         { const async::guard released_in_background{std::move(held)}; }
         guard next;
         const auto failure = thrown_by([&] { next = lock.try_acquire(); });
-        // In the middle of a migration Redis may refuse both, but the try must not find the lock busy.
+        // Redis may reject both requests during a migration, but try_acquire() must not report the lock as busy.
         EXPECT_TRUE(next || (failure && failure->reason() == errc::try_again && !is_moved)) << is_moved;
         if (!is_moved) set.end_move(slot, source, target);
     }
 }
 
 // The client learns the new node from another request, while the old one has not yet answered the release.
-TEST_F(ClusterMigration, TryWaitsForOwnReleaseThatIsStillAtTheOldNode) {
-    const client patient{set.url() + "?command_timeout=30s"};
-    const mutex lock{patient, name, {.lease = {.ttl = 60s}}};
+TEST_F(ClusterMigration, TryAcquireWaitsForOwnReleaseOnTheOldNode) {
+    const client with_long_timeout{set.url() + "?command_timeout=30s"};
+    const mutex lock{with_long_timeout, name, {.lease = {.ttl = 60s}}};
     async::guard held{lock.acquire()};
     set.move_slot(slot, set.index_of(*to));
-    auto silence = frozen(*from);
+    auto freeze_fault = frozen(*from);
     held.release();
     EXPECT_TRUE(throughout(500ms, [&] { return to->must({"EXISTS", "lock:" + name}).integer == 1; }));
-    auto& servers = state_of(patient)->transport().servers();
+    auto& servers = state_of(with_long_timeout)->transport().servers();
     servers.on_moved({redirect::kinds::moved, slot, {servers.known(slot).host, to->port()}}, clock::now());
-    const auto thawing = call_after(1s, [&] { silence.end(); });
+    const auto resumer = call_after(1s, [&] { freeze_fault.end(); });
     EXPECT_TRUE(lock.try_acquire());
 }
 
 // The redirect arrives after the waiter has given up.
-TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectForAnEndedToken) {
-    const client patient{set.url() + "?command_timeout=30s"};
-    const semaphore permits{patient, name, 1, {.lease = {.ttl = 60s}}};
+TEST_F(ClusterMigration, OnlyTheReleaseFollowsARedirectAfterCancellation) {
+    const client with_long_timeout{set.url() + "?command_timeout=30s"};
+    const semaphore permits{with_long_timeout, name, 1, {.lease = {.ttl = 60s}}};
     permits.acquire().release();
     set.move_slot(slot, set.index_of(*to));
     monitor_reader monitor{*to};
     {
-        const fault silence = frozen(*from);
+        const fault freeze_fault = frozen(*from);
         std::stop_source stop;
         const auto stopper = call_after(500ms, [&] { stop.request_stop(); });
         EXPECT_TRUE(permits.try_acquire_for(60s, stop.get_token()).empty());
@@ -225,8 +225,8 @@ TEST_F(ClusterMigration, PermitIsRenewedWhileOnlyItsOwnKeyHasMoved) {
     set.end_move(slot, *from, *to);
 }
 
-// Its ticket names a channel of the old node.
-TEST_F(ClusterMigration, WaiterKeepsItsTurn) {
+// After the migration, the waiter's ticket still names a channel on the old node.
+TEST_F(ClusterMigration, WaiterKeepsItsQueuePosition) {
     const mutex_options fair{.lease = {.ttl = 60s}, .fairness = fairness::strict};
     auto held = mutex{redis, name, fair}.acquire();
     auto next = std::async(std::launch::async, [&] {

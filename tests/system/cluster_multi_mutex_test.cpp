@@ -1,4 +1,4 @@
-// Names in several hash slots of a Cluster: one at each of its nodes.
+// Tests a multi_mutex that has one lock on each master of a Cluster.
 
 #include <tranca/detail/protocol/fence.hpp>
 #include <tranca/detail/topology/slot_map.hpp>
@@ -13,12 +13,12 @@ namespace {
 class Slots : public cluster_fixture {
 protected:
     [[nodiscard]] acquirable all(const lease_options& lease = {.ttl = 30s}) { return lock_on(redis, wanted, lease); }
-    [[nodiscard]] acquirable others(const names& some) const { return lock_on(stranger, some); }
-    [[nodiscard]] bool is_there(const std::string& name) { return owner_of(name).raw().exists("lock:" + name) == 1; }
-    /// Soon: what an attempt in vain had taken is released in the background.
+    [[nodiscard]] acquirable others(const names& some) const { return lock_on(other_client, some); }
+    [[nodiscard]] bool is_locked(const std::string& name) { return owner_of(name).raw().exists("lock:" + name) == 1; }
+    /// Waits for the locks to become free, because a failed attempt releases them in the background.
     [[nodiscard]] bool are_free(const names& some) {
         return eventually(generous_timeout,
-                          [&] { return std::ranges::none_of(some, [&](auto& name) { return is_there(name); }); });
+                          [&] { return std::ranges::none_of(some, [&](auto& name) { return is_locked(name); }); });
     }
 
     [[nodiscard]] names without(const std::string& name) const {
@@ -28,11 +28,11 @@ protected:
     }
 
     client redis{url};
-    client stranger{url};
+    client other_client{url};
     const names wanted{name_at(0), name_at(1), name_at(2)};
 };
 
-TEST_F(Slots, AreTakenAllOrNoneWithAFenceForEachName) {
+TEST_F(Slots, AreAcquiredAllOrNoneWithAFencingTokenEach) {
     std::map<std::string, std::uint64_t> last;
     for (const auto& busy : wanted) {
         const auto held = others({busy}).acquire();
@@ -41,7 +41,7 @@ TEST_F(Slots, AreTakenAllOrNoneWithAFenceForEachName) {
         EXPECT_TRUE(all().try_acquire_for(20ms).empty());
         EXPECT_TRUE(are_free(without(busy)));
     }
-    // The clock of one node is ahead.
+    // Simulate a node whose clock is ahead.
     const auto id = fence_id(1h);
     owner_of(wanted[1]).must({"XADD", helper_key("lock:" + wanted[1], "fences"), id, "f", "1"});
     last[wanted[1]] = fence_of(id);
@@ -66,7 +66,7 @@ TEST_F(Slots, AreWaitedForWithoutHoldingLaterNames) {
         std::erase_if(later, [&](const std::string& name) { return name <= busy; });
         EXPECT_TRUE(are_free(later));
         held.release();
-        EXPECT_TRUE(waiter.done_within(1500ms)) << "it was not woken";
+        EXPECT_TRUE(waiter.done_within(1500ms)) << "the waiter was not woken";
         EXPECT_TRUE(got);
     }
 }
@@ -103,7 +103,7 @@ TEST_F(Slots, FrozenNodeDoesNotBlockTheReleaseOfOtherNames) {
     EXPECT_TRUE(all().try_acquire());
 }
 
-TEST_F(Slots, InAnyOrderOfNamesNeverDeadlock) {
+TEST_F(Slots, NeverDeadlockRegardlessOfNameOrder) {
     constexpr std::uint64_t rounds = 40;
     critical_section section{set.server(0)};
     const auto work = [&](std::size_t one, std::size_t other) {

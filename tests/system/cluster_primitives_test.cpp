@@ -1,4 +1,4 @@
-// Every primitive, with names that live at every node.
+// Tests every primitive on every master of a Cluster.
 #include <tranca/detail/runtime/client_state.hpp>
 
 #include "contract/primitives.hpp"
@@ -54,29 +54,29 @@ TEST_F(ClusterPrimitives, AreFoundAtEveryNode) {
     EXPECT_EQ(held.front().release(), release_result::expired);
 }
 
-// Silent for less than it takes to be called dead.
-TEST_F(ClusterPrimitives, AreRenewedThoughOneNodeIsSilent) {
-    const client patient{set.url() + "?command_timeout=3s"};
+// The node is frozen for less than the node timeout, so there is no failover.
+TEST_F(ClusterPrimitives, AreRenewedWhileOneNodeIsUnresponsive) {
+    const client with_long_timeout{set.url() + "?command_timeout=3s"};
     std::vector<guard> held;
     for (std::size_t node = 0; node < cluster_set::masters; ++node)
-        held.push_back(mutex{patient, name_at(node), {.lease = renewed_often}}.acquire());
+        held.push_back(mutex{with_long_timeout, name_at(node), {.lease = renewed_often}}.acquire());
     {
-        const auto silence = frozen(owner_of(name_at(0)));
+        const auto freeze_fault = frozen(owner_of(name_at(0)));
         EXPECT_TRUE(is_renewed(held[1]));
         EXPECT_TRUE(is_renewed(held[2]));
     }
     EXPECT_TRUE(is_renewed(held[0]));
 }
 
-// Without any reply the wait ends in time, with an error and not with "busy".
-TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
-    const client hasty{set.url() + short_timeouts};
-    const mutex lock{hasty, name_at(0), {.lease = {.ttl = 60s}}};
+// A wait that never gets a reply must end on time, and must throw instead of reporting the lock as busy.
+TEST_F(ClusterPrimitives, TimeOutIfAllNodesAreUnresponsive) {
+    const client short_timeout_client{set.url() + short_timeouts};
+    const mutex lock{short_timeout_client, name_at(0), {.lease = {.ttl = 60s}}};
     EXPECT_TRUE(lock.try_acquire());
     {
-        std::vector<fault> silence;
+        std::vector<fault> freeze_fault;
         for (std::size_t i = 0; i < cluster_set::size; ++i)
-            silence.push_back(frozen(set.server(i)));
+            freeze_fault.push_back(frozen(set.server(i)));
         const stopwatch since_start;
         const auto failure = thrown_by([&] { return lock.try_acquire_for(700ms); });
         EXPECT_TRUE(failure && failure->in_doubt());
@@ -87,7 +87,7 @@ TEST_F(ClusterPrimitives, FailInTimeIfAllNodesAreSilent) {
     EXPECT_TRUE(lock.try_acquire_for(20s));
 }
 
-// The parent's threads lock the router, make it search, and use the transport.
+// The process forks while other threads are locking the router, refreshing the slot map and using the transport.
 TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
     std::vector<std::string> names;
@@ -112,7 +112,7 @@ TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
         busy_with([&] { static_cast<void>(mutex(redis, names[0] + "parent").try_acquire()); });
         for (int i = 0; i < 10; ++i) {
             child_process child{[&] {
-                EXPECT_TRUE(redis.server("lock:" + names[0]).host.empty());  // it has no map yet
+                EXPECT_TRUE(redis.server("lock:" + names[0]).host.empty());  // the child has no slot map yet
                 held.clear();
                 for (const auto& name : names) {
                     EXPECT_TRUE(mutex(redis, name).try_acquire().empty());
@@ -128,8 +128,9 @@ TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
     }
 }
 
-// PUBLISH reaches all nodes, but NUMSUB counts on one. With one channel each notice would arrive several times.
-TEST_F(ClusterPrimitives, ClientSubscribesAtEachNodeWithAnotherChannel) {
+// NUMSUB counts only local subscribers, so the client subscribes on every node. PUBLISH reaches all nodes, so a shared
+// channel name would deliver each notification several times.
+TEST_F(ClusterPrimitives, ClientUsesADifferentChannelOnEachNode) {
     std::vector<std::jthread> waiters;
     std::vector<guard> held;
     std::set<std::string> channels;

@@ -1,4 +1,4 @@
-// Cluster nodes are replaced, reached through other addresses, or lose their address to another Cluster.
+// Tests Cluster nodes that are replaced, are reached through other addresses, or lose their address to another Cluster.
 #include "support/cluster_fixture.hpp"
 #include "support/contenders.hpp"
 
@@ -64,13 +64,14 @@ TEST_F(ClusterAddresses, NodeOfAnotherClusterIsNeverUsed) {
         cluster->set_user("restricted", "secret", "+@all -cluster +cluster|slots");
     redis_server standalone;
     standalone.must({"ACL", "SETUSER", "restricted", "on", ">secret", "~*", "+@all"});
-    for (auto* const stranger : {&foreign.owner_of(slot), &standalone})
+    for (auto* const foreign_node : {&foreign.owner_of(slot), &standalone})
         for (const auto* const login : {"", "restricted:secret@"}) {
-            const client redis{set.url(login) + "?address_map=" + from->tcp().text() + "=" + stranger->tcp().text()};
+            const client redis{set.url(login) + "?address_map=" + from->tcp().text() + "=" +
+                               foreign_node->tcp().text()};
             EXPECT_TRUE(fails_with(errc::connect_failed, "no longer belongs", [&] {
                 return mutex{redis, name}.try_acquire();
             })) << login;
-            EXPECT_EQ(stranger->raw().dbsize(), 0);
+            EXPECT_EQ(foreign_node->raw().dbsize(), 0);
             EXPECT_TRUE(mutex(redis, name_at(1)).try_acquire());
         }
 }

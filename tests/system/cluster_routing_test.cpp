@@ -1,4 +1,4 @@
-// Commands go to the node of their key, even after its hash slot moves, with few redirects and slot map requests.
+// Tests that commands reach the node that owns their key, with few redirects and slot map requests even if slots move.
 #include "support/cluster_fixture.hpp"
 
 namespace tranca::testing {
@@ -16,7 +16,7 @@ TEST_F(ClusterRouting, SendsToTheNodeOfTheKeyAndReusesConnections) {
     for (int i = 0; i < 16; ++i)
         threads.emplace_back([&] { redis.command("SET", name, "1"); });
     threads.clear();
-    EXPECT_EQ(seed_node.commands(text_like("CLUSTER SLOTS")), 1U);  // by one thread for all
+    EXPECT_EQ(seed_node.commands(text_like("CLUSTER SLOTS")), 1U);  // the threads share one request
     for (int i = 0; i < 10; ++i)
         for (std::size_t node = 0; node < cluster_set::masters; ++node) {
             const auto key = name_at(node, i);
@@ -31,13 +31,13 @@ TEST_F(ClusterRouting, SendsToTheNodeOfTheKeyAndReusesConnections) {
 
 TEST_F(ClusterRouting, StartsFromAnySeed) {
     for (std::size_t seed = 0; seed < cluster_set::size; ++seed) {
-        client narrow{"redis-cluster://127.0.0.1:" + std::to_string(free_port()) + "," + set.server(seed).tcp().text()};
+        client seeded{"redis-cluster://127.0.0.1:" + std::to_string(free_port()) + "," + set.server(seed).tcp().text()};
         for (std::size_t node = 0; node < cluster_set::masters; ++node)
-            EXPECT_EQ(narrow.command("SET", name_at(node), "1").text(), "OK") << seed << " " << node;
+            EXPECT_EQ(seeded.command("SET", name_at(node), "1").text(), "OK") << seed << " " << node;
     }
 }
 
-// Each takes half of the time limit, as a TLS handshake with another continent may.
+// Each seed takes half of the timeout to reply, as a TLS handshake with another continent might.
 TEST_F(ClusterRouting, StartsFromDistantSeeds) {
     std::list<tcp_proxy> seeds;
     endpoint where{.connect_timeout = 6s, .command_timeout = 6s, .servers = endpoint::deployment::cluster};
@@ -49,15 +49,15 @@ TEST_F(ClusterRouting, StartsFromDistantSeeds) {
     EXPECT_TRUE(multi_mutex(distant, {name_at(0), name_at(1)}).try_acquire());
 }
 
-TEST_F(ClusterRouting, LearnsOfManySlotsThatMovedByOneRedirect) {
+TEST_F(ClusterRouting, RefreshesTheWholeSlotMapAfterOneRedirect) {
     std::vector<std::string> names;
     for (int salt = 0; salt < 20; ++salt)
         names.push_back(name_at(0, salt));
     redis.command("SET", names[0], "1");
     for (const auto& moved : names)
         set.move_slot(hash_slot(moved), set.index_of(*to));
-    std::this_thread::sleep_for(50ms);  // a client reads the slot map at most so often
-    // The first redirect starts a search for the whole map, in the background.
+    std::this_thread::sleep_for(50ms);  // the minimum interval between slot map refreshes
+    // The first redirect triggers a background refresh of the whole slot map.
     EXPECT_TRUE(eventually(generous_timeout, [&] {
         redis.command("SET", names.front(), "1");
         return redis.server(names.back()).port == to->port();
@@ -81,29 +81,29 @@ TEST_F(ClusterRouting, FollowsAMigratingSlot) {
         EXPECT_EQ(redis.command("GET", gone).text(), "gone");
         EXPECT_EQ(redis.command("GET", here).text(), "here");
     }
-    EXPECT_EQ(set.error_count("ASK"), 5);  // the map stays as it is
+    EXPECT_EQ(set.error_count("ASK"), 5);  // ASK does not update the slot map
     to->must({"SCRIPT", "FLUSH"});
-    EXPECT_FALSE(fenced_write(redis, gone + "too", 4, "four"));  // the next node is sent the script, too
-    // No command sees keys that are apart, until they are together.
+    EXPECT_FALSE(fenced_write(redis, gone + "too", 4, "four"));  // the script is loaded on the target node too
+    // A multi-key command fails while its keys are on different nodes.
     EXPECT_TRUE(fails_with(errc::try_again, [&] { redis.command("MGET", here, gone); }));
     const auto before = set.error_count("TRYAGAIN");
-    EXPECT_GT(before, 2) << "it is repeated until command_timeout";
-    client patient{set.url() + "?command_timeout=60s"};
-    std::jthread asker{[&] { EXPECT_EQ(patient.command("MGET", here, gone)[1].text(), "gone"); }};
+    EXPECT_GT(before, 2) << "the command should be retried until command_timeout";
+    client with_long_timeout{set.url() + "?command_timeout=60s"};
+    std::jthread requester{[&] { EXPECT_EQ(with_long_timeout.command("MGET", here, gone)[1].text(), "gone"); }};
     EXPECT_TRUE(eventually(generous_timeout, [&] { return set.error_count("TRYAGAIN") > before + 2; }));
     set.end_move(slot, *from, *to);
-    asker.join();
+    requester.join();
     EXPECT_EQ(redis.command("GET", here).text(), "here");
     EXPECT_EQ(redis.server(name).port, to->port());
 }
 
-// What was tried at one node says nothing of another one: what cannot be released there is not taken.
-TEST_F(ClusterRouting, ChecksRightsAtEachNode) {
+// ACLs can differ between nodes, and a client must not acquire a lock on a node where it could not release it.
+TEST_F(ClusterRouting, ChecksPermissionsOnEachNode) {
     set.set_user("worker", "secret",
                  "+cluster|slots +asking +eval +evalsha +set +xadd +get +mget +del +time +pttl +pexpire +zrange +hdel");
-    const client narrow{set.url("worker:secret@")};
-    const mutex lock{narrow, name, {.lease = renewed_often}};
-    EXPECT_TRUE(mutex(narrow, name_at(1)).try_acquire());
+    const client restricted{set.url("worker:secret@")};
+    const mutex lock{restricted, name, {.lease = renewed_often}};
+    EXPECT_TRUE(mutex(restricted, name_at(1)).try_acquire());
     from->must({"ACL", "SETUSER", "worker", "-del"});
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return lock.try_acquire(); }));
     EXPECT_EQ(from->raw().exists("lock:" + name), 0);
@@ -123,12 +123,12 @@ TEST_F(ClusterRouting, ReplacesCredentialsOnEveryNode) {
     for (const auto* user : {"early", "late"})
         set.set_user(user, "token", "+@all");
     const auto is_late = std::make_shared<std::atomic<bool>>();
-    const auto ask = [is_late] {
+    const auto provider = [is_late] {
         if (*is_late) return credentials{.user = "late", .password = "token"};
         return credentials{
             .user = "early", .password = "token", .expires_at = std::chrono::system_clock::now() + 300ms};
     };
-    const client rotating{url, {.credentials = ask}};
+    const client rotating{url, {.credentials = provider}};
     auto held = multi_mutex(rotating, {name_at(0), name_at(1), name_at(2)}).acquire();
     *is_late = true;
     for (const auto index : set.master_indices()) {
@@ -142,9 +142,9 @@ TEST_F(ClusterRouting, ReplacesCredentialsOnEveryNode) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(ClusterRouting, PlainUrlIsReportedAtOnceWithTheRightScheme) {
+TEST_F(ClusterRouting, StandaloneUrlFailsFastAndSuggestsTheClusterScheme) {
     auto& owner = set.owner_of(hash_slot("lock:a"));
-    client plain{another_than(owner).url()};
+    client plain{master_other_than(owner).url()};
     const auto names_scheme = [](const auto& body) { return fails_with(errc::server, "redis-cluster://", body); };
     const stopwatch since_start;
     EXPECT_TRUE(names_scheme([&] { return mutex(plain, "a").try_acquire_for(generous_timeout); }));
@@ -155,9 +155,9 @@ TEST_F(ClusterRouting, PlainUrlIsReportedAtOnceWithTheRightScheme) {
     EXPECT_EQ(owner.raw().dbsize(), 0);
 }
 
-TEST(ClusterRefusal, StandaloneServerIsAPermanentError) {
-    redis_server alone;
-    const client redis{"redis-cluster://" + alone.tcp().text()};
+TEST(ClusterUrl, StandaloneServerIsAPermanentError) {
+    redis_server standalone;
+    const client redis{"redis-cluster://" + standalone.tcp().text()};
     const stopwatch since;
     const auto failure = error_of([&] { return mutex{redis, "a"}.try_acquire_for(60s); });
     EXPECT_LT(since.elapsed(), 20s);
@@ -165,7 +165,7 @@ TEST(ClusterRefusal, StandaloneServerIsAPermanentError) {
     EXPECT_THAT(failure.text(), HasSubstr("not a Cluster node"));
 }
 
-TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
+TEST(ClusterDiscovery, EndsAtTheDeadlineOfItsCaller) {
     std::vector<std::unique_ptr<fake_server>> frozen;
     endpoint where{.connect_timeout = 2s, .servers = endpoint::deployment::cluster};
     for (int i = 0; i < 6; ++i) {
@@ -175,10 +175,10 @@ TEST(ClusterSearch, EndsAtTheDeadlineOfItsCaller) {
     const client redis{where};
     const stopwatch since;
     EXPECT_TRUE(thrown_by([&] { return mutex{redis, "a"}.try_acquire_for(100ms); }));
-    EXPECT_LT(since.elapsed(), 3s);  // six times a second otherwise
+    EXPECT_LT(since.elapsed(), 3s);  // trying all six seeds would take longer
 }
 
-/// Serves all slots, and replies `word` to everything else.
+/// A fake node that assigns all slots to one owner and answers other commands with a fixed reply.
 class ClusterBadReplies : public ::testing::Test {
 protected:
     void reply_with(const std::string& word, std::uint16_t owner) {
@@ -186,8 +186,8 @@ protected:
         server.reply_with(
             after_handshake([=](const seen_command& seen) { return fake_reply{named("CLUSTER")(seen) ? map : word}; }));
     }
-    /// Of a new client: how often it was sent.
-    [[nodiscard]] std::size_t gets() {
+    /// Returns how many times a new client sends a GET before it fails.
+    [[nodiscard]] std::size_t count_get_attempts() {
         client redis{url};
         const auto before = server.commands(named("GET"));
         EXPECT_TRUE(thrown_by([&] { redis.command("GET", "a"); }));
@@ -202,22 +202,22 @@ protected:
 TEST_F(ClusterBadReplies, RedirectLoopsAndInvalidRepliesFail) {
     for (const std::string word : {"MOVED", "ASK"}) {
         reply_with("-" + word + " 15495 127.0.0.1:" + std::to_string(port) + "\r\n", port);
-        EXPECT_EQ(gets(), 1u + 5u) << word << " in a circle";
+        EXPECT_EQ(count_get_attempts(), 1u + 5u) << word << " loop";
     }
     for (const auto* const word :
          {"-MOVED\r\n", "-MOVED 1\r\n", "-MOVED 99999 127.0.0.1:1\r\n", "-MOVED 1 127.0.0.1:0\r\n", "-ASK x y:z\r\n"}) {
         reply_with(word, port);
-        EXPECT_EQ(gets(), 1u) << word;
+        EXPECT_EQ(count_get_attempts(), 1u) << word;
     }
     for (const auto* const map :
          {"*0\r\n", "*1\r\n*0\r\n", "+OK\r\n", "$-1\r\n", "*1\r\n*3\r\n:0\r\n:99999\r\n:1\r\n"}) {
         server.reply_with(after_handshake(always(map)));
-        EXPECT_EQ(gets(), 0u) << map;
+        EXPECT_EQ(count_get_attempts(), 0u) << map;
     }
 }
 
 TEST_F(ClusterBadReplies, SlotMapRequestsAreRateLimited) {
-    reply_with("", free_port());  // its map leads nowhere
+    reply_with("", free_port());  // the slot map points to a closed port
     client redis{url};
     const stopwatch since;
     EXPECT_TRUE(eventually(20s, [&] {

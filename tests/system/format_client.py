@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""A client of a tranca mutex that follows docs/format.md alone.
+"""An independent client for a tranca mutex, based only on docs/format.md.
 
 Usage: format_client.py PORT KEY [--extra-fields]
 
-Waits for the mutex, prints "<fence> <notice|reply>", and holds it until the key <KEY>:end exists. Exits with 1 if the
-release does not find its lock. With --extra-fields it extends its owner, ticket and notices as a later version may.
+Acquires the mutex, prints "<fencing token> <notification|reply>", and holds it until the key <KEY>:end exists. Exits
+with 1 if the lock was lost by then. With --extra-fields, it appends unknown fields to its owner, its ticket and its
+notifications, as a future version might.
 """
 import itertools
 import os
@@ -14,21 +15,21 @@ import socket
 import sys
 import time
 
-TTL_MS = 10000  # Also the life of a ticket, which may not be longer.
-FENCE_LIFE_MS = 30000
+TTL_MS = 10000  # Also the maximum TTL of a ticket.
+FENCE_TTL_MS = 30000
 FENCE_EPOCH_MS = 1325376000000
-REPEAT_SECONDS = 2.5  # Between the requests of a waiter, and between the renewals of a holder.
+REPEAT_SECONDS = 2.5  # The interval between a waiter's retries and between a holder's renewals.
 
 PRELUDE = """
 local lock, queue, tickets, fences = unpack(KEYS)
 local owner, extra_fields = ARGV[1], ARGV[2]
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local function draw_fence(life)
+local function issue_fencing_token(stream_ttl)
   local id = redis.call('XADD', fences, 'MAXLEN', 0, '*', 'f', 1)
   local ms, sequence = id:match('(%d+)-(%d+)')
   if tonumber(sequence) >= 64 then id = redis.call('XADD', fences, 'MAXLEN', 0, ('%d-0'):format(ms + 1), 'f', 1) end
-  redis.call('PEXPIRE', fences, life)
+  redis.call('PEXPIRE', fences, stream_ttl)
   return id
 end
 local function may_have_subscriber(channel)
@@ -50,12 +51,12 @@ local function hand_over(caller)
     local ticket = redis.call('HGET', tickets, waiter) or ''
     dequeue(waiter)
     if waiter == caller then return end
-    local expiry, stamp, fence_life, channel = ticket:match('^(%d+) (%d+) (%d+) ([^ ]*)')
+    local expiry, stamp, fence_ttl, channel = ticket:match('^(%d+) (%d+) (%d+) ([^ ]*)')
     local remaining = expiry and expiry - now or 0
     if remaining > 0 and remaining <= 15000 and (channel == '' or may_have_subscriber(channel)) then
       redis.call('SET', lock, waiter, 'PXAT', expiry)
       if channel ~= '' then
-        local id = tonumber(fence_life) > 0 and draw_fence(fence_life) or ''
+        local id = tonumber(fence_ttl) > 0 and issue_fencing_token(fence_ttl) or ''
         redis.call('PUBLISH', channel, waiter:sub(1, 32) .. ' ' .. stamp .. ' ' .. id .. extra_fields)
       end
       return
@@ -65,19 +66,19 @@ end
 local holder = redis.call('GET', lock)
 """
 ACQUIRE = PRELUDE + """
-local ttl, stamp, fence_life, channel = tonumber(ARGV[3]), ARGV[4], ARGV[5], ARGV[6]
+local ttl, stamp, fence_ttl, channel = tonumber(ARGV[3]), ARGV[4], ARGV[5], ARGV[6]
 if not holder or holder == 'reserved' then
   hand_over(owner)
   holder = redis.call('GET', lock)
 end
 if not holder or holder == owner then
   if redis.call('PTTL', lock) < ttl then redis.call('SET', lock, owner, 'PX', ttl) end
-  return draw_fence(fence_life)
+  return issue_fencing_token(fence_ttl)
 end
 local last_score = redis.call('ZRANGE', queue, -1, -1, 'WITHSCORES')[2] or 0
 redis.call('ZADD', queue, 'NX', last_score + 1, owner)
 local expiry = now + math.min(ttl, 10000)
-redis.call('HSET', tickets, owner, ('%d %s %s %s'):format(expiry, stamp, fence_life, channel) .. extra_fields)
+redis.call('HSET', tickets, owner, ('%d %s %s %s'):format(expiry, stamp, fence_ttl, channel) .. extra_fields)
 redis.call('PEXPIRE', queue, 10000)
 redis.call('PEXPIRE', tickets, 10000)
 return false
@@ -134,8 +135,8 @@ def script_keys(key):
     return [key] + [f"{key}:{{{tag}}}:{role}" for role in ("queue", "tickets", "fences")]
 
 
-def next_notice(subscriber, token, deadline):
-    """Returns the stamp and id of the next notice for the token, or two empty strings at the deadline."""
+def next_notification(subscriber, token, deadline):
+    """Returns the stamp and stream ID of the next notification for the owner token, or empty strings on timeout."""
     while (timeout := deadline - time.monotonic()) > 0 and select.select([subscriber.socket], [], [], timeout)[0]:
         fields = subscriber.read()[2].split(" ")
         if len(fields) >= 3 and fields[0] == token:
@@ -144,17 +145,17 @@ def next_notice(subscriber, token, deadline):
 
 
 def acquire(run_script, subscriber, token):
-    """Waits for the lock. Returns the fence, and how the grant became known."""
+    """Waits for the lock, and returns the fencing token and the kind of message that delivered it."""
     channel = "tranca:" + os.urandom(16).hex()
     subscriber.call("SUBSCRIBE", channel)
     for stamp in itertools.count(1):
         sent_at = time.monotonic()
-        if stream_id := run_script(ACQUIRE, TTL_MS, stamp, FENCE_LIFE_MS, channel):
+        if stream_id := run_script(ACQUIRE, TTL_MS, stamp, FENCE_TTL_MS, channel):
             return fence_of(stream_id), "reply"
-        notice_stamp, stream_id = next_notice(subscriber, token, sent_at + REPEAT_SECONDS)
-        ticket_lasts = time.monotonic() < sent_at + TTL_MS / 1000
-        if notice_stamp == str(stamp) and ticket_lasts and re.fullmatch(r"\d+-\d+", stream_id):
-            return fence_of(stream_id), "notice"
+        notification_stamp, stream_id = next_notification(subscriber, token, sent_at + REPEAT_SECONDS)
+        is_ticket_valid = time.monotonic() < sent_at + TTL_MS / 1000
+        if notification_stamp == str(stamp) and is_ticket_valid and re.fullmatch(r"\d+-\d+", stream_id):
+            return fence_of(stream_id), "notification"
 
 
 def hold(run_script, server, end_key):

@@ -1,10 +1,10 @@
-// Holds docs/format.md to the code. format_client.py follows that page alone.
+// Checks that docs/format.md matches the library, by sharing a lock with a Python client based only on that page.
 #include <cstdio>
 
 namespace tranca::testing {
 namespace {
 
-// A process that queues for "lock:thing", and prints its fence once it holds it.
+// A process that waits for "lock:thing" and prints its fencing token once it holds the lock.
 class python_client {
 public:
     python_client(redis_server& server, const std::string& options)
@@ -15,15 +15,15 @@ public:
                           "r"),
                   ::pclose) {}
 
-    /// Waits for its grant, which must come by a notice.
+    /// Waits for the grant, which must arrive as a Pub/Sub notification, and returns the fencing token.
     [[nodiscard]] std::uint64_t fence() {
         std::array<char, 100> line{};
         EXPECT_NE(std::fgets(line.data(), line.size(), output_.get()), nullptr);
-        EXPECT_THAT(line.data(), HasSubstr("notice"));
+        EXPECT_THAT(line.data(), HasSubstr("notification"));
         return std::strtoull(line.data(), nullptr, 10);
     }
 
-    /// Returns its exit status.
+    /// Tells the process to release the lock, and returns its exit status.
     int release() {
         raw_.set("lock:thing:end", "1", 60s);
         return ::pclose(output_.release());
@@ -46,10 +46,11 @@ protected:
     const client redis{server.url()};
     const mutex lock{redis, "thing", {.fairness = fairness::strict}};
 };
-INSTANTIATE_TEST_SUITE_P(, Format, ::testing::Values("", "--extra-fields"),
-                         [](const auto& shown) { return shown.param.empty() ? "plain" : "with_unknown_fields"; });
+INSTANTIATE_TEST_SUITE_P(, Format, ::testing::Values("", "--extra-fields"), [](const auto& test_case) {
+    return test_case.param.empty() ? "plain" : "with_unknown_fields";
+});
 
-TEST_P(Format, ClientInPythonQueuesBesideTrancaInOrderWithGrowingFences) {
+TEST_P(Format, PythonClientSharesFifoQueueAndFencingTokens) {
     auto first = lock.acquire();
     python_client second{server, GetParam()};
     ASSERT_TRUE(has_waiters(1));

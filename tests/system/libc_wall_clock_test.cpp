@@ -1,5 +1,5 @@
-// The process's wall clock jumps by five minutes, while it holds and while it waits: nothing is lost, no wait is cut
-// short. A suspension of the machine, however, counts against a lease.
+// Tests that jumps of the wall clock affect neither leases nor timeouts, whereas the time for which the machine is
+// suspended counts against a lease.
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -10,7 +10,7 @@ std::atomic<std::int64_t> seconds_ahead{0}, seconds_suspended{0};
 
 }  // namespace
 
-// In the place of the C library's own, for this program and the libraries it loads.
+// Interposes the C library's function for this program and the libraries that it loads.
 extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
     const auto result = ::syscall(SYS_clock_gettime, which, now);
     if (which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE) now->tv_sec += seconds_ahead.load();
@@ -21,7 +21,7 @@ extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
 namespace tranca::testing {
 namespace {
 
-/// The clock is that of the whole process, so each test has all primitives at once.
+/// A clock jump affects the whole process, so each test exercises all primitives at once.
 class WallClock : public redis_fixture {
 protected:
     ~WallClock() override { seconds_ahead = 0; }
@@ -45,7 +45,7 @@ protected:
     const client other{server.url()};
 };
 
-TEST_F(WallClock, ReplacedClockJumps) {
+TEST_F(WallClock, InterposedClockJumps) {
     const auto before = std::chrono::system_clock::now();
     seconds_ahead = 300;
     EXPECT_GT(std::chrono::system_clock::now() - before, 299s);
@@ -53,8 +53,8 @@ TEST_F(WallClock, ReplacedClockJumps) {
     EXPECT_LT(std::chrono::system_clock::now() - before, -299s);
 }
 
-// Renewed on time, and no loss is reported: over more than two ttls after each jump.
-TEST_F(WallClock, DoesNotMoveALease) {
+// The leases must stay valid for more than two TTLs after each jump, which shows that they are still renewed on time.
+TEST_F(WallClock, JumpDoesNotAffectLeases) {
     for (const int jump : {300, -300}) {
         auto held = acquire_all(redis);
         const auto is_held = [](const guard& lease) { return lease && !lease.lost().stop_requested(); };
@@ -67,7 +67,7 @@ TEST_F(WallClock, DoesNotMoveALease) {
     }
 }
 
-TEST_F(WallClock, DoesNotMoveTheEndOfAWait) {
+TEST_F(WallClock, JumpDoesNotAffectTimeouts) {
     for (const int jump : {300, -300}) {
         const auto held = acquire_all(redis);
         std::vector<std::jthread> waiters;
@@ -90,7 +90,7 @@ TEST_F(WallClock, UnsetClockLeavesNoQuorumLockBehind) {
     EXPECT_EQ(raw.exists("lock:thing"), 0);
 }
 
-// The steady clock stands still during a suspension.
+// While the machine is suspended, CLOCK_BOOTTIME advances but the steady clock does not.
 using Suspension = WallClock;
 
 TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
@@ -108,9 +108,9 @@ TEST_F(Suspension, EndsTheLeasesThatItOutlasts) {
 
 TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     tcp_proxy proxy{server.tcp()};
-    const client patient{proxy.url() + "?command_timeout=20s"};
+    const client with_long_timeout{proxy.url() + "?command_timeout=20s"};
     proxy.hold_reply("SET");
-    auto result = std::async(std::launch::async, [&] { return mutex{patient, "thing"}.try_acquire(); });
+    auto result = std::async(std::launch::async, [&] { return mutex{with_long_timeout, "thing"}.try_acquire(); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     seconds_suspended += 120;
     proxy.let_go();

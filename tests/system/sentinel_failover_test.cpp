@@ -1,31 +1,30 @@
-// Real sentinels replace the master: killed, frozen, or demoted by an operator. Waits continue.
-// A holder keeps its lock if the new master has it, and is notified of the loss otherwise.
+// Tests failover with real sentinels after the master is killed, frozen or demoted by an operator. Waiters keep
+// waiting, and a holder keeps its lock if the new master has it and is notified of the loss otherwise.
 #include "support/sentinel_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-/// A way to lose a master; returns at once.
-struct loss {
+/// A way to trigger a failover. `begin` returns without waiting for the failover to finish.
+struct failover_cause {
     const char* name;
     void (*begin)(sentinel_set&, redis_server& master);
     bool manual = false;  ///< An operator requests the failover, so the sentinels need not detect anything.
 };
 
-class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInterface<loss> {
+class SentinelFailover : public sentinel_fixture, public ::testing::WithParamInterface<failover_cause> {
 protected:
-    void lose_the_master() {
+    void start_failover() {
         old = set.master_port();
-        // Only one replica may be promoted. Otherwise another sentinel may promote the second, and there are two
-        // masters.
+        // Make only one replica eligible, because two sentinels might otherwise each promote a different one.
         const auto successor = set.port(set.port(0) == old ? 1 : 0);
         for (std::size_t i = 0; i < sentinel_set::size; ++i)
             if (set.port(i) != successor) set.server(i).must({"CONFIG", "SET", "replica-priority", "0"});
         if (!GetParam().manual) set.enable_failure_detection();
         GetParam().begin(set, set.server_at(old));
     }
-    /// Returns once the next master is there, and alone.
-    void wait_for_the_next() {
+    /// Waits until a replica has been promoted and the old master is either dead or demoted.
+    void wait_for_new_master() {
         auto& master = set.server_at(old);
         set.wait_for_another_master(old);
         master.resume();
@@ -37,12 +36,12 @@ protected:
 
 TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     // The TTL outlasts a slow failover, including 30 s of TILT mode on Redis 6.2.
-    const lease_options lasting{.ttl = 90s, .renew_every = 1s};
+    const lease_options long_lease{.ttl = 90s, .renew_every = 1s};
     client redis{url};
     const client other{url};
-    auto held = mutex{redis, "thing", {.lease = lasting}}.acquire();
-    auto forgotten = mutex{redis, "forgotten", {.lease = lasting}}.acquire();
-    const semaphore permits{redis, "places", 1, {.lease = lasting}};
+    auto held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
+    auto unreplicated = mutex{redis, "forgotten", {.lease = long_lease}}.acquire();
+    const semaphore permits{redis, "places", 1, {.lease = long_lease}};
     auto permit = permits.acquire();
     guard next;
     std::optional<error> failure;
@@ -51,15 +50,15 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     }};
     EXPECT_TRUE(gets_a_waiter(set.master()));
     set.wait_in_sync();
-    lose_the_master();
+    start_failover();
     const client late{url};  // starts during the failover
     EXPECT_TRUE(mutex(late, "late").try_acquire_for(120s));
-    wait_for_the_next();
-    const auto end = forgotten.safe_until();
+    wait_for_new_master();
+    const auto end = unreplicated.safe_until();
     EXPECT_TRUE(eventually(30s, [&] {
-        static_cast<void>(
-            at_master([](auto& raw) { return raw.del("lock:forgotten"); }));  // as if it had not been replicated
-        return forgotten.lost().stop_requested();
+        // Simulate a lock that was not replicated.
+        static_cast<void>(query_master([](auto& raw) { return raw.del("lock:forgotten"); }));
+        return unreplicated.lost().stop_requested();
     }));
     EXPECT_LT(clock::now(), end);  // the server's reply caused the loss, not the timer
     for (auto* const lease : {&held, &permit}) {
@@ -78,10 +77,10 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
 }
 
 INSTANTIATE_TEST_SUITE_P(OfAMaster, SentinelFailover,
-                         ::testing::Values(loss{"Killed", [](auto&, auto& master) { master.kill_hard(); }},
-                                           loss{"Frozen", [](auto&, auto& master) { master.freeze(); }},
-                                           loss{"Replaced", [](auto& set, auto&) { set.fail_over(); }, true}),
-                         [](const auto& shown) { return shown.param.name; });
+                         ::testing::Values(failover_cause{"Killed", [](auto&, auto& master) { master.kill_hard(); }},
+                                           failover_cause{"Frozen", [](auto&, auto& master) { master.freeze(); }},
+                                           failover_cause{"Replaced", [](auto& set, auto&) { set.fail_over(); }, true}),
+                         [](const auto& test_case) { return test_case.param.name; });
 
 }  // namespace
 }  // namespace tranca::testing

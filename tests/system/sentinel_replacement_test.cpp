@@ -7,7 +7,7 @@
 namespace tranca::testing {
 namespace {
 
-// It never detects a failure itself, so that a busy machine cannot start a failover.
+// A sentinel with failure detection effectively disabled, so that a busy machine cannot trigger a failover.
 class sentinel_pod {
 public:
     explicit sentinel_pod(const redis_server& master) {

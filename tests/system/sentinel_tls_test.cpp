@@ -1,4 +1,4 @@
-// TLS to the sentinels, and to whichever server they name.
+// Tests TLS connections to the sentinels and to the master that they report.
 #include "support/sentinel_fixture.hpp"
 
 namespace tranca::testing {
@@ -7,13 +7,12 @@ namespace {
 class SentinelTls : public ::testing::Test {
 protected:
     sentinel_set set{{.tls = &certificates()}};
-    const std::string options =
-        "?connect_timeout=20s&sentinel_timeout=20s";  // a handshake takes long on a busy machine
-    const std::string trusting = options + "&ca_file=" + certificates().ca().native();
+    const std::string options = "?connect_timeout=20s&sentinel_timeout=20s";  // a handshake is slow on a busy machine
+    const std::string trusted_options = options + "&ca_file=" + certificates().ca().native();
 };
 
 TEST_F(SentinelTls, WorksBeforeAndAfterAFailover) {
-    const client redis{set.tls_url() + trusting};
+    const client redis{set.tls_url() + trusted_options};
     const mutex lock{redis, "thing"};
     auto held = lock.acquire();
     EXPECT_EQ(redis.server().kind, endpoint::transport::tls);
@@ -30,9 +29,9 @@ TEST_F(SentinelTls, WorksBeforeAndAfterAFailover) {
     EXPECT_EQ(redis.server().kind, endpoint::transport::tls);
 }
 
-TEST_F(SentinelTls, RefusesUntrustedSentinels) {
-    client stranger{set.tls_url() + options + "&ca_file=" + certificates().unrelated_ca().native()};
-    const auto failure = error_of([&] { stranger.command("PING"); });
+TEST_F(SentinelTls, RejectsUntrustedSentinels) {
+    client with_wrong_ca{set.tls_url() + options + "&ca_file=" + certificates().unrelated_ca().native()};
+    const auto failure = error_of([&] { with_wrong_ca.command("PING"); });
     EXPECT_THAT(failure.what(), HasSubstr("certificate"));
 }
 

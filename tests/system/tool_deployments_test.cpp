@@ -1,4 +1,5 @@
-// The command on hosted servers and behind proxies: passwords that change, missing commands, one address for all slots.
+// Tests the CLI under the conditions of managed servers and proxies: password rotation, unsupported commands, and a
+// single endpoint for all hash slots.
 #include "support/real_proxy.hpp"
 #include "support/tool_fixture.hpp"
 
@@ -7,7 +8,7 @@ namespace {
 
 class ToolInDeployments : public Tool {
 protected:
-    /// A Cluster of one node, which has no slots yet.
+    /// Starts a single-node Cluster that has no slots assigned yet.
     [[nodiscard]] static redis_server cluster_node() {
         return redis_server{{.arguments = {"--cluster-enabled", "yes", "--cluster-require-full-coverage", "no"}}};
     }
@@ -20,7 +21,7 @@ protected:
     }
 };
 
-TEST_F(ToolInDeployments, RunOutlivesAChangeOfThePassword) {
+TEST_F(ToolInDeployments, RunSurvivesPasswordRotation) {
     const auto file = home / "password";
     std::ofstream{file} << "first\n";
     raw.must({"ACL", "SETUSER", "rotated", "reset", "on", ">first", "~*", "+@all"});
@@ -43,7 +44,7 @@ TEST_F(ToolInDeployments, ReadsAPasswordFromAPipeOnce) {
     EXPECT_EQ(run({"--password-file", home / "missing", "list"}), ended_with(64));
 }
 
-TEST_F(ToolInDeployments, ServerWithoutStreamsNeedsNoFence) {
+TEST_F(ToolInDeployments, ServerWithoutStreamsRequiresNoFenceFlag) {
     const redis_server limited{{.arguments = {"--rename-command", "XADD", "", "--rename-command", "WAIT", ""}}};
     EXPECT_EQ(run({"--url", limited.url(), "run", "job", "--", "true"}), ended_with(69));
     EXPECT_THAT(output(), AllOf(HasSubstr("--no-fence"), Not(HasSubstr("fencing::off"))));
@@ -55,7 +56,7 @@ TEST_F(ToolInDeployments, ServerWithoutStreamsNeedsNoFence) {
 }
 
 // Redis 6.2 has neither ADDSLOTSRANGE nor DELSLOTSRANGE.
-command_text for_slots_from(int first, const std::string& subcommand) {
+command_text slot_range_command(int first, const std::string& subcommand) {
     command_text command{"CLUSTER", subcommand};
     for (int slot = first; slot < 16'384; ++slot)
         command.push_back(std::to_string(slot));
@@ -65,7 +66,7 @@ command_text for_slots_from(int first, const std::string& subcommand) {
 TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
     auto node = cluster_node();
     auto other_node = cluster_node();
-    node.must(for_slots_from(0, "ADDSLOTS"));
+    node.must(slot_range_command(0, "ADDSLOTS"));
     const auto limited = user_without(node, {"cluster"});
     ASSERT_TRUE(has_slots(node, "16384"));
     node.must({"SET", "lock:old", "theirs"});
@@ -74,17 +75,17 @@ TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
         EXPECT_THAT(output(), HasSubstr("lock:old  (mutex)"));
     }
     node.must({"FLUSHALL"});
-    node.must(for_slots_from(15000, "DELSLOTS"));
-    other_node.must(for_slots_from(15000, "ADDSLOTS"));
+    node.must(slot_range_command(15000, "DELSLOTS"));
+    other_node.must(slot_range_command(15000, "ADDSLOTS"));
     node.must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(other_node.port())});
     ASSERT_TRUE(has_slots(node, "16384"));
     for (const auto& url : {node.url(), limited.url()}) {
         EXPECT_EQ(run({"--url", url, "list"}), ended_with(64));
-        EXPECT_THAT(output(), HasSubstr("only a part of the keys"));
+        EXPECT_THAT(output(), HasSubstr("only some of the keys"));
     }
 }
 
-TEST_F(ToolInDeployments, AuditSaysWhatAServerOffers) {
+TEST_F(ToolInDeployments, AuditReportsServerCapabilities) {
     const redis_server small{{.arguments = {"--maxclients", "50"}}};
     EXPECT_EQ(run({"--url", small.url(), "audit"}), ended_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("waiting: notices\n"), HasSubstr("fences: yes\n"), HasSubstr("WAIT: yes\n"),
@@ -95,13 +96,13 @@ TEST_F(ToolInDeployments, AuditSaysWhatAServerOffers) {
                                 HasSubstr(R"("problems": [])")));
 }
 
-TEST_F(ToolInDeployments, AuditNamesTheRightsThatAnAccountLacks) {
+TEST_F(ToolInDeployments, AuditReportsMissingAclPermissions) {
     const auto limited = user_with(server, {"~*", "resetchannels", "+@all", "-info", "-wait"});
     EXPECT_EQ(run({"--url", limited.url(), "audit"}), ended_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("waiting: polling"), HasSubstr("&tranca:*"), HasSubstr("+wait"),
                                 HasSubstr("eviction: unknown"), HasSubstr("+info")));
-    const auto silent = user_without(server, {"publish"});
-    EXPECT_EQ(run({"--url", silent.url(), "audit"}), ended_with(0));
+    const auto without_publish = user_without(server, {"publish"});
+    EXPECT_EQ(run({"--url", without_publish.url(), "audit"}), ended_with(0));
     EXPECT_THAT(output(), HasSubstr("waiting: polling"));
 }
 

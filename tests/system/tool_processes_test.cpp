@@ -1,4 +1,4 @@
-// `tranca run` and the processes around it: signals, groups and sessions, and what it kills or leaves alone.
+// Tests how `tranca run` supervises processes: signals, process groups, sessions, and which descendants it kills.
 #include <csignal>
 
 #include "support/tool_fixture.hpp"
@@ -9,77 +9,77 @@ namespace {
 // Shell code that runs until the test's directory is removed, so that no process outlives a failed test.
 const std::string idle = "while [ -e output ]; do sleep 0.02; done";
 
-// Waits until a process has written its pid to a file.
-pid_t pid_in(const std::filesystem::path& file) {
+// Waits until a process has written its PID to the file, and returns that PID.
+pid_t wait_for_pid(const std::filesystem::path& file) {
     pid_t pid = 0;
     wait_or_throw(30s, "no pid was written", [&] { return static_cast<bool>(std::ifstream{file} >> pid); });
     return pid;
 }
 
-// As `ps` shows it. 'Z' also for a process that is gone.
+// Returns the process state as `ps` shows it. A process that no longer exists is reported as a zombie ('Z').
 char state_of(pid_t pid) {
     std::string text;
     std::getline(std::ifstream{"/proc/" + std::to_string(pid) + "/stat"}, text);
     return text.empty() ? 'Z' : text.at(text.rfind(')') + 2);
 }
 
-bool dies(pid_t pid) {
+bool eventually_dies(pid_t pid) {
     return eventually(10s, [&] { return state_of(pid) == 'Z'; });
 }
 
-// Writes the script `work`: it ignores SIGTERM, and writes its pid to the file that its argument names.
-void write_work(const temporary_directory& home) {
+// Creates the script `work`, which ignores SIGTERM, writes its PID to the file given as its argument, and then idles.
+void write_work_script(const temporary_directory& home) {
     std::ofstream{home / "work"} << "trap '' TERM; echo $$ >$1; " << idle;
 }
 
-// Starts `work` in the command's group, in another group, and as a daemon.
-const std::string spread_work =
+// Starts `work` three times: in the command's process group, in another group, and as a daemon.
+const std::string spawn_workers =
     "sh -c 'echo $PPID >guardian; sh work plain & timeout 60 sh work group & setsid -f sh work daemon; wait'";
 
-std::vector<pid_t> spread_pids(const temporary_directory& home) {
-    return {pid_in(home / "plain"), pid_in(home / "group"), pid_in(home / "daemon")};
+std::vector<pid_t> worker_pids(const temporary_directory& home) {
+    return {wait_for_pid(home / "plain"), wait_for_pid(home / "group"), wait_for_pid(home / "daemon")};
 }
 
 TEST_F(Tool, KeepsTheLockUntilAnOutputFilterHasFinished) {
     auto tool = start_script(
         "mkfifo input; exec tranca run --ttl 60s --grace 30s job -- "
         "sh -c 'echo $$ >command; timeout 60 cat input & exit 3'");
-    ASSERT_TRUE(dies(pid_in(home / "command")));
+    ASSERT_TRUE(eventually_dies(wait_for_pid(home / "command")));
     ASSERT_TRUE(throughout(200ms, [&] { return raw.exists("lock:job") == 1; }));
     std::ofstream{home / "input"} << "the end";
     EXPECT_EQ(tool.wait(20s), ended_with(3));
     EXPECT_EQ(output(), "the end");
 }
 
-TEST_F(Tool, NamesWhatStillRunsAfterANormalEndAndKillsNothing) {
-    write_work(home);
+TEST_F(Tool, ReportsButDoesNotKillLeftoversAfterNormalExit) {
+    write_work_script(home);
     EXPECT_EQ(run_script("tranca run --grace 100ms job -- sh -c 'sh work plain &'"), ended_with(0));
-    const pid_t leftover = pid_in(home / "plain");
-    EXPECT_THAT(output(), AllOf(HasSubstr("still run"), HasSubstr(std::to_string(leftover))));
+    const pid_t leftover = wait_for_pid(home / "plain");
+    EXPECT_THAT(output(), AllOf(HasSubstr("still running"), HasSubstr(std::to_string(leftover))));
     EXPECT_TRUE(throughout(100ms, [&] { return state_of(leftover) != 'Z'; }));
 }
 
 TEST_F(Tool, NeitherWaitsForADaemonNorKillsIt) {
-    write_work(home);
+    write_work_script(home);
     EXPECT_EQ(run_script("tranca run --ttl 10m --grace 5m job -- setsid -f sh work daemon"), ended_with(0));
-    const pid_t daemon = pid_in(home / "daemon");
+    const pid_t daemon = wait_for_pid(home / "daemon");
     EXPECT_TRUE(throughout(100ms, [&] { return state_of(daemon) != 'Z'; }));
     EXPECT_EQ(output(), "");
 }
 
-TEST_F(Tool, KillsTheWorkThatAnInterruptedCommandLeft) {
-    write_work(home);
+TEST_F(Tool, KillsLeftoversOfInterruptedCommand) {
+    write_work_script(home);
     auto tool = start_script("exec tranca run --grace 100ms job -- sh -c 'sh work plain; true'");
-    const pid_t work = pid_in(home / "plain");
+    const pid_t work = wait_for_pid(home / "plain");
     tool.signal(SIGTERM);
     EXPECT_EQ(tool.wait(20s), killed_by(SIGTERM));
     EXPECT_EQ(state_of(work), 'Z');
     EXPECT_EQ(raw.exists("lock:job"), 0);
 }
 
-TEST_F(Tool, CtrlCEndsTheCallingScript) {
+TEST_F(Tool, CtrlCTerminatesTheCallingScript) {
     auto script = start_script("tranca run job -- sh -c 'echo $$ >command; exec sleep 60'; echo next step");
-    EXPECT_EQ(::getpgid(pid_in(home / "command")), script.pid());
+    EXPECT_EQ(::getpgid(wait_for_pid(home / "command")), script.pid());
     ::kill(-script.pid(), SIGINT);
     EXPECT_EQ(script.wait(20s), killed_by(SIGINT));
     EXPECT_EQ(output(), "");
@@ -88,7 +88,7 @@ TEST_F(Tool, CtrlCEndsTheCallingScript) {
 
 TEST_F(Tool, CtrlZStopsTheWholeJobUntilItIsContinued) {
     auto tool = start_script("exec tranca run job -- sh -c 'echo $$ >command; exec sleep 60'");
-    const pid_t command = pid_in(home / "command");
+    const pid_t command = wait_for_pid(home / "command");
     ::kill(-tool.pid(), SIGTSTP);
     EXPECT_TRUE(eventually(10s, [&] { return state_of(tool.pid()) == 'T' && state_of(command) == 'T'; }));
     ::kill(-tool.pid(), SIGCONT);
@@ -96,13 +96,13 @@ TEST_F(Tool, CtrlZStopsTheWholeJobUntilItIsContinued) {
     EXPECT_EQ(tool.wait(20s), killed_by(SIGTERM));
 }
 
-// SIGSTOP stands in for a busy machine: the relay reads tranca's SIGTSTP only after the job was continued.
+// SIGSTOP simulates an overloaded machine, where the relay reads tranca's SIGTSTP only after the job has been resumed.
 TEST_F(Tool, LateRelayDoesNotStopAContinuedJob) {
     std::ofstream{home / "work"} << R"(until grep -ls "(lock-relay) . $PPID " /proc/[0-9]*/stat | cut -d/ -f3 | grep .)"
                                  << "; do :; done >relay; echo $$ >command; exec sleep 60";
     auto tool = start_script("exec tranca run job -- sh work");
-    const pid_t command = pid_in(home / "command");
-    const pid_t relay = pid_in(home / "relay");
+    const pid_t command = wait_for_pid(home / "command");
+    const pid_t relay = wait_for_pid(home / "relay");
     ::kill(relay, SIGSTOP);
     ASSERT_TRUE(eventually(10s, [&] { return state_of(relay) == 'T'; }));
     ::kill(-tool.pid(), SIGTSTP);
@@ -118,12 +118,12 @@ TEST_F(Tool, HoldsTheLockForACommandUnderSetsid) {
 }
 
 // The command blocks all signals, so that they stay visible in /proc as pending.
-TEST_F(Tool, PassesEverySignalToTheCommandButNotToItsChildren) {
+TEST_F(Tool, ForwardsSignalsToCommandButNotToItsChildren) {
     auto tool = start_script(
         "exec tranca run job -- env --block-signal bash -c "
         "'sleep 60 & echo $! >child; echo $$ >command; exec sleep 60'");
-    const pid_t child = pid_in(home / "child");
-    const pid_t command = pid_in(home / "command");
+    const pid_t child = wait_for_pid(home / "child");
+    const pid_t command = wait_for_pid(home / "command");
     const auto is_pending = [](pid_t pid, int signal) {
         std::ifstream status{"/proc/" + std::to_string(pid) + "/status"};
         std::uint64_t pending = 0;
@@ -139,15 +139,16 @@ TEST_F(Tool, PassesEverySignalToTheCommandButNotToItsChildren) {
     EXPECT_NE(state_of(child), 'Z');
 }
 
-// Real-time signals are queued, so a duplicate would show. The signal with the higher number arrives last.
-TEST_F(Tool, SignalForTheWholeGroupReachesTheCommandOnce) {
+// Real-time signals are queued rather than merged, so a duplicate would be visible. They are delivered in numerical
+// order, so it would arrive before the signal that makes the command exit.
+TEST_F(Tool, ProcessGroupSignalReachesCommandOnce) {
     for (const std::string wrapper : {"", "setsid"}) {
         std::filesystem::remove(home / "command");
         auto tool = start_script("mkfifo -m 600 never" + wrapper + "; exec tranca run job -- " + wrapper +
                                  " bash -c 'trap \"echo signal\" RTMIN+1; trap \"exit 0\" RTMIN+2; echo $$ >command; "
                                  "while :; do read -t 0.02 <>never" +
                                  wrapper + "; done'");
-        pid_in(home / "command");
+        wait_for_pid(home / "command");
         tool.freeze();
         ::kill(-tool.pid(), SIGRTMIN + 1);
         const auto has_signal = [&] { return output() == "signal\n"; };
@@ -161,9 +162,9 @@ TEST_F(Tool, SignalForTheWholeGroupReachesTheCommandOnce) {
 }
 
 TEST_F(Tool, KillsDescendantsInAnyGroupOrSessionWhenTheLockIsLost) {
-    write_work(home);
-    auto tool = start_script("exec tranca run --ttl 3s --grace 100ms job -- " + spread_work);
-    const auto pids = spread_pids(home);
+    write_work_script(home);
+    auto tool = start_script("exec tranca run --ttl 3s --grace 100ms job -- " + spawn_workers);
+    const auto pids = worker_pids(home);
     raw.del("lock:job");
     EXPECT_EQ(tool.wait(20s), ended_with(76));
     for (const pid_t pid : pids)
@@ -171,42 +172,42 @@ TEST_F(Tool, KillsDescendantsInAnyGroupOrSessionWhenTheLockIsLost) {
 }
 
 TEST_F(Tool, KillsAllDescendantsWhenItsWholeGroupIsKilled) {
-    write_work(home);
-    auto tool = start_script("exec tranca run outer -- tranca run inner -- " + spread_work);
-    const auto pids = spread_pids(home);
+    write_work_script(home);
+    auto tool = start_script("exec tranca run outer -- tranca run inner -- " + spawn_workers);
+    const auto pids = worker_pids(home);
     ::kill(-tool.pid(), SIGKILL);
-    EXPECT_TRUE(std::ranges::all_of(pids, dies));
+    EXPECT_TRUE(std::ranges::all_of(pids, eventually_dies));
 }
 
 TEST_F(Tool, KillsAllDescendantsWhenItIsKilledByName) {
-    write_work(home);
-    auto tool = start_script("exec tranca run job -- " + spread_work);
-    const auto pids = spread_pids(home);
+    write_work_script(home);
+    auto tool = start_script("exec tranca run job -- " + spawn_workers);
+    const auto pids = worker_pids(home);
     for (const auto* const file : {"/comm", "/cmdline"}) {
         std::string name;
-        std::getline(std::ifstream{"/proc/" + std::to_string(pid_in(home / "guardian")) + file}, name);
+        std::getline(std::ifstream{"/proc/" + std::to_string(wait_for_pid(home / "guardian")) + file}, name);
         EXPECT_THAT(name, Not(HasSubstr("tranca")));
     }
     tool.kill_hard();
-    EXPECT_TRUE(std::ranges::all_of(pids, dies));
+    EXPECT_TRUE(std::ranges::all_of(pids, eventually_dies));
 }
 
 TEST_F(Tool, KillsAllDescendantsButNoOtherChildWhenItsGuardianIsKilled) {
-    write_work(home);
-    auto tool = start_script("sh work unrelated & exec tranca run job -- " + spread_work);
-    const auto pids = spread_pids(home);
-    ::kill(pid_in(home / "guardian"), SIGKILL);
+    write_work_script(home);
+    auto tool = start_script("sh work unrelated & exec tranca run job -- " + spawn_workers);
+    const auto pids = worker_pids(home);
+    ::kill(wait_for_pid(home / "guardian"), SIGKILL);
     EXPECT_EQ(tool.wait(20s), ended_with(69));
     for (const pid_t pid : pids)
         EXPECT_EQ(state_of(pid), 'Z');
-    EXPECT_NE(state_of(pid_in(home / "unrelated")), 'Z');
+    EXPECT_NE(state_of(wait_for_pid(home / "unrelated")), 'Z');
 }
 
-TEST_F(Tool, MaxIsNoSuccessEvenIfTheCommandExitsWithZero) {
+TEST_F(Tool, ReportsTimeoutEvenIfCommandExitsWithZero) {
     EXPECT_EQ(run_script("tranca run --max 200ms job -- sh -c 'trap \"exit 0\" TERM; " + idle + "'"), ended_with(124));
 }
 
-TEST_F(Tool, RefusesToWaitForALockThatAnEnclosingRunHolds) {
+TEST_F(Tool, NestedRunFailsInsteadOfDeadlocking) {
     ASSERT_EQ(run_script("tranca run a -- tranca run b -- tranca run --wait 10s a -- true"), ended_with(64));
     EXPECT_THAT(output(), HasSubstr("an enclosing `tranca run` holds it"));
     EXPECT_EQ(run_script("tranca run --shared c -- tranca run --writer c -- true"), ended_with(64));
@@ -215,12 +216,12 @@ TEST_F(Tool, RefusesToWaitForALockThatAnEnclosingRunHolds) {
     EXPECT_EQ(run_script("tranca run -n2 d -- tranca run -n2 d -- tranca run -n2 d -- true"), ended_with(64));
 }
 
-TEST_F(Tool, RecognizesAnEnclosingRunUnderAnotherAddressOfTheServer) {
+TEST_F(Tool, DetectsNestedRunThroughDifferentServerAddress) {
     const auto inner = "tranca --url '" + server.unix_url() + "' run --wait 10s a -- true";
     EXPECT_EQ(run_script("tranca run --label outer a -- " + inner), ended_with(64));
 }
 
-// The addresses of two Unix sockets differ only in the path, as those of two machines differ only in the host.
+// The two servers differ only in their socket paths, which stand in for two hosts that use the same port.
 TEST_F(Tool, NestedRunWaitsForTheSameNameOnAnotherServer) {
     redis_server other;
     other.must({"SET", "lock:a", "theirs"});

@@ -1,4 +1,4 @@
-// The subcommands for operators: what they find, what they print, and how they log in.
+// Tests lock lookup, output and authentication in the CLI's list, show, break, watch, audit and metrics subcommands.
 #include "support/cluster_set.hpp"
 #include "support/tool_fixture.hpp"
 
@@ -23,7 +23,7 @@ TEST_F(Tool, ShowsEveryKindOfLock) {
     EXPECT_THAT(output(), HasSubstr("tranca_lock_holders{lock=\"lock:prices\",kind=\"shared\"} 1"));
 }
 
-TEST_F(Tool, ReportsHowManyWait) {
+TEST_F(Tool, ReportsWaiterCount) {
     const auto shows = [&](const words& arguments, const std::string& text) {
         return run(arguments) == ended_with(0) && output().find(text) != std::string::npos;
     };
@@ -39,7 +39,7 @@ TEST_F(Tool, ReportsHowManyWait) {
     EXPECT_TRUE(shows({"metrics"}, "tranca_lock_waiters{lock=\"semaphore:calls\",kind=\"semaphore\"} 2"));
 }
 
-TEST_F(Tool, BreaksALockForTheNextOne) {
+TEST_F(Tool, BreakPassesLockToNextWaiter) {
     const client redis{server.url()};
     for (const std::string kind : {"mutex", "semaphore", "shared"}) {
         const std::vector<acquirable> locks{mutex{redis, "a"}, semaphore{redis, "b", 1}, shared_mutex{redis, "c"}};
@@ -108,7 +108,7 @@ TEST_F(Tool, ShowAndBreakAcceptWhatListPrints) {
     }
 }
 
-TEST_F(Tool, BreakNeverGuessesBetweenLocksWithSimilarNames) {
+TEST_F(Tool, BreakRejectsAmbiguousName) {
     const client redis{server.url()};
     const auto plain = mutex{redis, "a"}.acquire();
     const auto prefixed = mutex{redis, "lock:a"}.acquire();
@@ -119,11 +119,11 @@ TEST_F(Tool, BreakNeverGuessesBetweenLocksWithSimilarNames) {
     EXPECT_EQ(raw.exists("lock:lock:a"), 1);
 }
 
-TEST_F(Tool, BreakSaysHowLongTheHolderMayRunOn) {
+TEST_F(Tool, BreakReportsHowLongHolderMayKeepRunning) {
     const client redis{server.url()};
     const auto held = mutex{redis, "a"}.acquire();
     EXPECT_EQ(run({"break", "--yes", "a"}), ended_with(0));
-    EXPECT_THAT(output(), ::testing::ContainsRegex("may run on for up to [0-9.]+ s"));
+    EXPECT_THAT(output(), ::testing::ContainsRegex("may keep running for up to [0-9.]+ s"));
 }
 
 TEST_F(Tool, PatternMatchesNames) {
@@ -136,7 +136,7 @@ TEST_F(Tool, PatternMatchesNames) {
     }
 }
 
-TEST_F(Tool, ReportsReadTheirNameAfterTwoDashes) {
+TEST_F(Tool, AcceptsLockNameAfterDoubleDash) {
     raw.set("lock:-x", "theirs");
     raw.set("lock:other", "theirs");
     EXPECT_EQ(run({"list", "--", "-x"}), ended_with(0));
@@ -145,7 +145,7 @@ TEST_F(Tool, ReportsReadTheirNameAfterTwoDashes) {
     EXPECT_EQ(raw.exists("lock:-x"), 0);
 }
 
-TEST_F(Tool, PrintsNoRawByteOfANameOrLabel) {
+TEST_F(Tool, EscapesUnprintableBytesInNamesAndLabels) {
     const client redis{server.url()};
     const auto is_safe = [](char byte) { return byte == '\n' || (byte >= ' ' && byte <= '~'); };
     for (const std::string name : {"x\033[2J", "x\xc2\x9b", "caf\xe9", "x\x7f"}) {
@@ -174,7 +174,7 @@ TEST_F(Tool, FailsIfItsOutputCannotBeWritten) {
     EXPECT_EQ(run_script("tranca list >&-"), ended_with(74));
 }
 
-TEST_F(Tool, WorksWithinThePrefixOfALimitedAccount) {
+TEST_F(Tool, WorksForAclUserRestrictedToPrefix) {
     raw.must({"ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all"});
     raw.set("lock:other", "theirs");
     const auto exports = "export TRANCA_URL=" + server.url_as("shop", "secret") + " TRANCA_PREFIX=shop:; ";
@@ -184,11 +184,11 @@ TEST_F(Tool, WorksWithinThePrefixOfALimitedAccount) {
     EXPECT_EQ(run({"--prefix", "lock:ot", "break", "--yes", "her"}), ended_with(0));
 }
 
-TEST_F(Tool, ReportFailsIfTheAccountCannotReadEveryLock) {
+TEST_F(Tool, ListFailsIfAclUserCannotReadEveryLock) {
     raw.must({"ACL", "SETUSER", "narrow", "on", ">secret", "~lock:?", "~semaphore:*", "+@all"});
     raw.set("lock:other", "theirs");
     EXPECT_EQ(run({"--url", server.url_as("narrow", "secret"), "list"}), ended_with(69));
-    EXPECT_THAT(output(), HasSubstr("only a part of the keys"));
+    EXPECT_THAT(output(), HasSubstr("only some of the keys"));
 }
 
 TEST_F(Tool, ReportsCoverAWholeClusterOrFail) {
@@ -198,13 +198,13 @@ TEST_F(Tool, ReportsCoverAWholeClusterOrFail) {
         auto& master = cluster.server(index);
         master.raw().must({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
         EXPECT_EQ(run({"--url", cluster.url(), "audit"}), ended_with(1));
-        EXPECT_THAT(output(), HasSubstr(master.url() + " may remove locks"));
+        EXPECT_THAT(output(), HasSubstr(master.url() + " may evict locks"));
         master.raw().must({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
         master.raw().must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
         EXPECT_EQ(run({"--url", cluster.url(), "audit"}), ended_with(1));
         master.raw().must({"ACL", "SETUSER", "default", "+@all"});
         EXPECT_EQ(run({"--url", master.url(), "list"}), ended_with(64));
-        EXPECT_THAT(output(), HasSubstr("only a part of the keys"));
+        EXPECT_THAT(output(), HasSubstr("only some of the keys"));
     }
 }
 

@@ -1,4 +1,4 @@
-// `tranca run`: its exit codes, what its command sees, and that no two commands run at the same time.
+// Tests the exit codes of `tranca run`, the arguments and environment of its command, and mutual exclusion.
 #include <csignal>
 
 #include "support/tool_fixture.hpp"
@@ -16,7 +16,7 @@ TEST_F(Tool, ExitCodeShowsWhyTheCommandDidNotRun) {
     EXPECT_EQ(run({"--url", "redis://127.0.0.1:1", "run", "job", "--", "true"}), ended_with(69));
 }
 
-TEST_F(Tool, PassesArgumentsOnAsTheyAreAndNamesTheLock) {
+TEST_F(Tool, PassesArgumentsVerbatimAndExportsLockVariables) {
     EXPECT_EQ(run({"run", "job", "--", "printf", "<%s>", "a  b", "$HOME", "", "--try"}), ended_with(0));
     EXPECT_EQ(output(), "<a  b><$HOME><><--try>");
     EXPECT_EQ(run({"run", "-n", "3", "calls", "--", "sh", "-c",
@@ -25,7 +25,7 @@ TEST_F(Tool, PassesArgumentsOnAsTheyAreAndNamesTheLock) {
     EXPECT_EQ(output(), "calls 0\n");
 }
 
-TEST_F(Tool, ASignalEndsTheWaitAndReachesTheCommand) {
+TEST_F(Tool, SignalInterruptsWaitOrReachesRunningCommand) {
     raw.must({"SET", "lock:job", "theirs", "PX", "60000"});
     auto waiting = start({"run", "job", "--", "true"});
     ASSERT_TRUE(queued(1));
@@ -39,25 +39,25 @@ TEST_F(Tool, ASignalEndsTheWaitAndReachesTheCommand) {
     EXPECT_EQ(running.wait(5s), ended_with(3));
 }
 
-TEST_F(Tool, EndsACommandThatTakesTooLong) {
+TEST_F(Tool, TerminatesCommandThatExceedsMax) {
     EXPECT_EQ(run({"run", "--max", "100ms", "job", "--", "sleep", "60"}), ended_with(124));
     EXPECT_THAT(output(), HasSubstr("longer than --max"));
 }
 
-// The promise of `tranca run`: 100 times each, no command still runs when the next holder's starts.
+// Checks that a command whose lock is lost is dead before the next holder's command starts. Each test tries 100 locks.
 class ToolLoss : public Tool {
 protected:
     static constexpr int rounds = 4;
-    static constexpr int at_once = 25;
+    static constexpr int batch_size = 25;
 
-    /// `lose`: what happens to those that run.
-    template <class Lose>
-    void expect_no_overlap(const std::string& url, Lose&& lose) {
+    /// Starts a batch of holders, calls `inject_fault` to make them lose their locks, and then starts their successors.
+    template <class Fault>
+    void expect_no_overlap(const std::string& url, Fault&& inject_fault) {
         for (int round = 0; round < rounds; ++round) {
             std::vector<process> holders;
-            for (int i = 0; i < at_once; ++i) {
+            for (int i = 0; i < batch_size; ++i) {
                 const auto name = std::to_string(round) + "-" + std::to_string(i);
-                const auto work = alone(name, "echo ready; exec sleep 600");
+                const auto work = overlap_detector(name, "echo ready; exec sleep 600");
                 holders.push_back(
                     start(with_command({"run", "-q", "--ttl", "5s", "--grace", "400ms", name}, work), url));
             }
@@ -66,13 +66,13 @@ protected:
                 const auto text = output();
                 EXPECT_THAT(text, Not(HasSubstr("tranca:"))) << "a command did not start";
                 ready += static_cast<int>(std::ranges::count(text, '\n'));
-                return ready == at_once;
+                return ready == batch_size;
             }));
-            lose(holders);
+            inject_fault(holders);
             std::vector<process> next;
-            for (int i = 0; i < at_once; ++i) {
+            for (int i = 0; i < batch_size; ++i) {
                 const auto name = std::to_string(round) + "-" + std::to_string(i);
-                next.push_back(start(with_command({"run", name}, alone(name, "exit 0"))));
+                next.push_back(start(with_command({"run", name}, overlap_detector(name, "exit 0"))));
             }
             for (auto& each : next)
                 EXPECT_EQ(each.wait(60s), ended_with(0)) << output();
@@ -99,7 +99,7 @@ TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsKilled) {
     });
 }
 
-// The idle processes make each scan of /proc slow. The guardians' scans must not delay the end of the commands.
+// The idle processes slow down each scan of /proc, which must not delay the termination of the commands.
 TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsFrozen) {
     std::vector<process> sleepers;
     for (int i = 0; i < 300; ++i)
@@ -110,14 +110,14 @@ TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsFrozen) {
     });
 }
 
-// Two machines whose clocks differ start a short job at the same time of the day.
+// Simulates two machines with clock skew, where the second starts a scheduled job after the first has finished it.
 TEST_F(Tool, KeepsTheLockOfAShortJobSoThatItRunsOnce) {
     constexpr int jobs = 100;
-    constexpr int at_once = 20;
-    for (int first = 0; first < jobs; first += at_once) {
+    constexpr int batch_size = 20;
+    for (int first = 0; first < jobs; first += batch_size) {
         std::vector<process> all;
         const auto start_all = [&] {
-            for (int i = first; i < first + at_once; ++i)
+            for (int i = first; i < first + batch_size; ++i)
                 all.push_back(
                     start({"run", "--try", "-q", "--at-least", "60s", std::to_string(i), "--", "echo", "ran"}));
         };
@@ -128,11 +128,11 @@ TEST_F(Tool, KeepsTheLockOfAShortJobSoThatItRunsOnce) {
         for (auto& each : all)
             EXPECT_TRUE(each.wait(60s));
         const auto text = output();
-        EXPECT_EQ(std::ranges::count(text, '\n'), at_once);
+        EXPECT_EQ(std::ranges::count(text, '\n'), batch_size);
     }
 }
 
-TEST_F(Tool, AtLeastReportsALossThatItFindsAtTheEnd) {
+TEST_F(Tool, AtLeastReportsLossDetectedOnRelease) {
     const auto port = std::to_string(server.port());
     EXPECT_EQ(run({"run", "--at-least", "60s", "job", "--", "redis-cli", "-p", port, "del", "lock:job"}),
               ended_with(76));

@@ -1,4 +1,4 @@
-// Behind twemproxy over two servers, without hash tags: a lock's helper keys hash to another server than the lock.
+// Tests twemproxy in front of two servers. Hash tags are off, so a lock's helper keys may hash to the other server.
 #include "support/real_proxy.hpp"
 
 namespace tranca::testing {
@@ -14,7 +14,6 @@ protected:
 
     [[nodiscard]] client connect() const { return client{observer->url()}; }
 
-    /// Is each of the servers in use?
     [[nodiscard]] bool has_keys_on_both(const std::string& pattern) {
         return !raw.keys(pattern).empty() && !second.raw().keys(pattern).empty();
     }
@@ -24,7 +23,7 @@ protected:
     std::optional<tcp_proxy> observer;  // between the clients and twemproxy
 };
 
-TEST_F(Twemproxy, FencesGrowAndAreDrawnOnlyInScripts) {
+TEST_F(Twemproxy, FencingTokensIncreaseAndAreIssuedOnlyByScripts) {
     const std::array clients{connect(), connect()};
     for (const auto& redis : clients)
         ASSERT_TRUE((mutex{redis, "first"}.acquire()));  // tries a plain XADD once
@@ -40,7 +39,7 @@ TEST_F(Twemproxy, FencesGrowAndAreDrawnOnlyInScripts) {
             expect_larger(mutex{redis, name}.acquire().fence());
             expect_larger(multi_mutex{redis, {"first", name}}.acquire().fence(name));
         }
-        // The clock alone makes fences grow, so check that there is only one counter.
+        // The clock alone would make the fencing tokens increase, so also check that there is only one counter.
         const auto fence_key = helper_key("lock:" + name, "fences");
         EXPECT_EQ(raw.exists(fence_key) + second.raw().exists(fence_key), 1) << name;
     }
@@ -74,7 +73,7 @@ TEST_F(Twemproxy, TwentyMutexesAreRenewed) {
     for (int number = 0; number < 20; ++number)
         guards.push_back(mutex{redis, std::to_string(number), {.lease = {.ttl = 30s, .renew_every = 100ms}}}.acquire());
     EXPECT_TRUE(has_keys_on_both("lock:?"));
-    const auto two_renewals_later = clock::now() + 27s + 200ms;  // the ttl less its margin
+    const auto two_renewals_later = clock::now() + 27s + 200ms;  // the TTL minus the safety margin
     for (std::size_t number = 0; number < guards.size(); ++number) {
         EXPECT_TRUE(eventually(generous_timeout, [&] { return guards[number].safe_until() > two_renewals_later; }))
             << number;
@@ -84,7 +83,7 @@ TEST_F(Twemproxy, TwentyMutexesAreRenewed) {
         EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(Twemproxy, ElectorsFollowEachOther) {
+TEST_F(Twemproxy, LeadershipPassesBetweenElectors) {
     const auto redis = connect();
     const auto other = connect();
     for (const std::string name : {"a", "b", "c", "d", "thing", "other"}) {
@@ -104,7 +103,7 @@ TEST_F(Twemproxy, ElectorsFollowEachOther) {
     }
 }
 
-TEST_F(Twemproxy, QuorumMutexExcludesAndItsFencesGrow) {
+TEST_F(Twemproxy, QuorumMutexIsExclusiveWithIncreasingFencingTokens) {
     const redis_server third;
     const std::array holders{connect(), client{third.url()}};
     const std::array rivals{connect(), client{third.url()}};
@@ -128,12 +127,12 @@ TEST_F(Twemproxy, WaiterNeitherSpinsNorKeepsReconnecting) {
     const auto redis = connect();
     const mutex lock{redis, "job"};
     EXPECT_TRUE(lock.try_acquire_for(1s).empty());
-    // Two for requests, since XADD closes the first, and two attempts to subscribe.
+    // There are two connections for requests, because XADD closes the first, and two attempts to subscribe.
     EXPECT_LE(observer->connections_seen(), 4u);
     observer->forget_commands();
     EXPECT_TRUE(lock.try_acquire_for(1s).empty());
     EXPECT_LE(observer->connections_seen(), 4u);
-    EXPECT_LE(observer->commands().size(), 250u);  // the first in the queue asks every 4 ms at most
+    EXPECT_LE(observer->commands().size(), 250u);  // the first waiter polls at most every 4 ms
     observer->forget_commands();
     auto waiter = std::async(std::launch::async, [&] { return lock.try_acquire_for(generous_timeout); });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return observer->commands().size() >= 2; }));

@@ -1,2 +1,2 @@
-# What depends on narrow bounds of real time. No other test runs beside these.
+# These tests depend on tight real-time bounds, so no other test runs in parallel with them.
 tranca_add_tests(timing_test *_test.cpp REAL_TIME PROPERTIES RUN_SERIAL ON)

@@ -1,4 +1,5 @@
-// Time limits of a connection, also under a thousand signals a second; and that a connection which missed one is never used again.
+// Tests connection timeouts, including under a thousand signals per second, and that a connection is never reused after
+// a timeout.
 #include <tranca/detail/net/connection.hpp>
 
 #include "support/signals.hpp"
@@ -8,7 +9,7 @@ namespace {
 
 class ConnectionTimeout : public redis_fixture {
 protected:
-    /// `fail` ends with this error after the limit, and not much later.
+    /// Expects `fail` to return the error `reason` shortly after `limit` has elapsed.
     static void expect_in_time(errc reason, milliseconds limit, const std::function<error()>& fail) {
         EXPECT_TRUE(takes_between(limit, limit + 300ms, [&] {
             const auto failure = fail();
@@ -19,12 +20,12 @@ protected:
     const request large{"SET", "k", std::string(std::size_t{64} << 20U, 'x')};
 };
 
-TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
-    const full_listener nobody;
+TEST_F(ConnectionTimeout, AppliesToEveryStepDespiteSignals) {
+    const full_listener backlogged;
     connection redis{endpoint::parse(server.url() + "?command_timeout=500ms")};
     connection sender{endpoint::parse(server.url() + "?command_timeout=500ms")};
     connection patient{endpoint::parse(server.url() + "?command_timeout=20s")};
-    const fault ice = frozen(server);
+    const fault freeze = frozen(server);
     const signal_storm storm;
     expect_in_time(errc::timeout, 500ms, [&] {
         const auto failure = error_of([&] { return redis.round_trip(request{"SET", "lock:a", "v"}); });
@@ -38,7 +39,7 @@ TEST_F(ConnectionTimeout, EndsEveryStepInTimeAlsoUnderSignals) {
     });
     const auto handshake = endpoint::parse(server.url(3) + "?connect_timeout=500ms");
     expect_in_time(errc::timeout, 500ms, [&] { return error_of([&] { return connection{handshake}; }); });
-    const auto unresponsive = endpoint::parse(nobody.url() + "?connect_timeout=500ms");
+    const auto unresponsive = endpoint::parse(backlogged.url() + "?connect_timeout=500ms");
     expect_in_time(errc::connect_failed, 500ms, [&] { return error_of([&] { return connection{unresponsive}; }); });
     EXPECT_GT(storm.count(), 200);
 }
@@ -61,13 +62,13 @@ TEST_F(ConnectionTimeout, DeadlineMayBePastOrInfinite) {
     EXPECT_EQ(redis.command(request{"PING"}, clock::time_point::max()).text(), "PONG");
     for (const auto past : {clock::now() - 1h, clock::time_point{}}) {
         connection patient{endpoint::parse(server.url() + "?command_timeout=20s")};
-        const fault ice = frozen(server);
+        const fault freeze = frozen(server);
         EXPECT_EQ(error_of([&] { return patient.round_trip(request{"PING"}, past); }).code(), errc::timeout);
     }
 }
 
 // The timeout does not restart after a byte, a reply, or the end of sending.
-TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
+TEST_F(ConnectionTimeout, CoversTheWholeRoundTrip) {
     raw.set("text", std::string(1'000, 'x'));
     tcp_proxy proxy{server.tcp()};
     proxy.fragment_replies(1, 20ms);
@@ -86,7 +87,7 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
         return error_of([&] { return redis.round_trip(many); });
     });
     proxy.pass();
-    proxy.throttle_requests(4U << 20U, 20ms);  // the request takes some 320 ms to leave
+    proxy.throttle_requests(4U << 20U, 20ms);  // Sending the request takes about 320 ms.
     expect_in_time(errc::timeout, 800ms, [&] {
         connection redis{endpoint::parse(proxy.url() + "?command_timeout=800ms")};
         proxy.hold_reply("SET");
@@ -94,13 +95,13 @@ TEST_F(ConnectionTimeout, IsForTheWholeExchange) {
     });
 }
 
-TEST_F(ConnectionTimeout, EndsTheConnectionForGood) {
+TEST_F(ConnectionTimeout, MakesTheConnectionUnusable) {
     connection redis{endpoint::parse(server.url() + "?command_timeout=100ms")};
     {
-        const fault ice = frozen(server);
+        const fault freeze = frozen(server);
         EXPECT_EQ(error_of([&] { return redis.round_trip(request{"ECHO", "late"}); }).code(), errc::timeout);
     }
-    EXPECT_TRUE(eventually(5s, [&] { return raw.calls("echo") == 1; }));  // the late reply is under way now
+    EXPECT_TRUE(eventually(5s, [&] { return raw.calls("echo") == 1; }));  // The late reply is now in flight.
     EXPECT_TRUE(redis.is_stale());
     const auto failure = error_of([&] { return redis.round_trip(request{"ECHO", "next"}); });
     EXPECT_EQ(failure.code(), errc::connection_lost);
@@ -110,8 +111,8 @@ TEST_F(ConnectionTimeout, EndsTheConnectionForGood) {
 
 class ConnectTimeout : public redis_fixture {
 protected:
-    static void expect_failure(const std::string& url, milliseconds least, milliseconds most) {
-        EXPECT_TRUE(takes_between(least, most, [&] {
+    static void expect_failure(const std::string& url, milliseconds min_time, milliseconds max_time) {
+        EXPECT_TRUE(takes_between(min_time, max_time, [&] {
             const auto failure = error_of([&] { return connection{endpoint::parse(url)}; });
             EXPECT_EQ(failure.code(), errc::connect_failed) << failure.what();
             EXPECT_FALSE(failure.in_doubt());
@@ -120,7 +121,7 @@ protected:
     }
 };
 
-TEST_F(ConnectTimeout, FailsAtOnceWhereNobodyListens) {
+TEST_F(ConnectTimeout, FailsImmediatelyWithoutAListener) {
     const temporary_directory home;
     expect_failure(address::tcp(free_port()).url(), 0ms, 500ms);
     expect_failure("unix:///nowhere/redis.sock", 0ms, 500ms);
@@ -128,22 +129,22 @@ TEST_F(ConnectTimeout, FailsAtOnceWhereNobodyListens) {
     expect_failure("redis://no-such-host.invalid", 0ms, 30s);
 }
 
-TEST_F(ConnectTimeout, TimesOutIfNobodyAccepts) {
-    const full_listener nobody;
+TEST_F(ConnectTimeout, ExpiresIfTheConnectionIsNeverAccepted) {
+    const full_listener backlogged;
     const temporary_directory home;
     const auto full = address::unix_socket(home / "full.sock");
     const auto listener = listen_on(full, 0);
     const auto ahead = connect_to(full);
-    for (const auto& url : {nobody.url(), full.url()}) {
+    for (const auto& url : {backlogged.url(), full.url()}) {
         expect_failure(url + "?connect_timeout=500ms", 500ms, 800ms);
         expect_failure(url + "?connect_timeout=1ms", 1ms, 300ms);
     }
 }
 
-TEST_F(ConnectTimeout, WaitsForAHandshakeNoLongerThanItsOwnLimitOrTheCallers) {
+TEST_F(ConnectTimeout, HandshakeRespectsTheTimeoutAndTheCallersDeadline) {
     const auto where = endpoint::parse(server.url(5) + "?connect_timeout=500ms&command_timeout=5s");
     const auto patient = endpoint::parse(server.url(5));
-    const fault ice = frozen(server);
+    const fault freeze = frozen(server);
     EXPECT_TRUE(takes_between(500ms, 800ms,
                               [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::timeout); }));
     EXPECT_TRUE(takes_between(0ms, 500ms, [&] {
@@ -154,8 +155,8 @@ TEST_F(ConnectTimeout, WaitsForAHandshakeNoLongerThanItsOwnLimitOrTheCallers) {
     }));
 }
 
-// One limit for the socket, TLS and the first commands together, and one for each exchange.
-TEST(TlsTimeout, IsForAllStepsTogether) {
+// The connect timeout covers TCP, TLS and the initial commands together. Each later round trip has its own timeout.
+TEST(TlsTimeout, CoversAllConnectionSteps) {
     redis_server server{{.tls = &certificates()}};
     const auto trusting = "?ca_file=" + certificates().ca().native();
     tcp_proxy proxy{server.tls()};
@@ -165,7 +166,7 @@ TEST(TlsTimeout, IsForAllStepsTogether) {
         EXPECT_THAT(error_of([&] { return connection{slow}; }).reason(), AnyOf(errc::connect_failed, errc::timeout));
     }));
     connection redis{endpoint::parse(server.tls_url() + trusting + "&command_timeout=500ms")};
-    const fault ice = frozen(server);
+    const fault freeze = frozen(server);
     EXPECT_TRUE(takes_between(500ms, 800ms, [&] {
         EXPECT_EQ(error_of([&] { return redis.round_trip(request{"ECHO", "late"}); }).code(), errc::timeout);
     }));

@@ -1,18 +1,18 @@
-// Rules of the library that count in tens or hundreds of milliseconds.
+// Tests lease behavior that depends on intervals of tens or hundreds of milliseconds.
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-class RenewalInTime : public mutex_fixture {
+class RenewalTiming : public mutex_fixture {
 protected:
     tcp_proxy proxy{server.tcp()};
     client through{proxy.url() + "?command_timeout=300ms", {.on_event = *events}};
 };
 
-// A worker that hangs, or a guard that is leaked, holds for max_hold + ttl at most. A renewal that failed before is not
-// repeated after.
-TEST_F(RenewalInTime, StopsAtMaxHold) {
+// A hung worker or a leaked guard keeps the lock for at most max_hold plus one TTL. A renewal that was sent before
+// max_hold and fails is not retried after it.
+TEST_F(RenewalTiming, StopsAtMaxHold) {
     auto options = lasting(1500ms, 300ms);
     options.lease.max_hold = 400ms;
     const auto held = mutex{through, "thing", options}.acquire();
@@ -27,9 +27,9 @@ TEST_F(RenewalInTime, StopsAtMaxHold) {
     EXPECT_TRUE(another()->lock.try_acquire_for(5s));
 }
 
-TEST_F(RenewalInTime, SurvivesALinkThatIsDownForAWhile) {
+TEST_F(RenewalTiming, SurvivesABriefNetworkOutage) {
     const mutex lock{through, "thing", lasting(1500ms)};
-    for (int round = 0; round < 2; ++round) {  // a later lock of the same name, too
+    for (int round = 0; round < 2; ++round) {  // The second round covers a later lease on the same lock.
         auto held = lock.acquire();
         ASSERT_TRUE(renewed());
         proxy.refuse_connections();
@@ -43,19 +43,20 @@ TEST_F(RenewalInTime, SurvivesALinkThatIsDownForAWhile) {
 }
 
 // If extend() fails, the renewal that became due meanwhile runs next.
-TEST_F(RenewalInTime, GoesOnAfterAnExtensionThatFailed) {
+TEST_F(RenewalTiming, ContinuesAfterAFailedExtension) {
     auto held = mutex{through, "thing", lasting(1500ms)}.acquire();
     ASSERT_TRUE(renewed(2));
     EXPECT_TRUE(throughout(350ms, [&] { return !!held; }));
     proxy.swallow_reply(extension(), ending::keep_open);
-    EXPECT_TRUE(thrown_by([&] { held.extend(); }));  // 350 to 650 ms after a renewal; the next one is due after 500
+    // The call lasts from 350 ms to 650 ms after a renewal, and the next renewal is due at 500 ms.
+    EXPECT_TRUE(thrown_by([&] { held.extend(); }));
     EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
 }
 
-// A lock is passed on only within 100 ms of a reply of the server.
-using PassingOn = mutex_fixture;
+// A lock is passed directly between the threads of a client only within 100 ms of the server's grant.
+using LocalHandOver = mutex_fixture;
 
-TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
+TEST_F(LocalHandOver, SendsNoCommandsAndRespectsDeadlines) {
     const auto lock = lock_with(lasting(60s));
     auto held = lock.acquire();
     monitor_reader monitor{server};
@@ -69,7 +70,7 @@ TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
     EXPECT_TRUE(stopped.done_within(10s));
     EXPECT_THAT(monitor.take_names(), IsEmpty());
     held.release();
-    held = lock.acquire();  // it is passed on only for 100 ms after the grant
+    held = lock.acquire();  // Reacquiring restarts the 100 ms window.
     const auto before = held.fence();
     static_cast<void>(monitor.take());
     auto next = passed_on(std::move(held), lock);
@@ -82,20 +83,20 @@ TEST_F(PassingOn, TakesNoCommandAndKeepsDeadlines) {
     EXPECT_FALSE(exists());
 }
 
-// A thread that gets the lock from another one of its process has asked for the same replicas.
-TEST_F(PassingOn, GivesALeaseThatIsRenewedAndCanBeLost) {
+TEST_F(LocalHandOver, GivesALeaseThatIsRenewedAndCanBeLost) {
     const auto lock = lock_with(lasting(1s));
     auto first = lock.acquire();
     const auto first_fence = first.fence().value();
     const auto next = passed_on(std::move(first), lock);
-    EXPECT_EQ(next.fence(), first_fence + 1) << "the server has granted it";
+    EXPECT_EQ(next.fence(), first_fence + 1) << "the lock should have been passed on locally";
     EXPECT_TRUE(throughout(1500ms, [&] { return exists() && !!next; }));
     const loss_watch loss{next};
     raw.del(lock_key);
     EXPECT_TRUE(loss.reported_within(5s));
 }
 
-TEST_F(PassingOn, NeedsEnoughAcknowledgementsOfReplicas) {
+// A lock is passed on locally only if its grant satisfies the next thread's replication requirement.
+TEST_F(LocalHandOver, RequiresEnoughReplicaAcknowledgments) {
     replica_pair pair;
     const client replicated{pair.url()};
     constexpr replicas one_replica{.count = 1, .within = 5s};
@@ -113,21 +114,21 @@ TEST_F(PassingOn, NeedsEnoughAcknowledgementsOfReplicas) {
     }
 }
 
-using Reconnecting = RenewalInTime;
+using Reconnecting = RenewalTiming;
 
-TEST_F(Reconnecting, SingleAttemptBehindAWaiterGetsNoEarlierFailure) {
+TEST_F(Reconnecting, AttemptBehindAWaiterDoesNotReportAStaleError) {
     client own{proxy.url()};
     const mutex lock{own, "thing"};
     proxy.refuse_connections();
     const std::jthread waiting{[&](const std::stop_token& stop) { const auto held = lock.try_acquire_for(60s, stop); }};
-    std::this_thread::sleep_for(1'150ms);  // its seventh attempt is due at 1,260 ms
+    std::this_thread::sleep_for(1'150ms);  // The waiter's seventh attempt is due at 1,260 ms.
     EXPECT_TRUE(thrown_by([&] { return own.command("PING"); }));
     proxy.accept_connections();
     EXPECT_FALSE(thrown_by([&] { return lock.try_acquire(); }));
 }
 
-// All other tests give a quorum more time than its default of 50 ms.
-TEST(QuorumTimeLimit, DefaultSufficesForHealthyMastersAndEndsAWaitForFrozenOnes) {
+// Most other tests override the quorum's default timeout of 50 ms.
+TEST(QuorumTimeout, DefaultSufficesForHealthyMastersAndEndsAWaitForFrozenOnes) {
     const std::array masters{client{fresh(0).url()}, client{fresh(1).url()}, client{fresh(2).url()}};
     const quorum_mutex lock{masters, "thing"};
     auto held = lock.try_acquire_for(generous_timeout);

@@ -1,4 +1,4 @@
-// Many waits at the same time: what they cost the process and the server.
+// Tests the load that many concurrent waits put on the process and the server.
 #include "support/event_loop.hpp"
 
 namespace tranca::testing {
@@ -24,11 +24,11 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
                            held.push_back(std::move(mine));
                        });
     ASSERT_TRUE(asleep(count));
-    EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; })) << "I/O, and the notifier";
+    EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; })) << "I/O and callback threads";
 
     EXPECT_LE(server.foreign_connections(), 3);
 
-    // At rest, each waiter asks every 3 s.
+    // An idle waiter retries every 3 s.
     const auto sent = [&] { return raw.calls("evalsha"); };
     const auto before = sent();
     const stopwatch since;
@@ -42,18 +42,18 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
         EXPECT_TRUE(each);
 }
 
-using WaitsAtRest = redis_fixture;
+using IdleWaiters = redis_fixture;
 
-// With a second thread or a coroutine, the I/O thread polls for them.
-TEST_F(WaitsAtRest, UseNoProcessor) {
+// Once a second thread or a coroutine waits, the I/O thread polls the sockets for all of them.
+TEST_F(IdleWaiters, UseAlmostNoCpu) {
     const client redis{server.url()};
     const auto blocker = semaphore{redis, "thing", 1}.acquire();
     const auto wait = [&](const std::stop_token& stop) {
         EXPECT_TRUE(semaphore(redis, "thing", 1).try_acquire_for(60s, stop).empty());
     };
-    const auto expect_rest = [] {
+    const auto expect_idle = [] {
         const auto before = std::clock();
-        std::this_thread::sleep_for(500ms);  // what is measured
+        std::this_thread::sleep_for(500ms);
         EXPECT_LT(std::clock() - before, CLOCKS_PER_SEC / 20);
     };
     const auto has_waiters = [&](std::int64_t count) {
@@ -63,11 +63,11 @@ TEST_F(WaitsAtRest, UseNoProcessor) {
     };
     const std::jthread first{wait}, second{wait};
     ASSERT_TRUE(has_waiters(2));
-    expect_rest();
+    expect_idle();
     async::event_queue events;
     async::acquire(semaphore{redis, "thing", 1}, 60s, events.executor(), [](auto, auto) {});
     ASSERT_TRUE(has_waiters(3));
-    expect_rest();
+    expect_idle();
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Which slot map a client believes when Cluster nodes are stale, hung, replaced or reused.
+// Tests which slot map a client chooses when Cluster nodes are stale, hung or replaced, or their addresses are reused.
 #include <tranca/detail/net/connection.hpp>
 #include <tranca/detail/topology/cluster_policy.hpp>
 
@@ -11,7 +11,7 @@ class ClusterPolicy : public ::testing::Test {
 protected:
     ClusterPolicy() { EXPECT_EQ(run({{a, shard("ab", "12")}}), "a"); }
 
-    // One master and its replicas, with one character for each host and node ID.
+    // Builds an answer with one master and its replicas. Each character stands for one host or node ID.
     [[nodiscard]] static cluster_answer shard(std::string_view hosts, std::string_view ids, bool is_down = false) {
         auto bytes = fmt::format("*1\r\n*{}\r\n:0\r\n:16383\r\n", 2 + hosts.size());
         for (std::size_t i = 0; i < hosts.size(); ++i)
@@ -35,7 +35,7 @@ protected:
     std::ptrdiff_t queries_sent = 0;
 };
 
-TEST_F(ClusterPolicy, AsksOneNodeIfItIsHealthy) {
+TEST_F(ClusterPolicy, QueriesOnlyOneNodeIfItIsHealthy) {
     EXPECT_EQ(run({{b, shard("ba", "21")}, {a, shard("ab", "12")}}), "a");
     EXPECT_EQ(queries_sent, 1);
 }
@@ -70,11 +70,11 @@ TEST_F(ClusterPolicy, ToleratesInconsistentNodeIds) {
     EXPECT_EQ(queries_sent, 1);
 }
 
-TEST_F(ClusterPolicy, PrefersTheMajorityToANodeThatIsCutOff) {
+TEST_F(ClusterPolicy, PrefersMajorityToPartitionedNode) {
     EXPECT_EQ(run({{a, shard("ab", "12", true)}, {b, shard("b", "2"), 400ms}}), "b");
 }
 
-TEST_F(ClusterPolicy, AsksAFailedMasterLastInLaterRoundsToo) {
+TEST_F(ClusterPolicy, KeepsQueryingFailedMasterLast) {
     policy.begin_round({a.name}, {});
     EXPECT_EQ(run({{a, shard("ab", "12")}, {b, shard("b", "2")}}), "b");
     policy.begin_round({}, clock::time_point{5s});

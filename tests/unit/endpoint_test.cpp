@@ -1,15 +1,15 @@
-// URLs: what is read from them, what is refused, what is shown.
+// Tests the parsing, validation and printing of URLs and endpoints.
 #include <tranca/detail/net/discovery.hpp>
 
 namespace tranca::testing {
 namespace {
 
-/// The members that differ from those of `usual`, by their names: "host=h port=1".
+/// Formats the members that differ from their defaults, as in "host=h port=1".
 class member_text {
 public:
     template <class Value>
-    member_text& add(const char* name, const Value& value, const Value& usual) {
-        if (value == usual) return *this;
+    member_text& add(const char* name, const Value& value, const Value& defaults) {
+        if (value == defaults) return *this;
         text_ += std::string{text_.empty() ? "" : " "} + name + "=";
         if constexpr (std::is_same_v<Value, timespan>) text_ += std::to_string(value.count()) + "ms";
         else if constexpr (std::is_arithmetic_v<Value>) text_ += std::to_string(value);
@@ -22,41 +22,41 @@ private:
     std::string text_;
 };
 
-std::string members_of(const endpoint& is, const endpoint& usual = {}) {
+std::string members_of(const endpoint& parsed, const endpoint& defaults = {}) {
     const std::vector<std::string> kinds{"tcp", "tls", "unix"};
     return member_text{}
-        .add("kind", kinds[static_cast<std::size_t>(is.kind)], kinds[static_cast<std::size_t>(usual.kind)])
-        .add("host", is.host, usual.host)
-        .add("port", is.port, usual.port)
-        .add("path", is.path, usual.path)
-        .add("user", is.user, usual.user)
-        .add("password", is.password, usual.password)
-        .add("database", is.database, usual.database)
-        .add("client_name", is.client_name, usual.client_name)
-        .add("connect_timeout", is.connect_timeout, usual.connect_timeout)
-        .add("command_timeout", is.command_timeout, usual.command_timeout)
-        .add("ca_file", is.tls.ca_file, usual.tls.ca_file)
-        .add("ca_directory", is.tls.ca_directory, usual.tls.ca_directory)
-        .add("certificate", is.tls.certificate, usual.tls.certificate)
-        .add("private_key", is.tls.private_key, usual.tls.private_key)
-        .add("server_name", is.tls.server_name, usual.tls.server_name)
-        .add("verify", is.tls.verify, usual.tls.verify)
+        .add("kind", kinds[static_cast<std::size_t>(parsed.kind)], kinds[static_cast<std::size_t>(defaults.kind)])
+        .add("host", parsed.host, defaults.host)
+        .add("port", parsed.port, defaults.port)
+        .add("path", parsed.path, defaults.path)
+        .add("user", parsed.user, defaults.user)
+        .add("password", parsed.password, defaults.password)
+        .add("database", parsed.database, defaults.database)
+        .add("client_name", parsed.client_name, defaults.client_name)
+        .add("connect_timeout", parsed.connect_timeout, defaults.connect_timeout)
+        .add("command_timeout", parsed.command_timeout, defaults.command_timeout)
+        .add("ca_file", parsed.tls.ca_file, defaults.tls.ca_file)
+        .add("ca_directory", parsed.tls.ca_directory, defaults.tls.ca_directory)
+        .add("certificate", parsed.tls.certificate, defaults.tls.certificate)
+        .add("private_key", parsed.tls.private_key, defaults.tls.private_key)
+        .add("server_name", parsed.tls.server_name, defaults.tls.server_name)
+        .add("verify", parsed.tls.verify, defaults.tls.verify)
         .text();
 }
 
 std::string read_url(const std::string& url) {
-    const auto is = endpoint::parse(url);
+    const auto parsed = endpoint::parse(url);
     std::string text;
-    for (const auto& one : is.seeds)
+    for (const auto& one : parsed.seeds)
         text += one.host + " " + std::to_string(one.port) + ", ";
-    const endpoint usual{.host = is.seeds.empty() ? "127.0.0.1" : ""};
-    const auto of_sentinels = member_text{}
-                                  .add("master", is.master_name, ""s)
-                                  .add("user", is.sentinel_user, ""s)
-                                  .add("password", is.sentinel_password, ""s)
-                                  .add("sentinel_timeout", is.sentinel_timeout, timespan{500ms})
-                                  .add("check_every", is.check_every, timespan{1'000ms});
-    return text + (is.master_name.empty() ? "" : of_sentinels.text() + "; ") + members_of(is, usual);
+    const endpoint defaults{.host = parsed.seeds.empty() ? "127.0.0.1" : ""};
+    const auto sentinel_members = member_text{}
+                                      .add("master", parsed.master_name, ""s)
+                                      .add("user", parsed.sentinel_user, ""s)
+                                      .add("password", parsed.sentinel_password, ""s)
+                                      .add("sentinel_timeout", parsed.sentinel_timeout, timespan{500ms})
+                                      .add("check_every", parsed.check_every, timespan{1'000ms});
+    return text + (parsed.master_name.empty() ? "" : sentinel_members.text() + "; ") + members_of(parsed, defaults);
 }
 
 struct url_example {
@@ -71,7 +71,7 @@ TEST(Endpoint, AcceptsHostAndPortWithoutTheRedisScheme) {
     }
 }
 
-TEST(Endpoint, IsReadFromAUrl) {
+TEST(Endpoint, ParsesUrl) {
     const std::vector<url_example> all{
         {"redis://127.0.0.1", ""},
         {"redis://cache", "host=cache"},
@@ -84,9 +84,9 @@ TEST(Endpoint, IsReadFromAUrl) {
         {"redis://:secret@h", "host=h password=secret"},
         {"redis://@h", "host=h"},
         {"redis://:@h", "host=h"},
-        // A plus is a plus: only HTML forms write blanks that way.
+        // A plus sign is literal, because it stands for a space only in HTML forms.
         {"redis://u+v:a+b@h?client_name=c+d", "host=h user=u+v password=a+b client_name=c+d"},
-        // What cannot be mistaken needs no encoding.
+        // Unambiguous characters do not need percent-encoding.
         {"redis://:a:b@h", "host=h password=a:b"},
         {"redis://:p@ss@h", "host=h password=p@ss"},
         {"redis://:!$&'()*,;=~-._@h", "host=h password=!$&'()*,;=~-._"},
@@ -130,9 +130,9 @@ TEST(Endpoint, DecodesPercentSignsOnce) {
                                        {"%C3%A9", "\xc3\xa9"}, {"%00", "\0"s},       {"a%0D%0Ab", "a\r\nb"}};
     for (const auto& [encoded, decoded] : all) {
         EXPECT_EQ(endpoint::parse("redis://:" + encoded + "@h:1/3").password, decoded) << encoded;
-        if (decoded == "\0"s) continue;  // no user's name has it
+        if (decoded == "\0"s) continue;  // A username cannot contain NUL.
         EXPECT_EQ(endpoint::parse("redis://" + encoded + ":x@h").user, decoded) << encoded;
-        endpoint verbatim;  // members that are set by hand are not decoded
+        endpoint verbatim;  // Members that are assigned directly are not decoded.
         verbatim.user = verbatim.password = encoded;
         EXPECT_NO_THROW(verbatim.validate());
         EXPECT_EQ(verbatim.password, encoded);
@@ -166,18 +166,18 @@ TEST(Endpoint, ShowsEverythingButThePassword) {
         EXPECT_EQ(endpoint::parse(url).printable(), result);
 }
 
-void expect_refused(const std::string& url, std::string_view reason) {
+void expect_rejected(const std::string& url, std::string_view reason) {
     const auto failure = error_of([&] { return read_url(url); });
     EXPECT_TRUE(failure.code() == errc::invalid_url || failure.code() == errc::invalid_argument) << url;
     EXPECT_THAT(failure.text(), HasSubstr(reason)) << url;
 }
 
-TEST(EndpointRefusal, SaysWhatIsWrong) {
-    struct mistake {
+TEST(EndpointValidation, ErrorDescribesTheProblem) {
+    struct invalid_case {
         std::string reason;
         std::vector<std::string> urls;
     };
-    const std::vector<mistake> all{
+    const std::vector<invalid_case> all{
         {"redis://, rediss://, unix://",
          {"", "redis", "rediss:secret@h:6379", "h:6379/5", "http://h", "redis:/h", "redis:h", "REDIS://h", "://h",
           "//h", " redis://h", "redis+socket:///a", "unix:/a"}},
@@ -195,7 +195,7 @@ TEST(EndpointRefusal, SaysWhatIsWrong) {
         {"database",
          {"redis-sentinel://s1/m/x", "redis-sentinel://s1/m/1/2", "redis-cluster://n1/1", "redis-cluster://n1/?db=1",
           "redis-cluster://n1/x"}},
-        {"name of a master", {"redis-sentinel://s1", "redis-sentinel://s1/"}},
+        {"master name", {"redis-sentinel://s1", "redis-sentinel://s1/"}},
         {"password",
          {"redis://worker@h", "redis://worker:@h", "redis://p@ss@h", "redis-sentinel://u@s1/m",
           "redis-sentinel://s1/m?sentinel_user=u", "redis-cluster://u@n1"}},
@@ -212,7 +212,7 @@ TEST(EndpointRefusal, SaysWhatIsWrong) {
         {"rediss", {"redis-cluster://n1?ca_file=x"}},
         {"path", {"unix://", "unix://relative/path.sock", "unix://h:1/a"}},
         {"too long", {"unix:///" + std::string(107, 'x')}},
-        // OpenSSL checks no name at all if it is given one with a NUL byte.
+        // OpenSSL skips hostname verification entirely if the name contains a NUL byte.
         {"NUL",
          {"unix:///a%00b", "rediss://h?server_name=%00h", "rediss://h?server_name=h%00.example.com",
           "rediss://h?ca_file=/a%00b", "rediss://h?ca_directory=%00", "rediss://h?certificate=a%00&private_key=b"}},
@@ -227,30 +227,30 @@ TEST(EndpointRefusal, SaysWhatIsWrong) {
          {"redis://u:p@w?secret=@h/0", "redis-sentinel://:p@h/secret@h/5", "unix://:pa@/secret@/run/r.sock",
           "redis-cluster://u:p1@n1,u:p2@n2"}},
         {"must be a name or an address", {"redis://a%3Ab", "redis://%40h"}},
-        {"%2F", {"redis://:a/b@h"}},  // how to write what was not encoded
+        {"%2F", {"redis://:a/b@h"}},  // The message explains how to encode the password.
         {"%40", {"redis://:a/b@h"}},
     };
     for (const auto& [reason, urls] : all)
         for (const auto& url : urls)
-            expect_refused(url, reason);
+            expect_rejected(url, reason);
 }
 
-TEST(EndpointRefusal, CoversEveryInvalidNumber) {
+TEST(EndpointValidation, RejectsInvalidNumbers) {
     for (const auto* port : {"0", "65536", "-1", "+1", "", "1x", "x", "0x1", "1.5", " 1", "99999999999999999999"})
         for (const auto* host : {"h:", "[::1]:"})
-            expect_refused("redis://"s + host + port, "port");
+            expect_rejected("redis://"s + host + port, "port");
     for (const auto* number : {"-1", "+1", "x", "1x", "1/2", "1/", "0x1", "2147483648", "1.5", "%31"})
-        expect_refused("redis://h/"s + number, "database");
+        expect_rejected("redis://h/"s + number, "database");
     for (const auto* number : {"-1", "x", "", "2147483648"})
         for (const auto* server : {"redis://h", "unix:///a"})
-            expect_refused(server + "?db="s + number, "database");
+            expect_rejected(server + "?db="s + number, "database");
     for (const auto* time : {"0ms", "0s", "-1ms", "1", "1us", "1m", "1h", "ms", "", "1.5s", "1 s", "1S", "1ms ",
                              "1e3ms", "3153600001s", "9223372036854775807s", "99999999999999999999s"})
         for (const std::string option : {"connect_timeout", "command_timeout"})
-            expect_refused("redis://h?" + option + "=" + time, option);
+            expect_rejected("redis://h?" + option + "=" + time, option);
 }
 
-TEST(EndpointRefusal, NeverShowsThePassword) {
+TEST(EndpointValidation, NeverShowsThePassword) {
     std::vector<std::string> urls{"redis-sentinel://me:Geheim@s1:x/m",
                                   "redis-sentinel://me:Geheim/m@s1/m",
                                   "redis-sentinel://:Geheim@/m",
@@ -260,7 +260,7 @@ TEST(EndpointRefusal, NeverShowsThePassword) {
                                   "redis-cluster://:Geheim@",
                                   "redis-cluster://n1/Geheim",
                                   "redis-cluster://n1?x=Geheim"};
-    // Not encoded, or encoded badly: no piece of it is shown.
+    // No part of a password may appear, even if its percent-encoding is missing or malformed.
     for (const auto* userinfo :
          {":Ge/heim", ":Ge?heim", ":Ge#heim", ":Ge%heim", ":Geheim%", ":Geheim%4", ":Ge%zzheim", "Geheim",
           "Geheim:", "u:Ge/heim", "u:Ge?db=1&heim", ":Ge/heim?x", ":Geheim/1", ":Ge[heim/"})
@@ -276,12 +276,12 @@ TEST(EndpointRefusal, NeverShowsThePassword) {
     }
 }
 
-TEST(EndpointRefusal, NamesTheInvalidMember) {
-    struct mistake {
+TEST(EndpointValidation, NamesTheInvalidMember) {
+    struct invalid_case {
         std::function<void(endpoint&)> make;
         std::string_view reason;
     };
-    const std::vector<mistake> all{
+    const std::vector<invalid_case> all{
         {[](endpoint& e) { e.connect_timeout = 0ms; }, "connect_timeout (0 ms)"},
         {[](endpoint& e) { e.command_timeout = -5ms; }, "command_timeout (-5 ms)"},
         {[](endpoint& e) { e.command_timeout = milliseconds::max(); }, "command_timeout (9223372036854775807 ms)"},
@@ -304,7 +304,7 @@ TEST(EndpointRefusal, NamesTheInvalidMember) {
     }
 }
 
-TEST(EndpointRefusal, CoversSentinelAndClusterMembers) {
+TEST(EndpointValidation, RejectsInvalidSentinelAndClusterMembers) {
     using enum endpoint::deployment;
     for (const auto& where : std::vector<endpoint>{
              {.servers = sentinel, .master_name = "m"},

@@ -1,4 +1,4 @@
-// The exception type, its codes, and the mapping from Redis error replies to codes.
+// Tests the exception type, its codes, and the mapping from Redis error replies to codes.
 #include <tranca/detail/protocol/failure.hpp>
 
 namespace tranca::testing {
@@ -7,10 +7,10 @@ namespace {
 static_assert(std::is_error_code_enum_v<errc>);
 static_assert(std::is_base_of_v<std::system_error, error>);
 static_assert(std::is_base_of_v<error, lease_lost>);
-static_assert(std::is_nothrow_copy_constructible_v<error>, "an exception that throws while it is thrown terminates");
+static_assert(std::is_nothrow_copy_constructible_v<error>, "copying an exception must not throw");
 static_assert(!std::is_convertible_v<int, errc>);
 
-/// They are numbered from 1 up.
+/// Enumerates the error codes, which are numbered consecutively from 1.
 std::vector<errc> every_code() {
     std::vector<errc> all;
     while (error_category().message(static_cast<int>(all.size()) + 1) != "unknown error")
@@ -18,30 +18,30 @@ std::vector<errc> every_code() {
     return all;
 }
 
-TEST(Errc, HasATextOfItsOwnForEveryCode) {
-    std::set<std::string> texts;
+TEST(Errc, EveryCodeHasDistinctMessage) {
+    std::set<std::string> messages;
     for (const auto code : every_code())
-        texts.insert(make_error_code(code).message());
-    EXPECT_EQ(texts.size(), 34U);
+        messages.insert(make_error_code(code).message());
+    EXPECT_EQ(messages.size(), 34U);
     EXPECT_EQ(every_code().size(), 34U);
     EXPECT_EQ(error_category().message(0), "unknown error");
     EXPECT_STREQ(error_category().name(), "tranca");
 }
 
 TEST(Errc, IsTemporaryWheneverARetryMayHelp) {
-    const std::set<errc> passing{errc::out_of_memory, errc::read_only,    errc::loading,     errc::busy_script,
-                                 errc::try_again,     errc::cluster_down, errc::master_down, errc::no_replicas,
-                                 errc::misconf,       errc::unblocked,    errc::max_clients, errc::unavailable};
+    const std::set<errc> server_states{errc::out_of_memory, errc::read_only,    errc::loading,     errc::busy_script,
+                                       errc::try_again,     errc::cluster_down, errc::master_down, errc::no_replicas,
+                                       errc::misconf,       errc::unblocked,    errc::max_clients, errc::unavailable};
     const std::set<errc> others{errc::connect_failed,  errc::timeout, errc::connection_lost,
                                 errc::moved,           errc::ask,     errc::no_resources,
                                 errc::too_few_replicas};
     for (const auto code : every_code()) {
-        EXPECT_EQ(is_server_state(code), passing.contains(code)) << make_error_code(code).message();
-        EXPECT_EQ((error{code, "x"}.temporary()), passing.contains(code) || others.contains(code));
+        EXPECT_EQ(is_server_state(code), server_states.contains(code)) << make_error_code(code).message();
+        EXPECT_EQ((error{code, "x"}.temporary()), server_states.contains(code) || others.contains(code));
     }
 }
 
-TEST(Errc, HasAFixedNumberAndOneKind) {
+TEST(Errc, HasStableValueAndExactlyOneKind) {
     EXPECT_EQ(static_cast<int>(errc::timeout), 5);
     EXPECT_EQ(static_cast<int>(errc::unavailable), 33);
     using enum error_kind;
@@ -68,7 +68,7 @@ TEST(Error, WhatContainsTheTextAndTheMessageOfItsCode) {
     EXPECT_FALSE(failure.in_doubt());
 }
 
-TEST(Error, KeepsEverythingInACopy) {
+TEST(Error, CopyOutlivesOriginal) {
     auto original = std::make_unique<error>(errc::moved, "GET", effect::in_doubt);
     const error copy = *original;
     original.reset();
@@ -89,7 +89,7 @@ void expect_all(const std::vector<known_reply>& replies, const std::string& befo
             << before + text + after;
 }
 
-// Each as Redis 7.0.15 sends it.
+// The known replies are worded as in Redis 7.0.15.
 TEST(ErrorReply, IsClassifiedByItsFirstWord) {
     expect_all({
         {"NOAUTH Authentication required.", errc::authentication},
@@ -111,7 +111,7 @@ TEST(ErrorReply, IsClassifiedByItsFirstWord) {
         {"NOSCRIPT No matching script. Please use EVAL.", errc::no_script},
         {"UNBLOCKED force unblock from blocking operation, instance state changed", errc::unblocked},
         {"READONLY", errc::read_only},
-        // What is not known, and what only begins like a known word.
+        // These prefixes have no dedicated error code, although some start like one that does.
         {"CROSSSLOT Keys in request don't hash to the same slot", errc::server},
         {"EXECABORT Transaction discarded because of previous errors.", errc::server},
         {"NOTBUSY No scripts in execution right now.", errc::server},
@@ -123,7 +123,7 @@ TEST(ErrorReply, IsClassifiedByItsFirstWord) {
     });
 }
 
-TEST(ErrorReply, OfTheGeneralKindIsClassifiedByItsPhrase) {
+TEST(ErrorReply, GenericErrorIsClassifiedByItsMessage) {
     expect_all({
         {"ERR max number of clients reached", errc::max_clients},
         {"ERR max number of clients + cluster connections reached", errc::max_clients},
@@ -132,13 +132,13 @@ TEST(ErrorReply, OfTheGeneralKindIsClassifiedByItsPhrase) {
         {"ERR Client sent AUTH, but no password is set", errc::authentication},
         {"ERR syntax error", errc::server},
         {"ERR", errc::unavailable},
-        // The server repeats what it was sent: a name must not be taken for the server's own word.
+        // The server echoes the client's input, which must not be mistaken for an error prefix.
         {"ERR unknown command 'x-ASK', with args beginning with: 'to-BUSY' ", errc::server},
         {"ERR unknown command '-OOM ', with args beginning with: ", errc::server},
     });
 }
 
-TEST(ErrorReply, OfAProxyIsRetriedUnlessItConcernsTheCommand) {
+TEST(ErrorReply, ProxyErrorIsTemporaryUnlessCommandIsInvalid) {
     expect_all({
         {"upstream failure", errc::unavailable},  // Envoy
         {"no upstream host", errc::unavailable},
@@ -163,7 +163,8 @@ TEST(ErrorReply, AbortedTransactionNamesTheReason) {
                "EXECABORT Transaction discarded because of: ");
 }
 
-// Redis 6.2 checks some commands of a script itself (with a dash), and hands on what the others said (without one).
+// Redis 6.2 puts a dash before errors from its own checks of a script's commands, but not before errors that the
+// commands return.
 TEST(ErrorReply, Redis6ScriptErrorIsClassifiedByTheWordAfterItsPrefix) {
     const std::string call = "ERR Error running script (call to f_83e03ec05d6a3b6fb48483accf5e594597b6058f): ";
     expect_all({{"READONLY You can't write against a read only replica.", errc::read_only},

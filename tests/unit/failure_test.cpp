@@ -1,4 +1,4 @@
-// Which errors are retried, and how a stream id becomes a fencing number.
+// Tests which errors are retried, and how a stream ID is converted to a fencing token.
 #include <tranca/detail/runtime/broadcast.hpp>
 
 namespace tranca::detail {
@@ -26,7 +26,7 @@ TEST(Failure, ConnectionErrorsReconnectAndRedirectsAreFollowed) {
         EXPECT_EQ(remedy_for(code), remedy::redirect);
 }
 
-TEST(RetryPolicy, RetriesAtOnceThenAfterGrowingPausesUntilTheDeadline) {
+TEST(RetryPolicy, RetriesImmediatelyThenBacksOffUntilDeadline) {
     const clock::time_point now{};
     retry_policy retries{.deadline = now + milliseconds{100}};
     for (const int pause : {0, 40, 80, 100})
@@ -34,13 +34,14 @@ TEST(RetryPolicy, RetriesAtOnceThenAfterGrowingPausesUntilTheDeadline) {
     EXPECT_FALSE(retries.on_failure(errc::loading, true, retries.deadline));
     retries.on_success();
     EXPECT_EQ(retries.on_failure(errc::moved, true, retries.deadline), retries.deadline);
-    EXPECT_FALSE(retries.on_failure(errc::moved, true, retries.deadline)) << "the transport has followed it in vain";
+    EXPECT_FALSE(retries.on_failure(errc::moved, true, retries.deadline))
+        << "the transport has already followed the redirect";
     retries.on_success();
     EXPECT_EQ(retries.on_failure(errc::connection_lost, true, now), now);
     EXPECT_FALSE(retries.on_failure(errc::no_permission, true, now));
 }
 
-TEST(RetryPolicy, EndsAnEndlessWaitOnlyIfTheServerWasNeverReached) {
+TEST(RetryPolicy, AbortsUnboundedWaitOnlyIfServerWasNeverReached) {
     const clock::time_point now{};
     retry_policy retries{clock::time_point::max()};
     EXPECT_FALSE(retries.on_failure(errc::connect_failed, false, now));
@@ -48,7 +49,7 @@ TEST(RetryPolicy, EndsAnEndlessWaitOnlyIfTheServerWasNeverReached) {
         EXPECT_TRUE(retries.on_failure(errc::timeout, true, now + std::chrono::hours{hours}));
 }
 
-// A timeout of one server must not hide that the others refuse for good.
+// A timeout on one server must not hide a permanent error on the others.
 TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     tally votes{.keys = 3, .needed = 2};
     votes.add(error{errc::no_permission, ""});
@@ -59,9 +60,9 @@ TEST(Tally, ReportsWhyNoMajorityIsPossible) {
     tally silent{.keys = 3, .needed = 2};
     silent.add(1);
     silent.add(error{errc::connection_lost, ""});
-    EXPECT_FALSE(silent.is_hopeless());
+    EXPECT_FALSE(silent.has_too_many_failures());
     silent.add(error{errc::connect_failed, ""});
-    EXPECT_TRUE(silent.is_hopeless());
+    EXPECT_TRUE(silent.has_too_many_failures());
     EXPECT_EQ(silent.failure->reason(), errc::connection_lost) << "a dead server must not prevent the retry";
 }
 
@@ -73,13 +74,13 @@ TEST(Fence, GrowsWithTheStreamIdAndLeavesRoomForHandOvers) {
     EXPECT_GT(fence_of("1766213671001-0"), fence_of("1766213671000-63"));
 }
 
-TEST(Fence, IsBelowTwoToThe53ForALongTime) {
+TEST(Fence, FitsIn53BitsUntil2080) {
     EXPECT_LT(fence_of("3500000000000-63"), std::uint64_t{1} << 53) << "in the year 2080";
 }
 
 TEST(Fence, IsZeroAfter64IdsInAMillisecond) { EXPECT_EQ(fence_of("1766213671000-64"), 0u); }
 
-TEST(Fence, InvalidStreamIdIsRefused) {
+TEST(Fence, RejectsInvalidStreamId) {
     for (const std::string text : {"", "1766213671000", "1766213671000-", "-1", "1766213671000-x", "1766213671000-1 ",
                                    "x-1", "1766213671000-99999999999999999999", "99999999999999999999-1", "5-1"})
         EXPECT_THROW(static_cast<void>(fence_of(text)), error) << text;

@@ -1,15 +1,15 @@
-// Names in Redis: what is accepted, how they are shown, which part a Cluster hashes, and the names of helper keys.
+// Tests the validation and printing of keys, Cluster hash tags, and the names of helper keys.
 #include <tranca/detail/topology/slot_map.hpp>
 
 namespace tranca::testing {
 namespace {
 
-static_assert(!std::is_convertible_v<std::string, key>, "a key must not change places with a token or a text");
+static_assert(!std::is_convertible_v<std::string, key>, "a string must not convert to a key implicitly");
 static_assert(!std::is_convertible_v<const char*, key>);
 static_assert(!std::is_convertible_v<key, std::string_view>);
 static_assert(!std::is_constructible_v<key, token>);
 
-TEST(Key, KeepsEveryByte) {
+TEST(Key, IsBinarySafe) {
     std::string every_byte;
     for (int byte = 0; byte < 256; ++byte)
         every_byte += static_cast<char>(byte);
@@ -18,13 +18,13 @@ TEST(Key, KeepsEveryByte) {
     EXPECT_NE(key{"a\0b"s}, key{"a\0c"s});
 }
 
-TEST(Key, HasOneByteToOneMebibyte) {
+TEST(Key, SizeMustBeBetweenOneByteAndOneMebibyte) {
     EXPECT_EQ(prefixed_key("lock:", std::string(key::max_size - 5, 'x')).bytes().size(), 1'048'576U);
     const auto failure = error_of([] { return prefixed_key("lock:", std::string(key::max_size - 4, 'x')); });
     EXPECT_EQ(failure.code(), errc::invalid_argument);
     EXPECT_THAT(failure.text(), HasSubstr("1048577"));
     EXPECT_THAT(failure.text(), HasSubstr("1048576"));
-    EXPECT_LT(failure.text().size(), 300U) << "the text must not hold the whole name";
+    EXPECT_LT(failure.text().size(), 300U) << "the message must not contain the whole name";
     EXPECT_EQ(error_of([] { return key{""}; }).code(), errc::invalid_argument);
     EXPECT_EQ(error_of([] { return prefixed_key("lock:", ""); }).code(), errc::invalid_argument);
 }
@@ -37,14 +37,15 @@ TEST(Printable, EscapesAllButPrintableAscii) {
     const std::vector<shown_bytes> all{{"", ""},
                                        {"invoice 7%s~", "invoice 7%s~"},
                                        {"\0"s, "\\x00"},
-                                       {"\\x00", "\\x5cx00"},  // no two names look alike
+                                       {"\\x00", "\\x5cx00"},  // Keeps the output unambiguous.
                                        {"a\r\nb", "a\\x0d\\x0ab"},
                                        {"\x1b[31m\x7f\x80\xff", "\\x1b[31m\\x7f\\x80\\xff"},
                                        {std::string(100, 'x'), std::string(100, 'x')},
                                        {std::string(101, 'x'), std::string(97, 'x') + "..."}};
     for (const auto& [bytes, shown] : all)
         EXPECT_EQ(printable(bytes), shown);
-    EXPECT_THAT(printable(std::string(26, '\0')), ::testing::EndsWith("\\x00...")) << "no escape is cut in two";
+    EXPECT_THAT(printable(std::string(26, '\0')), ::testing::EndsWith("\\x00..."))
+        << "truncation must not split an escape sequence";
 }
 
 TEST(Printable, NeverExceedsItsLimit) {
@@ -57,7 +58,7 @@ TEST(Printable, NeverExceedsItsLimit) {
 struct tagged_name {
     std::string name;
     std::string hashed;
-    bool is_proper = true;  // the braces form a tag, or there are none
+    bool is_valid = true;  // The name has either a valid hash tag or no braces.
 };
 
 const std::vector<tagged_name> names{
@@ -81,14 +82,14 @@ const std::vector<tagged_name> names{
     {"x}{", "x}{", false},
 };
 
-TEST(HashTag, IsWhatStandsBetweenTheFirstBraceAndTheNextClosingOne) {
-    for (const auto& [name, hashed, is_proper] : names) {
+TEST(HashTag, IsContentOfFirstPairOfBraces) {
+    for (const auto& [name, hashed, is_valid] : names) {
         EXPECT_EQ(hash_tag(name), hashed);
         EXPECT_EQ(hash_slot(name), crc16(hashed) % 16'384U);
     }
 }
 
-// The checksum of the Cluster specification, appendix A; slots as CLUSTER KEYSLOT returns them.
+// The checksum comes from appendix A of the Cluster specification, and the slots come from CLUSTER KEYSLOT.
 TEST(HashSlot, MatchesTheServer) {
     static_assert(crc16("123456789") == 0x31c3 && crc16("") == 0);
     EXPECT_EQ(hash_slot("foo"), 12'182U);
@@ -96,10 +97,10 @@ TEST(HashSlot, MatchesTheServer) {
     EXPECT_EQ(hash_slot("hello"), 866U);
 }
 
-TEST(MainKey, WithBracesThatFormNoTagIsRefused) {
+TEST(MainKey, RejectsMalformedHashTag) {
     for (const auto& tagged : names) {
         const auto& name = tagged.name;
-        if (tagged.is_proper) {
+        if (tagged.is_valid) {
             EXPECT_EQ(main_key_for("lock:", name).bytes(), "lock:" + name);
             continue;
         }

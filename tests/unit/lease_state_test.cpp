@@ -1,4 +1,4 @@
-// The rules of a lease, without a server, a thread or a clock.
+// Tests the lease state machine without a server, threads or a clock.
 #include <tranca/detail/protocol/lease_state.hpp>
 
 namespace tranca::testing {
@@ -16,7 +16,7 @@ protected:
     }
 
     const lease_time start{1'000h};
-    const lease_times times{{.ttl = 48s, .max_hold = 40s}};  // renewed every 16 s, in steps of 200 ms
+    const lease_times times{{.ttl = 48s, .max_hold = 40s}};  // Renewals are due every 16 s, rounded to 200 ms.
     lease_state state{times, start, start};
     const lock_result no_reply{.failure = error{errc::timeout, "", effect::in_doubt}};
 };
@@ -29,7 +29,7 @@ TEST_F(LeaseState, CountsFromWhenTheRenewalWasSent) {
     EXPECT_EQ(state.next_event(), start + 32s);
 }
 
-TEST_F(LeaseState, FallsDueWithOthersAndOnlyALittleEarly) {
+TEST_F(LeaseState, BatchesRenewalsBySchedulingThemSlightlyEarly) {
     for (const milliseconds ttl : {30ms, 1'500ms, 2'997ms, 10'000ms, 120'000ms}) {
         const lease_times rules{{.ttl = ttl}};
         const clock::duration interval = rules.renew_every();
@@ -46,18 +46,18 @@ TEST_F(LeaseState, FallsDueWithOthersAndOnlyALittleEarly) {
     }
 }
 
-TEST_F(LeaseState, IsRenewedAgainIfNoReplyComesAndThenLostOnce) {
+TEST_F(LeaseState, RetriesUnansweredRenewalThenReportsLossOnce) {
     int renewals = 0;
     while (state.on_timer(state.next_event()) == work::renew)
         ++renewals;
-    EXPECT_EQ(renewals, 2);  // a third would come after max_hold
+    EXPECT_EQ(renewals, 2);  // A third renewal would come after max_hold.
     EXPECT_STREQ(state.loss_reason(), "the lease ended");
     EXPECT_EQ(state.next_event(), lease_time::max());
     EXPECT_FALSE(state.lose("again"));
 }
 
 // Otherwise the I/O thread would never leave its loop over the leases that are due.
-TEST_F(LeaseState, IsDueOnlyOnceAtOneTime) {
+TEST_F(LeaseState, NextEventIsAlwaysInTheFuture) {
     const auto last_moment = state.held_until() - 1ns;
     const lease_times unlimited{{.ttl = 48s}};
     state = {unlimited, start, start};
@@ -66,19 +66,19 @@ TEST_F(LeaseState, IsDueOnlyOnceAtOneTime) {
     EXPECT_GT(state.next_event(), last_moment);
 }
 
-TEST_F(LeaseState, LateReplyToAnExtensionDoesNotReviveIt) {
+TEST_F(LeaseState, LateExtensionReplyDoesNotReviveLease) {
     const auto end = state.held_until();
     EXPECT_TRUE(state.on_extension(nullptr, end - 1s, end));
     EXPECT_EQ(state.held_until(), lease_time::min());
 }
 
-TEST_F(LeaseState, OlderReplyDoesNotShortenIt) {
+TEST_F(LeaseState, OutOfOrderReplyDoesNotShortenLease) {
     EXPECT_FALSE(state.on_extension(nullptr, start + 9s, start + 10s));
     EXPECT_FALSE(state.on_extension(nullptr, start + 1s, start + 10s));
     EXPECT_EQ(state.held_until(), times.safe_until(start + 9s));
 }
 
-TEST_F(LeaseState, FailedRenewalIsRepeatedSoon) {
+TEST_F(LeaseState, RetriesFailedRenewalEarly) {
     EXPECT_EQ(state.on_timer(start + 16s), work::renew);
     state.renew_soon(start + 17s);
     EXPECT_EQ(state.next_event(), start + 19s);
@@ -91,15 +91,16 @@ TEST_F(LeaseState, SuccessorIsNotRenewedUntilItsHolderWakes) {
     EXPECT_EQ(next.next_event(), state.next_event());
 }
 
-TEST_F(LeaseState, ReleaseAfterItsEndIsExpiredEvenIfTheKeyWasThere) {
+TEST_F(LeaseState, LateReleaseReportsExpiredEvenIfKeyExisted) {
     EXPECT_EQ(release_at(state.held_until(), {.value = 1}), release_result::expired);
     EXPECT_FALSE(state.begin_release(start));
 }
 
-TEST_F(LeaseState, ReleaseWithoutAReplyMayBeRepeated) {
+TEST_F(LeaseState, ReleaseCanBeRetriedAfterLostReply) {
     EXPECT_EQ(release_at(start, no_reply), release_result::unknown);
     EXPECT_EQ(state.held_until(), lease_time::min());
-    EXPECT_EQ(release_at(start + 1h, {.value = 0}), release_result::released) << "the first one has freed it";
+    EXPECT_EQ(release_at(start + 1h, {.value = 0}), release_result::released)
+        << "the first attempt already released the lock";
 }
 
 TEST_F(LeaseState, RenewalDoesNotShortenALongerExtension) {
@@ -124,7 +125,7 @@ TEST_F(LeaseState, IgnoresAFailedRenewalThatADowngradeMayHaveOvertaken) {
     EXPECT_TRUE(state.on_extension("gone", start + 4s, start + 5s));
 }
 
-TEST_F(LeaseState, LongerExtensionDoesNotReviveIt) {
+TEST_F(LeaseState, LongerExtensionDoesNotReviveLease) {
     const auto end = state.held_until();
     state.prolong(1h, start, end);
     EXPECT_EQ(state.held_until(), end);
@@ -132,7 +133,7 @@ TEST_F(LeaseState, LongerExtensionDoesNotReviveIt) {
 
 TEST_F(LeaseState, IsRenewedAfterAChangeOfMasterUntilTheNewOneReplies) {
     state.on_master_change(start + 2s);
-    EXPECT_FALSE(state.on_extension(nullptr, start + 1s, start + 2s)) << "a reply of the former master";
+    EXPECT_FALSE(state.on_extension(nullptr, start + 1s, start + 2s)) << "a reply from the former master";
     EXPECT_EQ(state.on_timer(start + 2s), work::renew);
     EXPECT_EQ(state.on_timer(start + 3s), work::renew);
     EXPECT_FALSE(state.on_extension(nullptr, start + 3s, start + 3s));

@@ -1,4 +1,4 @@
-// The arithmetic of a lease, over a grid of options.
+// Tests the validation of lease options and the deadlines derived from them, over a range of TTLs and margins.
 #include <tranca/detail/protocol/acquisition.hpp>
 
 namespace tranca::testing {
@@ -27,8 +27,8 @@ template <class Check>
 void for_every_lease(Check&& check) {
     for (const auto ttl : ttls)
         for (const auto& margin : margins_for(ttl)) {
-            SCOPED_TRACE("ttl " + std::to_string(ttl.count()) + " ms, margin " +
-                         (margin ? std::to_string(margin->count()) + " ms" : "of a tenth"));
+            SCOPED_TRACE("TTL " + std::to_string(ttl.count()) + " ms, margin " +
+                         (margin ? std::to_string(margin->count()) + " ms" : "unset"));
             check(lease_options{.ttl = ttl, .margin = margin});
         }
 }
@@ -37,11 +37,11 @@ TEST(LeaseTimes, SendsTheTtlUnchanged) {
     for_every_lease([](const lease_options& options) { EXPECT_EQ(lease_times{options}.ttl(), options.ttl); });
 }
 
-TEST(LeaseTimes, IsSafeUntilTheTtlLessPrecisionDriftAndMargin) {
+TEST(LeaseTimes, SafeUntilSubtractsPrecisionDriftAndMargin) {
     for_every_lease([](const lease_options& options) {
-        const lease_times rules{options};
+        const lease_times times{options};
         const auto drift = nanoseconds{options.ttl} / 1'000;
-        EXPECT_EQ(rules.safe_until(sent), sent + options.ttl - 1ms - drift - margin_of(options));
+        EXPECT_EQ(times.safe_until(sent), sent + options.ttl - 1ms - drift - margin_of(options));
     });
     EXPECT_EQ(lease_times{lease_options{}}.safe_until(sent), sent + 10s - 1ms - 10ms - 1s);
 }
@@ -49,61 +49,61 @@ TEST(LeaseTimes, IsSafeUntilTheTtlLessPrecisionDriftAndMargin) {
 TEST(LeaseTimes, EveryValidLeaseAboveOneMillisecondHasSafeTime) {
     for (const auto ttl : ttls)
         for (milliseconds margin = 0ms; margin < ttl; margin += std::max(1ms, ttl / 1'000)) {
-            const auto rules = [&]() -> std::optional<lease_times> {
+            const auto times = [&]() -> std::optional<lease_times> {
                 try {
                     return lease_times{lease_options{.ttl = ttl, .margin = margin}};
                 } catch (const error&) {
                     return std::nullopt;
                 }
             }();
-            if (rules && ttl > 1ms) {
-                ASSERT_GT(rules->safe_until(sent), sent) << ttl.count() << ' ' << margin.count();
+            if (times && ttl > 1ms) {
+                ASSERT_GT(times->safe_until(sent), sent) << ttl.count() << ' ' << margin.count();
             }
         }
 }
 
-TEST(LeaseTimes, HoldsForTheLongestTtlWithoutOverflow) {
-    const lease_times rules{lease_options{.ttl = longest_duration, .margin = 0ms}};
-    EXPECT_EQ(rules.safe_until(sent), sent + longest_duration - 1ms - nanoseconds{longest_duration} / 1'000);
-    EXPECT_LT(rules.safe_until(clock::now()), clock::time_point::max());
+TEST(LeaseTimes, MaximumTtlDoesNotOverflow) {
+    const lease_times times{lease_options{.ttl = longest_duration, .margin = 0ms}};
+    EXPECT_EQ(times.safe_until(sent), sent + longest_duration - 1ms - nanoseconds{longest_duration} / 1'000);
+    EXPECT_LT(times.safe_until(clock::now()), clock::time_point::max());
 }
 
-TEST(LeaseTimes, KnowsWhenAKeyIsGoneForCertain) {
-    const lease_times rules{lease_options{}};
-    EXPECT_EQ(rules.expired_by(sent), sent + 10s + 1ms + 10ms);
+TEST(LeaseTimes, ExpiredByAddsPrecisionAndDrift) {
+    const lease_times times{lease_options{}};
+    EXPECT_EQ(times.expired_by(sent), sent + 10s + 1ms + 10ms);
     EXPECT_EQ(lease_times::endless().expired_by(sent), clock::time_point::max());
 }
 
-TEST(LeaseTimes, IsEndlessWithoutATtl) {
-    const auto rules = lease_times::endless();
-    EXPECT_EQ(rules.safe_until(sent), clock::time_point::max());
+TEST(LeaseTimes, NeverExpiresWithoutTtl) {
+    const auto times = lease_times::endless();
+    EXPECT_EQ(times.safe_until(sent), clock::time_point::max());
 }
 
 struct bad_lease {
     lease_options options;
-    std::vector<std::string> said;
+    std::vector<std::string> message_parts;
 };
 
-void expect_refused(const std::vector<bad_lease>& leases) {
+void expect_rejected(const std::vector<bad_lease>& leases) {
     for (const auto& bad : leases) {
         const auto failure = error_of([&] { return lease_times{bad.options}; });
         EXPECT_EQ(failure.code(), errc::invalid_argument);
-        for (const auto& part : bad.said)
+        for (const auto& part : bad.message_parts)
             EXPECT_THAT(failure.text(), HasSubstr(part));
     }
 }
 
-TEST(LeaseTimes, RefusesATtlOutOfRange) {
-    expect_refused({{{.ttl = 0ms}, {"ttl (0 ms)"}},
-                    {{.ttl = -1ms}, {"ttl (-1 ms)"}},
-                    {{.ttl = -1h}, {"ttl (-3600000 ms)"}},
-                    {{.ttl = milliseconds::min()}, {"ttl (-9223372036854775808 ms)"}},
-                    {{.ttl = milliseconds::max()}, {"ttl (9223372036854775807 ms)"}},
-                    {{.ttl = longest_duration + 1ms}, {"ttl (3153600000001 ms)", "3153600000000 ms"}}});
+TEST(LeaseTimes, RejectsTtlOutOfRange) {
+    expect_rejected({{{.ttl = 0ms}, {"ttl (0 ms)"}},
+                     {{.ttl = -1ms}, {"ttl (-1 ms)"}},
+                     {{.ttl = -1h}, {"ttl (-3600000 ms)"}},
+                     {{.ttl = milliseconds::min()}, {"ttl (-9223372036854775808 ms)"}},
+                     {{.ttl = milliseconds::max()}, {"ttl (9223372036854775807 ms)"}},
+                     {{.ttl = longest_duration + 1ms}, {"ttl (3153600000001 ms)", "3153600000000 ms"}}});
 }
 
 TEST(LeaseTimes, ErrorForConflictingOptionsShowsBothValues) {
-    expect_refused(
+    expect_rejected(
         {{{.ttl = 500ms, .margin = 500ms}, {"margin (500 ms)", "ttl (500 ms)"}},
          {{.ttl = 500ms, .margin = 2s}, {"margin (2000 ms)", "ttl (500 ms)"}},
          {{.ttl = 500ms, .margin = milliseconds::max()}, {"margin (9223372036854775807 ms)", "ttl (500 ms)"}},
@@ -114,7 +114,7 @@ TEST(LeaseTimes, ErrorForConflictingOptionsShowsBothValues) {
          {{.ttl = 30s, .renew_every = 1h, .margin = 5s}, {"renew_every (3600000 ms)", "ttl - margin (25000 ms)"}}});
 }
 
-TEST(LeaseTimes, TakesOptionsUpToTheirBounds) {
+TEST(LeaseTimes, AcceptsBoundaryValues) {
     EXPECT_NO_THROW((lease_times{{.ttl = 30s, .renew_every = 26'999ms}}));
     EXPECT_NO_THROW((lease_times{{.ttl = 30s, .renew_every = 0ms}}));
     EXPECT_NO_THROW((lease_times{{.ttl = 30s, .margin = 0ms}}));

@@ -1,4 +1,4 @@
-// Which thread does the I/O of a client.
+// Tests how a client decides which thread performs its I/O.
 #include <tranca/detail/net/poller_role.hpp>
 
 namespace tranca::testing {
@@ -6,7 +6,7 @@ namespace {
 
 class PollerRole : public ::testing::Test {
 protected:
-    /// One whole wait. True: the thread has polled.
+    /// Simulates one complete wait, and returns true if the waiting thread became the poller.
     [[nodiscard]] bool polls(std::thread::id thread, bool renews_leases = false) {
         const bool is_poller = role.begin_wait(thread, now, renews_leases);
         if (is_poller) role.leave();
@@ -19,13 +19,13 @@ protected:
     const std::thread::id first = std::this_thread::get_id(), second{};
 };
 
-TEST_F(PollerRole, OnlyUserPollsForItselfUnlessALeaseDependsOnIt) {
+TEST_F(PollerRole, SoleCallerPollsUnlessLeasesNeedRenewal) {
     EXPECT_TRUE(polls(first));
     EXPECT_FALSE(polls(first, true));
     EXPECT_TRUE(polls(first));
 }
 
-TEST_F(PollerRole, NoCallerPollsForAWhileAfterAChangeOfUsers) {
+TEST_F(PollerRole, CallersStopPollingBrieflyWhenCallingThreadChanges) {
     EXPECT_TRUE(polls(first));
     EXPECT_FALSE(polls(second));
     now += 1s;

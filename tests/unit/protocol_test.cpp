@@ -1,5 +1,5 @@
-// Replies that a server should not send: none of them is taken for a grant, and none that may stand for a grant is
-// taken for a refusal. What an acquisition then does: acquisition_test.cpp.
+// Tests the parsing of unexpected replies. None may be read as a grant, and one that could hide a grant must not be
+// read as "busy". acquisition_test.cpp covers how an acquisition reacts to them.
 #include <tranca/detail/net/connection.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
@@ -9,34 +9,34 @@ namespace {
 using ::testing::AnyOf;
 using ::testing::Not;
 
-struct model {
+struct named_primitive {
     std::string title;
     acquirable primitive;
 };
 
-// Never connected.
-std::span<const model> models() {
-    static const client nowhere{"redis://127.0.0.1:1"};
-    static const model all[]{
-        {"mutex", mutex{nowhere, "a"}},
-        {"unfenced mutex", mutex{nowhere, "a", {.fencing = fencing::off}}},
-        {"fair mutex", mutex{nowhere, "a", {.fairness = fairness::strict}}},
-        {"semaphore", semaphore{nowhere, "a", 1}},
-        {"numbered semaphore", semaphore{nowhere, "a", 1, {.numbered = true}}},
+// The client never connects, so no server is needed.
+std::span<const named_primitive> primitives_under_test() {
+    static const client unconnected{"redis://127.0.0.1:1"};
+    static const named_primitive all[]{
+        {"mutex", mutex{unconnected, "a"}},
+        {"unfenced mutex", mutex{unconnected, "a", {.fencing = fencing::off}}},
+        {"fair mutex", mutex{unconnected, "a", {.fairness = fairness::strict}}},
+        {"semaphore", semaphore{unconnected, "a", 1}},
+        {"numbered semaphore", semaphore{unconnected, "a", 1, {.numbered = true}}},
     };
     return all;
 }
 
-/// "grant", "refusal", "missing fence" or the error; the server gives the same reply to each command of the attempt.
-std::string result_of_attempt(const model& of, bool is_plain, const std::string& bytes) {
-    const auto& lock = dynamic_cast<const protocol&>(lock_of(of.primitive)->context().commands_of());
+/// Answers every command of an acquire with `bytes`, and returns "grant", "busy", "missing fence" or the error message.
+std::string result_of_attempt(const named_primitive& tested, bool is_plain, const std::string& bytes) {
+    const auto& lock = dynamic_cast<const protocol&>(lock_of(tested.primitive)->context().commands_of());
     static const auto owner = token::generate();
     std::vector<reply> replies;
-    const auto commands = is_plain ? lock.acquire_plainly(owner) : lock.acquire(owner, ticket{});
+    const auto commands = is_plain ? lock.acquire_fast(owner) : lock.acquire(owner, ticket{});
     for (auto i = commands.size(); i > 0; --i)
         replies.push_back(parse_reply(bytes));
     try {
-        constexpr const char* outcomes[]{"grant", "refusal", "missing fence"};
+        constexpr const char* outcomes[]{"grant", "busy", "missing fence"};
         return outcomes[lock.read(replies).index()];
     } catch (const error& failure) {
         return failure.code().message();
@@ -44,7 +44,7 @@ std::string result_of_attempt(const model& of, bool is_plain, const std::string&
 }
 
 TEST(Protocol, DoesNotMistakeNumbersOrNilForAGrant) {
-    for (const auto& lock : models())
+    for (const auto& lock : primitives_under_test())
         for (const bool is_plain : {true, false})
             for (const std::string bytes :
                  {"$-1\r\n", "*-1\r\n", ":2\r\n", ":-9223372036854775808\r\n", "*1\r\n$-1\r\n", "*2\r\n:1\r\n:1\r\n",
@@ -52,8 +52,8 @@ TEST(Protocol, DoesNotMistakeNumbersOrNilForAGrant) {
                 EXPECT_NE(result_of_attempt(lock, is_plain, bytes), "grant") << lock.title << ": " << bytes;
 }
 
-TEST(Protocol, RefusesNonsense) {
-    for (const auto& lock : models())
+TEST(Protocol, RejectsMalformedReplies) {
+    for (const auto& lock : primitives_under_test())
         for (const bool is_plain : {true, false})
             for (const std::string bytes :
                  {"+QUEUED\r\n", "+PONG\r\n", "$0\r\n\r\n", "$5\r\nhello\r\n", "$1\r\n0\r\n",
@@ -61,7 +61,7 @@ TEST(Protocol, RefusesNonsense) {
                   "*2\r\n$3\r\n0,1\r\n$1\r\n1\r\n", "*2\r\n$1\r\n0\r\n$1\r\n0\r\n", "$5\r\n0,1|1\r\n", "$2\r\n-1\r\n",
                   "$1\r\n|\r\n", "*3\r\n$1\r\n1\r\n:1\r\n$20\r\n18446744073709551615\r\n",
                   "*3\r\n$4\r\nsome\r\n:5\r\n:4\r\n"})
-                EXPECT_THAT(result_of_attempt(lock, is_plain, bytes), Not(AnyOf("grant", "refusal")))
+                EXPECT_THAT(result_of_attempt(lock, is_plain, bytes), Not(AnyOf("grant", "busy")))
                     << lock.title << ": " << bytes;
 }
 

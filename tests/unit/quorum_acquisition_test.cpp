@@ -1,4 +1,4 @@
-// The decisions of a Redlock acquisition, without servers, threads or a clock.
+// Tests the state machine of a Redlock acquisition without servers, threads or a clock.
 #include <tranca/detail/protocol/fence_proposer.hpp>
 #include <tranca/detail/protocol/quorum_acquisition.hpp>
 
@@ -11,11 +11,11 @@ protected:
     using indexes = std::vector<std::size_t>;
 
     // Takes a letter per master: G granted, g granted but the fencing token was too small, B busy, O busy after
-    // overtaking a release, ? no usable reply, - not asked.
+    // overtaking a release, ? no usable reply, - not queried.
     static std::vector<quorum_vote> votes(std::string_view letters) {
         using enum quorum_vote::kind;
         const std::map<char, quorum_vote::kind> types{{'G', granted}, {'g', granted}, {'B', busy},
-                                                      {'O', busy},    {'?', unknown}, {'-', not_asked}};
+                                                      {'O', busy},    {'?', unknown}, {'-', not_sent}};
         std::vector<quorum_vote> result;
         for (const char letter : letters)
             result.push_back({types.at(letter), letter == 'G', letter == 'O', {.will_be_notified = true}});
@@ -26,7 +26,7 @@ protected:
         return {{masters, 10s, 40ms, 300ms, deadline_after(wait, start), 0.5}, start};
     }
 
-    // Returns a waiter that was handed the first of the masters 0, 1 and 2 at `start`.
+    // Returns a waiter to which the lock on master 0, the first of three in rank order, was handed over at `start`.
     [[nodiscard]] quorum_acquisition next_waiter() const {
         auto machine = waiting_for(1h);
         EXPECT_EQ(machine.on_ranks(std::vector{"a"s, "b"s, "c"s}, votes("BBB"), start).master, 0U);
@@ -138,7 +138,7 @@ TEST_F(QuorumAcquisition, BacksOffAndWidensItsTimeoutAfterFailures) {
     EXPECT_TRUE(error_of([&] { return machine.on_failure({errc::loading, ""}, true, start + 1h); }).in_doubt());
 }
 
-TEST_F(QuorumAcquisition, ProposesGrowingFencingTokensWhateverTheWallClockDoes) {
+TEST_F(QuorumAcquisition, ProposesIncreasingFencingTokensDespiteClockJumps) {
     const std::chrono::system_clock::time_point date{500'000h};
     fence_proposer fences;
     const auto first = fences.next(date, start);

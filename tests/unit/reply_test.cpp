@@ -1,4 +1,4 @@
-// Replies of every type, read with the right and the wrong accessor; and invalid RESP.
+// Tests the parsing of valid and invalid RESP, and the type checks of the reply accessors.
 
 #include <tranca/detail/net/connection.hpp>
 namespace tranca::testing {
@@ -9,14 +9,14 @@ using kind = reply_view::kind;
 static_assert(!std::is_copy_constructible_v<reply> && std::is_nothrow_move_constructible_v<reply>);
 static_assert(std::is_trivially_copyable_v<reply_view>);
 
-/// "nil", "7", "'text'", "+status", "-error" or "[element element ]". Asking for any other kind must be a protocol
-/// error.
+/// Formats a reply as "nil", "7", "'text'", "+status", "-error" or "[element element ]". Also checks that the accessors
+/// for all other types throw a protocol error.
 std::string text_of(const reply_view& parsed) {
     const auto what = parsed.type();
     const bool is_text = what == kind::text || what == kind::status || what == kind::error;
-    const auto succeeds = [](auto&& look) {
+    const auto succeeds = [](auto&& accessor) {
         try {
-            look();
+            accessor();
             return true;
         } catch (const error& failure) {
             EXPECT_EQ(failure.code(), errc::protocol);
@@ -26,7 +26,8 @@ std::string text_of(const reply_view& parsed) {
     EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.integer()); }), what == kind::integer);
     EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.text()); }), is_text);
     EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.size()); }), what == kind::array);
-    EXPECT_FALSE(succeeds([&] { static_cast<void>(parsed[what == kind::array ? parsed.size() : 0]); })) << "no element";
+    EXPECT_FALSE(succeeds([&] { static_cast<void>(parsed[what == kind::array ? parsed.size() : 0]); }))
+        << "the index is out of range";
     EXPECT_EQ(parsed.is_nil(), what == kind::nil);
     EXPECT_EQ(parsed.is_error(), what == kind::error);
     EXPECT_EQ(parsed.is_ok(), what == kind::status && parsed.text() == "OK");
@@ -54,7 +55,7 @@ void expect_parsed(const std::vector<reply_example>& replies) {
         EXPECT_EQ(text_of(parse_reply(bytes)), parsed) << bytes;
 }
 
-TEST(Reply, IsReadByItsKind) {
+TEST(Reply, ParsesEveryType) {
     expect_parsed({{"$-1\r\n", "nil"},
                    {"*-1\r\n", "nil"},
                    {":0\r\n", "0"},
@@ -82,7 +83,7 @@ TEST(Reply, Resp3IsReadLikeResp2) {
          {"=8\r\ntxt:a\0bc\r\n"s, "'a\0bc'"s},
          {"%2\r\n+a\r\n:1\r\n+b\r\n#t\r\n", "[+a 1 +b 1 ]"},
          {"~1\r\n+a\r\n", "[+a ]"},
-         {">2\r\n+invalidate\r\n_\r\n:1\r\n", "1"}});  // a push belongs to no command, and is skipped
+         {">2\r\n+invalidate\r\n_\r\n:1\r\n", "1"}});  // A push message is not a reply, so it is skipped.
 }
 #endif
 
@@ -97,19 +98,19 @@ TEST(Reply, HoldsLargeStringsAndArrays) {
     EXPECT_EQ(all[99'999].integer(), 99'999);
 }
 
-TEST(Reply, KeepsItsMemoryWhenMoved) {
+TEST(Reply, MoveKeepsViewsValid) {
     auto first = parse_reply("$5\r\nhello\r\n");
     const auto text = first.text();
     const reply second = std::move(first);
     EXPECT_EQ(second.text().data(), text.data());
 }
 
-TEST(Reply, RefusesInvalidTruncatedOrTrailingBytes) {
+TEST(Reply, RejectsInvalidTruncatedOrTrailingBytes) {
     std::vector<std::string> all{
         "hello\r\n", "\0\0\0\0"s, "\xff\xff\r\n", "\x16\x03\x01\x02", "HTTP/1.1 400 Bad Request\r\n\r\n", "\r\n",
         "&1\r\n", ":x\r\n", ":\r\n", ":1x\r\n", ":99999999999999999999\r\n", "$x\r\n", "$-2\r\n",
         "$99999999999999999999\r\n", "*x\r\n", "*-2\r\n", "*1\r\n!\r\n",
-        // Something follows; after a large one hiredis moves its buffer in between.
+        // These have trailing bytes. The last reply is large enough to make hiredis compact its buffer.
         "+OK\r\n+OK\r\n", ":1\r\n\r\n", "$-1\r\nx", "*0\r\n*0\r\n", "$2000\r\n" + std::string(2'000, 'x') + "\r\n!"};
     const std::string whole = "*2\r\n$5\r\nhello\r\n*2\r\n:1\r\n-ERR x\r\n";
     for (std::size_t size = 0; size < whole.size(); ++size)
@@ -118,7 +119,7 @@ TEST(Reply, RefusesInvalidTruncatedOrTrailingBytes) {
     for (int depth = 0; depth < 100'000; ++depth)
         deep += "*1\r\n";
     all.push_back(deep + ":1\r\n");
-#ifndef TRANCA_TEST_RESP3  // a hiredis that does not know it
+#ifndef TRANCA_TEST_RESP3  // Without RESP3 support in hiredis, these are invalid too.
     for (const auto* bytes : {"_\r\n", "#t\r\n", ",1.5\r\n", "(1\r\n", "%0\r\n", "~0\r\n", ">0\r\n"})
         all.emplace_back(bytes);
 #endif
@@ -126,7 +127,7 @@ TEST(Reply, RefusesInvalidTruncatedOrTrailingBytes) {
         EXPECT_EQ(error_of([&] { return parse_reply(bytes); }).code(), errc::protocol) << bytes.substr(0, 100);
 }
 
-TEST(Reply, ThatIsTemporaryReturnsOwningValues) {
+TEST(Reply, RvalueAccessorsReturnOwningValues) {
     const auto text = parse_reply("*1\r\n*1\r\n$1\r\na\r\n")[0][0].text();
     const auto element = parse_reply("*2\r\n:1\r\n$1\r\nb\r\n")[1];
     static_assert(std::same_as<decltype(text), const std::string> && std::same_as<decltype(element), const reply>);

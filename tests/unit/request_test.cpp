@@ -1,4 +1,4 @@
-// How commands are encoded in RESP, and how error texts describe them.
+// Tests how commands are encoded in RESP and how error messages describe them.
 #include <tranca/detail/protocol/script.hpp>
 
 #include "support/resp.hpp"
@@ -15,12 +15,12 @@ using ::testing::Not;
 static_assert(request_argument<std::string> && request_argument<std::string_view> && request_argument<char[3]>);
 static_assert(request_argument<key> && request_argument<token> && request_argument<milliseconds>);
 static_assert(request_argument<int> && request_argument<std::uint64_t> && request_argument<std::int8_t>);
-static_assert(!request_argument<bool>, "true is neither 1 nor \"true\"");
-static_assert(!request_argument<double>, "a fraction would depend on its formatting");
-static_assert(!request_argument<std::chrono::seconds>, "the server would take seconds for milliseconds");
+static_assert(!request_argument<bool>, "a bool could be encoded as either 1 or \"true\"");
+static_assert(!request_argument<double>, "a floating-point value has no single encoding");
+static_assert(!request_argument<std::chrono::seconds>, "the server would interpret seconds as milliseconds");
 static_assert(!request_argument<std::nullptr_t>);
 
-TEST(Request, CountsItsArgumentsAndTheirBytes) {
+TEST(Request, EncodesArbitraryBytesWithLengthPrefixes) {
     EXPECT_EQ((request{"SET", "key", ""}.bytes()), "*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$0\r\n\r\n");
     std::string large(std::size_t{1} << 20U, '\0');
     for (std::size_t i = 0; i < large.size(); ++i)
@@ -48,7 +48,7 @@ TEST(Request, WritesNumbersKeysTokensAndDurations) {
                                                         "18446744073709551615", "lock:\0a"s, owner.text(), "10000"));
 }
 
-TEST(Request, BecomesAPipelineByAdding) {
+TEST(Request, AddBuildsPipeline) {
     const std::vector<std::string_view> words{"DEL", "a", std::string_view{"b\0c", 3}};
     request all{"GET", "a"};
     all.add("PTTL", "a").add_request(request{}).add_request(request{"GET", "b"}.add("PING")).add_all(words);
@@ -60,22 +60,22 @@ TEST(Request, BecomesAPipelineByAdding) {
     EXPECT_EQ(all.bytes(), one_by_one);
 }
 
-// An array of no arguments is a command the server never answers.
-TEST(Request, RefusesAnEmptyCommand) {
+// Redis never replies to an empty array, so the caller would hang.
+TEST(Request, RejectsEmptyCommand) {
     request nothing;
     EXPECT_EQ(error_of([&] { nothing.add_all({}); }).code(), errc::invalid_argument);
     EXPECT_EQ(nothing.size(), 0U);
     EXPECT_EQ(nothing.bytes(), "");
 }
 
-TEST(Request, CanPutAnotherCommandBeforeEach) {
+TEST(Request, WithAskingPrefixesEveryCommand) {
     const auto mixed = with_asking(request{"GET", "a"}.add("PTTL", "*1\r\n$1\r\nb\r\n"));
     EXPECT_EQ(mixed.size(), 4U);
     EXPECT_EQ(mixed.bytes(), request{"ASKING"}.add("GET", "a").add("ASKING").add("PTTL", "*1\r\n$1\r\nb\r\n").bytes());
     EXPECT_EQ(with_asking(request{}).size(), 0U);
 }
 
-TEST(Request, KnowsCommandsThatChangeTheConnection) {
+TEST(Request, DetectsCommandsThatChangeConnectionState) {
     for (const auto* name : {"SELECT", "select", "AUTH", "HELLO", "RESET", "MULTI", "WATCH", "SUBSCRIBE", "PSUBSCRIBE",
                              "SSUBSCRIBE", "MONITOR", "READONLY", "READWRITE", "ASKING", "QUIT"})
         EXPECT_TRUE((changes_connection(request{name, "x"}))) << name;
@@ -118,7 +118,7 @@ TEST(Request, IsDescribedByItsNameAndItsFirstKey) {
     EXPECT_LT((request{std::string(1'000, 'C'), "k"}.describe().size()), 50U);
 }
 
-// Whatever the spelling: Redis takes any case.
+// The cases vary in capitalization because Redis command names are case-insensitive.
 TEST(Request, IsDescribedWithoutSecrets) {
     const auto secret = token::generate();
     const std::vector<request> all{request{"AUTH", secret},

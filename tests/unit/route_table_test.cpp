@@ -1,4 +1,4 @@
-// When a request may be sent and when discovery runs, without a server, a thread or a clock.
+// Tests when a request may be sent and when discovery runs, without a server, threads or a clock.
 #include <tranca/detail/topology/route_table.hpp>
 
 namespace tranca::testing {
@@ -15,7 +15,7 @@ protected:
         EXPECT_EQ(acquire(), wait);
         EXPECT_TRUE(starts_discovery());
         EXPECT_FALSE(table->on_discovered({slot_map{first}, std::move(resolved)}, 0, now))
-            << "the first result is no change";
+            << "the first result is not a topology change";
         last_reply = now;
     }
 
@@ -143,7 +143,8 @@ TEST_F(RouteTable, SlowDnsDelaysAnAcquireOnlyBriefly) {
     ASSERT_TRUE(starts_discovery());
     now = table->next_time();
     EXPECT_EQ(now - since, 500ms);
-    EXPECT_EQ(table->decide({0, true, since, last_reply, 25ms}, since + 25ms), send) << "a quorum has less time";
+    EXPECT_EQ(table->decide({0, true, since, last_reply, 25ms}, since + 25ms), send)
+        << "a quorum request has a shorter timeout";
     EXPECT_EQ(acquire_waiting_since(since), send);
     EXPECT_EQ(table->on_discovered({slot_map{first}, second}, 0, now).value().former_masters.size(), 1U);
 }

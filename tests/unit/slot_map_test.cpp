@@ -1,4 +1,4 @@
-// Which node of a Cluster has a slot: what CLUSTER SLOTS, MOVED and ASK contain, and what makes no sense.
+// Tests the parsing of valid and malformed CLUSTER SLOTS, MOVED and ASK replies.
 #include <tranca/detail/net/connection.hpp>
 #include <tranca/detail/topology/slot_map.hpp>
 
@@ -7,27 +7,27 @@ namespace {
 
 using node = endpoint::address;
 
-const node asked{"10.0.0.1", 7000};
+const node queried_node{"10.0.0.1", 7000};
 
 [[nodiscard]] std::string bulk(std::string_view text) {
     return "$" + std::to_string(text.size()) + "\r\n" + std::string{text} + "\r\n";
 }
 
-/// [host, port, id], with the host in the protocol's words.
+/// Encodes [host, port, id]. `host` must already be encoded in RESP.
 [[nodiscard]] std::string node_reply(const std::string& host, const std::string& port) {
     return "*3\r\n" + host + ":" + port + "\r\n" + bulk("0123abcd");
 }
 
-/// [first, last, node]
+/// Encodes [first, last, node...], where `nodes` contains `count` encoded nodes.
 [[nodiscard]] std::string range_reply(const std::string& first, const std::string& last, const std::string& nodes,
                                       int count = 1) {
     return "*" + std::to_string(2 + count) + "\r\n:" + first + "\r\n:" + last + "\r\n" + nodes;
 }
 
-[[nodiscard]] slot_map map_in(const std::string& bytes) { return slot_map::read(parse_reply(bytes), asked); }
+[[nodiscard]] slot_map parse_map(const std::string& bytes) { return slot_map::read(parse_reply(bytes), queried_node); }
 
-[[nodiscard]] slot_map usual() {
-    return map_in(
+[[nodiscard]] slot_map example_map() {
+    return parse_map(
         "*3\r\n" +
         range_reply("0", "5460", node_reply(bulk("10.0.0.1"), "7000") + node_reply(bulk("10.0.0.4"), "7003"), 2) +
         range_reply("5461", "10922", node_reply(bulk("::1"), "7001")) +
@@ -36,29 +36,30 @@ const node asked{"10.0.0.1", 7000};
 
 [[nodiscard]] std::string at(const slot_map& map, unsigned slot) {
     const auto* const found = map.master_of(slot);
-    return found == nullptr ? "nobody" : printable(*found);
+    return found == nullptr ? "unassigned" : printable(*found);
 }
 
 TEST(SlotMap, FindsTheMasterOfEachSlot) {
-    const auto map = usual();
+    const auto map = example_map();
     for (const unsigned slot : {0U, 5460U, 16383U})
         EXPECT_EQ(at(map, slot), "10.0.0.1:7000");
     for (const unsigned slot : {5461U, 10922U})
         EXPECT_EQ(at(map, slot), "[::1]:7001");
     for (const unsigned slot : {10923U, 16382U, 16384U})
-        EXPECT_EQ(at(map, slot), "nobody");
+        EXPECT_EQ(at(map, slot), "unassigned");
     EXPECT_THAT(map.masters(), ElementsAre(node{"10.0.0.1", 7000}, node{"::1", 7001}));
     EXPECT_THAT(map.replicas(), ElementsAre(node{"10.0.0.4", 7003}));
-    EXPECT_TRUE(map_in("*0\r\n").empty());
+    EXPECT_TRUE(parse_map("*0\r\n").empty());
 }
 
 TEST(SlotMap, UnknownHostDefaultsToTheQueriedHost) {
     for (const std::string host : {"$-1\r\n", "$0\r\n\r\n", "$1\r\n?\r\n"})
-        EXPECT_EQ(at(map_in("*1\r\n" + range_reply("0", "1", node_reply(host, "7005"))), 1), "10.0.0.1:7005") << host;
+        EXPECT_EQ(at(parse_map("*1\r\n" + range_reply("0", "1", node_reply(host, "7005"))), 1), "10.0.0.1:7005")
+            << host;
 }
 
-TEST(SlotMap, LearnsWhatMovedAndNothingElse) {
-    auto map = usual();
+TEST(SlotMap, MovedUpdatesOnlyOneSlot) {
+    auto map = example_map();
     map.learn_moved(5461, {"n9", 7009});
     EXPECT_EQ(at(map, 5461), "n9:7009");
     EXPECT_EQ(at(map, 5462), "[::1]:7001");
@@ -67,7 +68,7 @@ TEST(SlotMap, LearnsWhatMovedAndNothingElse) {
     EXPECT_FALSE(map.has_master({"n10", 7010}));
 }
 
-TEST(SlotMap, RefusesWhatMakesNoSense) {
+TEST(SlotMap, RejectsMalformedReplies) {
     const auto node_a = node_reply(bulk("a"), "7000");
     for (const auto& range :
          {std::string{":7\r\n"}, std::string{"*0\r\n"}, range_reply("0", "1", "", 0), range_reply("-1", "1", node_a),
@@ -77,14 +78,14 @@ TEST(SlotMap, RefusesWhatMakesNoSense) {
           range_reply("0", "1", "*0\r\n"), range_reply("0", "1", "*1\r\n" + bulk("a")),
           range_reply("0", "1", bulk("a")), range_reply("0", "1", "*2\r\n:1\r\n:2\r\n"),
           range_reply("0", "1", "*2\r\n" + bulk("a") + bulk("7"))})
-        EXPECT_EQ(error_of([&] { return map_in("*1\r\n" + range); }).code(), errc::protocol) << range;
+        EXPECT_EQ(error_of([&] { return parse_map("*1\r\n" + range); }).code(), errc::protocol) << range;
     for (const auto* bytes : {"+OK\r\n", "$-1\r\n"})
-        EXPECT_EQ(error_of([&] { return map_in(bytes); }).code(), errc::protocol) << bytes;
+        EXPECT_EQ(error_of([&] { return parse_map(bytes); }).code(), errc::protocol) << bytes;
 }
 
-TEST(Redirection, IsReadFromMovedAndAskAndNothingElse) {
+TEST(Redirection, ParsesOnlyValidMovedAndAskReplies) {
     const auto parsed = [](std::string_view text) -> std::string {
-        const auto found = parse_redirect(text, asked);
+        const auto found = parse_redirect(text, queried_node);
         if (!found) return "";
         const bool is_ask = found->kind == redirect::kinds::ask;
         return (is_ask ? "ask " : "moved ") + std::to_string(found->slot) + " " + printable(found->to);
@@ -93,7 +94,7 @@ TEST(Redirection, IsReadFromMovedAndAskAndNothingElse) {
     EXPECT_EQ(parsed("ASK 16383 n8.example.com:1"), "ask 16383 n8.example.com:1");
     EXPECT_EQ(parsed("MOVED 1 ::1:6381"), "moved 1 [::1]:6381");
     EXPECT_EQ(parsed("MOVED 1 [2001:db8::7]:6381"), "moved 1 [2001:db8::7]:6381");
-    EXPECT_EQ(parsed("MOVED 1 :6381"), "moved 1 10.0.0.1:6381");  // the host that was asked
+    EXPECT_EQ(parsed("MOVED 1 :6381"), "moved 1 10.0.0.1:6381");  // The host defaults to that of the queried node.
     EXPECT_EQ(parsed("ASK 1 ?:6381"), "ask 1 10.0.0.1:6381");
     for (const auto* text :
          {"", "MOVED", "MOVED ", "MOVED 1", "MOVED 1 ", "MOVED 1 host", "MOVED 1 host:", "MOVED 1 host:0",

@@ -1,4 +1,4 @@
-// Durations as the server gets them, and deadlines.
+// Tests the rounding and validation of durations, and the calculation of deadlines.
 
 #include <tranca/detail/protocol/lease_times.hpp>
 
@@ -11,7 +11,7 @@ using long_double_days = std::chrono::duration<long double, std::ratio<86'400>>;
 using limits = std::numeric_limits<double>;
 
 static_assert(std::is_same_v<clock, std::chrono::steady_clock>);
-static_assert(ceil_milliseconds(1'001us) == 2ms, "by the compiler where it can");
+static_assert(ceil_milliseconds(1'001us) == 2ms, "rounding must work at compile time");
 
 TEST(CeilMilliseconds, RoundsUp) {
     for (std::int64_t count = -3'000; count <= 3'000; ++count) {
@@ -25,7 +25,7 @@ TEST(CeilMilliseconds, RoundsUp) {
         milliseconds rounded;
         milliseconds expected;
     };
-    constexpr auto most = milliseconds::max(), least = milliseconds::min();
+    constexpr auto maximum = milliseconds::max(), minimum = milliseconds::min();
     const std::vector<rounded_time> all{
         {ceil_milliseconds(3h), 10'800'000ms},
         {ceil_milliseconds(1ns), 1ms},
@@ -33,17 +33,17 @@ TEST(CeilMilliseconds, RoundsUp) {
         {ceil_milliseconds(float_seconds{0.25}), 250ms},
         {ceil_milliseconds(float_milliseconds{-1.5}), -1ms},
         {ceil_milliseconds(float_seconds{limits::denorm_min()}), 1ms},
-        {ceil_milliseconds(most - 1ms), most - 1ms},
-        {ceil_milliseconds(least + 1ms), least + 1ms},
+        {ceil_milliseconds(maximum - 1ms), maximum - 1ms},
+        {ceil_milliseconds(minimum + 1ms), minimum + 1ms},
         {ceil_milliseconds(std::chrono::nanoseconds::max()), 9'223'372'036'855ms},
         {ceil_milliseconds(std::chrono::nanoseconds::min()), -9'223'372'036'854ms},
-        // What milliseconds cannot hold.
-        {ceil_milliseconds(std::chrono::hours::max()), most},
-        {ceil_milliseconds(std::chrono::hours::min()), least},
-        {ceil_milliseconds(std::chrono::duration<std::int64_t>::max()), most},
-        {ceil_milliseconds(long_double_days::max()), most},
-        {ceil_milliseconds(float_seconds{limits::infinity()}), most},
-        {ceil_milliseconds(float_seconds{-limits::infinity()}), least},
+        // Values outside the range of milliseconds saturate.
+        {ceil_milliseconds(std::chrono::hours::max()), maximum},
+        {ceil_milliseconds(std::chrono::hours::min()), minimum},
+        {ceil_milliseconds(std::chrono::duration<std::int64_t>::max()), maximum},
+        {ceil_milliseconds(long_double_days::max()), maximum},
+        {ceil_milliseconds(float_seconds{limits::infinity()}), maximum},
+        {ceil_milliseconds(float_seconds{-limits::infinity()}), minimum},
     };
     for (const auto& [rounded, expected] : all)
         EXPECT_EQ(rounded, expected);
@@ -51,7 +51,7 @@ TEST(CeilMilliseconds, RoundsUp) {
               errc::invalid_argument);
 }
 
-TEST(RequirePositive, TakesOneMillisecondToOneHundredYears) {
+TEST(RequirePositive, AcceptsOneMillisecondToOneHundredYears) {
     EXPECT_NO_THROW(require_positive(1ms, "ttl"));
     EXPECT_NO_THROW(require_positive(longest_duration, "ttl"));
     EXPECT_NO_THROW(require_not_negative(0ms, "ttl"));
@@ -64,7 +64,7 @@ TEST(RequirePositive, TakesOneMillisecondToOneHundredYears) {
 }
 
 TEST(DeadlineAfter, SaturatesOnOverflow) {
-    constexpr auto end = clock::time_point::max(), least = clock::time_point::min();
+    constexpr auto end = clock::time_point::max(), minimum = clock::time_point::min();
     const clock::time_point start{123'456ns};
     struct time_sum {
         milliseconds after;
@@ -77,13 +77,13 @@ TEST(DeadlineAfter, SaturatesOnOverflow) {
         {-7ms, start, start - 7ms},
         {longest_duration, start, start + longest_duration},
         {milliseconds::max(), start, end},
-        {milliseconds::max(), least, end},
-        {milliseconds::min(), start, least},
-        {milliseconds::min(), end, least},
+        {milliseconds::max(), minimum, end},
+        {milliseconds::min(), start, minimum},
+        {milliseconds::min(), end, minimum},
         {0ms, end, end},
         {1ms, end - 1ns, end},
-        {1ms, least, least + 1ms},
-        {-1ms, least, least},
+        {1ms, minimum, minimum + 1ms},
+        {-1ms, minimum, minimum},
     };
     for (const auto& [after, from, deadline] : all)
         EXPECT_EQ(deadline_after(after, from), deadline) << after.count();

@@ -1,29 +1,29 @@
-// Owner tokens: what they look like, and that no two are alike.
+// Tests the format, randomness and uniqueness of owner tokens.
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
 namespace {
 
-static_assert(!std::is_default_constructible_v<token>, "a token that nobody generated proves nothing");
+static_assert(!std::is_default_constructible_v<token>, "a default owner token would not be unique");
 static_assert(!std::is_constructible_v<token, std::string> && !std::is_constructible_v<token, const char*>);
 static_assert(!std::is_constructible_v<token, key> && !std::is_convertible_v<token, std::string_view>);
 
 TEST(Token, ContainsItsCreationTime) {
     const auto before = std::chrono::system_clock::now();
     const auto owner = token::generate();
-    EXPECT_GT(owner.made_at(), before - 2s);
-    EXPECT_LE(owner.made_at(), std::chrono::system_clock::now());
-    EXPECT_EQ(token::of_text(owner.text()), owner);
-    EXPECT_THROW(static_cast<void>(token::of_text("short")), error);
+    EXPECT_GT(owner.created_at(), before - 2s);
+    EXPECT_LE(owner.created_at(), std::chrono::system_clock::now());
+    EXPECT_EQ(token::from_string(owner.text()), owner);
+    EXPECT_THROW(static_cast<void>(token::from_string("short")), error);
 }
 
-// 96 bits vary, and none depends on another: over 4,000 tokens each digit takes each value, and each two digits agree,
-// about 250 times. The bounds are 8 standard deviations away.
+// If the 96 random bits are uniform and independent, then over 4,000 tokens each digit takes each value about 250
+// times, and each pair of digits is equal about 250 times. The bounds are 8 standard deviations from that mean.
 TEST(Token, HasTwentyFourRandomHexadecimalDigits) {
-    constexpr std::size_t first = 8;  // those before are the time
+    constexpr std::size_t first = 8;  // The first eight digits are the timestamp.
     constexpr std::string_view digits = "0123456789abcdef";
     std::array<std::array<int, 16>, 32> seen{};
-    std::array<std::array<int, 32>, 32> alike{};
+    std::array<std::array<int, 32>, 32> equal_digits{};
     for (int i = 0; i < 4'000; ++i) {
         const auto owner = token::generate();
         ASSERT_EQ(owner.text().size(), 32U);
@@ -31,25 +31,25 @@ TEST(Token, HasTwentyFourRandomHexadecimalDigits) {
         for (std::size_t position = first; position < 32; ++position) {
             ++seen[position][digits.find(owner.text()[position])];
             for (std::size_t other = first; other < position; ++other)
-                alike[position][other] += owner.text()[position] == owner.text()[other] ? 1 : 0;
+                equal_digits[position][other] += owner.text()[position] == owner.text()[other] ? 1 : 0;
         }
     }
-    const auto expect_usual = [](int count) {
+    const auto expect_near_mean = [](int count) {
         EXPECT_GT(count, 120);
         EXPECT_LT(count, 380);
     };
     for (std::size_t position = first; position < 32; ++position) {
-        std::ranges::for_each(seen[position], expect_usual);
-        std::for_each(alike[position].begin() + first, alike[position].begin() + static_cast<std::ptrdiff_t>(position),
-                      expect_usual);
+        std::ranges::for_each(seen[position], expect_near_mean);
+        std::for_each(equal_digits[position].begin() + first,
+                      equal_digits[position].begin() + static_cast<std::ptrdiff_t>(position), expect_near_mean);
     }
 }
 
-// Processes that start together, forked from one that has made tokens already.
-TEST(Token, IsUniqueOverProcessesAndThreads) {
+// The children are forked from a process that has already generated a token, and they all start at the same moment.
+TEST(Token, IsUniqueAcrossProcessesAndThreads) {
     constexpr std::size_t processes = 4, threads = 4, per_thread = 2'000;
     using store = std::array<std::array<char, 32>, processes * threads * per_thread>;
-    static_cast<void>(token::generate());  // so that children inherit whatever state there may be
+    static_cast<void>(token::generate());  // Initializes any generator state that the children would inherit.
     const shared_memory<store> tokens;
     const shared_memory<std::atomic<std::size_t>> arrived{0U};
     const auto generate = [&](std::size_t first) {
@@ -72,7 +72,7 @@ TEST(Token, IsUniqueOverProcessesAndThreads) {
         texts.emplace_back(text.data(), text.size());
     std::ranges::sort(texts);
     EXPECT_EQ(std::ranges::adjacent_find(texts), texts.end());
-    EXPECT_EQ(texts.front().find('\0'), std::string_view::npos) << "a place in the store was not written";
+    EXPECT_EQ(texts.front().find('\0'), std::string_view::npos) << "an entry of the shared array was not written";
 }
 
 }  // namespace

@@ -1,2 +1,2 @@
-# Searches for faults that nobody has thought of. fuzz, models and mutants have scripts of their own, named run.
+# Tests that search for bugs automatically. The fuzz, models and mutants directories each have their own `run` script.
 tranca_add_test_directories(interleave faults)

@@ -1,4 +1,4 @@
-// Redisson's RLock as a peer; see ../README.md. The workloads follow ../../support/workload.cpp.
+// Benchmarks Redisson's RLock with a port of ../../support/workload.cpp. ../README.md describes the protocol.
 
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.nio.NioEventLoopGroup;
@@ -12,10 +12,10 @@ import org.redisson.api.RedissonClient;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
 
-/** An object is one run of a workload, and its results. */
+/** A single run of a workload, together with its results. */
 public class Peer {
     static final Scanner input = new Scanner(System.in);
-    // All clients share their threads. By default each would start 48.
+    // The clients share their thread pools, because each would otherwise start 48 threads.
     static final EventLoopGroup eventLoops = new NioEventLoopGroup(Runtime.getRuntime().availableProcessors());
     static final ExecutorService executor = Executors.newFixedThreadPool(4);
     static String address, user, password;
@@ -27,7 +27,7 @@ public class Peer {
     final Consumer<String> stopwatch;
 
     final AtomicLong overlaps = new AtomicLong(), lost = new AtomicLong();
-    final List<List<Long>> latencyNanos = new ArrayList<>(); // of each thread
+    final List<List<Long>> latencyNanos = new ArrayList<>(); // Indexed by thread.
     final List<RedissonClient> clients = new ArrayList<>();
 
     Peer(String request, Consumer<String> stopwatch) {
@@ -60,7 +60,7 @@ public class Peer {
                 .setConnectTimeout(60_000)
                 .setSubscriptionTimeout(60_000)
                 .setConnectionMinimumIdleSize(1)
-                .setSubscriptionsPerConnection(100_000); // the default allows only 250 waits
+                .setSubscriptionsPerConnection(100_000); // The default allows only 250 concurrent waits.
         clients.add(Redisson.create(config));
         return clients.get(clients.size() - 1);
     }
@@ -168,7 +168,7 @@ public class Peer {
         held.forEach(this::release);
     }
 
-    /** Returns the line of results. */
+    /** Runs the workload and returns the result line of the protocol. */
     String run() throws InterruptedException {
         switch (pattern) {
             case "cycles" -> cycles();
@@ -183,7 +183,7 @@ public class Peer {
         return line.toString();
     }
 
-    /** Runs every pattern until the JVM has compiled its code. */
+    /** Runs every pattern so that JIT compilation is finished before the measurements. */
     static void warmUp(String prefix) throws InterruptedException {
         List<String> requests = List.of(
                 "cycles 64 1 64 0 120000 50000", "cycles 4 4 1 10 120000 5000", "hand_overs 1 1 500 0 120000 2000",

@@ -1,4 +1,5 @@
-// rueidislock as a peer; see ../README.md. The workloads follow ../../support/workload.cpp, with goroutines as threads.
+// Benchmarks rueidislock with a port of ../../support/workload.cpp that uses goroutines instead of threads.
+// ../README.md describes the protocol.
 package main
 
 import (
@@ -32,7 +33,7 @@ func notify(event string) {
 	readLine()
 }
 
-// One run of a workload, and its results.
+// trial is a single run of a workload, together with its results.
 type trial struct {
 	server                              rueidis.ClientOption
 	threads, clients, names, operations int
@@ -40,18 +41,18 @@ type trial struct {
 	prefix                              string
 
 	overlaps, lost atomic.Int64
-	latencies      [][]time.Duration // of each thread
+	latencies      [][]time.Duration // Indexed by thread.
 	lockers        []rueidislock.Locker
 }
 
 func (t *trial) newClient() rueidislock.Locker {
 	locker, err := rueidislock.NewLocker(rueidislock.LockerOption{
 		ClientOption:   t.server,
-		KeyMajority:    1, // one key for each lock instead of three
+		KeyMajority:    1, // Uses one key per lock instead of three.
 		NoLoopTracking: true,
 		KeyValidity:    t.lease,
 		ExtendInterval: t.lease / 3,
-		TryNextAfter:   time.Minute, // the time limit of one attempt
+		TryNextAfter:   time.Minute, // The timeout of one attempt.
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -60,8 +61,8 @@ func (t *trial) newClient() rueidislock.Locker {
 	return locker
 }
 
-// Waits for a lock, and returns the function that releases it.
-// Under contention a waiter is sometimes never woken, so a wait starts again after one second.
+// acquire waits for a lock and returns the function that releases it. The wait is restarted every second, because a
+// waiter is sometimes never woken under contention.
 func (t *trial) acquire(client rueidislock.Locker, name int) func() {
 	for {
 		wait, cancel := context.WithCancel(context.Background())
@@ -192,11 +193,11 @@ func (t *trial) printResults() {
 func main() {
 	server := rueidis.ClientOption{ForceSingleClient: true, ConnWriteTimeout: time.Minute}
 	server.Dialer.Timeout = time.Minute
-	readLine() // the host and the port for a warm-up
+	readLine() // Go needs no warm-up, so the host and port are ignored.
 	readLine()
 	server.SelectDB, _ = strconv.Atoi(readLine())
 	server.Username, server.Password = readLine(), readLine()
-	readLine() // the prefix for a warm-up
+	readLine() // The warm-up key prefix is ignored too.
 	fmt.Println("ready")
 
 	for {

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// The interface that all locks and semaphores of the basic tier share.
+
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -26,6 +29,7 @@ namespace basic {
 /// is not.
 class acquirable {
 public:
+    /// Destroys the primitive. Guards that were acquired through it stay valid.
     virtual ~acquirable() = default;
 
     /// Waits for as long as the lock is busy.
@@ -46,6 +50,10 @@ public:
     }
 
     /// Calls try_acquire() at least once, and repeats it until it succeeds or `wait` has passed.
+    ///
+    /// @param wait The timeout, which is rounded up to milliseconds.
+    /// @return a guard that holds the lock, or an empty guard if it stayed busy.
+    /// @throws error if Redis is unavailable or rejects a command.
     template <class Rep, class Period>
     guard try_acquire_for(std::chrono::duration<Rep, Period> wait) const {
         return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)));
@@ -53,6 +61,10 @@ public:
 
     /// Calls try_acquire() at least once, and repeats it until it succeeds or `deadline` has passed. An attempt that
     /// has started is completed, so a slow server delays the return.
+    ///
+    /// @param deadline The time at which to give up, on any clock.
+    /// @return a guard that holds the lock, or an empty guard if it stayed busy.
+    /// @throws error if Redis is unavailable or rejects a command.
     template <class Clock, class Duration>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline) const {
         for (;;) {

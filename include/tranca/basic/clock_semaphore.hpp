@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A semaphore that ranks clients by their clocks.
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -19,12 +22,18 @@ namespace basic {
 /// exceeds the limit. fair_semaphore fixes this.
 ///
 /// The key is the name itself. Each attempt runs EXEC, which cancels any WATCH on the same connection.
+/// Like its connection, this class is not thread-safe.
 ///
 /// Source: *Redis in Action*, section 6.3.1, listing 6.12.
 class clock_semaphore final : public acquirable {
 public:
-    /// Refers to the semaphore called `name` on `server`, which has `limit` permits, without sending anything.
-    /// @throws error with errc::invalid_argument for a bad name, limit or option.
+    /// Creates a handle to a semaphore, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name The Redis key, which must not be empty or end in ":owner" or ":counter".
+    /// @param limit The number of permits, which must be positive.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     clock_semaphore(connection& server, std::string_view name, std::int64_t limit,
                     const semaphore_options& options = {})
         : acquirable(std::make_shared<detail::permit_store>(server, name, options), options.poll),

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A thin wrapper around a blocking hiredis connection.
+
 #include <functional>
 #include <initializer_list>
 #include <optional>
@@ -21,8 +24,10 @@ namespace basic {
 
 /// A blocking connection to one Redis server, through a redisContext that it either owns or borrows.
 ///
-///     tranca::basic::connection redis{"localhost", 6379};
-///     redis.command({"SET", "greeting", "hello"});
+/// @code
+/// tranca::basic::connection server{host, port};
+/// server.command({"SET", "greeting", "hello"});
+/// @endcode
 ///
 /// Every request has a timeout, and none raises SIGPIPE. An owned context is opened on first use, and again after a
 /// failure or fork(), which discards any state that you have set with commands such as SELECT or WATCH.
@@ -63,7 +68,10 @@ public:
     /// reconnected, because redisReconnect() would forget AUTH and SELECT, so repair it yourself or call reset().
     explicit connection(redisContext& context) noexcept : borrowed_(&context) {}
 
+    /// Connections cannot be copied or moved, because locks and guards refer to them.
     connection(const connection&) = delete;
+
+    /// Connections cannot be copied or moved, because locks and guards refer to them.
     connection& operator=(const connection&) = delete;
 
     /// Borrows `context` from now on, for example to replace a broken one. Existing locks and guards use it too.
@@ -134,9 +142,12 @@ public:
         return detail::hiredis::verified_round_trip(context, commands, timeout.value());
     }
 
-    // Each command needs its own braces. Otherwise two string literals would be taken for a pair of iterators.
+    /// Deleted because each command needs its own braces. Otherwise, two string literals would be mistaken for a pair
+    /// of iterators.
     template <class Char>
     void transaction(std::initializer_list<const Char*>) = delete;
+
+    /// Deleted because each command needs its own braces, as for transaction().
     template <class Char>
     void pipeline(std::initializer_list<const Char*>) = delete;
 
@@ -169,7 +180,7 @@ private:
     milliseconds owned_timeout_{0};
     redisContext* borrowed_ = nullptr;
     int process_ = detail::os::cached_process_id();  // The process in which the context was opened or borrowed.
-    std::set<std::string> releasable_key_types_;     // Those for which acquirable has checked the permissions.
+    std::set<std::string> releasable_key_types_;     // The key types whose ACL permissions have been checked.
 };
 
 }  // namespace basic

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A semaphore that ranks clients by a counter on the server.
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -19,13 +22,18 @@ namespace basic {
 /// overtakes it in between, both get the last permit. guarded_semaphore fixes this.
 ///
 /// The keys are NAME, NAME:owner and NAME:counter, of which the last is never deleted. Each attempt runs EXEC, which
-/// cancels any WATCH on the same connection.
+/// cancels any WATCH on the same connection. Like its connection, this class is not thread-safe.
 ///
 /// Source: *Redis in Action*, section 6.3.2, listing 6.14.
 class fair_semaphore final : public acquirable {
 public:
-    /// Refers to the semaphore called `name` on `server`, which has `limit` permits, without sending anything.
-    /// @throws error with errc::invalid_argument for a bad name, limit or option.
+    /// Creates a handle to a semaphore, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name The main Redis key, which must not be empty or end in ":owner" or ":counter".
+    /// @param limit The number of permits, which must be positive.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     fair_semaphore(connection& server, std::string_view name, std::int64_t limit, const semaphore_options& options = {})
         : acquirable(std::make_shared<detail::permit_store>(server, name, options, order_key_of(name)), options.poll),
           order_key_(order_key_of(name)),

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// The RAII guard of the basic tier.
+
 #include <chrono>
 #include <memory>
 #include <string>
@@ -14,9 +17,12 @@ namespace basic {
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
 ///
-///     if (auto held = invoices.try_acquire()) {
-///         while (has_work() && held.extend()) write_next_invoice();
-///     }
+/// @code
+/// const tranca::basic::px_lock invoices{connection, "invoices"};
+/// if (auto held = invoices.try_acquire()) {
+///     for (int batch = 0; batch < 10 && held.extend(); ++batch) do_work(batch);
+/// }
+/// @endcode
 ///
 /// The release is an atomic Lua check-and-delete, so it never frees a lock that now belongs to someone else. The lease
 /// is not renewed automatically, so work that may outlast the TTL has to call extend().
@@ -28,6 +34,7 @@ public:
     /// Creates an empty guard.
     guard() noexcept = default;
 
+    /// Takes over the lock of `other`, which becomes empty.
     guard(guard&& other) noexcept = default;
 
     /// Releases the current lock, and takes over that of `other`.
@@ -47,7 +54,9 @@ public:
     [[nodiscard]] explicit operator bool() const& noexcept {
         return !is_released() && detail::os::time_with_suspensions() < lease_.end;
     }
-    explicit operator bool() const&& = delete;  // Give the guard a name, because a temporary one releases at once.
+
+    /// Deleted because a temporary guard would release the lock before the protected code runs.
+    explicit operator bool() const&& = delete;  // To keep the lock, give the guard a name.
 
     /// Returns true if the guard never acquired anything, or was moved from.
     [[nodiscard]] bool empty() const noexcept { return store_ == nullptr; }

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A semaphore whose acquire attempts are serialized by a lock.
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -15,17 +18,29 @@ namespace basic {
 /// basic semaphore to use in production. An attempt takes four round trips, and also reports the semaphore as busy if
 /// it cannot get the lock in time.
 ///
+/// @code
+/// const tranca::basic::guarded_semaphore calls{connection, "api-calls", 5};
+/// if (auto permit = calls.try_acquire_for(5s)) do_work();
+/// @endcode
+///
 /// **Failure mode:** if a client is paused during an attempt until that lock expires, the race of fair_semaphore is
 /// possible again. A fast clock also still expires the permits of others. tranca::semaphore fixes both by acquiring in
 /// one script that uses the server's clock.
 ///
 /// The keys are those of fair_semaphore and lock:NAME. Each attempt cancels any WATCH on the same connection.
+/// Like its connection, this class is not thread-safe.
 ///
 /// Source: *Redis in Action*, section 6.3.4, listing 6.17.
 class guarded_semaphore final : public acquirable {
 public:
-    /// Refers to the semaphore called `name` on `server`, which has `limit` permits, without sending anything.
-    /// @throws error with errc::invalid_argument for a bad name, limit or option.
+    /// Creates a handle to a semaphore, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name The main Redis key, which must not be empty or end in ":owner" or ":counter".
+    /// @param limit The number of permits, which must be positive.
+    /// @param options The TTL of a permit and related settings.
+    /// @param helper The settings of the lock. Its wait must be shorter than the TTL of a permit.
+    /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     guarded_semaphore(connection& server, std::string_view name, std::int64_t limit,
                       const semaphore_options& options = {}, const helper_lock_options& helper = {})
         : guarded_semaphore(fair_semaphore{server, name, limit, options}, helper) {

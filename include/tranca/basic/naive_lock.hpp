@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A lock that uses SETNX and never expires.
+
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,11 +19,17 @@ namespace basic {
 /// **Failure mode:** the key has no TTL, so a holder that crashes or loses its connection keeps the lock forever.
 /// timeout_lock fixes this.
 ///
+/// Like its connection, this class is not thread-safe.
+///
 /// Source: *Redis in Action*, section 6.2.3, listing 6.8.
 class naive_lock final : public acquirable {
 public:
-    /// Refers to the lock called `name` on `server`, without sending anything.
-    /// @throws error with errc::invalid_argument for an empty name or a bad option.
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The key prefix and the polling interval.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     naive_lock(connection& server, std::string_view name, const naive_lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll) {}
 

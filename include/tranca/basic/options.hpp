@@ -1,8 +1,11 @@
 #pragma once
 
-// The options of the basic tier. In C++17, assign the fields that you need, or pass just a TTL in braces:
-//
-//     tranca::basic::px_lock invoices{redis, "invoices", {30s}};
+/// @file
+/// The options of the basic tier. In C++17, assign the fields that you need, or pass just a TTL in braces:
+///
+/// @code
+/// const tranca::basic::px_lock invoices{connection, "invoices", {30s}};
+/// @endcode
 
 #include <chrono>
 #include <functional>
@@ -26,8 +29,8 @@ struct connection_options {
     std::string user{};              ///< An ACL user, or empty for the default user.
     std::string password{};          ///< The password, or empty to skip authentication.
     int database = 0;                ///< The database to select.
-    timespan connect_timeout{default_timeout};  ///< Limits connecting, but not DNS resolution.
-    timespan command_timeout{default_timeout};  ///< Limits each round trip.
+    timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS resolution.
+    timespan command_timeout{default_timeout};  ///< The timeout for each round trip.
 };
 
 /// Configures a naive_lock, which has no TTL.
@@ -52,12 +55,12 @@ struct semaphore_options {
     timespan ttl{milliseconds{10'000}};  ///< How long a permit lasts unless guard::extend() is called.
     std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
     timespan poll{milliseconds{1}};      ///< The pause between attempts while waiting.
-    wall_clock now{};                    ///< Default: std::chrono::system_clock::now.
+    wall_clock now{};                    ///< The clock to read, or empty for std::chrono::system_clock.
 };
 
 /// Configures the lock that a guarded_semaphore holds during each attempt.
 struct helper_lock_options {
-    timespan ttl{milliseconds{10'000}};  ///< Should exceed three command timeouts, the longest that an attempt takes.
+    timespan ttl{milliseconds{10'000}};  ///< The lock's TTL, which should exceed three command timeouts.
     timespan wait{milliseconds{10}};     ///< How long an attempt waits for the lock. This shortens the permit's lease.
 };
 

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A lock that uses an atomic SET NX PX.
+
 #include <memory>
 #include <string>
 #include <string_view>
@@ -14,17 +17,25 @@ namespace basic {
 /// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
 /// it can share a key with any other client that follows the same pattern.
 ///
-///     tranca::basic::px_lock invoices{redis, "invoices", {30s}};
-///     if (auto held = invoices.try_acquire_for(5s)) write_invoices();
+/// @code
+/// const tranca::basic::px_lock invoices{connection, "invoices", {30s}};
+/// if (auto held = invoices.try_acquire_for(5s)) do_work();
+/// @endcode
 ///
 /// **Failure mode:** a holder that is paused beyond its TTL can still write after the next holder has started.
 /// tranca::mutex fixes this with a fencing token, by which the resource can reject that write.
 ///
+/// Like its connection, this class is not thread-safe.
+///
 /// Source: the Redis documentation of SET, section "Patterns".
 class px_lock final : public acquirable {
 public:
-    /// Refers to the lock called `name` on `server`, without sending anything.
-    /// @throws error with errc::invalid_argument for an empty name or a bad option.
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     px_lock(connection& server, std::string_view name, const lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll),
           ttl_ms_(std::to_string(options.ttl.count())) {}

@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// Type-checked access to hiredis replies.
+
 #include <cassert>
 #include <cstdint>
 #include <memory>
@@ -16,7 +19,8 @@ namespace basic {
 
 /// Owns a redisReply and gives checked access to it. Replies are immutable and cheap to copy.
 ///
-/// An accessor throws errc::protocol if the reply has another type.
+/// An accessor throws an error with errc::protocol if the reply has another type. Any number of threads may read a
+/// reply concurrently.
 class reply {
 public:
     /// Takes ownership of a reply from hiredis, which must not be null.

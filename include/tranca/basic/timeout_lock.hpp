@@ -1,5 +1,8 @@
 #pragma once
 
+/// @file
+/// A lock that uses SETNX followed by PEXPIRE.
+
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,11 +19,17 @@ namespace basic {
 /// **Failure mode:** the two commands are not atomic. A crash between them leaves a key without a TTL until another
 /// client repairs it, and a delayed PEXPIRE can shorten the lease of the next holder. px_lock fixes this.
 ///
+/// Like its connection, this class is not thread-safe.
+///
 /// Source: *Redis in Action*, section 6.2.5, listing 6.11 and its errata.
 class timeout_lock final : public acquirable {
 public:
-    /// Refers to the lock called `name` on `server`, without sending anything.
-    /// @throws error with errc::invalid_argument for an empty name or a bad option.
+    /// Creates a handle to a lock, without contacting Redis.
+    ///
+    /// @param server The connection to use, which must outlive this object and its guards.
+    /// @param name A non-empty name, which is appended to the key prefix.
+    /// @param options The TTL and related settings.
+    /// @throws error with errc::invalid_argument for an invalid name or option.
     timeout_lock(connection& server, std::string_view name, const lock_options& options = {})
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll),
           ttl_ms_(std::to_string(options.ttl.count())) {}

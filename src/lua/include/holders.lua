@@ -1,8 +1,8 @@
 --- @include time
 
--- Removes the expired permits, and describes the others during one run of a script. `state_key` is a hash with the
--- limit and the last fencing token, and should outlast the holders by `grace`. The fields `last_expiry` and `fence`
--- are added when they become known, to save reading them again.
+-- Removes the expired permits, and returns a table that tracks the others while the script runs. `state_key` is a hash
+-- with the limit and the last fencing token, and should outlast the holders by `grace`. The fields `last_expiry` and
+-- `fence` are cached in the table once they are known.
 local function open_holders(holders_key, state_key, grace)
   local now = server_time()
   local first = redis.call('ZRANGE', holders_key, '0', '0', 'WITHSCORES')

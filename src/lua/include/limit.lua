@@ -1,5 +1,5 @@
--- Keeps a limit that set_limit() has stored, which is marked with '*', for another day. Every script that changes the
--- holders of a semaphore must therefore call this. Returns the recorded limit or nil, and whether it has that mark.
+-- Returns the recorded limit or nil, and whether it is an override from set_limit(), which is marked with '*'. An
+-- override is also kept for another day, so every script that changes the holders of a semaphore must call this.
 local function refresh_limit(holders)
   local DAY = 86400000
   local recorded = redis.call('HGET', holders.state, 'limit')

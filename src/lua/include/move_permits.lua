@@ -2,7 +2,7 @@
 
 -- Replaces a holder with another one, whose permits last for `ttl`.
 local function move_permits(holders, owner, successor, ttl)
-  redis.call('ZREM', holders.key, successor)  -- This changes nothing, but lets a full server accept the next writes.
+  redis.call('ZREM', holders.key, successor)  -- This no-op write lets the following ones succeed at maxmemory.
   add_holder(holders, successor, holders.now + ttl)
   holders.count = holders.count - redis.call('ZREM', holders.key, unpack(members_of(owner)))
 end

@@ -1,6 +1,6 @@
 -- Issues the fencing token of a mutex as a stream ID, or returns nil if `fence_ttl` is 0.
 local function next_fence_id(fences, fence_ttl)
-  local IDS_PER_MILLISECOND = 64
+  local IDS_PER_MILLISECOND = 64  -- Must match grants_per_millisecond in protocol/fence.hpp.
   if fence_ttl == '0' then
     return nil
   end

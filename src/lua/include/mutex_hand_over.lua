@@ -14,7 +14,7 @@ local function hand_over_mutex(lock, fences, queue, caller)
   if not ticket then
     return nil
   end
-  remove_ticket(queue, ticket)  -- Before SET, because of maxmemory.
+  remove_ticket(queue, ticket)  -- At maxmemory, SET would fail as the first write.
   if ticket.owner == caller then
     return nil
   end

@@ -1,9 +1,9 @@
 -- The FIFO queue of waiters consists of a sorted set with their order, and a hash with the ticket of each waiter.
--- A ticket is the string "<expiry> <stamp> <fence TTL> <channel>". If either key is lost, the waiters restore it.
+-- A ticket is "<expiry> <stamp> <TTL of the fences key> <channel>". If either key is lost, the waiters restore it.
 
--- Describes the queue during one run of a script. Each ticket that is served or removed uses up a part of `budget`, so
--- that a long queue cannot stall the server. A hand-over that runs out of budget is continued by the next request.
--- `front` is the first two owners, if the caller has already read them.
+-- Returns a table that tracks the queue while the script runs. Each ticket that is served or removed consumes some of
+-- `budget`, so that a long queue cannot stall the server. A handover that runs out of budget is continued by the next
+-- request. `front` is the first two owners, if the caller has already read them.
 local function open_queue(queue_key, tickets_key, now, front)
   local MAX_TICKETS_PER_RUN = 100
   return {

@@ -1,2 +1,2 @@
--- The value of a mutex while a hand-over is unfinished, which keeps new callers from overtaking the queue.
+-- The value of a mutex while a handover is unfinished, which keeps new callers from overtaking the queue.
 local RESERVED = 'reserved'

@@ -1,47 +1,43 @@
-# Binary packages of a newer Debian (or Ubuntu) than this machine's, unpacked into a folder: nothing is installed and no
-# rights are needed. Sourced by the scripts beside it, which define
+# Functions that unpack binary packages of a newer Debian or Ubuntu release into a directory, without installing
+# anything or requiring root. A script that sources this file must define `give_up REASON...`, which reports and exits.
 #
-#   give_up REASON...                        says why not, and ends the script
+#   newer_debian_suite                       prints the codename of the installed release, if it has one
+#   newer_debian_open DIRECTORY SUITE        creates the private apt configuration that the functions below use
+#   newer_debian_update                      downloads the package lists
+#   newer_debian_depends PACKAGE...          prints the direct dependencies, one per line
+#   newer_debian_unpack ROOT PACKAGE...      replaces ROOT with the contents of these packages, without dependencies
 #
-# and find here
-#
-#   newer_debian_suite                       this machine's own suite, empty if it has no name
-#   newer_debian_open FOLDER SUITE           makes an apt configuration in FOLDER, for that suite; the others use it
-#   newer_debian_update                      fetches the suite's lists
-#   newer_debian_depends PACKAGE...          prints what they depend on, one name a line
-#   newer_debian_unpack ROOT PACKAGE...      downloads just these packages; replaces ROOT by what they hold
-#
-# The packages come from the machine's own package sources with another suite name. Only newer_debian_open gives up; the
-# others return non-zero, and what they and apt say on the way is for a log.
+# The packages come from the machine's configured sources, with the suite name replaced. Only newer_debian_open calls
+# give_up. The other functions return a nonzero status on failure, and their diagnostics are meant for a log file.
 
 # shellcheck source=/dev/null
 newer_debian_suite() { (. /etc/os-release && echo "${VERSION_CODENAME-}"); }
 
 newer_debian_open() {
-    newer_debian_folder=$1
-    # apt and its configuration would take these for syntax.
-    [[ $1 != *[\"\;\\]* && $1 != *$'\n'* ]] || give_up "apt cannot work below $1"
+    newer_debian_directory=$1
+    # These characters have a special meaning in apt.conf.
+    [[ $1 != *[\"\;\\]* && $1 != *$'\n'* ]] || give_up "apt cannot handle the path $1"
     local tool
     for tool in apt-get apt-cache dpkg; do
-        command -v $tool >/dev/null || give_up "there is no $tool"
+        command -v $tool >/dev/null || give_up "$tool is not installed"
     done
     newer_debian_sources "$(newer_debian_suite)" "$2"
     newer_debian_configuration
 }
 
-# A source that lacks the suite makes this fail, and need not be the one that has the packages: the download will tell.
+# Errors are ignored because an unrelated source may lack the suite. A real problem makes the download fail later.
 newer_debian_update() { newer_debian_apt get update || true; }
 
 newer_debian_apt() {
     local tool=apt-$1
     shift
-    timeout 300 "$tool" -q -c "$newer_debian_folder/apt.conf" "$@"
+    timeout 300 "$tool" -q -c "$newer_debian_directory/apt.conf" "$@"
 }
 
-# The machine's sources with the other suite name: one-line files and deb822 stanzas that speak of this suite. In a
-# one-line entry the suite is the word after the address; in a stanza it is the field Suites.
+# Copies the machine's sources for suite $1, substituting suite $2. The suite is the word after the URI in the one-line
+# format, and the Suites field in the deb822 format.
 newer_debian_sources() {
-    local this_suite=$1 next_suite=$2 sources=$newer_debian_folder/sources file
+    local this_suite=$1 next_suite=$2 sources=$newer_debian_directory/sources file
     rm -rf "$sources"
     mkdir -p "$sources"
     for file in /etc/apt/sources.list /etc/apt/sources.list.d/*.list; do
@@ -67,12 +63,12 @@ newer_debian_sources() {
             }' "$file" >>"$sources/derived.sources"
     done
     find "$sources" -type f -empty -delete
-    [[ -n $(find "$sources" -type f) ]] || give_up "no package source of this machine speaks of $this_suite"
+    [[ -n $(find "$sources" -type f) ]] || give_up "no configured package source refers to $this_suite"
 }
 
-# Everything of apt's that is written lies in the folder. Hooks of the machine's own apt are not for us.
+# Redirects everything that apt writes to the private directory, and disables the system's update hooks.
 newer_debian_configuration() {
-    local apt=$newer_debian_folder
+    local apt=$newer_debian_directory
     mkdir -p "$apt"/{state/lists/partial,cache/archives/partial}
     : >"$apt/status"
     cat >"$apt/apt.conf" <<CONF
@@ -97,13 +93,13 @@ APT::Sandbox::User "";
 CONF
 }
 
-# Names in angle brackets are no packages of this suite.
+# Skips virtual packages, which apt prints in angle brackets.
 newer_debian_depends() {
     newer_debian_apt cache depends "$@" | sed -nE 's/^[ |]*(Pre)?Depends: ([^<: ]+).*$/\2/p' | sort -u
 }
 
 newer_debian_unpack() {
-    local root=$1 packages=$newer_debian_folder/packages package
+    local root=$1 packages=$newer_debian_directory/packages package
     shift
     rm -rf "$packages" "$root" "$root.new"
     mkdir -p "$packages" "$root.new"

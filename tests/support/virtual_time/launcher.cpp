@@ -37,7 +37,7 @@ constexpr nanoseconds longest_jump = 20ms;
 // Timeouts must also expire while a thread computes without ever blocking, so the clock then advances by this fraction
 // of the CPU time used. The limit per sample discards pauses of a virtual machine that were counted as CPU time.
 constexpr int cpu_time_divisor = 10;
-constexpr nanoseconds most_cpu_time_per_sample = 5ms;
+constexpr nanoseconds max_cpu_time_per_sample = 5ms;
 
 constexpr nanoseconds shortest_sample_interval = 20us;
 constexpr nanoseconds longest_sample_interval = 2ms;
@@ -129,7 +129,7 @@ int run(char** command) {
             clock.advance(std::clamp(next - clock.now(), 0ns, longest_jump));
             interval = shortest_sample_interval;
         } else {
-            clock.advance(std::min(cpu_time, most_cpu_time_per_sample) / cpu_time_divisor);
+            clock.advance(std::min(cpu_time, max_cpu_time_per_sample) / cpu_time_divisor);
             interval = std::min(interval * 4, longest_sample_interval);
         }
         wake_expired(clock);

@@ -1,27 +1,27 @@
-# The contract behind proxies, and for an ACL user without channels; see ../../contract/deployment.hpp.
+# Runs the contract tests behind proxies, and as an ACL user without Pub/Sub channels. See ../../contract/deployment.hpp.
 add_custom_target(contract_in_deployments ALL)
 add_dependencies(contract_in_deployments contract_test)
 
-# For the sake of time, only over some of the primitives.
+# Runs the contract tests except WITHOUT in one deployment. To save time, only the given PRIMITIVES are tested.
 function(run_contract_in deployment)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "PRIMITIVES;WITHOUT")
   list(TRANSFORM arg_PRIMITIVES PREPEND "*/")
   list(JOIN arg_PRIMITIVES ":" chosen)
-  # These connect with ACL users of their own.
+  # These tests connect as their own ACL users.
   list(APPEND arg_WITHOUT "Permissions*")
-  # It has servers of its own.
+  # These tests start their own servers.
   list(APPEND arg_WITHOUT "Switchover.*")
-  # These take long. twemproxy rejects such long keys; the other test concerns only the client's threads.
+  # These tests are slow. Besides, twemproxy rejects very long keys, and the second test concerns only client threads.
   list(APPEND arg_WITHOUT "LongNames.*" "*.GuardsMayBeDestroyedWhileTheirLeasesEnd/*")
-  list(JOIN arg_WITHOUT ":" left_out)
+  list(JOIN arg_WITHOUT ":" excluded)
   tranca_run_in_shards(
     contract_in_${deployment} contract_test
     SHARDS 5
-    FILTER "${chosen}-${left_out}"
+    FILTER "${chosen}-${excluded}"
     ENVIRONMENT TRANCA_TEST_DEPLOYMENT=${deployment} TRANCA_TEST_ALL_PRIMITIVES=1)
 endfunction()
 
-# A waiter that polls does not sleep long enough to be stalled in its sleep.
+# These tests stall a sleeping waiter, but a polling waiter does not sleep for long enough.
 set(needs_notifications "GrayFailure.StalledWaiter*")
 run_contract_in(no_channels PRIMITIVES mutex semaphore multi_mutex shared_mutex quorum WITHOUT ${needs_notifications})
 
@@ -32,17 +32,17 @@ run_contract_in(
   PRIMITIVES mutex semaphore numbered_semaphore multi_mutex shared_mutex shared_side quorum
   WITHOUT ${needs_notifications}
           # twemproxy has no SELECT.
-          "Release.FindsItsDatabaseAgainAfterEveryReconnect/*"
-          # It closes a client's first connection, at the test for a plain XADD. The error then says that.
-          "UnknownOutcome.TimeoutOfTheRightsCheckIsNotInDoubt/*mutex"
-          "UnknownOutcome.TimeoutOfTheRightsCheckIsNotInDoubt/quorum"
-          # All clients share its one connection to the server.
+          "Release.SelectsTheDatabaseAfterEveryReconnect/*"
+          # twemproxy closes the first connection when the client probes for XADD, which results in a different error.
+          "UnknownOutcome.TimeoutOfThePermissionCheckIsNotInDoubt/*mutex"
+          "UnknownOutcome.TimeoutOfThePermissionCheckIsNotInDoubt/quorum"
+          # All clients share twemproxy's single connection to the server.
           "ServerState.WaitSurvivesMaxclients/*"
           "ManyThreads.ExcludeEachOtherWhileConnectionsAreKilled/*"
-          # It replies for a dead server. So the address is right, and an acquire without a deadline waits on.
-          "DeathOfTheServer.IsAnErrorThatNamesTheServer/*"
+          # twemproxy replies even if the server is dead, so an acquire without a deadline keeps waiting.
+          "ServerCrash.IsAnErrorThatNamesTheServer/*"
           "Lockable.ThrowsWithoutAServerAndStaysUsable/*"
           "With.NeverRunsTheBodyWithoutTheLock/*"
-          # These watch or block one server, and need all their keys there.
-          "Guard.ThatIsReplacedReleasesWhatItHeldExactlyOnce/*"
+          # These tests monitor or block one server, and need all their keys to be on it.
+          "Guard.AssignmentReleasesThePreviousLockExactlyOnce/*"
           "ExtendingTtl.CountsTheLeaseFromTheRequestThatSucceeded/multi_mutex")

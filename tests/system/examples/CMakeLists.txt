@@ -1,4 +1,4 @@
-# Runs each example against a server of its own, and compares what it prints with NAME.txt.
+# Runs each example against its own Redis server, and compares the output with NAME.txt.
 file(GLOB examples CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/examples/*.cpp")
 list(TRANSFORM examples REPLACE ".*/(.*)[.]cpp$" "\\1")
 list(REMOVE_ITEM examples first_lock) # ../../features runs it

@@ -1,4 +1,4 @@
-# The one test that needs no more of the system than the library does. `run` builds it, and more, for other systems.
+# This test has no platform requirements beyond those of the library, so `run` can also build it for other platforms.
 add_executable(portable_program portable_program.cpp)
 target_link_libraries(portable_program PRIVATE tranca::tranca tranca::basic $<$<PLATFORM_ID:Windows>:ws2_32>)
 tranca_warnings(portable_program)

@@ -1,5 +1,5 @@
-# For the presets posix, windows and arm64. Debian's binaries of the dependencies fit neither another C++ library nor
-# another system, so this builds them from their sources. `run` has put those that need it into build/portability.
+# Builds the dependencies from source for the posix, windows and arm64 presets, because Debian's binaries do not work
+# with another standard library or platform. `run` puts the necessary sources into build/portability.
 set(tranca_sources "${PROJECT_SOURCE_DIR}/build/portability")
 
 add_library(fmt::fmt INTERFACE IMPORTED)

@@ -1,4 +1,4 @@
-// What must work on every system, with nothing but the library. `scenarios` starts the server, and runs each scenario.
+// Smoke tests for all platforms that depend only on the library. The `scenarios` script starts a server and runs them.
 //
 //     portable_program URL SCENARIO
 #ifdef _WIN32
@@ -29,7 +29,7 @@ using steady = std::chrono::steady_clock;
 
 constexpr auto generous_timeout = 20s;
 
-// With such a ttl a waiter asks again only after 3 s, and nothing expires during a scenario.
+// With this TTL a waiter retries only after 3 s, and nothing expires during a scenario.
 constexpr tranca::lease_options long_lease{.ttl = 60s};
 
 std::string url;
@@ -37,7 +37,7 @@ std::string url;
 void require(bool holds, const char* condition, int line) {
     if (holds) return;
     std::cerr << "line " << line << ": " << condition << std::endl;
-    std::_Exit(1);  // other threads may wait for ever
+    std::_Exit(1);  // other threads may be blocked forever
 }
 
 bool eventually(const auto& condition) {
@@ -52,7 +52,7 @@ bool is_taken(client& redis) { return redis.command("EXISTS", "lock:thing").inte
 
 bool has_waiter(client& redis) { return redis.command("KEYS", "*thing*queue").size() == 1; }
 
-// A ticket ends with the channel of its waiter, once that has subscribed.
+// Once a waiter has subscribed, its ticket ends with the name of its channel.
 bool has_subscribed_waiter(client& redis) {
     const auto channels = redis.command("PUBSUB", "CHANNELS");
     const auto keys = redis.command("KEYS", "*thing*tickets");
@@ -77,7 +77,7 @@ std::future<guard> wait_in_thread(const client& redis, std::stop_token stop = {}
     });
 }
 
-// Two processes run this. Each ends when the lock has changed between them 100 times.
+// Two processes run this scenario until the lock has passed between them 100 times.
 void exclusion() {
     client redis{url};
     const mutex lock{redis, "thing", {.lease = long_lease}};
@@ -96,7 +96,7 @@ void exclusion() {
     }
 }
 
-void notice() {
+void notification() {
     client redis{url}, other{url};
     guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
     auto waiter = wait_in_thread(other);
@@ -131,13 +131,13 @@ void loss() {
     redis.command("DEL", "lock:thing");
     REQUIRE(eventually([&] { return deleted.lost().stop_requested(); }) && !deleted);
 
-    // The holder of a lease that ends knows that before the server does.
+    // The holder must learn that its lease is lost before the key expires on the server.
     const guard expiring = mutex{redis, "thing", {.lease = {.ttl = 3s, .renew_every = 0s, .margin = 2s}}}.acquire();
     REQUIRE(eventually([&] { return expiring.lost().stop_requested(); }) && !expiring);
     REQUIRE(is_taken(redis));
 }
 
-// `scenarios` starts the server again, empty.
+// The `scenarios` script restarts the server without its data.
 void restart() {
     client redis{url}, other{url};
     const guard held = mutex{redis, "thing", {.lease = {.ttl = 60s, .renew_every = 100ms}}}.acquire();
@@ -165,7 +165,7 @@ void stop_token() {
     REQUIRE(eventually([&] { return !has_waiter(redis); }));
 }
 
-// The threads of a client sleep on a flag, while the I/O thread polls.
+// Exercises the platform's wait primitive, on which threads sleep while the I/O thread polls.
 void threads() {
     client redis{url};
     const tranca::semaphore permit{redis, "thing", 1};
@@ -214,7 +214,7 @@ void basic_tier() {
     check(guarded_semaphore{redis, "6", 1});
 }
 
-// `scenarios` checks that the lock is free after these two, and that the process ends in order.
+// After the next two scenarios, the script checks that the process exited cleanly and released the lock.
 void hold_until_exit() {
     static client redis{url};
     static const guard held = mutex{redis, "thing", {.lease = long_lease}}.acquire();
@@ -238,7 +238,7 @@ void exit_during_work() {
     std::exit(0);
 }
 
-// The server is down. A refused connection must not look like one that takes long.
+// The server is down, and the refused connection must not be reported as a timeout.
 void refused() {
     try {
         client{url + "?connect_timeout=15s&command_timeout=15s"}.command("PING");
@@ -258,7 +258,7 @@ extern "C" const char* __tsan_default_options() { return "report_thread_leaks=0"
 
 int main(int argc, char** argv) try {
     const std::map<std::string, void (*)()> scenarios{{"exclusion", exclusion},
-                                                      {"notice", notice},
+                                                      {"notification", notification},
                                                       {"deadline", deadline},
                                                       {"renewal", renewal},
                                                       {"loss", loss},

@@ -21,11 +21,11 @@ std::string text_of(const attempt& acquisition) {
 }
 
 std::vector<const attempt*> granted(const attempts& all) {
-    std::vector<const attempt*> some;
+    std::vector<const attempt*> result;
     for (const auto& acquisition : all)
-        if (acquisition.granted()) some.push_back(&acquisition);
-    std::ranges::sort(some, {}, &attempt::replied);
-    return some;
+        if (acquisition.granted()) result.push_back(&acquisition);
+    std::ranges::sort(result, {}, &attempt::replied);
+    return result;
 }
 
 testing::held_lock held_by(const attempt& acquisition) {
@@ -80,7 +80,8 @@ void check_fences(const evidence& of, const reporter& report) {
                                        : acquisition->fence > largest->fence;
             if (!is_larger)
                 report(lock, acquisition->replied,
-                       acquisition->id + " requested after the grant to " + largest->id + " and has no larger token");
+                       acquisition->id + " requested after the grant to " + largest->id +
+                           " but its fencing token is not larger");
         }
     }
 }
@@ -113,17 +114,17 @@ void check_register(const evidence& of, const reporter& report) {
     for (const auto& line : of.all) {
         if (line.operation != op::access) continue;
         auto& largest = largest_fences[register_of(line)];
-        const auto complain = [&](const std::string& text) {
+        const auto report_access = [&](const std::string& text) {
             report(line.lock, line.time, line.attempt + (line.writes ? " writes: " : " reads: ") + text);
         };
         if (line.phase != phase::ok) {
-            if (line.fence >= largest) complain("rejected without a larger token");
+            if (line.fence >= largest) report_access("rejected although no larger fencing token was seen");
             const auto owner = held_until.find(line.attempt);
             if (!of.by.exclusion_may_break && owner != held_until.end() && line.time < owner->second)
-                complain("rejected, though it holds the lock");
+                report_access("rejected although it holds the lock");
             continue;
         }
-        if (line.fence < largest) complain("accepted after a larger token");
+        if (line.fence < largest) report_access("accepted after a larger fencing token");
         largest = std::max(largest, line.fence);
     }
 }
@@ -159,7 +160,7 @@ violations check(const history& all, const rules& by, std::string_view only) {
         {"bounded_waits", check_waits},        {"truthful_results", check_results},
         {"no_leaks", check_leftovers},         {"linearizability", check_linearizability},
         {"no_lost_leases", check_kept_leases}, {"timely_loss_reports", check_loss_reports},
-        {"no_orphaned_locks", check_owners},   {"no_starvation", check_service},
+        {"no_orphaned_locks", check_owners},   {"no_starvation", check_starvation},
         {"bounded_scripts", check_scripts}};
     if (!only.empty() && std::ranges::none_of(checkers, [&](const auto& entry) { return entry.first == only; }))
         throw std::invalid_argument{"unknown checker: " + std::string{only}};
@@ -189,10 +190,10 @@ std::vector<std::string> checkers_without_input(const history& all, const rules&
 
 totals totals_of(const history& all, const rules& by) {
     totals sum;
-    const std::set<std::string> no_faults{"continue", "stall",    "degraded", "recovered",
-                                          "outage",   "restored", "restart"};
+    const std::set<std::string> non_fault_events{"continue", "stall",    "degraded", "recovered",
+                                                 "outage",   "restored", "restart"};
     for (const auto& line : all)
-        if (line.operation == op::nemesis && !no_faults.contains(line.attempt)) ++sum.faults;
+        if (line.operation == op::nemesis && !non_fault_events.contains(line.attempt)) ++sum.faults;
     const evidence of{all, by};
     sum.stalled_ms = of.stalled(0, never) / per_ms;
     for (const auto& [lock, own] : of.locks) {

@@ -28,7 +28,7 @@ struct isolation_limits {
     milliseconds loss_report{400};        // from lease expiry until lost() is triggered
     milliseconds delay{1'000};            // extra wait for handovers and permitted overtaking
     milliseconds recovery{700};           // time to reconnect after a gray failure or an outage
-    std::int64_t script_commands{1'500};  // in one script
+    std::int64_t script_commands{1'500};  // the maximum number of commands in one script
 };
 
 /// The parameters that a history is checked against.

@@ -6,8 +6,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Histories written by hand, in milliseconds.
-struct reply_to_acquire {
+// The following helpers build histories. All times are in milliseconds.
+struct acquire_options {
     std::uint64_t fence{0};
     instant until{1'000};
     std::vector<std::int64_t> permits{};
@@ -32,7 +32,7 @@ history two_records(op what, const std::string& attempt, instant requested, inst
     return {first, last};
 }
 
-history acquire(const std::string& attempt, instant requested, instant replied, const reply_to_acquire& how = {}) {
+history acquire(const std::string& attempt, instant requested, instant replied, const acquire_options& how = {}) {
     auto lines = two_records(op::acquire, attempt, requested, replied, how.outcome);
     for (auto& line : lines) {
         line.process = how.process;
@@ -48,7 +48,7 @@ history acquire(const std::string& attempt, instant requested, instant replied, 
     last.wall = how.wall;
     return lines;
 }
-history without_reply(const std::string& attempt, instant requested, const reply_to_acquire& how = {}) {
+history without_reply(const std::string& attempt, instant requested, const acquire_options& how = {}) {
     return {acquire(attempt, requested, requested, how).front()};
 }
 history busy(const std::string& attempt, instant requested, instant replied) {
@@ -97,7 +97,7 @@ struct example {
     std::string name;
     history all;
     rules by;
-    bool is_wrong;
+    bool has_violation;
 };
 example finds(const char* checker, const char* name, const history& all, const rules& by = {}) {
     return {checker, name, all, by, true};
@@ -108,10 +108,10 @@ example accepts(const char* checker, const char* name, const history& all, const
 
 class Checker : public ::testing::TestWithParam<example> {};
 
-TEST_P(Checker, FindsWhatIsWrongAndNothingElse) {
+TEST_P(Checker, ReportsOnlyHistoriesWithAViolation) {
     const auto& one = GetParam();
     const auto found = check(one.all, one.by, one.checker);
-    EXPECT_EQ(!found.empty(), one.is_wrong) << ::testing::PrintToString(found);
+    EXPECT_EQ(!found.empty(), one.has_violation) << ::testing::PrintToString(found);
 }
 
 // A correct history in which clients take turns updating a register. One is killed, and another is paused until its
@@ -131,7 +131,7 @@ const auto clean = joined(acquire("a", 0, 1, {.fence = 10, .until = 360}), acces
 const auto next = acquire("b", 50, 100, {.fence = 2});
 const auto reader = acquire("r", 0, 1, {.fence = 9, .shared = true});
 const auto idle =
-    joined(acquire("a", 0, 1), release("a", 10, 11), acquire("b", 5, 600, {.fence = 2}));  // from 11 to 600
+    joined(acquire("a", 0, 1), release("a", 10, 11), acquire("b", 5, 600, {.fence = 2}));  // free from 11 to 600
 history paused_waiter(const std::string& attempt, instant from, instant to) {
     return joined(acquire(attempt, from, to, {.outcome = phase::failed, .process = 9}), fault("stop", from, 9),
                   fault("continue", to, 9));
@@ -187,27 +187,26 @@ const auto slow_rival =
     joined(acquire("slow", 0, 9'000, {.outcome = phase::failed, .process = 2}), degraded(2, 0, 9'000));
 
 const std::vector<example> examples{
-    accepts("", "EverythingInOrder", clean),
+    accepts("", "CorrectHistory", clean),
     // The randomized scenarios provide the histories that these first three checkers must accept.
     finds("mutual_exclusion", "TwoHolders", joined(acquire("a", 0, 1, {.until = 300}), release("a", 101, 102), next)),
     finds("mutual_exclusion", "Extended", joined(acquire("a", 0, 1, {.until = 60}), extend("a", 30, 31, 130), next)),
     finds("mutual_exclusion", "RenewedInTheBackground",
           joined(acquire("a", 0, 1, {.until = 60}), valid("a", 50, 130), next)),
-    finds("mutual_exclusion", "WriterBesideReader", joined(reader, acquire("w", 5, 6))),
+    finds("mutual_exclusion", "WriterOverlapsReader", joined(reader, acquire("w", 5, 6))),
     finds("permit_limit", "OneMoreThanTheLimit",
           joined(acquire("a", 0, 1, {.permits = {0, 1}}), acquire("b", 2, 3, {.permits = {2}})), {.limit = 2}),
-    finds("permit_limit", "OneNumberTwice",
+    finds("permit_limit", "DuplicatePermitNumber",
           joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {0}})), {.limit = 5}),
-    finds("increasing_tokens", "SmallerFenceLater",
+    finds("increasing_tokens", "DecreasingFencingToken",
           joined(acquire("a", 0, 1, {.fence = 9}), acquire("b", 2, 3, {.fence = 8}))),
-    finds("increasing_tokens", "OneFenceTwice",
+    finds("increasing_tokens", "DuplicateFencingToken",
           joined(acquire("a", 0, 5, {.fence = 9}), acquire("b", 2, 6, {.fence = 9}))),
-    // tokens_near_clock: 5 s after the beginning of 2012, read 1.1 s earlier
-    finds("tokens_near_clock", "FenceAheadOfTheClock",
+    // The fencing token encodes a time 5 s into 2012, and is read 1.1 s before that time.
+    finds("tokens_near_clock", "FencingTokenAheadOfTheClock",
           joined(acquire("a", 0, 1, {.fence = 5'000 * 4'096, .wall = 1'325'376'003'900'000}))),
-    accepts("tokens_near_clock", "FenceNearTheClock",
+    accepts("tokens_near_clock", "FencingTokenNearTheClock",
             joined(acquire("a", 0, 1, {.fence = 5'000 * 4'096, .wall = 1'325'376'003'900'000})), {.ahead = 1'100ms}),
-    // fenced_access
     finds("fenced_access", "LateReadAccepted", joined(access("b", 1, reads, 9, 0), access("a", 2, reads, 8, 0))),
     accepts("no_lost_updates", "LateReadLosesNoUpdate",
             joined(access("b", 1, writes, 9, 1), access("a", 2, reads, 8, 1))),
@@ -217,7 +216,6 @@ const std::vector<example> examples{
     finds("fenced_access", "HolderRejected",
           joined(acquire("a", 0, 1, {.fence = 8}), access("b", 2, reads, 9, 0),
                  access("a", 3, writes, 8, 1, phase::failed))),
-    // bounded_waits
     finds("bounded_waits", "LateReturn", joined(late), {.lateness = 500ms, .idle = 10s}),
     accepts("bounded_waits", "ReturnInTime", joined(late), {.lateness = 700ms, .idle = 10s}),
     accepts("bounded_waits", "LateReturnOfAStoppedProcess",
@@ -225,7 +223,7 @@ const std::vector<example> examples{
     finds("bounded_waits", "NoReturn", joined(without_reply("a", 0, {.wait = 100}), fault("cut", 2'000))),
     accepts("bounded_waits", "NoReturnOfAKilledProcess",
             joined(without_reply("a", 0, {.wait = 100}), fault("kill", 50, 1), fault("cut", 2'000))),
-    finds("bounded_waits", "FreeWhileOneWaits", joined(idle), {.idle = 500ms}),
+    finds("bounded_waits", "FreeWhileAClientWaits", joined(idle), {.idle = 500ms}),
     accepts("bounded_waits", "FreeForAMoment", joined(idle), {.idle = 600ms}),
     finds("bounded_waits", "FreeBehindOnePausedWaiter", joined(idle, paused_waiter("x", 4, 300)), {.idle = 500ms}),
     accepts("bounded_waits", "FreeBehindTwoPausedWaiters",
@@ -234,21 +232,18 @@ const std::vector<example> examples{
     finds("bounded_waits", "FreeForLongerThanAStall", joined(idle, fault("stall", 50, 0, 300)), {.idle = 250ms}),
     accepts("bounded_waits", "PerhapsHeldByAKilledProcess",
             joined(idle, without_reply("x", 2, {.process = 9, .lease = 600}), fault("kill", 12, 9)), {.idle = 300ms}),
-    finds("bounded_waits", "OnePermitFreeWhileOneWaits",
+    finds("bounded_waits", "OnePermitFreeWhileAClientWaits",
           joined(acquire("a", 0, 1, {.permits = {0}}), acquire("c", 0, 1, {.permits = {1}}), release("a", 10, 11),
                  acquire("b", 5, 700, {.permits = {0}})),
           {.limit = 2}),
-    // truthful_results
-    finds("truthful_results", "ReleaseOfWhatAnotherHolds",
+    finds("truthful_results", "SuccessfulReleaseAfterLoss",
           joined(acquire("a", 0, 1, {.fence = 1, .until = 20}), acquire("b", 30, 31, {.fence = 2}),
                  release("a", 40, 41))),
-    finds("truthful_results", "GuardOfWhatAnotherHolds",
+    finds("truthful_results", "ValidGuardAfterLoss",
           joined(acquire("a", 0, 1, {.fence = 1, .until = 20}), acquire("b", 30, 31, {.fence = 2}), valid("a", 40))),
     finds("truthful_results", "ExtensionOfAnExpiredLease",
           joined(acquire("a", 0, 1, {.until = 20}), extend("a", 30, 31, 90))),
-    // no_leaks
-    finds("no_leaks", "LeftOver", {{.operation = op::leftover, .why = "lock:thing"}}),
-    // linearizability
+    finds("no_leaks", "LeakedKey", {{.operation = op::leftover, .why = "lock:thing"}}),
     accepts("linearizability", "GrantWithoutReply",
             joined(acquire("lost", 0, 5, {.outcome = phase::unknown}), busy("b", 6, 7)), search),
     accepts("linearizability", "NoGrantWithoutReply",
@@ -259,7 +254,7 @@ const std::vector<example> examples{
     accepts("linearizability", "TwoGrantsOfTwoPermits",
             joined(acquire("a", 0, 1, {.permits = {0}}), acquire("b", 2, 3, {.permits = {1}})),
             {.limit = 2, .search = true}),
-    finds("linearizability", "FenceThatShrinks",
+    finds("linearizability", "GrantWithASmallerFencingToken",
           joined(acquire("a", 0, 1, {.fence = 5}), release("a", 2, 3), acquire("b", 4, 5, {.fence = 4})), search),
     accepts("linearizability", "OperationsThatOverlap",
             joined(acquire("a", 0, 5, {.fence = 1}), release("a", 6, 20), busy("b", 7, 8),
@@ -271,17 +266,18 @@ const std::vector<example> examples{
             joined(acquire("a", 0, 1), release("a", 410, 411, phase::failed)), search),
     accepts("linearizability", "ReleaseThatWasSentTwice",
             joined(acquire("a", 0, 1), release("a", 2, 3, phase::failed), acquire("b", 4, 5)), search_resends),
-    accepts("linearizability", "GrantTakenBackBeforeBusy",
+    accepts("linearizability", "GrantRolledBackBeforeBusy",
             joined(busy("a", 0, 9), busy("b", 1, 2), acquire("c", 3, 4), release("c", 12, 13)), search_resends),
-    accepts("linearizability", "GrantTakenBackBeforeAnother",
+    accepts("linearizability", "GrantRolledBackBeforeAnother",
             joined(acquire("a", 0, 9, {.fence = 5}), busy("b", 1, 2), acquire("c", 3, 4, {.fence = 2}),
                    release("c", 5, 6), release("a", 10, 11)),
             search_resends),
-    finds("linearizability", "TwoGrantsAfterOneTakenBack",
+    finds("linearizability", "TwoGrantsAfterOneRolledBack",
           joined(busy("a", 0, 1), acquire("c", 3, 4, {.fence = 2}), acquire("b", 5, 6, {.fence = 3})), search_resends),
     finds("no_lost_leases", "HealthyHolderLosesItsLease", lost_early, isolation),
-    finds("no_lost_leases", "LossBesideADegradedProcess", joined(lost_early, degraded(2, 0, 3'000)), isolation),
-    finds("no_lost_leases", "LossBesideADegradedThread", joined(lost_early, degraded(1, 0, 3'000, 7)), isolation),
+    finds("no_lost_leases", "LossWhileAnotherProcessIsDegraded", joined(lost_early, degraded(2, 0, 3'000)), isolation),
+    finds("no_lost_leases", "LossWhileAnotherThreadIsDegraded", joined(lost_early, degraded(1, 0, 3'000, 7)),
+          isolation),
     finds("no_lost_leases", "LossDuringAnOutage", joined(lost_early, outage(500, 3'000)), isolation),
     accepts("no_lost_leases", "DegradedHolderLosesItsLease", joined(lost_early, degraded(1, 500, 1'900)), isolation),
     finds("no_lost_leases", "LossByALateRestart", joined(lost_early, fault("restart", 1'800)), isolation),
@@ -290,23 +286,24 @@ const std::vector<example> examples{
     accepts("no_lost_leases", "LossAfterMaxHold", joined(promised(acquire("a", 0, 1), 1'500), loss("a", 2'000)),
             isolation),
     accepts("no_lost_leases", "LossOnAStalledMachine", joined(lost_early, fault("stall", 1'700, 0, 250)), isolation),
-    finds("timely_loss_reports", "LateLost", reported_late, isolation),
-    finds("timely_loss_reports", "LateLostOfADegradedHolder", joined(reported_late, degraded(1, 0, 3'000)), isolation),
-    accepts("timely_loss_reports", "PromptLost", joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'050)),
-            isolation),
-    accepts("timely_loss_reports", "LateLostOfAStoppedProcess",
+    finds("timely_loss_reports", "LateLossReport", reported_late, isolation),
+    finds("timely_loss_reports", "LateLossReportOfADegradedHolder", joined(reported_late, degraded(1, 0, 3'000)),
+          isolation),
+    accepts("timely_loss_reports", "PromptLossReport",
+            joined(acquire("a", 0, 1), loss("a", 1'000), not_reported("a", 1'050)), isolation),
+    accepts("timely_loss_reports", "LateLossReportOfAStoppedProcess",
             joined(reported_late, fault("stop", 1'010, 1), fault("continue", 1'590, 1)), isolation),
-    finds("no_orphaned_locks", "TakenForAWaiter", joined(without_reply("a", 0), owned("t", 0, 2'500)), isolation),
-    finds("no_orphaned_locks", "TakenAfterItsRelease", joined(long_hold, owned("t", 0, 5'000)), isolation),
-    accepts("no_orphaned_locks", "TakenByAGuard", joined(long_hold, owned("t", 0, 2'500)), isolation),
-    accepts("no_orphaned_locks", "TakenByOneTokenAfterAnother", joined(owned("t", 0, 1'500), owned("u", 1'600, 3'000)),
+    finds("no_orphaned_locks", "OwnedForAWaiter", joined(without_reply("a", 0), owned("t", 0, 2'500)), isolation),
+    finds("no_orphaned_locks", "OwnedAfterItsRelease", joined(long_hold, owned("t", 0, 5'000)), isolation),
+    accepts("no_orphaned_locks", "OwnedByAGuard", joined(long_hold, owned("t", 0, 2'500)), isolation),
+    accepts("no_orphaned_locks", "OwnedByOneTokenAfterAnother", joined(owned("t", 0, 1'500), owned("u", 1'600, 3'000)),
             isolation),
     accepts("no_orphaned_locks", "KeptByReleaseAfter",
             joined(acquire("a", 0, 1), promised(release("a", 5, 6, phase::unknown), 2'500), owned("t", 0, 2'500)),
             isolation),
-    accepts("no_orphaned_locks", "TakenDuringAnOutage", joined(owned("t", 0, 2'500), outage(100, 2'000)), isolation),
-    finds("no_starvation", "WaitsForNobody", acquire("b", 0, 1'500), isolation),
-    finds("no_starvation", "OvertakenAgainAndAgain", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 100)),
+    accepts("no_orphaned_locks", "OwnedDuringAnOutage", joined(owned("t", 0, 2'500), outage(100, 2'000)), isolation),
+    finds("no_starvation", "WaitsForAFreeLock", acquire("b", 0, 1'500), isolation),
+    finds("no_starvation", "OvertakenRepeatedly", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 100)),
           isolation),
     accepts("no_starvation", "OvertakenOnce", joined(acquire("b", 0, 2'600), holds_in_turn(5, 2'500, 2'500)),
             isolation),

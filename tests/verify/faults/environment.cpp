@@ -16,19 +16,19 @@ using testing::redis_server;
 using testing::tcp_proxy;
 
 test_environment::test_environment(const environment_settings& settings, std::uint64_t seed)
-    : settings_{settings}, random_{seed}, log_{home_ / "nemesis.jsonl"} {
+    : settings_{settings}, random_{seed}, log_{directory_ / "nemesis.jsonl"} {
     start_servers();
     auto& load = settings_.load;
-    load.resource = home_ / "register.sock";
-    resource_.emplace(load.resource, home_ / "register.jsonl", settings.checks);
+    load.resource = directory_ / "register.sock";
+    resource_.emplace(load.resource, directory_ / "register.jsonl", settings.checks);
     if (settings.has_degraded_client)
         for (auto* const master : masters())
-            observers_.emplace_back(*master, home_ / "servers.jsonl");
+            observers_.emplace_back(*master, directory_ / "servers.jsonl");
     begun_ = now();
     clients_.resize(settings.clients);
     for (std::size_t number = 0; number < settings.clients; ++number)
         start_client(number);
-    if (clients_.empty()) return;  // in a control, a stall must not excuse the deliberate violation
+    if (clients_.empty()) return;  // in a control, a stall must not mask the deliberate violation
     watcher_ = std::jthread{[this](const std::stop_token& stop) { record_stalls(stop); }};
 }
 
@@ -61,7 +61,7 @@ void test_environment::start_servers() {
         urls = {sentinels_.emplace(testing::sentinel_set_options{.through_proxies = true}).url()};
         for (std::size_t i = 0; i < testing::sentinel_set::size; ++i)
             add_acl_user(sentinels_->server(i));
-        sentinels_->call_dead_after(60s);  // a busy machine must not cause a failover, which may lose a lock
+        sentinels_->set_down_after(60s);  // a busy machine must not cause a failover, which may lose a lock
         break;
     case deployment::cluster:
         urls = {cluster_.emplace(60s).url()};
@@ -126,8 +126,8 @@ std::vector<std::string> test_environment::urls_of(std::size_t client) const {
 workload_settings test_environment::next_client_settings(std::size_t number) {
     auto load = settings_.load;
     load.urls = urls_of(number);
-    if (number == degraded_client) load.request_file = home_ / "request";
-    load.file = home_ / ("client-" + std::to_string(started_++) + ".jsonl");
+    if (number == degraded_client) load.request_file = directory_ / "request";
+    load.file = directory_ / ("client-" + std::to_string(started_++) + ".jsonl");
     load.seed = random_();
     load.client = static_cast<std::int64_t>(number);
     return load;
@@ -137,7 +137,7 @@ void test_environment::start_client(std::size_t number) {
     const auto load = next_client_settings(number);
     const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "tranca_faults_worker";
     clients_[number] =
-        testing::process::start({program, nlohmann::json(load).dump()}, {.output = home_ / "clients.log"});
+        testing::process::start({program, nlohmann::json(load).dump()}, {.output = directory_ / "clients.log"});
 }
 
 void test_environment::kill_client(std::size_t number) {
@@ -156,10 +156,10 @@ void test_environment::stop_client(std::size_t number, milliseconds time) {
 }
 
 void test_environment::request_gray_failure(const std::string& name) {
-    std::ofstream{home_ / "draft"} << name;
-    std::filesystem::rename(home_ / "draft", home_ / "request");
+    std::ofstream{directory_ / "draft"} << name;
+    std::filesystem::rename(directory_ / "draft", directory_ / "request");
     testing::wait_or_throw(settings_.load.failure_duration + 20s, "the gray failure did not end",
-                           [&] { return !std::filesystem::exists(home_ / "request"); });
+                           [&] { return !std::filesystem::exists(directory_ / "request"); });
 }
 
 void test_environment::record_health(const std::string& change) {
@@ -180,7 +180,7 @@ void test_environment::record_stalls(const std::stop_token& stop) const {
     }
 }
 
-void test_environment::end_clients() {
+void test_environment::stop_all_clients() {
     for (auto& client : clients_)
         client.signal(SIGTERM);
     const testing::exit_status by_the_signal{.by_signal = true, .code = SIGTERM};  // no signal handler yet
@@ -191,7 +191,7 @@ void test_environment::end_clients() {
         text << "client " << client.pid() << " did not exit cleanly: ";
         if (status) text << *status;
         else text << "still running";
-        text << '\n' << std::ifstream{home_ / "clients.log"}.rdbuf();
+        text << '\n' << std::ifstream{directory_ / "clients.log"}.rdbuf();
         throw std::runtime_error{text.str()};
     }
 }
@@ -214,7 +214,7 @@ std::vector<std::string> test_environment::leftovers() {
 }
 
 history test_environment::end() {
-    end_clients();
+    stop_all_clients();
     watcher_ = {};
     observers_.clear();
     std::vector<std::string> keys;
@@ -223,7 +223,7 @@ history test_environment::end() {
     for (const auto& key : keys)
         if (!is_clean) log_.write({.operation = op::leftover, .why = key});
     resource_.reset();
-    return read_histories(home_.path());
+    return read_histories(directory_.path());
 }
 
 }  // namespace tranca::faults_test

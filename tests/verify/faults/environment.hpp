@@ -90,13 +90,13 @@ private:
     void start_shards();
     [[nodiscard]] std::vector<std::string> urls_of(std::size_t client) const;
     void start_client(std::size_t number);
-    void end_clients();
+    void stop_all_clients();
     [[nodiscard]] std::vector<std::string> leftovers();
     void record_stalls(const std::stop_token& stop) const;
 
     environment_settings settings_;
     std::mt19937_64 random_;
-    testing::temporary_directory home_;
+    testing::temporary_directory directory_;
     history_writer log_;
     std::vector<std::unique_ptr<testing::redis_server>> servers_;
     std::unique_ptr<testing::real_proxy> sharding_proxy_;

@@ -7,7 +7,7 @@ namespace tranca::faults_test {
 
 namespace {
 
-void take_acquire(attempt& acquisition, const record& line) {
+void apply_acquire(attempt& acquisition, const record& line) {
     acquisition.shared = line.shared;
     if (line.phase == phase::invoked) {
         acquisition.requested = line.time;
@@ -28,10 +28,10 @@ void take_acquire(attempt& acquisition, const record& line) {
     acquisition.valid_until = line.valid_until;
 }
 
-void take(attempt& acquisition, const record& line) {
+void apply_record(attempt& acquisition, const record& line) {
     const bool is_invoked = line.phase == phase::invoked;
     switch (line.operation) {
-    case op::acquire: return take_acquire(acquisition, line);
+    case op::acquire: return apply_acquire(acquisition, line);
     case op::extend:
         if (is_invoked) acquisition.extension_requested = line.time;
         if (line.phase == phase::failed) acquisition.valid_until = std::min(acquisition.valid_until, line.time);
@@ -58,26 +58,26 @@ void take(attempt& acquisition, const record& line) {
     }
 }
 
-void conclude(attempt& acquisition) {
+void compute_end_times(attempt& acquisition) {
     acquisition.held_until = std::min({acquisition.valid_until, acquisition.release_requested, acquisition.died});
     const auto lease = (acquisition.lease + 1) * per_ms;
     if (acquisition.outcome == phase::failed) {
         acquisition.free_by = acquisition.replied;
     } else if (acquisition.released != never && acquisition.release_outcome != phase::unknown) {
         acquisition.free_by = acquisition.released;
-    } else {  // the lease expires at most one TTL after the client's last sign of life
-        const auto last_sign =
+    } else {  // the lease expires at most one TTL after the client's last activity
+        const auto last_activity =
             acquisition.granted() ? std::max(acquisition.valid_until, acquisition.replied) : acquisition.replied;
-        const auto latest = std::min(last_sign, acquisition.died);
+        const auto latest = std::min(last_activity, acquisition.died);
         acquisition.free_by = latest == never ? never : latest + lease;
     }
 }
 
 }  // namespace
 
-evidence::evidence(const history& records, const rules& judged_by)
+evidence::evidence(const history& records, const rules& active_rules)
     : all{records},
-      by{judged_by},
+      by{active_rules},
       gray_failures_{episodes("degraded", "recovered")},
       outages_{episodes("outage", "restored")} {
     attempts acquisitions;
@@ -90,13 +90,13 @@ evidence::evidence(const history& records, const rules& judged_by)
         if (line.operation > op::check) continue;
         const auto [position, is_new] = index_of.try_emplace(line.attempt, acquisitions.size());
         if (is_new) acquisitions.push_back({.lock = line.lock, .id = line.attempt, .process = line.process});
-        take(acquisitions[position->second], line);
+        apply_record(acquisitions[position->second], line);
     }
     std::ranges::stable_sort(acquisitions, {}, &attempt::requested);
     for (auto& acquisition : acquisitions) {
         if (const auto death = deaths.find(acquisition.process); death != deaths.end())
             acquisition.died = death->second;
-        conclude(acquisition);
+        compute_end_times(acquisition);
         acquisition.is_degraded = is_degraded(acquisition);
         locks[acquisition.lock].push_back(std::move(acquisition));
     }

@@ -74,7 +74,7 @@ struct attempt {
 using attempts = std::vector<attempt>;
 
 struct evidence {
-    evidence(const history& records, const rules& judged_by);
+    evidence(const history& records, const rules& active_rules);
 
     const history& all;
     const rules& by;
@@ -120,7 +120,7 @@ void check_linearizability(const evidence& of, const reporter& report);
 void check_kept_leases(const evidence& of, const reporter& report);
 void check_loss_reports(const evidence& of, const reporter& report);
 void check_owners(const evidence& of, const reporter& report);
-void check_service(const evidence& of, const reporter& report);
+void check_starvation(const evidence& of, const reporter& report);
 void check_scripts(const evidence& of, const reporter& report);
 
 }  // namespace tranca::faults_test

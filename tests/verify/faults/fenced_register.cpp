@@ -18,13 +18,13 @@ using testing::unique_fd;
 
 // With SOCK_SEQPACKET a message arrives whole or not at all, even if its sender is killed.
 unique_fd open_socket(const std::filesystem::path& path, const auto& bind_or_connect) {
-    unique_fd made{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
+    unique_fd result{::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0)};
     sockaddr_un name{};
     name.sun_family = AF_UNIX;
     std::strncpy(name.sun_path, path.c_str(), sizeof name.sun_path - 1);
-    if (!made || bind_or_connect(made.get(), reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0)
+    if (!result || bind_or_connect(result.get(), reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0)
         throw std::system_error{errno, std::generic_category(), path.string()};
-    return made;
+    return result;
 }
 
 std::string receive(const unique_fd& from) {
@@ -88,7 +88,7 @@ register_client::register_client(const std::filesystem::path& socket) : socket_{
 std::optional<std::int64_t> register_client::access(const record& what) const {
     if (!send(socket_, to_line(what))) throw std::system_error{errno, std::generic_category(), "register"};
     const auto text = receive(socket_);
-    if (text.empty()) throw std::runtime_error{"the register has gone"};
+    if (text.empty()) throw std::runtime_error{"the register closed the connection"};
     return text == "rejected" ? std::nullopt : std::optional{std::stoll(text)};
 }
 

@@ -23,9 +23,10 @@ namespace {
 using namespace std::chrono_literals;
 using std::this_thread::sleep_for;
 
-// The crowd is smaller on a busy machine, where the waiters' polling every 3 s would be enough to overload the server.
+// A crowd is a large number of asynchronous waiters for one lock. The timeout makes it smaller on a busy machine, where
+// their polling every 3 s would be enough to overload the server.
 constexpr int crowd_size = 2'000;
-constexpr auto gathering_time = 2s;
+constexpr auto crowd_timeout = 2s;
 
 constinit thread_local stallable_thread* current_thread = nullptr;
 constinit std::atomic<bool> is_sink_blocked{false};
@@ -108,7 +109,7 @@ guard gather_crowd(const degraded_process& process, const std::stop_token& stop)
     process.log.write({.lock = name, .attempt = "outage"});
     auto held = lock_with({.ttl = process.settings.ttl}).acquire();
     const auto lock = lock_with({});
-    const testing::deadline end{gathering_time};
+    const testing::deadline end{crowd_timeout};
     for (int i = 0; i < crowd_size && !end.expired(); ++i) {
         async::acquire(
             lock, 1h, run_inline, [](const std::exception_ptr&, async::guard) {}, stop);
@@ -125,7 +126,7 @@ void stop_crowd(const degraded_process& process) {
     process.log.write({.lock = process.settings.crowded_lock, .attempt = "restored"});
 }
 
-// The nemesis kills the process when the file is gone.
+// Removing the request file tells the nemesis to kill the process.
 void leave_crowd(const degraded_process& process) {
     const auto held = gather_crowd(process, {});
     std::filesystem::remove(process.settings.request_file);

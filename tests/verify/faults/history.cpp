@@ -32,27 +32,27 @@ namespace {
 using json = nlohmann::ordered_json;
 
 // Lists the fields once for both serialization and parsing.
-void each_field(record& one, const auto& use) {
-    use("t", one.time);
-    use("proc", one.process);
-    use("op", one.operation);
-    use("ph", one.phase);
-    use("lock", one.lock);
-    use("att", one.attempt);
-    use("shared", one.shared);
-    use("fence", one.fence);
-    use("permits", one.permits);
-    use("lease", one.lease);
-    use("wait", one.wait);
-    use("valid_until", one.valid_until);
-    use("wall", one.wall);
-    use("writes", one.writes);
-    use("value", one.value);
-    use("target", one.target);
-    use("thread", one.thread);
-    use("several", one.has_several_names);
-    use("promised_until", one.promised_until);
-    use("why", one.why);
+void each_field(record& entry, const auto& use) {
+    use("t", entry.time);
+    use("proc", entry.process);
+    use("op", entry.operation);
+    use("ph", entry.phase);
+    use("lock", entry.lock);
+    use("att", entry.attempt);
+    use("shared", entry.shared);
+    use("fence", entry.fence);
+    use("permits", entry.permits);
+    use("lease", entry.lease);
+    use("wait", entry.wait);
+    use("valid_until", entry.valid_until);
+    use("wall", entry.wall);
+    use("writes", entry.writes);
+    use("value", entry.value);
+    use("target", entry.target);
+    use("thread", entry.thread);
+    use("several", entry.has_several_names);
+    use("promised_until", entry.promised_until);
+    use("why", entry.why);
 }
 
 }  // namespace
@@ -70,11 +70,11 @@ std::string to_line(record what) {
 record from_line(const std::string& text) {
     try {
         const auto line = json::parse(text);
-        record made;
-        each_field(made, [&](const char* name, auto& value) {
+        record result;
+        each_field(result, [&](const char* name, auto& value) {
             if (const auto found = line.find(name); found != line.end()) found->get_to(value);
         });
-        return made;
+        return result;
     } catch (const json::exception& failure) {
         throw std::runtime_error{"malformed record: " + text + ": " + failure.what()};
     }

@@ -20,7 +20,7 @@ instant to_instant(milliseconds time) { return time.count() * per_ms; }
 // The names of a multi_mutex, such as "multi.a" and "multi.b", are one group: a waiter for one may wait for the other.
 std::string group_of(const std::string& lock) { return lock.substr(0, lock.find('.')); }
 
-// The parts of `whole` that none of `covers` covers.
+// Returns the parts of `whole` that lie outside all intervals in `covers`.
 std::vector<interval> uncovered(interval whole, std::vector<interval> covers) {
     std::ranges::sort(covers, {}, &interval::from);
     std::vector<interval> gaps;
@@ -47,7 +47,7 @@ interval wait_of(const evidence& of, const attempt& acquisition) {
 }
 
 // A quorum may be won with a bare majority. Until a renewal has added the other masters, one restart ends the lease.
-bool met_early_restart(const evidence& of, const attempt& holder) {
+bool had_early_restart(const evidence& of, const attempt& holder) {
     const auto ttl = holder.lease * per_ms;
     return std::ranges::any_of(of.all, [&](const record& line) {
         return line.operation == op::nemesis && line.attempt == "restart" && line.time > holder.lost_at - ttl &&
@@ -78,7 +78,7 @@ std::vector<ownership> ownerships_in(const history& records) {
 }
 
 // Returns the periods in which the process was entitled to own the lock on the server.
-std::vector<interval> rightful_times(const evidence& of, const ownership& owner) {
+std::vector<interval> legitimate_periods(const evidence& of, const ownership& owner) {
     auto times = of.outages_of(owner.lock);
     const auto entry = of.locks.find(owner.lock);
     if (entry == of.locks.end()) return times;
@@ -91,7 +91,7 @@ std::vector<interval> rightful_times(const evidence& of, const ownership& owner)
 }
 
 // Returns the periods in which a wait is justified by an earlier or degraded holder, release_after() or an outage.
-std::vector<interval> explained_times(const evidence& of, const attempt& waiter, const attempts& rivals) {
+std::vector<interval> justified_periods(const evidence& of, const attempt& waiter, const attempts& rivals) {
     auto times = of.outages_of(waiter.lock);
     for (const auto& rival : rivals) {
         if (!rival.granted()) continue;
@@ -117,13 +117,13 @@ void check_delay(const evidence& of, const attempt& waiter, const attempts& riva
     const auto wait = wait_of(of, waiter);
     if (wait.to - wait.from <= to_instant(limits.delay)) return;
     instant delay = 0;
-    for (const auto& gap : uncovered(wait, explained_times(of, waiter, rivals)))
+    for (const auto& gap : uncovered(wait, justified_periods(of, waiter, rivals)))
         delay += running_time(of, gap);
     const auto degraded_rivals = count_degraded_rivals(wait, rivals);
     if (delay > to_instant(limits.delay + 2 * limits.ttl * degraded_rivals))
         report(waiter.lock, waiter.requested,
                waiter.id + " waited " + in_ms(delay) +
-                   " longer than the holders before it held; degraded rivals: " + std::to_string(degraded_rivals));
+                   " longer than earlier holders explain; degraded rivals: " + std::to_string(degraded_rivals));
 }
 
 void check_error(const evidence& of, const attempt& waiter, const reporter& report) {
@@ -145,9 +145,9 @@ void check_kept_leases(const evidence& of, const reporter& report) {
             if (holder.is_degraded || holder.lost_at >= holder.promised_until) continue;
             const auto ttl = holder.lease * per_ms;
             if (of.stalled(holder.lost_at - ttl, holder.lost_at) > ttl / 4) continue;
-            if (met_early_restart(of, holder)) continue;
+            if (had_early_restart(of, holder)) continue;
             report(lock, holder.lost_at,
-                   holder.id + " is healthy, and lost its lease after " + in_ms(holder.lost_at - holder.replied));
+                   holder.id + " is healthy but lost its lease after " + in_ms(holder.lost_at - holder.replied));
         }
     }
 }
@@ -160,7 +160,8 @@ void check_loss_reports(const evidence& of, const reporter& report) {
             const auto delay = running_time(of, {holder.lost_at, holder.unreported_at}) -
                                of.stopped(holder.process, holder.lost_at, holder.unreported_at);
             if (delay > to_instant(of.by.isolation->loss_report))
-                report(lock, holder.lost_at, holder.id + ": no lost() " + in_ms(delay) + " after its lease ended");
+                report(lock, holder.lost_at,
+                       holder.id + ": lost() not triggered " + in_ms(delay) + " after its lease ended");
         }
     }
 }
@@ -170,15 +171,15 @@ void check_owners(const evidence& of, const reporter& report) {
     const auto longest = to_instant(2 * of.by.isolation->ttl + of.by.isolation->time_limit);
     for (const auto& owner : ownerships_in(of.all)) {
         if (owner.time.to - owner.time.from <= longest) continue;
-        for (const auto& gap : uncovered(owner.time, rightful_times(of, owner)))
+        for (const auto& gap : uncovered(owner.time, legitimate_periods(of, owner)))
             if (running_time(of, gap) > longest)
                 report(owner.lock, gap.from,
-                       "taken for " + in_ms(gap.to - gap.from) + " by process " + std::to_string(owner.process) +
+                       "owned for " + in_ms(gap.to - gap.from) + " by process " + std::to_string(owner.process) +
                            ", which had no guard");
     }
 }
 
-void check_service(const evidence& of, const reporter& report) {
+void check_starvation(const evidence& of, const reporter& report) {
     if (!of.by.isolation) return;
     std::map<std::string, attempts> groups;
     for (const auto& [lock, all] : of.locks)

@@ -14,13 +14,13 @@ namespace tranca::faults_test {
 
 namespace {
 
-enum class action { grant, refuse, release, find_gone };
+enum class action { grant, find_busy, release, find_gone };
 
 struct operation {
     action what;
     std::size_t owner;
     instant requested;
-    instant replied;              // never: it may not have been executed at all
+    instant replied;              // `never` if the operation may not have been executed
     bool is_before_reply{false};  // executed, if at all, before the acquire that has a reply
     bool has_known_fence{true};
 
@@ -36,10 +36,10 @@ struct state {
     friend auto operator<=>(const state&, const state&) = default;
 };
 
-constexpr std::size_t longest_searched = 16;  // attempts on one lock; histories with more are left out
+constexpr std::size_t max_attempts = 16;  // attempts on one lock; longer histories are skipped
 
 // The search uses one bit per operation, and an attempt has up to four operations.
-static_assert(4 * longest_searched <= 64);
+static_assert(4 * max_attempts <= 64);
 
 class search {
 public:
@@ -48,7 +48,7 @@ public:
             add(all[owner], owner);
         std::ranges::stable_sort(todo_, {}, &operation::requested);
         for (std::size_t i = 0; i < todo_.size(); ++i)
-            if (!todo_[i].is_optional() && todo_[i].what <= action::refuse) reply_of_.emplace(todo_[i].owner, i);
+            if (!todo_[i].is_optional() && todo_[i].what <= action::find_busy) reply_of_.emplace(todo_[i].owner, i);
     }
 
     bool run() { return continue_from(0, {}); }
@@ -60,7 +60,7 @@ private:
                 todo_.push_back(
                     {what, owner, acquisition.requested, never, acquisition.outcome != phase::unknown, false});
         if (acquisition.outcome == phase::failed && acquisition.wait == 0 && acquisition.busy)
-            todo_.push_back({action::refuse, owner, acquisition.requested, acquisition.replied});
+            todo_.push_back({action::find_busy, owner, acquisition.requested, acquisition.replied});
         if (!acquisition.granted()) return;
         todo_.push_back({action::grant, owner, acquisition.requested, acquisition.replied});
         if (acquisition.release_requested == never) return;
@@ -71,16 +71,16 @@ private:
 
     [[nodiscard]] bool is_allowed(const operation& next, const state& now) const {
         const auto& acquisition = all_[next.owner];
-        const bool is_in = now.owners.contains(next.owner);
+        const bool is_owner = now.owners.contains(next.owner);
         const bool is_full =
             !(now.held > 0 && acquisition.shared && now.shared) && now.held + acquisition.weight() > by_.limit;
         switch (next.what) {
         case action::grant:
-            return !is_in && !is_full &&
+            return !is_owner && !is_full &&
                    (!next.has_known_fence || acquisition.fence == 0 || acquisition.fence >= now.fence);
-        case action::refuse: return is_full && !is_in;
-        case action::release: return is_in;
-        case action::find_gone: return !is_in || by_.resends;
+        case action::find_busy: return is_full && !is_owner;
+        case action::release: return is_owner;
+        case action::find_gone: return !is_owner || by_.resends;
         }
         return false;
     }
@@ -92,7 +92,7 @@ private:
             now.held += acquisition.weight();
             now.shared = acquisition.shared;
             if (done.has_known_fence) now.fence = std::max(now.fence, acquisition.fence);
-        } else if (done.what != action::refuse && now.owners.erase(done.owner) > 0) {
+        } else if (done.what != action::find_busy && now.owners.erase(done.owner) > 0) {
             now.held -= acquisition.weight();
         }
         return now;
@@ -134,7 +134,7 @@ bool may_have_expired(const attempts& all) {
 }  // namespace
 
 bool is_searchable(const attempts& of_one_lock) {
-    return of_one_lock.size() <= longest_searched && !may_have_expired(of_one_lock);
+    return of_one_lock.size() <= max_attempts && !may_have_expired(of_one_lock);
 }
 
 void check_linearizability(const evidence& of, const reporter& report) {

@@ -33,8 +33,8 @@ instant further_paused_time(const evidence& of, const attempts& all, const idle_
 }  // namespace
 
 std::vector<idle_span> idle_spans(const attempts& of_one_lock, std::int64_t limit) {
-    std::vector<std::tuple<instant, std::int64_t, std::int64_t>>
-        steps;  // time, change in held permits, change in waiters
+    // Each step has a time, the change in held permits and the change in waiters.
+    std::vector<std::tuple<instant, std::int64_t, std::int64_t>> steps;
     for (const auto& acquisition : of_one_lock) {
         const auto from = acquisition.granted() ? acquisition.replied : acquisition.requested;
         if (acquisition.outcome != phase::failed) {
@@ -79,7 +79,7 @@ void check_waits(const evidence& of, const reporter& report) {
             if (span.length > longest &&
                 span.length - of.stalled(span.from, span.from + span.length) - further_paused_time(of, all, span) >
                     longest)
-                report(lock, span.from, "free for " + in_ms(span.length) + " while somebody waited");
+                report(lock, span.from, "free for " + in_ms(span.length) + " while a client waited");
     }
 }
 

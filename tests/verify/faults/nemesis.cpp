@@ -126,11 +126,11 @@ void exceed_command_timeout(test_environment& env, testing::tcp_proxy& link) {
     link.delay_replies(env.load().command_timeout + 100ms, named(std::string{requests} + "|XADD"));
 }
 
-void exceed_time_limit(test_environment& env, testing::tcp_proxy& link) {
+void exceed_quorum_timeout(test_environment& env, testing::tcp_proxy& link) {
     link.delay_replies((env.load().time_limit + env.load().command_timeout) / 2);
 }
 
-// Each request arrives after its client has given up on the connection, and has gone on with a new one.
+// Delays each request until its client has given up on the connection and opened a new one.
 void deliver_requests_late(test_environment& env) {
     env.record_health("degraded");
     for (const testing::deadline end{env.load().failure_duration}; !end.expired(); sleep_for(100ms)) {
@@ -167,8 +167,8 @@ void make_subscriptions_half_open(test_environment& env) {
     sleep_for(env.load().failure_duration);
 }
 
-// The value takes more than a second on this link. Small replies pass at once, so the client stays healthy.
-// A larger value would stall the server, which quotes it for MONITOR one character at a time.
+// Reading the value takes more than a second on this link, while small replies pass at once and keep the client
+// healthy. A larger value would stall the server, which quotes it for MONITOR one character at a time.
 void read_large_value(test_environment& env) {
     env.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(100'000, 'x')});
     auto& link = *env.proxies().front();
@@ -187,7 +187,7 @@ void kill_crowd(test_environment& env) {
     env.record_service("restored", env.load().crowded_lock);
 }
 
-// The main keys of one node have moved, and their helper keys have not.
+// Pauses a slot migration after the main keys of one node have moved, but before their helper keys have.
 void pause_migration(test_environment& env) {
     auto& cluster = env.cluster();
     const auto source_index = env.below(testing::cluster_set::masters);
@@ -269,7 +269,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
      }},
     // Gray failures, which must not harm the healthy participants.
     {"slow_link", on_degraded_links<exceed_command_timeout>},
-    {"slow_quorum_link", on_degraded_links<exceed_time_limit>},
+    {"slow_quorum_link", on_degraded_links<exceed_quorum_timeout>},
     {"late_requests", deliver_requests_late},
     {"paused_process", pause_beyond_timeout},
     {"half_open_subscription", make_subscriptions_half_open},

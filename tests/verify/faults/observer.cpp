@@ -13,7 +13,7 @@ std::string name_of(const std::string& key) { return key.substr(key.find(':') + 
 
 }  // namespace
 
-// A mutex is a string. Permits are a sorted set whose scores are their expiries, and whose expired members may stay.
+// A mutex is stored as a string. Permits are stored in a sorted set, scored by expiry, that may have expired members.
 std::vector<std::string> owners_of(testing::raw_client& connection, const std::string& key) {
     if (const auto value = connection.command({"GET", key}); value.is_text()) return {value.text};
     const auto wall_time = std::chrono::system_clock::now().time_since_epoch() / 1ms;
@@ -68,7 +68,7 @@ void observer::record_stalls(const std::stop_token& stop) const {
     }
 }
 
-// An owner is a token and the default label, "host:process id". Further permits of one grant have no label.
+// An owner consists of the owner token and the default label, "host:pid". Only the first permit of a grant has a label.
 void observer::record_owners(testing::raw_client& connection) const {
     constexpr std::size_t token_length = 32;
     for (const auto& key : main_keys(connection)) {
@@ -87,7 +87,7 @@ void observer::record_longest_script(testing::monitor_reader& monitor) const {
     constexpr std::size_t first_key = 3;  // EVALSHA digest count key
     record longest{.operation = op::script}, current = longest;
     for (const auto& command : monitor.take()) {
-        if (command.is_of_script) {
+        if (command.is_from_script) {
             if (++current.value > longest.value) longest = current;
             continue;
         }

@@ -15,10 +15,10 @@
 
 namespace tranca::faults_test {
 
-/// The keys of locks and semaphores, without their helper keys.
+/// Returns the keys of all locks and semaphores, without their helper keys.
 [[nodiscard]] std::vector<std::string> main_keys(testing::raw_client& connection);
 
-/// The values or members that hold a main key now.
+/// Returns the current owners of a lock or semaphore, as they are stored on the server.
 [[nodiscard]] std::vector<std::string> owners_of(testing::raw_client& connection, const std::string& key);
 
 /// Observes one server, and reconnects if it restarts.

@@ -174,7 +174,7 @@ scenario make_gray(const std::string& gray_failure, milliseconds failure_duratio
     return result;
 }
 
-// A crowd is real work for its client and the server, so the timeouts are longer.
+// Thousands of waiters put real load on their client and the server, so the timeouts are longer.
 scenario make_crowded(const std::string& gray_failure, const std::string& lock, milliseconds ttl) {
     auto result = make_gray(gray_failure, 0ms, ttl);
     result.name += "_" + lock;
@@ -199,11 +199,11 @@ std::vector<scenario> make_gray_scenarios() {
     add(make_gray("late_requests", 2s));
     add(make_gray("paused_process", 1'500ms));
     add(make_gray("large_value", 1'500ms));
-    // A waiter without notifications polls every third of its TTL, which must exceed the delay that no_starvation
-    // allows.
+    // The TTL is long because a waiter without notifications polls every third of it, and that interval must exceed the
+    // delay that no_starvation allows.
     add(make_gray("half_open_subscription", 3s, 6s));
     add(make_gray("slow_lost_callbacks", 2'500ms)).environment.load.long_holders = 21;
-    // These may delay the completions of their own client, and so keep the guards in them.
+    // These failures may delay asynchronous completions, whose guards would then look like orphaned locks.
     for (const std::string gray_failure : {"slow_sink", "slow_executor"})
         add(make_gray(gray_failure, 1'800ms)).environment.load.uses_async = false;
     add(make_crowded("crowd_dies", "fair", 2s));
@@ -213,7 +213,7 @@ std::vector<scenario> make_gray_scenarios() {
     migrating.environment.kind = deployment::cluster;
     migrating.environment.load.long_holders = 18;
     migrating.cool_down = 1s;
-    // A holder that has only two masters loses its majority with one of them.
+    // A holder that acquired only two masters loses its majority when one of them restarts.
     auto& restarting = add(make_gray("restarted_masters", 0ms));
     restarting.environment.load.kind = "quorum";
     restarting.environment.load.threads = restarting.environment.load.long_holders = 1;
@@ -259,7 +259,7 @@ std::vector<scenario> make_scenarios() {
     add(make_mixed("sharded", deployment::sharded,
                    {"kill_client", "swallow_reply", "cut_links", "close_connections", "flush_scripts"}));
     add(make_faulty("multi", "sharded", connection_faults, for_servers)).environment.kind = deployment::sharded;
-    // Threads of one process queue inside it, and pass the lock on without asking the server.
+    // The threads of one process queue locally, and hand over the lock without a request to the server.
     add(make_faulty("mutex", "threads", client_faults, for_clients)).environment.load.threads = 3;
     auto& mixed = add(make_faulty("mixed", "threads", server_faults, for_servers));
     mixed.environment.clients = 2;

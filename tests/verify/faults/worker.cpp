@@ -155,7 +155,7 @@ void worker::work(any_guard& held) {
     const auto value = access(false, 0);
     const auto leaves = clock::now() + next_hold();
     if (below(4) == 0) extend(held);
-    if (turn_->shared && below(3) == 0) change_side(held);
+    if (turn_->shared && below(3) == 0) change_mode(held);
     do {
         sleep_for(next_check());
         check_guard(held);
@@ -163,7 +163,7 @@ void worker::work(any_guard& held) {
     if (is_steady() && !held) await_loss_report(lost);
     if (turn_->shared) return;
     if (value) access(true, *value + 1);
-    if (turn_->changes_by && below(3) == 0) change_side(held);
+    if (turn_->upgradable && below(3) == 0) change_mode(held);
 }
 
 // The time is read first, so that a guard recorded as valid was certainly valid at that time.
@@ -197,15 +197,15 @@ void worker::extend(any_guard& held) {
 }
 
 // Upgrades or downgrades a shared_mutex, which is recorded as a release followed by a new attempt.
-void worker::change_side(any_guard& held) {
+void worker::change_mode(any_guard& held) {
     const auto wait = next_wait();
     write({.operation = op::release, .phase = phase::invoked});
     // Both invocations are recorded first, because a client that is killed now may hold the lock in either mode.
     write_next({.operation = op::acquire, .phase = phase::invoked, .wait = wait.count()}, !turn_->shared);
     auto result = upgrade_result::upgraded;
     try {
-        if (turn_->shared) result = turn_->changes_by->try_upgrade_for(held.client_tier, wait, stop_);
-        else if (!turn_->changes_by->downgrade(held.client_tier)) result = upgrade_result::lost;
+        if (turn_->shared) result = turn_->upgradable->try_upgrade_for(held.client_tier, wait, stop_);
+        else if (!turn_->upgradable->downgrade(held.client_tier)) result = upgrade_result::lost;
     } catch (const error&) {  // the mode is unknown, and the lock is about to be released
         return write_next({.operation = op::acquire, .phase = phase::unknown}, !turn_->shared);
     }

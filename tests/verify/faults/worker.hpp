@@ -51,7 +51,7 @@ private:
     void work(any_guard& held);
     void await_loss_report(const std::stop_token& lost);
     void extend(any_guard& held);
-    void change_side(any_guard& held);
+    void change_mode(any_guard& held);
     void write_next(const record& entry, bool is_shared);
     void leave(any_guard& held);
     void release_later(any_guard& held);

@@ -21,7 +21,7 @@ void report_leftover(const workload_settings& settings, const std::string& entry
     history_writer{settings.file}.write({.operation = op::leftover, .why = entry});
 }
 
-// A client needs time to connect, as after an outage. A short wait may fail meanwhile.
+// Records the start of a client as an outage, because a short wait may fail while the client is still connecting.
 void record_start(const workload_settings& settings) {
     const history_writer log{settings.file};
     for (const auto* const change : {"outage", "restored"})
@@ -32,8 +32,8 @@ void run(const workload_settings& settings) {
     const bool is_steady = settings.pace == pace::steady;
     const workload load{settings, {.on_event = is_steady ? &slow_handler : nullptr}};
     if (is_steady) record_start(settings);
-    std::stop_source end_of_waits;  // only the waits of pace::steady are long enough to need it
-    const auto stop = is_steady ? end_of_waits.get_token() : std::stop_token{};
+    std::stop_source cancel_waits;  // only the waits of pace::steady are long enough to need it
+    const auto stop = is_steady ? cancel_waits.get_token() : std::stop_token{};
     std::deque<stallable_thread> states;
     std::vector<std::jthread> threads;
     for (std::int64_t thread = 0; thread < settings.threads + settings.long_holders; ++thread)
@@ -43,13 +43,13 @@ void run(const workload_settings& settings) {
     if (is_steady) {
         for (const degraded_process process{settings, load, states}; !should_exit; sleep_for(10ms))
             run_requested_gray_failure(process);
-        end_of_waits.request_stop();
-        return;  // a gray failure may take much memory
+        cancel_waits.request_stop();
+        return;  // skips the memory check, because a gray failure may allocate a lot
     }
     for (const testing::deadline warm_up{1s}; !should_exit && !warm_up.expired();)
         sleep_for(1ms);
     const auto memory = testing::resident_bytes();
-    threads.clear();  // they end on SIGTERM
+    threads.clear();  // joins the workers, which return on SIGTERM
     if (testing::resident_bytes() > memory + (4U << 20U))
         report_leftover(settings, "memory usage grew by more than 4 MiB");
 }
@@ -68,7 +68,7 @@ int main(int argc, char** argv) {
         const bool is_clean = tranca::testing::eventually(2s, [&] {
             return tranca::testing::open_descriptors() <= descriptors && tranca::testing::thread_count() <= threads;
         });
-        if (!is_clean) report_leftover(settings, "descriptors or threads of a client that was destroyed");
+        if (!is_clean) report_leftover(settings, "a destroyed client leaked file descriptors or threads");
     } catch (const std::exception& failure) {
         std::cerr << "worker: " << failure.what() << '\n';
         return 1;

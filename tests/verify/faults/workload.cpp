@@ -55,14 +55,14 @@ turn workload::next(std::mt19937_64& random, std::int64_t thread) const {
     std::string name = settings_.pace == pace::brief ? "thing-" + std::to_string(now() / (25 * per_ms)) : "thing";
     if (settings_.kind == "mixed") name = kind;
     if (thread >= settings_.threads) name = kind + "_of_" + std::to_string(::getpid()) + "_" + std::to_string(thread);
-    const auto lease = is_steady ? draw_lease(random) : lease_;
+    const auto lease = is_steady ? random_lease(random) : lease_;
     auto result = make_turn(kind, name, lease, random);
     result.lease = lease;
     return result;
 }
 
 // Half of the leases have identical options, because a mutex is handed over locally only between such threads.
-lease_options workload::draw_lease(std::mt19937_64& random) const {
+lease_options workload::random_lease(std::mt19937_64& random) const {
     lease_options lease{.ttl = settings_.ttl};
     if (random() % 2 == 0) return lease;
     lease.ttl = settings_.ttl * static_cast<int>(75 + random() % 26) / 100;

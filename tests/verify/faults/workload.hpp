@@ -97,7 +97,7 @@ struct turn {
     std::vector<std::string> names;
     std::variant<acquirable, basic_lock> from;
     std::int64_t permits{0};                   // of a semaphore
-    std::optional<shared_mutex> changes_by{};  // set if the holder can upgrade or downgrade
+    std::optional<shared_mutex> upgradable{};  // set if the holder can upgrade or downgrade
     bool shared{false};
     lease_options lease{};
 };
@@ -115,7 +115,7 @@ public:
 
 private:
     [[nodiscard]] basic::connection& connection_of_this_thread() const;
-    [[nodiscard]] lease_options draw_lease(std::mt19937_64& random) const;
+    [[nodiscard]] lease_options random_lease(std::mt19937_64& random) const;
     [[nodiscard]] turn make_turn(const std::string& kind, const std::string& name, const lease_options& lease,
                                  std::mt19937_64& random) const;
 

@@ -1,15 +1,15 @@
-# Fuzz targets, one binary each: libFuzzer feeds bytes, the sanitizers and the targets' own rules watch. Only with
-# TRANCA_BUILD_FUZZ (the preset `fuzz`); tests/verify/fuzz/run builds and runs them.
+# One libFuzzer executable per fuzz target. They require TRANCA_BUILD_FUZZ, which the `fuzz` preset enables, and
+# tests/verify/fuzz/run builds and runs them.
 
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  message(FATAL_ERROR "TRANCA_BUILD_FUZZ needs clang, whose libFuzzer the targets are linked to")
+  message(FATAL_ERROR "TRANCA_BUILD_FUZZ requires clang, because the targets use libFuzzer")
 endif()
 
-# The library tells the fuzzer which of its branches were taken.
+# Instrument the library too, so that its coverage guides the fuzzer.
 target_compile_options(tranca PRIVATE -fsanitize=fuzzer-no-link)
 
 add_custom_target(fuzzers)
-foreach(target endpoint key reply reply_stream lock_reply notice)
+foreach(target endpoint key reply reply_stream lock_reply notification)
   add_executable(fuzz_${target} ${target}.cpp)
   target_link_libraries(fuzz_${target} PRIVATE tranca::tranca Hiredis::hiredis)
   target_include_directories(fuzz_${target} PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")

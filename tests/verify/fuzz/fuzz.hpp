@@ -1,6 +1,6 @@
-// What the fuzz targets share: a rule that does not hold ends the program, with what is wrong.
+// Assertions for the fuzz targets. A failed assertion aborts the program, which makes libFuzzer save the input.
 //
-//     require(hash_slot(helper) == hash_slot(main), "a helper key lies in another slot");
+//     require(hash_slot(helper) == hash_slot(main), "a helper key is in a different hash slot");
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@ namespace tranca::fuzz {
 
 inline void require(bool holds, const char* what) {
     if (holds) return;
-    std::fprintf(stderr, "a rule is broken: %s\n", what);
+    std::fprintf(stderr, "assertion failed: %s\n", what);
     std::abort();
 }
 
@@ -25,7 +25,7 @@ inline void require(bool holds, const char* what) {
     return {reinterpret_cast<const char*>(data), size};
 }
 
-/// What `body` threw may be one of these, and nothing else.
+/// Runs `body`, and returns false if it throws an error with one of the expected codes. Aborts on any other code.
 template <class Body>
 bool succeeds(Body&& body, std::same_as<errc> auto... expected) {
     try {
@@ -34,7 +34,7 @@ bool succeeds(Body&& body, std::same_as<errc> auto... expected) {
     } catch (const error& failure) {
         const bool is_expected = ((failure.reason() == expected) || ...);
         if (!is_expected) std::fprintf(stderr, "threw: %s\n", failure.what());
-        require(is_expected, "a failure is of no kind that its header names");
+        require(is_expected, "unexpected error code");
         return false;
     }
 }

@@ -1,4 +1,4 @@
-// Names: their hash tags, slots and helper keys.
+// Fuzzes the functions that derive hash tags, hash slots and helper keys from a lock name.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -14,8 +14,8 @@ namespace {
 
 using namespace detail;
 
-// As the specification of Redis Cluster says it, written anew.
-std::string_view specified_tag(std::string_view name) {
+// These two functions are an independent implementation of the Redis Cluster specification.
+std::string_view reference_tag(std::string_view name) {
     for (std::size_t open = 0; open < name.size(); ++open) {
         if (name[open] != '{') continue;
         for (std::size_t close = open + 1; close < name.size(); ++close)
@@ -25,7 +25,7 @@ std::string_view specified_tag(std::string_view name) {
     return name;
 }
 
-unsigned specified_crc(std::string_view bytes) {
+unsigned reference_crc(std::string_view bytes) {
     unsigned sum = 0;
     for (const char byte : bytes) {
         sum ^= static_cast<unsigned>(static_cast<unsigned char>(byte)) << 8U;
@@ -35,12 +35,12 @@ unsigned specified_crc(std::string_view bytes) {
     return sum;
 }
 
-void check_text(std::string_view name) {
+void check_name(std::string_view name) {
     const auto shown = printable(name);
-    require(shown.size() <= 100, "a text for people is too long");
-    require(std::ranges::all_of(shown, [](char c) { return c >= ' ' && c <= '~'; }), "a text for people has odd bytes");
-    require(hash_tag(name) == specified_tag(name), "a hash tag is not the one specified");
-    require(hash_slot(name) == specified_crc(specified_tag(name)) % 16'384U, "a slot is not the one specified");
+    require(shown.size() <= 100, "the printable name is too long");
+    require(std::ranges::all_of(shown, [](char c) { return c >= ' ' && c <= '~'; }), "the name is not fully escaped");
+    require(hash_tag(name) == reference_tag(name), "wrong hash tag");
+    require(hash_slot(name) == reference_crc(reference_tag(name)) % 16'384U, "wrong hash slot");
 }
 
 std::vector<std::string> keys_of(const key& main) {
@@ -51,21 +51,21 @@ std::vector<std::string> keys_of(const key& main) {
 }
 
 void check_pair(std::string_view one, std::string_view other) {
-    std::vector<key> mains;
+    std::vector<key> main_keys;
     for (const auto name : {one, other})
-        if (!succeeds([&] { mains.push_back(main_key_for("lock:", name)); }, errc::invalid_argument,
+        if (!succeeds([&] { main_keys.push_back(main_key_for("lock:", name)); }, errc::invalid_argument,
                       errc::invalid_argument))
             return;
     std::vector<std::string> all;
-    for (const auto& main : mains) {
+    for (const auto& main : main_keys) {
         for (auto& name : keys_of(main)) {
-            require(hash_slot(name) == hash_slot(main.bytes()), "a helper key lies in another slot");
+            require(hash_slot(name) == hash_slot(main.bytes()), "a helper key is in a different hash slot");
             all.push_back(std::move(name));
         }
         if (one == other) break;
     }
     std::ranges::sort(all);
-    require(std::ranges::adjacent_find(all) == all.end(), "two keys have one name");
+    require(std::ranges::adjacent_find(all) == all.end(), "two keys collide");
 }
 
 }  // namespace
@@ -73,7 +73,7 @@ void check_pair(std::string_view one, std::string_view other) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto text = tranca::fuzz::text_of(data, size);
-    tranca::fuzz::check_text(text);
+    tranca::fuzz::check_name(text);
     const auto cut = text.find('\n');
     const auto one = text.substr(0, cut);
     tranca::fuzz::check_pair(one, cut == std::string_view::npos ? std::string_view{"other"} : text.substr(cut + 1));

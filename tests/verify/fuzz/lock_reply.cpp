@@ -1,4 +1,4 @@
-// Any replies to an acquisition of each primitive: it ends, and a grant is complete.
+// Feeds arbitrary replies to the acquisition of each primitive, which must terminate and never return a partial grant.
 #include <vector>
 
 #include <tranca/detail/net/connection.hpp>
@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using namespace detail;
 
-// The same reply to each command, since the fuzzer finds by itself which of them make sense.
+// Every command gets the same reply, and the fuzzer is left to discover which replies are meaningful.
 std::vector<reply> replies_to(const request& commands, std::string_view bytes) {
     std::vector<reply> replies;
     while (replies.size() < commands.size())
@@ -19,15 +19,15 @@ std::vector<reply> replies_to(const request& commands, std::string_view bytes) {
     return replies;
 }
 
-void acquire(const target& lock, bool starts_plainly, std::string_view bytes) {
+void acquire(const target& lock, bool uses_fast_path, std::string_view bytes) {
     static const auto owner = token::generate();
     clock::time_point now{1'000h};
-    acquisition machine{lock.commands(), lock.times(), owner, starts_plainly, now + 20ms, now};
-    step next = ask_again{now};
-    for (int steps = 0; std::holds_alternative<ask_again>(next); ++steps) {
-        require(steps < 200, "an acquisition does not end");
-        const auto sent = std::get<ask_again>(next).when;
-        require(sent >= now && sent <= std::max(now, machine.deadline()), "a pause in the past or beyond the deadline");
+    acquisition machine{lock.commands(), lock.times(), owner, uses_fast_path, now + 20ms, now};
+    step next = send_again{now};
+    for (int steps = 0; std::holds_alternative<send_again>(next); ++steps) {
+        require(steps < 200, "the acquisition does not terminate");
+        const auto sent = std::get<send_again>(next).when;
+        require(sent >= now && sent <= std::max(now, machine.deadline()), "the retry time is out of range");
         now = sent + 1ms;
         next = machine.on_replies(replies_to(machine.next_request("channel", sent), bytes), sent, now);
     }
@@ -40,8 +40,8 @@ void acquire(const target& lock, bool starts_plainly, std::string_view bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace tranca;
     for (const auto& lock : fuzz::targets())
-        for (const bool starts_plainly : {true, false})
-            fuzz::succeeds([&] { fuzz::acquire(lock, starts_plainly, fuzz::text_of(data, size)); }, errc::protocol,
+        for (const bool uses_fast_path : {true, false})
+            fuzz::succeeds([&] { fuzz::acquire(lock, uses_fast_path, fuzz::text_of(data, size)); }, errc::protocol,
                            errc::limit_differs, errc::try_again);
     return 0;
 }

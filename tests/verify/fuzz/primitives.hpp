@@ -1,4 +1,4 @@
-// The primitives whose replies and notices are fuzzed, and what a grant of each consists of.
+// The primitives whose replies and notifications are fuzzed, with the fields that their grants must have.
 #pragma once
 
 #include <span>
@@ -22,21 +22,21 @@ struct target {
     }
 
     void require_complete(const detail::grant& result) const {
-        require(has_fence == (result.fence != 0), "a fence is missing, or was not asked for");
-        require(result.permits.size() == permits, "not as many permits as were asked for");
+        require(has_fence == (result.fence != 0), "missing or unexpected fencing token");
+        require(result.permits.size() == permits, "wrong number of permits");
     }
 };
 
-/// Their client never connects.
+/// Returns the primitives under test, which share a client that never connects.
 [[nodiscard]] inline std::span<const target> targets() {
-    static const client nowhere{"redis://127.0.0.1:1"};
+    static const client unconnected{"redis://127.0.0.1:1"};
     static const target all[]{
-        {mutex{nowhere, "thing"}},
-        {mutex{nowhere, "thing", {.fencing = fencing::off}}, false},
-        {semaphore{nowhere, "thing", 5}, false},
-        {semaphore{nowhere, "thing", 5, {.numbered = true}}.weighted(3), true, 3},
-        {shared_mutex{nowhere, "thing"}},
-        {shared_mutex{nowhere, "thing"}.shared()},
+        {mutex{unconnected, "thing"}},
+        {mutex{unconnected, "thing", {.fencing = fencing::off}}, false},
+        {semaphore{unconnected, "thing", 5}, false},
+        {semaphore{unconnected, "thing", 5, {.numbered = true}}.weighted(3), true, 3},
+        {shared_mutex{unconnected, "thing"}},
+        {shared_mutex{unconnected, "thing"}.shared()},
     };
     return all;
 }

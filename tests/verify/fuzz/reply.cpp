@@ -1,4 +1,4 @@
-// Parsing any bytes gives a whole reply or errc::protocol. Every accessor gives a value or errc::protocol.
+// Fuzzes the reply parser and the accessors of a reply, which must either succeed or fail with errc::protocol.
 #include <tranca/command.hpp>
 #include <tranca/detail/protocol/failure.hpp>
 #include <tranca/detail/topology/slot_map.hpp>
@@ -12,29 +12,29 @@ namespace {
 
 using kind = reply_view::kind;
 
-// Exactly the looks that the kind allows succeed.
-void look_at(const reply_view& at) {
-    const auto what = at.type();
+// An accessor must succeed if and only if it matches the type of the reply.
+void check_accessors(const reply_view& view) {
+    const auto what = view.type();
     const bool is_text = what == kind::text || what == kind::status || what == kind::error;
     std::size_t bytes = 0;
     require(succeeds(
                 [&] {
-                    for (const char c : at.text())
+                    for (const char c : view.text())
                         bytes += c == '\n';
                 },
                 errc::protocol, errc::protocol) == is_text,
             "text");
     require(
-        succeeds([&] { static_cast<void>(at.integer()); }, errc::protocol, errc::protocol) == (what == kind::integer),
+        succeeds([&] { static_cast<void>(view.integer()); }, errc::protocol, errc::protocol) == (what == kind::integer),
         "integer");
-    require(succeeds([&] { static_cast<void>(at.size()); }, errc::protocol, errc::protocol) == (what == kind::array),
+    require(succeeds([&] { static_cast<void>(view.size()); }, errc::protocol, errc::protocol) == (what == kind::array),
             "size");
-    require(!at.is_ok() || (what == kind::status && at.text() == "OK"), "ok");
-    if (what == kind::error) static_cast<void>(detail::classify_error_reply(at.text()));
+    require(!view.is_ok() || (what == kind::status && view.text() == "OK"), "ok");
+    if (what == kind::error) static_cast<void>(detail::classify_error_reply(view.text()));
     if (what != kind::array) return;
-    for (std::size_t i = 0; i < at.size(); ++i)
-        look_at(at[i]);
-    require(!succeeds([&] { static_cast<void>(at[at.size()]); }, errc::protocol, errc::protocol), "beyond the end");
+    for (std::size_t i = 0; i < view.size(); ++i)
+        check_accessors(view[i]);
+    require(!succeeds([&] { static_cast<void>(view[view.size()]); }, errc::protocol, errc::protocol), "out of range");
 }
 
 }  // namespace
@@ -48,10 +48,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     succeeds(
         [&] {
             const auto parsed = tranca::detail::parse_reply(text);
-            look_at(parsed);
-            const auto map = detail::slot_map::read(parsed, {"asked", 1});
+            check_accessors(parsed);
+            const auto map = detail::slot_map::read(parsed, {"seed", 1});
             for (const auto& node : map.masters())
-                require(!node.host.empty() && node.port != 0, "a node of a Cluster without an address");
+                require(!node.host.empty() && node.port != 0, "a Cluster node has no address");
         },
         errc::protocol, errc::protocol);
     return 0;

@@ -1,4 +1,4 @@
-// Reading from a socket gives the same replies however the bytes are split, and never hangs.
+// Fuzzes reading from a socket, which must never hang and must yield the same replies however the bytes are split.
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -17,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using namespace detail;
 
-// Listens on a Unix socket; what it accepts sends the given bytes.
+// Listens on a Unix socket, so that the fuzz target can play the server's side of a connection.
 class peer {
 public:
     peer() : path_("/tmp/tranca-fuzz-" + std::to_string(::getpid())) {
@@ -51,7 +51,7 @@ void send_all(int accepted, std::string_view bytes) {
     if (!bytes.empty()) require(::send(accepted, bytes.data(), bytes.size(), MSG_NOSIGNAL) >= 0, "send");
 }
 
-// The kinds of all replies, then why there is no more. `cut`: the first part comes alone.
+// Sends the bytes in two parts, split at `cut`. Returns the types of the replies, followed by "!" on a protocol error.
 std::string replies_to(std::string_view bytes, std::size_t cut) {
     static const peer server;
     const auto deadline = clock::now() + 5s;
@@ -79,7 +79,7 @@ std::string replies_to(std::string_view bytes, std::size_t cut) {
         end = read_replies(deadline);
     }
     ::close(accepted);
-    require(end == errc::protocol || end == errc::connection_lost, "a stream that was closed did not end");
+    require(end == errc::protocol || end == errc::connection_lost, "the end of the stream was not detected");
     return kinds + (end == errc::protocol ? "!" : "");
 }
 
@@ -92,6 +92,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto whole = replies_to(bytes, bytes.size());
     if (!bytes.empty())
         require(replies_to(bytes, static_cast<unsigned char>(bytes.back()) % bytes.size()) == whole,
-                "replies depend on how their bytes are cut");
+                "replies depend on how their bytes are split");
     return 0;
 }

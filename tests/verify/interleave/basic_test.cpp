@@ -28,29 +28,29 @@ void try_guarded_semaphore(worker& self) {
     try_semaphore<basic::guarded_semaphore>(self, basic::helper_lock_options{.ttl = long_ttl, .wait = 0ms});
 }
 
-scenario of_locks(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    auto result = of_a_lock(name, std::move(clients), faults);
+scenario basic_lock_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    auto result = lock_scenario(name, std::move(clients), faults);
     result.symmetric = true;
     result.has_notifications = false;
     return result;
 }
 
 // Permits never expire in these scenarios, but the lock that guards the semaphore can.
-scenario of_semaphores(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-    auto result = of_locks(name, std::move(clients), faults);
+scenario basic_semaphore_scenario(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+    auto result = basic_lock_scenario(name, std::move(clients), faults);
     result.has_no_ttl = {"thing", "thing:owner", "thing:counter"};
     result.is_free = no_key("thing");
     return result;
 }
 
 TEST_F(InterleavedBasic, NaiveLockIsHeldForeverAfterACrash) {
-    expect_no_violation(of_locks("naive_lock", times(3, try_naive_lock)));
-    expect_violation(of_locks("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}),
+    expect_no_violation(basic_lock_scenario("naive_lock", times(3, try_naive_lock)));
+    expect_violation(basic_lock_scenario("naive_lock, a crash", times(2, try_naive_lock), {{action::crash}}),
                      "lock:thing has no TTL");
 }
 
 TEST_F(InterleavedBasic, TimeoutLockIsHeldForeverAfterACrashBeforeItsExpire) {
-    expect_violation(of_locks("timeout_lock, a crash", {try_lock<basic::timeout_lock>()}, {{action::crash}}),
+    expect_violation(basic_lock_scenario("timeout_lock, a crash", {try_lock<basic::timeout_lock>()}, {{action::crash}}),
                      "lock:thing has no TTL");
 }
 
@@ -58,42 +58,45 @@ TEST_F(InterleavedBasic, TimeoutLockIsHeldForeverAfterACrashBeforeItsExpire) {
 // EXPIRE hits the next holder's lock, while the owner still relies on its 60 seconds.
 TEST_F(InterleavedBasic, TimeoutLockIsHeldByTwoAfterALateExpire) {
     const auto briefly = try_lock<basic::timeout_lock>(10s);
-    auto setup =
-        of_locks("timeout_lock, two TTLs", {try_lock<basic::timeout_lock>(60s), briefly, briefly}, {{action::expiry}});
+    auto setup = basic_lock_scenario("timeout_lock, two TTLs", {try_lock<basic::timeout_lock>(60s), briefly, briefly},
+                                     {{action::expiry}});
     setup.symmetric = false;
     expect_violation(setup, "two hold it");
 }
 
 TEST_F(InterleavedBasic, PxLockIsHeldByOneIfItsHolderChecksItsGuard) {
     const auto try_it = try_lock<basic::px_lock>();
-    expect_no_violation(of_locks("px_lock", times(3, try_it)));
-    expect_no_violation(of_locks("px_lock, one fault", times(3, try_it), one_fault));
-    expect_no_violation_in_a_sample(of_locks("px_lock, two faults", times(2, try_it), two_faults));
+    expect_no_violation(basic_lock_scenario("px_lock", times(3, try_it)));
+    expect_no_violation(basic_lock_scenario("px_lock, one fault", times(3, try_it), one_fault));
+    expect_no_violation_in_a_sample(basic_lock_scenario("px_lock, two faults", times(2, try_it), two_faults));
 }
 
 TEST_F(InterleavedBasic, PxLockIsHeldByTwoIfItsHolderDoesNotCheckItsGuard) {
-    auto setup = of_locks("px_lock, a holder that does not check its guard", times(2, try_lock<basic::px_lock>()),
-                          {{action::expiry}});
+    auto setup = basic_lock_scenario("px_lock, a holder that does not check its guard",
+                                     times(2, try_lock<basic::px_lock>()), {{action::expiry}});
     setup.ignores_expiry = true;
     expect_violation(setup, "two hold it");
 }
 
 TEST_F(InterleavedBasic, ClockSemaphoreAdmitsTooManyIfAnEarlierTimeArrivesLater) {
-    auto setup = of_semaphores("clock_semaphore", times(2, try_clock_semaphore));
+    auto setup = basic_semaphore_scenario("clock_semaphore", times(2, try_clock_semaphore));
     setup.symmetric = false;  // A reads the clock before B does
     expect_violation(setup, "2 hold it, and the limit is 1");
 }
 
-TEST_F(InterleavedBasic, FairSemaphoreAdmitsTooManyBetweenNumberAndRank) {
-    expect_violation(of_semaphores("fair_semaphore", times(2, try_fair_semaphore)), "2 hold it, and the limit is 1");
+TEST_F(InterleavedBasic, FairSemaphoreAdmitsTooManyIfClientsRaceForTheLastPermit) {
+    expect_violation(basic_semaphore_scenario("fair_semaphore", times(2, try_fair_semaphore)),
+                     "2 hold it, and the limit is 1");
 }
 
-TEST_F(InterleavedBasic, GuardedSemaphoreKeepsItsLimitUnlessAClientPausesInItsEntrance) {
-    expect_no_violation(of_semaphores("guarded_semaphore", times(3, try_guarded_semaphore)));
+TEST_F(InterleavedBasic, GuardedSemaphoreKeepsItsLimitUnlessItsHelperLockExpires) {
+    expect_no_violation(basic_semaphore_scenario("guarded_semaphore", times(3, try_guarded_semaphore)));
     const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
-    expect_no_violation(of_semaphores("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
-    expect_violation(of_semaphores("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
-                     "2 hold it, and the limit is 1");
+    expect_no_violation(
+        basic_semaphore_scenario("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
+    expect_violation(
+        basic_semaphore_scenario("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
+        "2 hold it, and the limit is 1");
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ void ping_twice(worker& self) {
 
 TEST_F(Explorer, RunsEveryOrderOnce) {
     const auto count = [&](std::size_t clients, bool symmetric, fault_budget faults = {}) {
-        auto setup = of_a_lock("counts", times(clients, ping_twice), faults);
+        auto setup = lock_scenario("counts", times(clients, ping_twice), faults);
         setup.symmetric = symmetric;
         return explore(server(), setup).schedules;
     };
@@ -35,10 +35,10 @@ TEST_F(Explorer, FindsAReleaseThatNotifiesNobody) {
         self.redis().command("DEL", "lock:thing");
         held.abandon();
     };
-    expect_violation(of_a_lock("a release that notifies nobody", times(2, hold)), "sleeps while the lock is free");
+    expect_violation(lock_scenario("a release that notifies nobody", times(2, hold)), "sleeps while the lock is free");
 }
 
-TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
+TEST_F(Explorer, FindsAFencingTokenIssuedBeforeTheLock) {
     const auto hold = [](worker& self) {
         const auto number = self.redis().command("INCR", "number").integer();
         auto held = px_lock_of(self).try_acquire();
@@ -46,14 +46,14 @@ TEST_F(Explorer, FindsAFenceThatIsTakenBeforeTheLock) {
         self.holds_until_next_request(held, {{"it"}, mode::exclusive, static_cast<std::uint64_t>(number)});
         held.release();
     };
-    auto setup = of_a_lock("a fencing token taken before the lock", times(2, hold));
+    auto setup = lock_scenario("a fencing token taken before the lock", times(2, hold));
     setup.has_no_ttl = {"number"};
     expect_violation(setup, "is not above 2");
 }
 
 TEST_F(Explorer, ReportsAViolationThatDoesNotReproduce) {
     for (const int failing_run : {0, 1}) {  // the warm-up run, and the first schedule of the search
-        auto setup = of_a_lock("a violation that occurs once", times(2, ping_twice));
+        auto setup = lock_scenario("a violation that occurs once", times(2, ping_twice));
         setup.violation_at_end = [failing_run, run = 0](testing::raw_client&) mutable {
             return run++ == failing_run ? "only once" : "";
         };
@@ -65,7 +65,7 @@ TEST_F(Explorer, ReportsAScenarioThatIsNotDeterministic) {
     const auto sometimes_pings = [run = 0](worker& self) mutable {
         if (run++ % 2 == 1) ping_twice(self);
     };
-    const auto result = explore(server(), of_a_lock("a nondeterministic client", {sometimes_pings, ping_twice}));
+    const auto result = explore(server(), lock_scenario("a nondeterministic client", {sometimes_pings, ping_twice}));
     EXPECT_THAT(result.violation.value_or("none"), ::testing::StartsWith("nondeterminism"));
 }
 
@@ -75,10 +75,10 @@ TEST_F(Explorer, RealTimeDoesNotExpireALease) {
         std::this_thread::sleep_for(150ms);
         self.holds_and_releases(held, {{"it"}});
     };
-    expect_no_violation(of_a_lock("a stalled machine", {hold}));
+    expect_no_violation(lock_scenario("a stalled machine", {hold}));
 }
 
-TEST(Holders, DuplicatePermitOrStaleFenceIsAViolation) {
+TEST(Holders, DuplicatePermitOrStaleFencingTokenIsAViolation) {
     holders permits{3, 3};
     permits.enter(0, {{"it"}, mode::counted, {}, {0}});
     permits.enter(1, {{"it"}, mode::counted, {}, {1}});
@@ -89,7 +89,7 @@ TEST(Holders, DuplicatePermitOrStaleFenceIsAViolation) {
     holders readers{2, 1};
     readers.enter(0, {{"it"}, mode::shared, 7});
     readers.begin_acquire(1);
-    readers.enter(1, {{"it"}, mode::shared, 7});  // readers may share one
+    readers.enter(1, {{"it"}, mode::shared, 7});  // readers may share a fencing token
     EXPECT_EQ(readers.violation(), std::nullopt);
     readers.enter(1, {{"it"}, mode::shared, 6});
     EXPECT_EQ(readers.violation(), "the fencing token 6 is not above 7");

@@ -40,7 +40,7 @@ std::string round_trip(const unique_fd& server, std::string_view commands, std::
 // The library writes each command in one piece, and the server does the same for each notification.
 std::string_view take_frame(std::string_view& bytes) {
     const auto frame = bytes.substr(0, frame_length(bytes));
-    if (frame.empty()) throw std::runtime_error{"a part of a message: " + std::string{bytes}};
+    if (frame.empty()) throw std::runtime_error{"incomplete message: " + std::string{bytes}};
     bytes.remove_prefix(frame.size());
     return frame;
 }
@@ -67,7 +67,7 @@ void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
         const auto words = testing::command_words(command);
         if (words[0] == "SUBSCRIBE") return subscribe(connection, command);
         if (words[0] == "EVAL" && words.back() == "test") {
-            answer_test(connection, words[3]);
+            answer_health_check(connection, words[3]);
             continue;
         }
         if (std::exchange(is_first, false) || words[0] == "SET" || words[0].starts_with("EVAL"))
@@ -79,7 +79,7 @@ void gate::queue_requests(unique_fd& connection, std::string_view bytes) {
 }
 
 // A subscription health check changes nothing on the server, so it is answered at once instead of becoming a step.
-void gate::answer_test(const unique_fd& connection, const std::string& channel) {
+void gate::answer_health_check(const unique_fd& connection, const std::string& channel) {
     if (is_subscribed()) testing::send_all(subscriber_, request{"message", channel, "test"}.bytes());
     testing::send_all(connection, ":1\r\n");
 }
@@ -97,7 +97,7 @@ gate::client_request gate::take_request() {
     return next;
 }
 
-// The server may write the reply before a notification, but writes both before it reads again.
+// The server may write the reply before a notification, but it writes both before it reads the PING.
 std::string gate::execute(const client_request& outgoing) {
     auto replies = round_trip(server_, outgoing.bytes, outgoing.commands);
     if (outgoing.bytes.find("\r\nEVAL") != std::string::npos) round_trip(server_, "PING\r\n");

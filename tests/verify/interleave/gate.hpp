@@ -34,7 +34,7 @@ public:
     [[nodiscard]] bool has_request() const { return !requests_.empty(); }
     [[nodiscard]] client_request take_request();
 
-    /// Returns the replies. The server has then written all notifications that the request has caused.
+    /// Runs a request and returns its replies, once the server has written all notifications that it caused.
     [[nodiscard]] std::string execute(const client_request& outgoing);
     void reply(const client_request& answered, const std::string& replies);
 
@@ -58,10 +58,10 @@ public:
 private:
     void queue_requests(testing::unique_fd& connection, std::string_view bytes);
     void subscribe(testing::unique_fd& connection, std::string_view command);
-    void answer_test(const testing::unique_fd& connection, const std::string& channel);
+    void answer_health_check(const testing::unique_fd& connection, const std::string& channel);
 
-    testing::temporary_directory home_;
-    testing::address address_ = testing::address::unix_socket(home_ / "gate.sock");
+    testing::temporary_directory directory_;
+    testing::address address_ = testing::address::unix_socket(directory_ / "gate.sock");
     testing::unique_fd listener_ = testing::listen_on(address_);
     testing::unique_fd server_;               // for requests
     testing::unique_fd server_subscription_;  // for notifications

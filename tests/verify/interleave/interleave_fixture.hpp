@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 // The TTL for the basic locks, which are never renewed.
 inline constexpr std::chrono::milliseconds long_ttl = 60s;
 
-// Longer than all time that passes in a schedule.
+// A timeout that never expires within a schedule.
 inline constexpr std::chrono::milliseconds long_wait = 10min;
 
 // Makes a single attempt to acquire the lock.
@@ -26,7 +26,7 @@ template <class Primitive>
 void hold_if_free(worker& self, const Primitive& primitive, mode how = mode::exclusive,
                   std::vector<std::string> names = {"it"}) {
     auto held = primitive.try_acquire();
-    if (held.empty()) return self.finds_it_busy();
+    if (held.empty()) return self.record_busy();
     self.holds_and_releases(held, {std::move(names), how});
 }
 
@@ -51,13 +51,14 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
     return [name](testing::raw_client& raw, std::size_t, bool) { return raw.exists(name) == 0; };
 }
 
-// The members of a sorted set of holders whose lease has not ended.
+// Returns the members of a sorted set of holders whose leases have not expired.
 [[nodiscard]] inline std::vector<testing::redis_value> live_holders(testing::raw_client& raw, const std::string& name) {
     return raw.must({"ZRANGEBYSCORE", name, std::to_string(server_time_ms), "+inf"}).items;
 }
 
 // Returns a scenario for a lock whose only key is "lock:thing".
-[[nodiscard]] inline scenario of_a_lock(const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
+[[nodiscard]] inline scenario lock_scenario(const std::string& name, std::vector<body> clients,
+                                            fault_budget faults = {}) {
     return {.name = name,
             .clients = std::move(clients),
             .faults = faults,
@@ -85,7 +86,7 @@ inline const fault_budget notification_faults{
 
 // Pins this process and any server started later to one core. Only one thread runs at a time, so this avoids the cost
 // of waking another core.
-inline void stay_on_one_core() {
+inline void pin_to_one_core() {
     cpu_set_t allowed, only;
     if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return;
     std::vector<std::size_t> cores;
@@ -152,7 +153,7 @@ protected:
     }
 
     static testing::redis_server& server() {
-        static const auto instance = (stay_on_one_core(), start_server_with_frozen_clock());
+        static const auto instance = (pin_to_one_core(), start_server_with_frozen_clock());
         return *instance;
     }
 };

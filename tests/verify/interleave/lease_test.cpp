@@ -8,37 +8,38 @@ using InterleavedLease = Interleaved;
 
 mutex mutex_of(worker& self) { return {self.redis(), "thing", {.lease = self.lease()}}; }
 void try_once(worker& self) { hold_if_free(self, mutex_of(self)); }
-void wait_for_it(worker& self) { hold_when_free(self, mutex_of(self)); }
+void wait_for_lock(worker& self) { hold_when_free(self, mutex_of(self)); }
 
-TEST_F(InterleavedLease, IsExtendedByItsOwnerAlone) {
+TEST_F(InterleavedLease, IsExtendedOnlyByItsOwner) {
     const auto extend = [](worker& self) {
         auto held = mutex_of(self).try_acquire();
-        if (held.empty()) return self.finds_it_busy();
+        if (held.empty()) return self.record_busy();
         self.holds_until_next_request(held, {{"it"}});
-        if (!held.extend()) return self.note("has lost it");
-        self.note("has extended it");
+        if (!held.extend()) return self.note("lost the lock");
+        self.note("extended the lease");
         self.holds_until_next_request(held, {{"it"}});
         held.release();
     };
-    auto setup = of_a_lock("lease, extended, one fault", times(2, extend), one_fault);
+    auto setup = lock_scenario("lease, extended, one fault", times(2, extend), one_fault);
     setup.symmetric = setup.busy_only_if_held = true;
     expect_no_violation(setup);
     // The late extension of A must not shorten the longer lease of B.
-    expect_holders(of_a_lock("lease, extended late", {extend, try_once, try_once}, two_faults), "A x B A x C", "ABC");
-}
-
-// A client that receives a grant after the lease has ended has nothing, and another may hold the lock.
-TEST_F(InterleavedLease, CountsFromBeforeTheRequest) {
-    const fault_budget faults{{action::late_reply, action::expiry}, 2};
-    expect_no_violation(of_a_lock("lease, tried, a late reply", times(2, try_once), faults));
-    expect_no_violation(of_a_lock("lease, waited for, a late reply", {wait_for_it, try_once}, faults));
-}
-
-// The ticket becomes the lease, so the time between the last request and the notification is gone.
-TEST_F(InterleavedLease, CountsFromBeforeTheTicket) {
-    const fault_budget faults{{action::pause, action::expiry}, 2};
-    expect_holders(of_a_lock("lease, handed over late", {try_once, wait_for_it, try_once}, faults), "A B B p A B+ x C",
+    expect_holders(lock_scenario("lease, extended late", {extend, try_once, try_once}, two_faults), "A x B A x C",
                    "ABC");
+}
+
+// A grant that arrives after its lease has expired must not count, because another client may hold the lock by then.
+TEST_F(InterleavedLease, StartsWhenTheRequestIsSent) {
+    const fault_budget faults{{action::late_reply, action::expiry}, 2};
+    expect_no_violation(lock_scenario("lease, single attempt, a late reply", times(2, try_once), faults));
+    expect_no_violation(lock_scenario("lease, waiting, a late reply", {wait_for_lock, try_once}, faults));
+}
+
+// A lock that is handed over inherits the ticket's expiry, so the time spent waiting for it shortens the lease.
+TEST_F(InterleavedLease, StartsWhenTheTicketIsRequested) {
+    const fault_budget faults{{action::pause, action::expiry}, 2};
+    expect_holders(lock_scenario("lease, handed over late", {try_once, wait_for_lock, try_once}, faults),
+                   "A B B p A B+ x C", "ABC");
 }
 
 // The holder's lease ends before the waiter's next regular request.
@@ -46,21 +47,22 @@ TEST_F(InterleavedLease, WaiterRetriesWhenTheLeaseExpires) {
     const auto try_briefly = [](worker& self) {
         hold_if_free(self, mutex{self.redis(), "thing", {.lease = {.ttl = 1s}}});
     };
-    expect_no_violation(of_a_lock("lease, a short one ends", {try_briefly, wait_for_it}, {{action::expiry}}));
+    expect_no_violation(lock_scenario("lease, a short TTL expires", {try_briefly, wait_for_lock}, {{action::expiry}}));
 }
 
-// The reply to the acquire is lost, and so are the requests that follow. No other client could make it busy.
+// The reply to the acquire is lost, and so are the requests that follow. There is only one client, so the lock must
+// never be reported as busy.
 TEST_F(InterleavedLease, UnconfirmedGrantIsReportedAsInDoubt) {
     const auto try_alone = [](worker& self) {
         try {
-            if (mutex_of(self).try_acquire().empty()) throw std::logic_error{"its own lock is busy"};
+            if (mutex_of(self).try_acquire().empty()) throw std::logic_error{"the client found its own lock busy"};
         } catch (const error& failure) {
             if (failure.in_doubt() || server().must({"EXISTS", "lock:thing"}) == 0) throw;
-            throw std::logic_error{"it is held, but the error is not in doubt"};
+            throw std::logic_error{"the lock is held, but the error is not in doubt"};
         }
     };
     const fault_budget faults{{action::lost_reply, action::lost_request}, 4};
-    expect_no_violation(of_a_lock("lease, tried, four replies or requests are lost", {try_alone}, faults));
+    expect_no_violation(lock_scenario("lease, single attempt, four replies or requests are lost", {try_alone}, faults));
 }
 
 // Two clients update a fenced resource, although one of them may have lost the lock without knowing.
@@ -68,16 +70,16 @@ using InterleavedFence = Interleaved;
 
 int number_in(const std::string& text) { return text.empty() ? 0 : std::stoi(text); }
 
-TEST_F(InterleavedFence, LosesNoUpdateIfALeaseEnds) {
+TEST_F(InterleavedFence, LosesNoUpdateIfALeaseExpires) {
     const auto updates = std::make_shared<int>(0);
     const auto add_one = [updates](worker& self) {
         auto held = mutex_of(self).try_acquire();
-        if (held.empty()) return self.finds_it_busy();
+        if (held.empty()) return self.record_busy();
         const auto fence = held.fence().value();
         const auto stored = fenced_read(self.redis(), "ledger", fence);
-        if (stored.refused) return self.note("may not read");
+        if (stored.refused) return self.note("read rejected");
         const auto next = std::to_string(number_in(stored.value.value_or("")) + 1);
-        if (!fenced_write(self.redis(), "ledger", fence, next)) return self.note("may not write");
+        if (!fenced_write(self.redis(), "ledger", fence, next)) return self.note("write rejected");
         self.note("has written " + next);
         ++*updates;
     };

@@ -20,7 +20,7 @@ enum class action {
 
     lost_reply,             // A~   the server executes the request, and then the connection breaks
     lost_request,           // A^   the connection breaks before that
-    late_request,           // A<   the connection breaks, but the request is still under way
+    late_request,           // A<   the connection breaks, but the request is still in flight
     late_reply,             // A>   the server executes the request; the client receives the reply with its next step
     lost_notification,      // A-
     repeated_notification,  // A=   the client receives the notification, and will receive it again
@@ -58,7 +58,7 @@ struct scenario {
 
     free_check is_free{};
     bool busy_only_if_held = false;  // reporting a free lock as busy is a violation
-    bool has_notifications = true;   // false: no client may subscribe
+    bool has_notifications = true;   // if false, no client may subscribe
     bool ignores_expiry = false;     // holders do not check their guards
     std::function<void()> prepare{};
     std::function<std::string(testing::raw_client&)> violation_at_end{};  // returns an empty string if there is none

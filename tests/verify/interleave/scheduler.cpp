@@ -10,7 +10,7 @@ constexpr std::string_view symbols = " +@~^<>-=/?!*tpxf";  // in the order of `a
 
 constexpr std::size_t longest_schedule = 200;  // a schedule with more steps counts as a livelock
 
-// Costs half of FLUSHALL, which returns memory to the system.
+// This script takes half as long as FLUSHALL, which also returns memory to the operating system.
 constexpr const char* delete_all_keys = "for _, key in ipairs(redis.call('KEYS', '*')) do redis.call('DEL', key) end";
 
 // Simulates ARGV[1] milliseconds passing on the server, where ARGV[2] is the sorted set of holders. The fencing token
@@ -41,7 +41,7 @@ return result
 
 std::string text(const choice& chosen) {
     std::string result;
-    if (chosen.is_of_client()) result += static_cast<char>('A' + chosen.client);
+    if (chosen.is_client_action()) result += static_cast<char>('A' + chosen.client);
     if (chosen.kind != action::step) result += symbols[static_cast<std::size_t>(chosen.kind)];
     return result;
 }
@@ -67,15 +67,15 @@ scheduler::scheduler(testing::redis_server& server, const scenario& setup)
 
 outcome scheduler::run(const chooser& choose, bool draws) {
     begin(draws);
-    const auto goes_on = [&] { return !shared_.holders.violation() && !outcome_.is_redundant; };
-    for (auto possible = steps_and_faults(); goes_on() && !possible.empty(); possible = steps_and_faults()) {
+    const auto should_continue = [&] { return !shared_.holders.violation() && !outcome_.is_redundant; };
+    for (auto possible = steps_and_faults(); should_continue() && !possible.empty(); possible = steps_and_faults()) {
         outcome_.schedule.push_back(possible.at(choose(possible)));
         perform(outcome_.schedule.back());
         check_sleepers();
         if (outcome_.schedule.size() > longest_schedule) shared_.holders.report("the schedule never ends");
     }
-    if (goes_on()) let_waiters_finish();
-    if (goes_on()) check_what_is_left();
+    if (should_continue()) let_waiters_finish();
+    if (should_continue()) check_final_state();
     outcome_.violation = shared_.holders.violation();
     outcome_.holders = shared_.holders.letters();
     if (shared_.picture) outcome_.picture = std::exchange(shared_.picture, std::nullopt)->text();
@@ -122,7 +122,7 @@ choices scheduler::steps_and_faults() const {
     if (plain.empty() || std::ranges::count_if(schedule, &choice::is_fault) >= setup_.faults.count) return plain;
     auto result = plain;
     for (const auto kind : setup_.faults.kinds) {
-        if (!choice{kind}.is_of_client()) {
+        if (!choice{kind}.is_client_action()) {
             if (!schedule.empty()) result.push_back({kind});
             continue;
         }
@@ -132,7 +132,7 @@ choices scheduler::steps_and_faults() const {
                 !client->has_begun() && std::ranges::count(plain, number, &choice::client) == 0;
             // Unless a client sleeps, it makes no difference when it has crashed since its last step.
             const bool has_just_run =
-                !schedule.empty() && schedule.back().is_of_client() && schedule.back().client == number;
+                !schedule.empty() && schedule.back().is_client_action() && schedule.back().client == number;
             const bool is_like_earlier_crash = kind == action::crash && !has_just_run && client->can(action::step);
             if (client->can(kind) && !is_like_another && !is_like_earlier_crash) result.push_back({kind, number});
         }
@@ -150,7 +150,7 @@ void scheduler::perform(const choice& next) {
         if (shared_.picture) shared_.picture->add_remark("SCRIPT FLUSH");
         shared_.raw.must({"SCRIPT", "FLUSH"});
         return;
-    case action::crash:  // a release skips a dead waiter, so its crash is no excuse
+    case action::crash:  // a release skips a dead waiter, so that crash cannot explain a lost wakeup
         may_miss_notification_ |=
             !client.is_asleep() || shared_.holders.is_holder(next.client) || setup_.locks.size() > 1;
         // A polling waiter is the exception: nothing shows that it is dead, so its ticket stays until it expires.
@@ -184,7 +184,7 @@ void scheduler::pass_time(std::optional<clock::duration> time, const std::string
 std::optional<clock::duration> scheduler::time_until_first_timer() const {
     auto first = clock::time_point::max();
     for (const auto& client : workers_)
-        if (client->lives() && !client->can(action::step)) first = std::min(first, client->wakes_at());
+        if (client->is_alive() && !client->can(action::step)) first = std::min(first, client->wakes_at());
     return first == clock::time_point::max() ? std::nullopt : std::optional{first - virtual_now()};
 }
 
@@ -211,16 +211,16 @@ void scheduler::check_sleepers() {
     for (const auto& client : workers_) {
         const bool polls = client->wakes_at() < virtual_now() + 250ms;
         if (client->is_asleep() && !polls) sleepers.push_back(client->number());
-        else if (client->lives() && !client->is_about_to_release()) return;
+        else if (client->is_alive() && !client->is_about_to_release()) return;
     }
     if (sleepers.empty()) return;
-    const auto could_have_it = [&](std::size_t number) {
+    const auto could_acquire = [&](std::size_t number) {
         return setup_.is_free(shared_.raw, number, shared_.holders.is_holder(number));
     };
-    // A dead waiter at the front keeps the others back until the next release.
-    if (!has_occurred({action::crash}) && std::ranges::all_of(sleepers, could_have_it))
+    // A dead waiter at the front of the queue blocks the others until the next release.
+    if (!has_occurred({action::crash}) && std::ranges::all_of(sleepers, could_acquire))
         shared_.holders.report(workers_[sleepers.front()]->letter() + " sleeps while the lock is free");
-    if (steps().empty()) shared_.holders.report("a client sleeps, and none is left to wait for");
+    if (steps().empty()) shared_.holders.report("a client sleeps, but no other client is left to wake it");
 }
 
 // Runs the remaining waiters to completion without branching.
@@ -234,7 +234,7 @@ void scheduler::let_waiters_finish() {
     shared_.holders.report("a waiter never acquires the lock");
 }
 
-void scheduler::check_what_is_left() {
+void scheduler::check_final_state() {
     if (setup_.violation_at_end)
         if (const auto violation = setup_.violation_at_end(shared_.raw); !violation.empty())
             shared_.holders.report(violation);

@@ -27,7 +27,7 @@ struct choice {
     std::size_t client = 0;
 
     [[nodiscard]] bool is_fault() const { return kind >= action::lost_reply; }
-    [[nodiscard]] bool is_of_client() const { return kind < action::timer; }
+    [[nodiscard]] bool is_client_action() const { return kind < action::timer; }
     friend bool operator==(const choice&, const choice&) = default;
 };
 using choices = std::vector<choice>;
@@ -72,7 +72,7 @@ private:
     // Checking the invariants.
     void check_sleepers();
     void let_waiters_finish();
-    void check_what_is_left();
+    void check_final_state();
 
     const scenario& setup_;
     shared_state shared_;

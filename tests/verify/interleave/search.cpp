@@ -102,14 +102,14 @@ search_result search(testing::redis_server& server, const scenario& setup, std::
     if (const char* const factor = std::getenv("TRANCA_INTERLEAVE_FACTOR"))
         max_schedules *= std::strtoull(factor, nullptr, 10);
     std::size_t shortest = 1'000;
-    for (bool goes_on = true; goes_on && result.schedules < max_schedules;) {
+    for (bool should_continue = true; should_continue && result.schedules < max_schedules;) {
         const auto walk = runner.run([&](const choices& possible) { return paths.choose(possible); });
         if (!walk.is_redundant) ++result.schedules;
         if (const auto divergence = paths.divergence()) {
             const auto violation = walk.violation ? *walk.violation + ", after " + *divergence : *divergence;
             return report(setup, {result.schedules, false, violation, text(walk.schedule)}, since_start);
         }
-        goes_on = paths.advance();
+        should_continue = paths.advance();
         if (!walk.violation || walk.schedule.size() >= shortest) continue;
         const auto again = replayed(runner, text(walk.schedule));
         if (!again.violation) {

@@ -1,7 +1,7 @@
 // Runs all schedules of a scenario, or a random sample of them.
 //
 //     const auto result = explore(server, two);           // exhausted, schedules, violation
-//     const auto some = sample(server, big, 1'000);    // TRANCA_TEST_SEED draws the same ones again
+//     const auto some = sample(server, big, 1'000);    // TRANCA_TEST_SEED makes the sample repeatable
 //
 // Each search prints a summary and the shortest schedule with a violation. TRANCA_INTERLEAVE_FACTOR=10 allows ten times
 // as many schedules, and TRANCA_INTERLEAVE_REPLAY="A B A~" runs and draws only that schedule.

@@ -35,28 +35,28 @@ scenario semaphore_scenario(std::int64_t limit, const std::string& name, std::ve
 }
 
 TEST_F(InterleavedSemaphore, KeepsItsLimit) {
-    expect_no_violation(semaphore_scenario(1, "tried, one fault", times(2, try_permit(1)), one_fault));
-    expect_no_violation(semaphore_scenario(2, "tried, one fault", times(3, try_permit(2)), one_fault));
+    expect_no_violation(semaphore_scenario(1, "single attempt, one fault", times(2, try_permit(1)), one_fault));
+    expect_no_violation(semaphore_scenario(2, "single attempt, one fault", times(3, try_permit(2)), one_fault));
 }
 
 TEST_F(InterleavedSemaphore, GrantsItsPermitsToEveryWaiter) {
-    expect_no_violation(semaphore_scenario(1, "waited for", times(3, wait_for_permits(1))));
-    expect_no_violation(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2))));
-    expect_no_violation(without_notifications(semaphore_scenario(2, "waited for", times(4, wait_for_permits(2)))));
+    expect_no_violation(semaphore_scenario(1, "waiting", times(3, wait_for_permits(1))));
+    expect_no_violation(semaphore_scenario(2, "waiting", times(4, wait_for_permits(2))));
+    expect_no_violation(without_notifications(semaphore_scenario(2, "waiting", times(4, wait_for_permits(2)))));
 }
 
-TEST_F(InterleavedSemaphore, SurvivesFaultsWhileSomebodyWaits) {
-    expect_no_violation(semaphore_scenario(1, "waited for, one fault", times(2, wait_for_permits(1)), one_fault));
+TEST_F(InterleavedSemaphore, SurvivesFaultsWhileWaiting) {
+    expect_no_violation(semaphore_scenario(1, "waiting, one fault", times(2, wait_for_permits(1)), one_fault));
     expect_no_violation_in_a_sample(
-        semaphore_scenario(2, "waited for, one fault", times(3, wait_for_permits(2)), one_fault));
-    const auto busy = semaphore_scenario(2, "waited for, four faults", times(4, wait_for_permits(2)), four_faults);
+        semaphore_scenario(2, "waiting, one fault", times(3, wait_for_permits(2)), one_fault));
+    const auto busy = semaphore_scenario(2, "waiting, four faults", times(4, wait_for_permits(2)), four_faults);
     expect_no_violation_in_a_sample(busy);
     expect_no_violation_in_a_sample(without_notifications(busy));
 }
 
 TEST_F(InterleavedSemaphore, SurvivesLostLateAndRepeatedNotifications) {
-    auto setup = semaphore_scenario(1, "faults of notifications", {twice(try_permit(1)), wait_for_permits(1)},
-                                    notification_faults);
+    auto setup =
+        semaphore_scenario(1, "notification faults", {twice(try_permit(1)), wait_for_permits(1)}, notification_faults);
     setup.symmetric = false;
     expect_no_violation(setup);
 }
@@ -69,7 +69,7 @@ TEST_F(InterleavedSemaphore, GrantsEachNumberToOneHolder) {
 TEST_F(InterleavedSemaphore, ServesRequestsForOneAndForTwoPermits) {
     const auto light = wait_for_permits(2), heavy = wait_for_permits(2, 2);
     const auto two_at_once = [](const std::string& name, std::vector<body> clients, fault_budget faults = {}) {
-        auto result = semaphore_scenario(2, "two at once" + name, std::move(clients), faults);
+        auto result = semaphore_scenario(2, "weighted" + name, std::move(clients), faults);
         result.symmetric = false;
         result.is_free = [](testing::raw_client& raw, std::size_t client, bool) {
             return permits_in_use(raw) < (client == 0 ? 1 : 2);  // A wants two
@@ -77,7 +77,7 @@ TEST_F(InterleavedSemaphore, ServesRequestsForOneAndForTwoPermits) {
         return result;
     };
     expect_no_violation(two_at_once("", {heavy, light, light}));
-    expect_no_violation(two_at_once(", a stop", {heavy, light, light}, {{action::stop}}));
+    expect_no_violation(two_at_once(", a cancellation", {heavy, light, light}, {{action::stop}}));
     expect_no_violation(two_at_once(", one fault", {heavy, light}, one_fault));
     expect_no_violation_in_a_sample(two_at_once(", four faults", {heavy, light, light}, four_faults));
 }

@@ -18,8 +18,8 @@ void read_then_write(worker& self) {
     if (held.empty()) return self.gives_up();
     self.holds(held, {{"it"}, mode::shared});
     const auto changed = lock.try_upgrade_for(held, long_wait, self.stop());
-    if (changed == upgrade_result::lost) return self.note("has lost it");
-    self.note(changed == upgrade_result::upgraded ? "may write" : "may not write");
+    if (changed == upgrade_result::lost) return self.note("lost the lock");
+    self.note(changed == upgrade_result::upgraded ? "upgraded" : "not upgraded");
     self.holds_and_releases(held, {{"it"}, changed == upgrade_result::upgraded ? mode::exclusive : mode::shared});
 }
 
@@ -28,7 +28,7 @@ void write_then_read(worker& self) {
     auto held = lock.try_acquire_for(long_wait, self.stop());
     if (held.empty()) return self.gives_up();
     self.holds_until_next_request(held, {{"it"}});
-    if (!lock.downgrade(held)) return self.note("has lost it");
+    if (!lock.downgrade(held)) return self.note("lost the lock");
     self.holds_and_releases(held, {{"it"}, mode::shared});
 }
 
@@ -43,7 +43,7 @@ scenario clients(const std::string& letters, const std::string& faults = {}, fau
     result.is_free = [letters](testing::raw_client& raw, std::size_t client, bool holds) {
         const auto holders = live_holders(raw, "lock:thing");
         const bool reads = !holds && std::string{"Rru"}.find(letters[client]) != std::string::npos;
-        if (!reads) return holders.size() == (holds ? 1U : 0U);  // a holder that waits, waits to upgrade
+        if (!reads) return holders.size() == (holds ? 1U : 0U);  // a waiting holder is upgrading
         return holders.empty() || holders[0].text.find("|w|") == std::string::npos;
     };
     return result;
@@ -60,7 +60,7 @@ TEST_F(InterleavedSharedMutex, IsGrantedToEveryWaiter) {
     expect_no_violation(clients("rww"));
 }
 
-TEST_F(InterleavedSharedMutex, ChangesItsModeWithNobodyInBetween) {
+TEST_F(InterleavedSharedMutex, UpgradesAndDowngradesAtomically) {
     expect_no_violation(clients("urw"));
     expect_no_violation(clients("drw"));
     for (const auto* const two : {"ur", "uu", "dw"})
@@ -68,18 +68,18 @@ TEST_F(InterleavedSharedMutex, ChangesItsModeWithNobodyInBetween) {
 }
 
 // The readers behind a writer that gives up are admitted at once.
-TEST_F(InterleavedSharedMutex, IsNotKeptByAWaiterThatIsStopped) {
-    expect_no_violation(clients("rwr", ", a stop", {{action::stop}}));
-    expect_no_violation(clients("urw", ", a stop", {{action::stop}}));
+TEST_F(InterleavedSharedMutex, IsNotKeptByACanceledWaiter) {
+    expect_no_violation(clients("rwr", ", a cancellation", {{action::stop}}));
+    expect_no_violation(clients("urw", ", a cancellation", {{action::stop}}));
 }
 
-// An upgrade has the token of its reader, so it may receive the reader's notification.
+// An upgrade reuses the reader's owner token, so it may receive a notification that was meant for the reader.
 TEST_F(InterleavedSharedMutex, SurvivesLostLateAndRepeatedNotifications) {
-    expect_no_violation(clients("uw", ", faults of notifications", notification_faults));
+    expect_no_violation(clients("uw", ", notification faults", notification_faults));
     expect_no_violation(clients("urw", ", a repeated notification", {{action::repeated_notification}}));
 }
 
-TEST_F(InterleavedSharedMutex, SurvivesFaultsWhileSomebodyWaits) {
+TEST_F(InterleavedSharedMutex, SurvivesFaultsWhileWaiting) {
     expect_no_violation(clients("rw", ", one fault", one_fault));
     expect_no_violation(clients("ww", ", one fault", one_fault));
     for (const auto* const letters : {"rwrw", "uudw"}) {

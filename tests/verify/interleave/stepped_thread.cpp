@@ -129,7 +129,7 @@ void stepped_thread::resume() {
     has_changed_.notify_all();
     lock.lock();
     if (!has_changed_.wait_for(lock, std::chrono::seconds{60}, [&] { return turn_ == turn::caller; }))
-        GTEST_LOG_(FATAL) << "a client neither ends nor waits";
+        GTEST_LOG_(FATAL) << "a client ran for a minute without blocking";
 }
 
 void stepped_thread::stop(clock::time_point wakes_at) {

@@ -53,7 +53,7 @@ void worker::reset() {
     tokens_.clear();
     fence_.reset();
     late_request_.reset();
-    has_begun_ = leaves_with_next_request_ = has_met_fault_ = false;
+    has_begun_ = leaves_with_next_request_ = had_fault_ = false;
 }
 
 // Clients subscribe before the schedule starts, because that involves a thread that the scheduler does not control.
@@ -62,8 +62,8 @@ void worker::subscribe() {
         auto& subscriptions = state_of(redis_)->transport().subscriptions();
         const auto server = address_of(redis_.where());
         for (; !gate_.is_subscribed() || subscriptions.channel_of(server).empty(); poll_once(30s))
-            subscriptions.on_lock_refused(server, {}, false);
-        subscriptions.on_lock_refused(server, subscriptions.channel_of(server), true);
+            subscriptions.on_lock_busy(server, {}, false);
+        subscriptions.on_lock_busy(server, subscriptions.channel_of(server), true);
         await_background_calls();
     });
     run_to_end();
@@ -75,8 +75,8 @@ void worker::run(const body& work) {
     } catch (const error& failure) {
         note(std::string{"error: "} + failure.what());
         shared_.in_doubt = shared_.in_doubt || failure.in_doubt();
-        if (!has_met_fault_ && !shared_.has_time_passed)
-            shared_.holders.report(std::string{"an error without a cause: "} + failure.what());
+        if (!had_fault_ && !shared_.has_time_passed)
+            shared_.holders.report(std::string{"an error without an injected fault: "} + failure.what());
     } catch (const std::exception& failure) {
         shared_.holders.report(std::string{"an exception: "} + failure.what());
     }
@@ -102,11 +102,11 @@ void worker::note(const std::string& text) {
     if (shared_.picture) shared_.picture->add(number_, "  " + text);
 }
 
-void worker::finds_it_busy() {
+void worker::record_busy() {
     note("busy");
     // Without a fault, the server's state has not changed since it reported the lock as busy.
     const auto& setup = shared_.setup;
-    if (setup.busy_only_if_held && !has_met_fault_ && setup.is_free(shared_.raw, number_, false))
+    if (setup.busy_only_if_held && !had_fault_ && setup.is_free(shared_.raw, number_, false))
         shared_.holders.report(letter() + " is told that a free lock is busy");
 }
 
@@ -138,7 +138,7 @@ void worker::check_release(release_result result) {
     fence_.reset();
     note(std::string{"release: "} + name_of(result));
     shared_.in_doubt = shared_.in_doubt || result == release_result::unknown;
-    if (result != release_result::released && !has_met_fault_ && !shared_.has_time_passed)
+    if (result != release_result::released && !had_fault_ && !shared_.has_time_passed)
         shared_.holders.report(std::string{"release() returned "} + name_of(result) + " for a valid lease");
 }
 
@@ -148,7 +148,7 @@ void worker::on_time_passed() {
 
 bool worker::can(action next) const {
     if (next == action::old_request) return late_request_.has_value();
-    if (!lives()) return false;
+    if (!is_alive()) return false;
     const bool is_sending = !has_begun_ || (gate_.has_request() && !late_reply_);
     const bool is_waiter = has_begun() && !leaves_with_next_request_;
     switch (next) {
@@ -213,9 +213,9 @@ void worker::send_request(action next) {
     if (std::exchange(leaves_with_next_request_, false)) shared_.holders.leave(number_);
     for (const auto& owner : tokens_in(outgoing.bytes))
         if (tokens_.insert(owner).second) shared_.holders.begin_acquire(number_);
-    has_met_fault_ = has_met_fault_ || next != action::step;
+    had_fault_ = had_fault_ || next != action::step;
     const bool is_executed = next != action::lost_request && next != action::late_request;
-    draw(outgoing, next == action::step ? "" : is_executed ? " ~ no reply" : " ~ its connection breaks before that");
+    draw(outgoing, next == action::step ? "" : is_executed ? " ~ no reply" : " ~ disconnected before execution");
     const auto replies = is_executed ? gate_.execute(outgoing) : std::string{};
     if (next == action::step) return gate_.reply(outgoing, replies);
     if (next == action::late_reply) late_reply_.emplace(outgoing, replies);
@@ -227,9 +227,9 @@ void worker::draw(const gate::client_request& outgoing, std::string_view remark)
     if (shared_.picture) shared_.picture->add_request(number_, outgoing.bytes, remark);
 }
 
-// A client that waits for a new connection is not blocked: another thread connects.
+// A client that waits for a new connection does not count as blocked, because another thread is connecting for it.
 void worker::run_until_blocked() {
-    for (thread_.resume(); lives() && state_of(redis_)->transport().is_connecting(); thread_.resume())
+    for (thread_.resume(); is_alive() && state_of(redis_)->transport().is_connecting(); thread_.resume())
         std::this_thread::sleep_for(20us);
     gate_.read_from_client();
 }
@@ -238,8 +238,8 @@ void worker::run_to_end() {
     has_begun_ = true;
     has_crashed_ = false;
     stop_.request_stop();
-    for (const testing::deadline limit{60s}; lives(); read_notifications()) {
-        if (limit.expired()) GTEST_LOG_(FATAL) << "a client does not end";
+    for (const testing::deadline limit{60s}; is_alive(); read_notifications()) {
+        if (limit.expired()) GTEST_LOG_(FATAL) << "a client did not finish";
         if (can(action::notification)) {
             perform(action::notification);
             continue;

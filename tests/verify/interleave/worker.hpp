@@ -2,7 +2,7 @@
 //
 //     void try_mutex(worker& self) {
 //         auto held = mutex{self.redis(), "thing"}.try_acquire();
-//         if (held.empty()) return self.finds_it_busy();
+//         if (held.empty()) return self.record_busy();
 //         self.holds_and_releases(held, {{"thing"}});
 //     }
 //
@@ -25,7 +25,7 @@ struct shared_state {
     testing::raw_client raw;
     interleave::holders holders;
     std::optional<diagram> picture{};
-    bool in_doubt = false;  // something may be held that no client knows of
+    bool in_doubt = false;  // the server may have granted a lock without its client knowing
     bool has_time_passed = false;
 };
 
@@ -39,7 +39,7 @@ public:
     basic::connection& basic_connection() { return basic_connection_; }
     [[nodiscard]] std::stop_token stop() { return stop_.get_token(); }
     void note(const std::string& text);  // adds a line to the diagram
-    void finds_it_busy();
+    void record_busy();
     void gives_up();                            // a violation unless a stop was requested
     void holds(const guard& held, hold claim);  // until the next claim, or until the lease expires
     void holds(const basic::guard& held, const hold& claim);
@@ -67,8 +67,8 @@ public:
 
     [[nodiscard]] std::size_t number() const { return number_; }
     [[nodiscard]] std::string letter() const { return {static_cast<char>('A' + number_)}; }
-    [[nodiscard]] bool lives() const { return !has_crashed_ && !(has_begun_ && thread_.has_ended()); }
-    [[nodiscard]] bool is_asleep() const { return lives() && !can(action::step) && !can(action::notification); }
+    [[nodiscard]] bool is_alive() const { return !has_crashed_ && !(has_begun_ && thread_.has_ended()); }
+    [[nodiscard]] bool is_asleep() const { return is_alive() && !can(action::step) && !can(action::notification); }
     [[nodiscard]] bool is_about_to_release() const { return leaves_with_next_request_; }
     [[nodiscard]] bool has_begun() const { return has_begun_; }
     [[nodiscard]] clock::time_point wakes_at() const { return thread_.wakes_at(); }
@@ -102,8 +102,8 @@ private:
     clock::time_point valid_until_{};
     std::optional<std::uint64_t> fence_;  // the current guard's fencing token
     bool leaves_with_next_request_ = false;
-    bool has_met_fault_ = false;  // a request or reply was lost or delayed
-    bool has_begun_ = false;      // its body starts with its first step
+    bool had_fault_ = false;  // a request or reply was lost or delayed
+    bool has_begun_ = false;  // the client code starts at the first step
     bool has_crashed_ = false;
 };
 

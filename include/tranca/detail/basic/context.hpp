@@ -17,7 +17,7 @@ struct context_deleter {
 };
 using context_ptr = std::unique_ptr<redisContext, context_deleter>;
 
-/// Throws errc::invalid_argument for bad options. The message never quotes a host, which might be a URL with a password.
+/// Throws errc::invalid_argument for bad options. The message omits the host, which might be a URL with a password.
 inline void validate(const basic::connection_options& options) {
     const auto require = [](bool is_valid, const char* rule) {
         if (!is_valid) throw error(errc::invalid_argument, rule);

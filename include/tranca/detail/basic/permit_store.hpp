@@ -50,7 +50,7 @@ public:
                         "the name " + printable(name) + " is reserved for a key of another semaphore");
     }
 
-    // Listings 6.13 and 6.15.
+    // Follows "Redis in Action", listings 6.13 and 6.15.
     ownership release(const std::string& owner) const override {
         constexpr std::string_view remove_permit = R"lua(
 local removed = redis.call('ZREM', KEYS[1], ARGV[1])
@@ -61,7 +61,8 @@ return removed
         return run_script({"EVAL", remove_permit, "2", key, order_key_, owner});
     }
 
-    // Listing 6.16, except that a lost permit is never added back, and a delayed request never lowers the score.
+    // Follows listing 6.16, except that a lost permit is never added back, and a delayed request never lowers the
+    // score.
     // The ZREM removes nothing, but a server that is out of memory accepts ZADD only after the script's first write.
     ownership extend(const std::string& owner) const override {
         constexpr std::string_view refresh_permit = R"lua(

@@ -32,14 +32,14 @@ inline void require_positive(milliseconds value, std::string_view option) {
                         "must not be longer than " + std::to_string(longest_duration.count()) + " ms (100 years)");
 }
 
-/// Rounds any duration up to whole milliseconds, saturating at milliseconds::max() and min(). NaN is refused. Pure.
+/// Rounds any duration up to whole milliseconds, saturating at milliseconds::max() and min(). Throws for NaN.
 template <class Rep, class Period>
 [[nodiscard]] constexpr milliseconds ceil_milliseconds(std::chrono::duration<Rep, Period> value) {
     if constexpr (std::is_floating_point_v<Rep>) {
         const bool is_number = value.count() < Rep{} || value.count() >= Rep{};
         if (!is_number) throw error(errc::invalid_argument, "a duration is not a number");
     }
-    // Compared as long double, which holds every representable count, so that the cast below cannot overflow.
+    // The range is checked in floating point, so that neither the comparison nor the cast below can overflow.
     using wide = std::chrono::duration<long double, std::milli>;
     const wide exact{value};
     if (exact >= wide{(milliseconds::max)()}) return (milliseconds::max)();
@@ -47,23 +47,23 @@ template <class Rep, class Period>
     return std::chrono::ceil<milliseconds>(value);
 }
 
-/// `start + wait`, saturating at time_point::max() and min(), also if `wait` alone overflows the clock. Pure.
+/// Returns `start + wait`, saturating at time_point::max() and min() even if `wait` alone overflows the clock.
 [[nodiscard]] constexpr clock::time_point deadline_after(milliseconds wait, clock::time_point start) noexcept {
-    constexpr auto most = std::chrono::floor<milliseconds>((clock::duration::max)());
+    constexpr auto max_wait = std::chrono::floor<milliseconds>((clock::duration::max)());
     if (wait >= milliseconds::zero())
-        return wait > most || start > (clock::time_point::max)() - wait ? (clock::time_point::max)() : start + wait;
-    return wait < -most || start < (clock::time_point::min)() - wait ? (clock::time_point::min)() : start + wait;
+        return wait > max_wait || start > (clock::time_point::max)() - wait ? (clock::time_point::max)() : start + wait;
+    return wait < -max_wait || start < (clock::time_point::min)() - wait ? (clock::time_point::min)() : start + wait;
 }
 
-/// The deadline that lies `wait` from now; see above. Reads the steady clock.
+/// Returns the current time plus `wait`, saturating instead of overflowing.
 [[nodiscard]] inline clock::time_point deadline_after(milliseconds wait) noexcept {
     return deadline_after(wait, clock::now());
 }
 
-/// The time from now until a deadline of any clock, rounded up.
+/// Returns the time from now until a deadline on any clock, rounded up.
 template <class Clock, class Duration>
 [[nodiscard]] milliseconds time_left_until(std::chrono::time_point<Clock, Duration> deadline) {
-    using wide = std::chrono::duration<long double, std::nano>;  // so that no difference can overflow
+    using wide = std::chrono::duration<long double, std::nano>;  // The subtraction cannot overflow in this type.
     return ceil_milliseconds(wide{deadline.time_since_epoch()} - wide{Clock::now().time_since_epoch()});
 }
 

@@ -24,8 +24,7 @@ inline constexpr std::pair<std::string_view, errc> error_phrases[]{
     {"without any password configured", errc::authentication},
     {"no password is set", errc::authentication},
     {script_aborted_by_migration, errc::try_again},
-    // A command refused inside a script: "The user executing the script can't run this command or subcommand" up to
-    // Redis 7.0, "ACL failure in script: No permissions to access a key" from 7.2 on and of Valkey.
+    // An ACL denial inside a script has the first wording up to Redis 7.0, and the second in Redis 7.2+ and Valkey.
     {"user executing the script can't", errc::no_permission},
     {"ERR ACL failure in script: ", errc::no_permission},
 };
@@ -60,7 +59,7 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
     return std::nullopt;
 }
 
-// Error replies that wrap another error: "ERR Error running script (...): @user_script:1: -OOM ...",
+// Returns whether the reply wraps another error, as in "ERR Error running script (...): @user_script:1: -OOM ..." or
 // "EXECABORT Transaction discarded because of: OOM ...".
 [[nodiscard]] inline bool wraps_another_reply(std::string_view text) noexcept {
     return starts_with(text, "ERR Error running script") || starts_with(text, "@user_script") ||
@@ -83,8 +82,8 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
 [[nodiscard]] inline errc classify_error_reply(std::string_view reply_text) noexcept {
     if (const auto code = code_of_first_word(reply_text)) return *code;
     if (const auto code = code_of_wrapped_reply(reply_text)) return *code;
-    if (reply_text == "ERR Invalid argument") return errc::unavailable;  // twemproxy, for LOADING, BUSY and OOM
-    if (starts_with(reply_text, "ERR unknown")) return errc::server;     // the rest quotes the caller's command
+    if (reply_text == "ERR Invalid argument") return errc::unavailable;  // twemproxy's LOADING, BUSY and OOM.
+    if (starts_with(reply_text, "ERR unknown")) return errc::server;     // The rest quotes the caller's command.
     for (const auto& [phrase, code] : error_phrases)
         if (reply_text.find(phrase) != std::string_view::npos) return code;
     return wraps_another_reply(reply_text) ? errc::server : final_or_unavailable(reply_text);

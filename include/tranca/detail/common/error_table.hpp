@@ -15,9 +15,9 @@ namespace tranca {
 inline namespace v2 {
 namespace detail {
 
-/// What can help after an error.
+/// The action that can recover from an error.
 enum class remedy {
-    ask_again,    ///< The server is in a temporary state.
+    retry,        ///< The server is in a temporary state.
     reconnect,    ///< The connection or its server is gone.
     redirect,     ///< Another Cluster node has the key.
     send_script,  ///< The server does not know the script by its hash.
@@ -28,7 +28,7 @@ struct error_traits {
     errc code;
     std::string_view first_word;  ///< The prefix of the server's error reply, if this error has its own.
     const char* text;
-    remedy what = remedy::give_up;
+    remedy recovery = remedy::give_up;
     bool is_server_state = false;
 };
 
@@ -38,36 +38,36 @@ inline constexpr std::array error_table{
     error_traits{errc::invalid_argument, "", "invalid argument"},
     error_traits{errc::invalid_url, "", "invalid URL"},
     error_traits{errc::connect_failed, "", "cannot connect", remedy::reconnect},
-    error_traits{errc::tls_failed, "", "no TLS session"},
+    error_traits{errc::tls_failed, "", "cannot establish a TLS session"},
     error_traits{errc::timeout, "", "no reply in time", remedy::reconnect},
     error_traits{errc::connection_lost, "", "connection lost", remedy::reconnect},
     error_traits{errc::protocol, "", "unexpected reply"},
     error_traits{errc::authentication, "NOAUTH", "authentication failed"},
     error_traits{errc::no_permission, "NOPERM", "permission denied by the server"},
     error_traits{errc::wrong_type, "WRONGTYPE", "the key holds another type of value"},
-    error_traits{errc::out_of_memory, "OOM", "the server is out of memory", remedy::ask_again, server_state},
+    error_traits{errc::out_of_memory, "OOM", "the server is out of memory", remedy::retry, server_state},
     error_traits{errc::read_only, "READONLY", "the server is a read-only replica", remedy::reconnect, server_state},
-    error_traits{errc::loading, "LOADING", "the server is loading its data", remedy::ask_again, server_state},
-    error_traits{errc::busy_script, "BUSY", "the server is busy with a script", remedy::ask_again, server_state},
-    error_traits{errc::try_again, "TRYAGAIN", "the server asks to try again", remedy::ask_again, server_state},
+    error_traits{errc::loading, "LOADING", "the server is loading its data", remedy::retry, server_state},
+    error_traits{errc::busy_script, "BUSY", "the server is busy with a script", remedy::retry, server_state},
+    error_traits{errc::try_again, "TRYAGAIN", "the command must be retried", remedy::retry, server_state},
     error_traits{errc::cluster_down, "CLUSTERDOWN", "the cluster is down", remedy::reconnect, server_state},
     error_traits{errc::master_down, "MASTERDOWN", "the replica has lost its master", remedy::reconnect, server_state},
-    error_traits{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::ask_again, server_state},
-    error_traits{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::ask_again, server_state},
-    error_traits{errc::moved, "MOVED", "the key lives on another cluster node", remedy::redirect},
+    error_traits{errc::no_replicas, "NOREPLICAS", "the server has too few replicas", remedy::retry, server_state},
+    error_traits{errc::misconf, "MISCONF", "the server cannot write to its disk", remedy::retry, server_state},
+    error_traits{errc::moved, "MOVED", "the key belongs to another cluster node", remedy::redirect},
     error_traits{errc::ask, "ASK", "the key is moving to another cluster node", remedy::redirect},
-    error_traits{errc::no_script, "NOSCRIPT", "the server does not keep the script", remedy::send_script},
+    error_traits{errc::no_script, "NOSCRIPT", "the script is not in the server's cache", remedy::send_script},
     error_traits{errc::unblocked, "UNBLOCKED", "the server changed its role during the wait", remedy::reconnect,
                  server_state},
     error_traits{errc::max_clients, "", "the server has too many clients", remedy::reconnect, server_state},
     error_traits{errc::server, "", "the server replied with an error"},
-    error_traits{errc::unavailable, "", "the server or a proxy is unavailable", remedy::ask_again, server_state},
+    error_traits{errc::unavailable, "", "the server or a proxy is unavailable", remedy::retry, server_state},
     error_traits{errc::stopped, "", "stopped"},
     error_traits{errc::lease_lost, "", "the lease was lost"},
-    error_traits{errc::limit_differs, "", "another limit is recorded"},
+    error_traits{errc::limit_differs, "", "the semaphore has a different limit on the server"},
     error_traits{errc::forked, "", "belongs to the parent process"},
-    error_traits{errc::no_resources, "", "no thread or descriptor is left", remedy::ask_again},
-    error_traits{errc::too_few_replicas, "", "too few replicas acknowledged it", remedy::ask_again},
+    error_traits{errc::no_resources, "", "out of threads, file descriptors or memory", remedy::retry},
+    error_traits{errc::too_few_replicas, "", "too few replicas acknowledged the write", remedy::retry},
     error_traits{errc::unknown_master, "", "no sentinel knows the master"},
     error_traits{errc::internal, "", "unexpected exception"},
 };
@@ -78,13 +78,13 @@ inline constexpr std::array error_table{
     return {errc{}, "", "unknown error"};
 }
 
-[[nodiscard]] inline remedy remedy_for(errc reason) noexcept { return traits_of(reason).what; }
+[[nodiscard]] inline remedy remedy_for(errc reason) noexcept { return traits_of(reason).recovery; }
 
 /// Returns whether the error is a reply that describes a temporary state of the server.
 [[nodiscard]] inline bool is_server_state(errc reason) noexcept { return traits_of(reason).is_server_state; }
 
 /// Returns whether retrying is pointless. That includes NOSCRIPT, because callers have already sent the whole script.
-[[nodiscard]] inline bool is_final(errc reason) noexcept {
+[[nodiscard]] inline bool is_permanent(errc reason) noexcept {
     return remedy_for(reason) == remedy::send_script || remedy_for(reason) == remedy::give_up;
 }
 
@@ -101,7 +101,7 @@ inline constexpr std::array error_table{
     case errc::unknown_master: return error_kind::misconfigured;
     case errc::lease_lost: return error_kind::lease_lost;
     case errc::stopped: return error_kind::stopped;
-    default: return is_final(code) ? error_kind::unexpected : error_kind::temporary;
+    default: return is_permanent(code) ? error_kind::unexpected : error_kind::temporary;
     }
 }
 
@@ -122,9 +122,9 @@ public:
     }
 };
 
-// Never destroyed: errors outlive static objects, and a static client may still make some.
+// Returns an instance that is never destroyed, because errors can be created and used during static destruction.
 template <class Category, class... Arguments>
-const Category& lasting_instance(const Arguments&... arguments) noexcept {
+const Category& immortal_instance(const Arguments&... arguments) noexcept {
     alignas(Category) static std::array<std::byte, sizeof(Category)> storage;
     static const auto* const instance = new (storage.data()) Category(arguments...);
     return *instance;

@@ -39,14 +39,14 @@ inline void append_hex(std::string& text, unsigned char byte) {
 
 /// Prepares bytes for a message by escaping everything but printable ASCII, and truncating to `limit` characters.
 [[nodiscard]] inline std::string printable(std::string_view bytes, std::size_t limit = 100) {
-    constexpr std::string_view more = "...";
+    constexpr std::string_view ellipsis = "...";
     std::string text;
-    std::size_t cut = 0;  // where the text ends if something has to be left out
+    std::size_t cut = 0;  // The length to keep if the result has to be truncated.
     for (const char byte : bytes) {
-        if (text.size() + more.size() <= limit) cut = text.size();
+        if (text.size() + ellipsis.size() <= limit) cut = text.size();
         if (byte >= ' ' && byte <= '~' && byte != '\\') text += byte;
         else append_hex(text.append("\\x"), static_cast<unsigned char>(byte));
-        if (text.size() > limit) return text.substr(0, cut).append(more.substr(0, limit));
+        if (text.size() > limit) return text.substr(0, cut).append(ellipsis.substr(0, limit));
     }
     return text;
 }

@@ -10,10 +10,10 @@ namespace tranca::inline v2 {
 
 namespace {
 
-guard enter_again(const detail::lock_context& lock) try {
-    return detail::internals::make_guard(lock.client().leases_by_thread().enter_again(lock));
+guard reenter(const detail::lock_context& lock) try {
+    return detail::internals::make_guard(lock.client().leases_by_thread().reenter(lock));
 } catch (const lease_lost& failure) {
-    throw lease_lost(lock.cannot("acquire", failure).text());
+    throw lease_lost(lock.wrap_error("acquire", failure).text());
 }
 
 }  // namespace
@@ -23,16 +23,16 @@ acquirable::acquirable(std::shared_ptr<const detail::lock> impl) noexcept
     detail::os::watch_for_exit();
 }
 
-// When main() returns, static locks are destroyed while other threads may still use them. So a reference to their state
-// is leaked then.
+// When main() returns, static locks are destroyed while other threads may still be using them. In that case a
+// reference to the shared state is leaked on purpose, to keep it valid for those threads.
 acquirable::~acquirable() {
     using shared = std::shared_ptr<const detail::lock>;
-    alignas(shared) std::array<std::byte, sizeof(shared)> kept;
-    if (detail::os::may_be_destroyed_by_exit(this)) new (kept.data()) shared{impl_};
+    alignas(shared) std::array<std::byte, sizeof(shared)> leaked;
+    if (detail::os::may_be_destroyed_by_exit(this)) new (leaked.data()) shared{impl_};
 }
 
 guard acquirable::acquire(std::stop_token stop) const {
-    const auto primitive = impl_;  // *this may be destroyed during the wait
+    const auto primitive = impl_;  // *this may be destroyed during the wait.
     const auto& lock = primitive->context();
     auto held = try_acquire_until(clock::time_point::max(), std::move(stop));
     if (held.empty()) throw error(errc::stopped, "cannot acquire \"" + lock.name().printable() + "\"");
@@ -42,9 +42,9 @@ guard acquirable::acquire(std::stop_token stop) const {
 guard acquirable::try_acquire() const { return try_acquire_until(clock::time_point::min()); }
 
 guard acquirable::try_acquire_until(clock::time_point deadline, std::stop_token stop) const {
-    const auto primitive = impl_;  // *this may be destroyed during the wait
+    const auto primitive = impl_;  // *this may be destroyed during the wait.
     if (primitive->context().is_recursive)
-        if (auto held = enter_again(primitive->context()); !held.empty()) return held;
+        if (auto held = reenter(primitive->context()); !held.empty()) return held;
     detail::blocking_context this_thread{std::move(stop), primitive->context().client().closing()};
     return detail::acquire(this_thread, *primitive, deadline).get();
 }

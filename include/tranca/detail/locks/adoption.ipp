@@ -12,15 +12,16 @@ namespace tranca::inline v2::detail {
 namespace {
 
 // An adoption is retried for this long, unless its lease would end earlier.
-constexpr milliseconds longest_adoption{10'000};
+constexpr milliseconds adoption_timeout{10'000};
 
-// The request is repeated with the same owner token, so a lost reply costs only time. The lease counts from the first.
+// The request is retried with the same owner token, so a lost reply costs only time. The lease is measured from the
+// first attempt.
 std::optional<holding> take_offer(blocking_context& this_thread, const lock_context& lock, const token& offered) {
     const auto adopter = token::generate();
     holding acquired{.keys{{adopter}}, .lease_start = lease_now()};
     const auto begun = clock::now();
-    wait_limit limit{longest_adoption, lock.times.safe_until(begun)};
-    const call_options options{.is_idempotent = true, .repeat_until = limit.end()};
+    wait_limit limit{adoption_timeout, lock.times.safe_until(begun)};
+    const call_options options{.is_idempotent = true, .retry_until = limit.end()};
     const auto sent = start_call(this_thread, lock, 0, lock.commands_of().adopt(offered, adopter), options);
     try {
         if (!await_call(this_thread, lock.clients, *sent, limit).get()) {
@@ -32,7 +33,7 @@ std::optional<holding> take_offer(blocking_context& this_thread, const lock_cont
         if (sent->replies().front().type() == reply_view::kind::integer) return std::nullopt;
         auto result = lock.commands_of().read(sent->replies());
         auto* const success = std::get_if<grant>(&result);
-        if (success == nullptr) throw error(errc::protocol, "not the reply to an adoption");
+        if (success == nullptr) throw error(errc::protocol, "unexpected reply to an adoption request");
         lock.times.require_in_time(acquired.lease_start, lease_now());
         acquired.keys.front().fence = success->fence;
         acquired.permits = std::move(success->permits);
@@ -52,10 +53,11 @@ std::optional<clock::time_point> read_offer_expiry(const lock_context& lock, con
     throw not_in_doubt(failure);
 }
 
-// Returns whether the offer is certainly back. A delayed copy of the adoption would take it again.
+// Undoes an adoption, and returns whether the offer is certain to be available again. That is not certain after a lost
+// reply, because a delayed copy of the request would adopt it a second time.
 bool restore_offer(const lock_context& lock, const holding& acquired, const token& offered, clock::time_point expiry) {
     const auto time_left = std::max(ceil_milliseconds(expiry - clock::now()), milliseconds{1});
-    const auto offer = holder_id::of_offer(offered, acquired.permits);
+    const auto offer = holder_id::for_offer(offered, acquired.permits);
     const auto outcome = send_and_wait(lock, lock.commands_of().transfer(acquired.holders().front(), offer, time_left));
     return !outcome.failure && outcome.value == 1 && !acquired.acquire_may_arrive_late;
 }

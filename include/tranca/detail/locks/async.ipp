@@ -20,7 +20,7 @@ class pending_completion final : public detail::callback,
                                  public detail::release_listener,
                                  public std::enable_shared_from_this<pending_completion> {
 public:
-    // `is_counted`: the client's destructor waits for it.
+    // If `is_counted` is set, the client's destructor waits for this completion.
     pending_completion(const detail::client_state& client, bool is_counted, executor where,
                        std::invocable<operation_result&> auto done)
         : io_(client.io().shared_from_this()), where_(std::move(where)), is_counted_(is_counted) {
@@ -76,7 +76,7 @@ detail::detached acquire_and_complete(std::shared_ptr<detail::async_context> req
         pending->result().failure = std::current_exception();
     }
     requester->ignore_stop();
-    if (!held.empty() && requester->is_cancelled()) {
+    if (!held.empty() && requester->is_canceled()) {
         const auto unwanted = detail::internals::take_lease(std::move(held));
         unwanted->release_in_background(pending);  // This posts the completion afterward.
     } else {
@@ -111,7 +111,9 @@ void guard::release(executor where, std::function<void(release_result)> done) {
 void acquire(const acquirable& primitive, milliseconds wait, executor where, completion done, std::stop_token stop) {
     const auto& lock = detail::lock_of(primitive)->context();
     if (lock.is_recursive)
-        detail::refuse_argument("\"{}\" is a recursive_mutex, which needs a thread", lock.name().printable());
+        detail::reject_argument(
+            "\"{}\" is a recursive_mutex, which belongs to a thread and cannot be acquired asynchronously",
+            lock.name().printable());
     const auto deadline = wait > milliseconds::zero() ? detail::deadline_after(wait) : clock::time_point::min();
     const auto& client = lock.client();
     const auto requester = std::make_shared<detail::async_context>(client, std::move(stop), client.closing());
@@ -141,11 +143,12 @@ struct event_queue::state {
 };
 
 event_queue::event_queue() : state_(std::make_shared<state>()) {
-    if (state_->ready.descriptor() < 0) throw error(errc::no_resources, "no descriptor is left for an event_queue");
+    if (state_->ready.descriptor() < 0)
+        throw error(errc::no_resources, "no file descriptor is available for an event_queue");
 }
 
 event_queue::~event_queue() {
-    std::list<std::function<void()>> dropped;  // destroyed after the unlock, since their guards release
+    std::list<std::function<void()>> dropped;  // Destroyed after the unlock, because their guards release locks.
     const std::lock_guard lock{state_->mutex};
     state_->is_open = false;
     dropped.swap(state_->waiting);

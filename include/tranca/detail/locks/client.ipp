@@ -25,7 +25,7 @@ client::~client() {
 // The next command may use another connection, so state such as WATCH would silently have no effect.
 static void require_stateless(const request& commands) {
     if (detail::changes_connection(commands))
-        detail::refuse_argument(
+        detail::reject_argument(
             "{}: commands that change the state of a connection are not supported; use transaction(), a script, or the "
             "options of the URL",
             commands.describe());
@@ -35,11 +35,12 @@ static void require_stateless(const request& commands) {
 static reply run_for_user(const std::shared_ptr<detail::client_state>& state, const request& commands) {
     const auto& where = state->where();
     const detail::call_options options{.slot = state->slot_of(detail::first_key(commands)),
-                                       .repeat_until = detail::deadline_after(where.command_timeout),
+                                       .retry_until = detail::deadline_after(where.command_timeout),
                                        .needs_own_connection = true};
     const auto answered = detail::run_call(state, commands, options, detail::wait_limit::with_connecting(where));
     if (const auto failure = answered->failure()) {
-        // Only the errors of the library's own commands are known well enough to call any other one temporary.
+        // An unrecognized error reply counts as transient only for the library's own commands, whose permanent errors
+        // are all known. For a user's command it is an ordinary server error.
         if (failure->reason() == errc::unavailable) throw error(errc::server, failure->text());
         throw *failure;
     }
@@ -48,7 +49,7 @@ static reply run_for_user(const std::shared_ptr<detail::client_state>& state, co
 
 reply client::run(const request& command) {
     if (command.size() != 1)
-        detail::refuse_argument("{}: one command is expected here, not {}", command.describe(), command.size());
+        detail::reject_argument("{}: expected one command, but got {}", command.describe(), command.size());
     require_stateless(command);
     return run_for_user(state_, command);
 }

@@ -13,10 +13,10 @@ using shared_client = std::shared_ptr<client_state>;
 constexpr milliseconds election_retry_delay{500};
 constexpr milliseconds watch_interval{500};
 
-/// Makes the leader known until the end of its term.
+/// Publishes the leader's address on construction, and the end of its term on destruction.
 class announcement {
 public:
-    /// Throws error.
+    /// @throws error if the announcement cannot be stored.
     announcement(const shared_client& client, std::string_view key, const term& current, const guard& held)
         : client_(client), key_(key), term_(current), held_(held) {
         send("-0", milliseconds{0}, held.safe_until());
@@ -27,18 +27,18 @@ public:
         try {
             if (held_) send("-1", client_->options().max_clock_setback, clock::time_point::max());
         } catch (const error&) {
-            // leader() finds out that the lock is free.
+            // This is harmless, because leader() also checks who holds the lock.
         } catch (...) {
             client_->io().report_exception(key_);
         }
     }
 
 private:
-    void send(std::string_view suffix, milliseconds life, clock::time_point until) const {
+    void send(std::string_view suffix, milliseconds ttl, clock::time_point until) const {
         const auto id = std::to_string(term_.number).append(suffix);
         run_idempotent(
             client_,
-            scripts::leader_announce.call({lease_of(held_)->context().name().bytes(), key_}, id, term_.address, life),
+            scripts::leader_announce.call({lease_of(held_)->context().name().bytes(), key_}, id, term_.address, ttl),
             until);
     }
 
@@ -50,7 +50,7 @@ private:
 
 // Throws the failure if a retry cannot help.
 void pause_or_rethrow(const error& failure, const client_state& client, const std::stop_token& stop) {
-    if (is_final(failure.reason()) || !client.was_reached()) throw failure;
+    if (is_permanent(failure.reason()) || !client.was_reached()) throw failure;
     interrupt{stop, client.closing()}.wait_until(deadline_after(election_retry_delay));
 }
 

@@ -61,7 +61,7 @@ using float_seconds = std::chrono::duration<double>;
 // discovery_failed must be the last kind: a later one would not be counted.
 constexpr auto kind_count = static_cast<std::size_t>(event::kind::discovery_failed) + 1;
 
-// The upper bounds of the histogram buckets. Dashboards depend on them: add bounds, but change none.
+// The upper bounds of the histogram buckets. Dashboards depend on them, so existing bounds must not change.
 constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5ms, 10ms, 25ms, 50ms,
                                              100ms, 250ms, 500ms, 1s,  2500ms, 5s,  10s,  30s,  60s};
 
@@ -69,7 +69,7 @@ constexpr std::array<nanoseconds, 18> bounds{100us, 250us, 500us, 1ms, 2500us, 5
 
 namespace detail {
 
-// How many durations lie within each bound, and beyond the last one.
+// A lock-free histogram of durations, with one bucket per bound and an overflow bucket.
 class histogram {
 public:
     using counts = std::array<std::uint64_t, bounds.size() + 1>;
@@ -83,7 +83,7 @@ public:
 
     [[nodiscard]] double seconds() const noexcept { return sum_; }
 
-    // For each bound, how many do not exceed it; then how many there are.
+    // Returns the number of samples at or below each bound, followed by the total.
     [[nodiscard]] counts cumulative() const noexcept {
         counts all{};
         std::ranges::copy(counts_, all.begin());
@@ -96,7 +96,8 @@ private:
     std::atomic<double> sum_{0};
 };
 
-// The start times of the current holds. No mutex: fork() could leave it locked.
+// The acquisition times of the locks that are currently held. The table is lock-free, because fork() could leave a
+// mutex locked in the child.
 class hold_table {
 public:
     void add(clock::time_point since) noexcept {
@@ -104,7 +105,7 @@ public:
             if (slot_of(since, i).load() == since || replace(slot_of(since, i), {}, since)) return;
     }
 
-    // Does nothing if it was removed before: a hold may be lost first and released later.
+    // Tolerates a missing entry, because a lock may be reported as lost first and as released later.
     void remove(clock::time_point since) noexcept {
         for (std::size_t i = 0; i < slots_.size(); ++i)
             if (replace(slot_of(since, i), since, {})) return;
@@ -142,12 +143,13 @@ namespace {
 
 using detail::histogram;
 
-// Avoids isalnum(), which depends on the locale. Refuses colons: Prometheus reserves them for recording rules.
+// Avoids isalnum(), which depends on the locale. Colons are rejected because Prometheus reserves them for recording
+// rules.
 void require_metric_name(std::string_view prefix) {
     constexpr std::string_view allowed = "0123456789_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     if (prefix.empty() || prefix.find_first_of("0123456789") == 0 || prefix.find_first_not_of(allowed) != prefix.npos)
-        detail::refuse_argument("the prefix of metrics must be letters, digits and _, with no digit first: \"{}\"",
-                                prefix);
+        detail::reject_argument(
+            "the metric prefix must consist of letters, digits and _, and must not start with a digit: \"{}\"", prefix);
 }
 
 void append_sample(std::string& page, std::string_view name, std::string_view group, const std::string& label,
@@ -163,7 +165,7 @@ void append_histogram(std::string& page, const std::string& name, std::string_vi
                       counts[i]);
     append_sample(page, name + "_bucket", group, "le=\"+Inf\"", counts.back());
     append_sample(page, name + "_sum", group, "", times.seconds());
-    append_sample(page, name + "_count", group, "", counts.back());  // of the same reading as the buckets
+    append_sample(page, name + "_count", group, "", counts.back());  // Must equal the +Inf bucket.
 }
 
 }  // namespace
@@ -171,16 +173,16 @@ void append_histogram(std::string& page, const std::string& name, std::string_vi
 struct counters::group {
     explicit group(std::string label) : labels(std::move(label)) {}
 
-    void on(const event& happening) noexcept {
+    void on(const event& reported) noexcept {
         using enum event::kind;
-        ++counts[static_cast<std::size_t>(happening.type)];
-        if (happening.type == acquired) {
-            wait.add(happening.elapsed);
-            holds.add(happening.since);
+        ++counts[static_cast<std::size_t>(reported.type)];
+        if (reported.type == acquired) {
+            wait.add(reported.elapsed);
+            holds.add(reported.since);
         }
-        if (happening.type == released) hold.add(happening.elapsed);
-        constexpr std::array ends_of_a_hold{released, release_expired, release_taken, release_unknown, lease_lost};
-        if (std::ranges::count(ends_of_a_hold, happening.type) > 0) holds.remove(happening.since);
+        if (reported.type == released) hold.add(reported.elapsed);
+        constexpr std::array hold_ending_events{released, release_expired, release_taken, release_unknown, lease_lost};
+        if (std::ranges::count(hold_ending_events, reported.type) > 0) holds.remove(reported.since);
     }
 
     [[nodiscard]] std::uint64_t count(event::kind type) const noexcept {
@@ -198,7 +200,7 @@ struct counters::group {
         return oldest == clock::time_point::max() ? 0ns : clock::now() - oldest;
     }
 
-    const std::string labels;  // as Prometheus wants them
+    const std::string labels;  // In the Prometheus text format.
     std::array<std::atomic<std::uint64_t>, kind_count> counts{};
     histogram wait;
     histogram hold;
@@ -210,18 +212,18 @@ counters::counters(std::vector<std::string> groups) : names_(std::move(groups)) 
         if (name.find_first_of("\"\\\n") != std::string::npos || name == "other" ||
             std::ranges::count(names_, name) > 1)
             throw error(errc::invalid_argument,
-                        "each group of metrics needs a name of its own, not \"other\", without quotes, backslashes and "
-                        "new lines");
+                        "metric group names must be unique, must not be \"other\", and must not contain quotes, "
+                        "backslashes or newlines");
         groups_.push_back(std::make_shared<group>(fmt::format("group=\"{}\"", name)));
     }
     groups_.push_back(std::make_shared<group>(names_.empty() ? "" : "group=\"other\""));
 }
 
-void counters::operator()(const event& happening) const noexcept {
-    if (static_cast<std::size_t>(happening.type) >= kind_count) return;
-    const auto is_prefix = [&](const std::string& name) { return happening.key.starts_with(name); };
+void counters::operator()(const event& reported) const noexcept {
+    if (static_cast<std::size_t>(reported.type) >= kind_count) return;
+    const auto is_prefix = [&](const std::string& name) { return reported.key.starts_with(name); };
     const auto index = std::ranges::find_if(names_, is_prefix) - names_.begin();
-    groups_[static_cast<std::size_t>(index)]->on(happening);
+    groups_[static_cast<std::size_t>(index)]->on(reported);
 }
 
 std::uint64_t counters::sum(const auto& number) const noexcept {
@@ -253,28 +255,28 @@ std::string counters::prometheus(std::string_view prefix) const {
     require_metric_name(prefix);
     std::string page;
     const auto family = [&](std::string_view name, std::string_view type, std::string_view help, const auto& append) {
-        const auto whole = fmt::format("{}_{}", prefix, name);
-        fmt::format_to(std::back_inserter(page), "# HELP {0} {2}\n# TYPE {0} {1}\n", whole, type, help);
+        const auto full_name = fmt::format("{}_{}", prefix, name);
+        fmt::format_to(std::back_inserter(page), "# HELP {0} {2}\n# TYPE {0} {1}\n", full_name, type, help);
         for (const auto& each : groups_)
-            append(whole, *each);
+            append(full_name, *each);
     };
-    family("events_total", "counter", "What happened to locks, by kind.", [&](const auto& name, const group& each) {
+    family("events_total", "counter", "Number of lock events, by kind.", [&](const auto& name, const group& each) {
         for (std::size_t i = 0; i < kind_count; ++i) {
             const auto type = static_cast<event::kind>(i);
             append_sample(page, name, each.labels, fmt::format("kind=\"{}\"", to_string(type)), each.count(type));
         }
     });
-    family("waiting", "gauge", "How many callers wait for a lock.",
+    family("waiting", "gauge", "Number of callers waiting for a lock.",
            [&](const auto& name, const group& each) { append_sample(page, name, each.labels, "", each.waiting()); });
-    family("held", "gauge", "How many locks are held.",
+    family("held", "gauge", "Number of locks currently held.",
            [&](const auto& name, const group& each) { append_sample(page, name, each.labels, "", each.holds.size()); });
-    family("longest_hold_seconds", "gauge", "For how long the oldest of them has been held.",
+    family("longest_hold_seconds", "gauge", "Age of the oldest lock currently held.",
            [&](const auto& name, const group& each) {
                append_sample(page, name, each.labels, "", float_seconds{each.longest_hold()}.count());
            });
-    family("wait_seconds", "histogram", "How long callers waited until they got the lock.",
+    family("wait_seconds", "histogram", "Time spent waiting for locks that were acquired.",
            [&](const auto& name, const group& each) { append_histogram(page, name, each.labels, each.wait); });
-    family("hold_seconds", "histogram", "How long released locks had been held.",
+    family("hold_seconds", "histogram", "Time from acquiring a lock to releasing it.",
            [&](const auto& name, const group& each) { append_histogram(page, name, each.labels, each.hold); });
     return page;
 }

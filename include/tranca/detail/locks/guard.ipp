@@ -11,7 +11,7 @@ guard::guard(guard&& other) noexcept { *this = std::move(other); }
 
 guard& guard::operator=(guard&& other) noexcept {
     if (this == &other) return *this;
-    if (drop_share().must_end_lease) lease_->release_if_held();
+    if (drop_share().must_end_lease) lease_->release_on_destruction();
     lease_ = std::move(other.lease_);
     share_.store(other.share_, std::memory_order_relaxed);
     dropped_at_.store(other.dropped_at_, std::memory_order_relaxed);
@@ -20,7 +20,7 @@ guard& guard::operator=(guard&& other) noexcept {
 }
 
 guard::~guard() {
-    if (lease_ && drop_share().must_end_lease) lease_->release_if_held();
+    if (lease_ && drop_share().must_end_lease) lease_->release_on_destruction();
 }
 
 guard::drop_result guard::drop_share() noexcept {
@@ -28,7 +28,7 @@ guard::drop_result guard::drop_share() noexcept {
     if (!lease_->context().is_recursive) return {true};
     auto before = share_state::held;
     const bool is_first_call = share_.compare_exchange_strong(before, share_state::being_dropped);
-    if (!is_first_call) return {before == share_state::last};  // the last guard may repeat a release that has failed
+    if (!is_first_call) return {before == share_state::last};  // The last guard may retry a failed release.
     const bool was_last = !lease_->is_inherited() && lease_->remove_guard();
     if (!was_last) dropped_at_ = clock::now();
     share_ = was_last ? share_state::last : share_state::dropped;
@@ -69,7 +69,7 @@ std::int64_t guard::replicas() const noexcept { return lease_ ? lease_->acquired
 bool guard::extend() { return has_share() && lease_->extend(lease_->context().times.ttl()); }
 
 bool guard::extend(milliseconds ttl) {
-    detail::require_positive(ttl, "the ttl");
+    detail::require_positive(ttl, "ttl");
     return has_share() && lease_->extend(ttl);
 }
 
@@ -80,10 +80,10 @@ release_result guard::release() noexcept {
 
 void guard::release_in_background() noexcept {
     if (is_released() || !drop_share().must_end_lease) return;
-    const auto client = lease_->context().clients.front();  // an event handler may destroy this guard
+    const auto client = lease_->context().clients.front();  // An event handler may destroy this guard.
     lease_->release_in_background();
     const bool process_may_end = client->closing().stop_requested();
-    if (process_may_end && !client->is_silent()) client->drain();
+    if (process_may_end && !client->is_unresponsive()) client->drain();
 }
 
 void guard::abandon() noexcept {
@@ -96,7 +96,7 @@ release_result guard::release_after(milliseconds time) {
 }
 
 std::string guard::hand_off(milliseconds wait) {
-    detail::require_positive(wait, "the wait for an adopter");
+    detail::require_positive(wait, "the time to wait for an adopter");
     if (!lease_) throw lease_lost("cannot hand off an empty guard");
     return lease_->hand_off(wait);
 }

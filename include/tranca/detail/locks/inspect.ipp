@@ -13,25 +13,25 @@ using shared_client = std::shared_ptr<client_state>;
 
 constexpr std::size_t keys_per_request = 1'000;
 
-std::int64_t number_in(std::string_view digits) {
+std::int64_t parse_number(std::string_view digits) {
     std::int64_t value = 0;
     std::from_chars(digits.data(), digits.data() + digits.size(), value);
     return value;
 }
 
-// "<token>-<label>"; anything else is a lock of another program.
-lock_holder holder_of_string(std::string_view value, std::int64_t time_left) {
+// Parses "<owner token>-<label>". Any other value is treated as the opaque token of another lock implementation.
+lock_holder parse_string_holder(std::string_view value, std::int64_t time_left) {
     lock_holder holder{.token = std::string{value}, .entry = std::string{value}};
     if (time_left >= 0) holder.remaining = milliseconds{time_left};
     if (value.size() <= token::size + 1 || value[token::size] != '-') return holder;
     holder.label = label_in(value.substr(token::size + 1));
     holder.token.resize(token::size);
-    holder.since = token::of_text(holder.token).made_at();
+    holder.since = token::from_string(holder.token).created_at();
     return holder;
 }
 
 // The permit numbers follow the label, after a line feed.
-std::vector<std::int64_t> numbers_after(std::string_view label) {
+std::vector<std::int64_t> parse_permit_numbers(std::string_view label) {
     static_cast<void>(take_item(label, "\n"));
     std::vector<std::int64_t> numbers;
     for (auto text = take_item(label, "\n"); !text.empty();)
@@ -42,33 +42,34 @@ std::vector<std::int64_t> numbers_after(std::string_view label) {
 // Only the member for the first permit of a holder has the form "<token>|<role>|<label>".
 void read_permits(const reply_view& received, lock_state& state) {
     const auto members = received[2];
-    if (!received[4].is_nil()) state.limit = number_in(received[4].text());
+    if (!received[4].is_nil()) state.limit = parse_number(received[4].text());
     for (std::size_t i = 0; i + 1 < members.size(); i += 2) {
         auto label = members[i].text();
         const auto owner = take_item(label, "|");
         const auto role = take_item(label, "|");
-        const auto time_left = number_in(members[i + 1].text()) - received[3].integer();
+        const auto time_left = parse_number(members[i + 1].text()) - received[3].integer();
         if (time_left < 0 || owner.size() != token::size || role.empty()) continue;
         const bool is_shared_mutex = role == "r" || role == "w";
         state.type = is_shared_mutex ? lock_state::kind::shared_mutex : lock_state::kind::semaphore;
-        state.holders.push_back({.label = std::string{label_in(label)},
-                                 .remaining = milliseconds{time_left},
-                                 .since = token::of_text(owner).made_at(),
-                                 .mode = role == "r" ? lock_mode::shared : lock_mode::exclusive,
-                                 .permits = is_shared_mutex ? 1 : number_in(role),
-                                 .numbers = role.ends_with('n') ? numbers_after(label) : std::vector<std::int64_t>{},
-                                 .token = std::string{owner},
-                                 .entry = std::string{members[i].text()}});
+        state.holders.push_back(
+            {.label = std::string{label_in(label)},
+             .remaining = milliseconds{time_left},
+             .since = token::from_string(owner).created_at(),
+             .mode = role == "r" ? lock_mode::shared : lock_mode::exclusive,
+             .permits = is_shared_mutex ? 1 : parse_number(role),
+             .numbers = role.ends_with('n') ? parse_permit_numbers(label) : std::vector<std::int64_t>{},
+             .token = std::string{owner},
+             .entry = std::string{members[i].text()}});
     }
 }
 
-// Empty: the key has a type that no lock has.
-std::optional<lock_state> state_in(std::string_view name, const reply_view& received) {
+// Parses the reply of the inspect script. Returns nullopt if the key has a type that no lock uses.
+std::optional<lock_state> parse_lock_state(std::string_view name, const reply_view& received) {
     if (received.size() == 1) return std::nullopt;
     lock_state state{.name = std::string{name}, .waiters = received[1].integer()};
     if (received[0].text() != "string") read_permits(received, state);
     else if (received[2].text() != reserved_for_the_queue)
-        state.holders.push_back(holder_of_string(received[2].text(), received[3].integer()));
+        state.holders.push_back(parse_string_holder(received[2].text(), received[3].integer()));
     for (auto& holder : state.holders)
         holder.key = name;
     return state;
@@ -82,7 +83,8 @@ request query_for(std::string_view name) {
         {name, helper_key(name, "queue"), helper_key(name, "permit-queue"), helper_key(name, "state")});
 }
 
-// Reads all names at the same time, each at its own server. So it also finds a key that has just migrated.
+// Reads all keys concurrently. Each request is routed by its hash slot rather than to the scanned node, so that a key
+// that has just migrated is still found.
 void add_locks(const shared_client& client, std::span<const std::string_view> names,
                std::map<std::string, lock_state>& locks) {
     const auto begun = clock::now();
@@ -91,7 +93,7 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
     for (const auto name : names) {
         const call_options options{.slot = client->slot_of(name),
                                    .is_idempotent = true,
-                                   .repeat_until = deadline_after(client->where().command_timeout),
+                                   .retry_until = deadline_after(client->where().command_timeout),
                                    .allows_long_replies = true};
         calls.push_back(std::make_shared<call>(query_for(name), options));
         calls.back()->add_waker(this_thread.get_waker());
@@ -101,22 +103,22 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
         wait_limit limit{client->where().command_timeout};
         if (!await_call(this_thread, {&client, 1}, *calls[i], limit).get()) throw give_up(*client, *calls[i], begun);
         if (const auto failure = calls[i]->failure()) throw *failure;
-        if (auto state = state_in(names[i], calls[i]->replies().front()); state && state->held())
+        if (auto state = parse_lock_state(names[i], calls[i]->replies().front()); state && state->held())
             locks[std::string{names[i]}] = std::move(*state);
     }
 }
 
-// On a connection of its own, which a proxy without SCAN may close.
+// Uses a dedicated connection, because a proxy that does not support SCAN may close it.
 reply scan_page(const shared_client& client, const std::optional<endpoint::address>& node, request command) try {
     const call_options options{.node = node, .is_idempotent = true, .needs_own_connection = true};
     const auto answered = run_call(client, std::move(command), options, wait_limit::with_connecting(client->where()));
     if (const auto failure = answered->failure()) throw *failure;
     return std::move(answered->replies().front());
 } catch (const error& failure) {
-    throw with_cure_if_unsupported(failure, "without SCAN, inspect() and `tranca show` still read one lock");
+    throw with_hint_if_unsupported(failure, "without SCAN, inspect() and `tranca show` can still read a lock by name");
 }
 
-// `node`: empty unless it is a Cluster. A map, since SCAN may return a key twice.
+// `node` is set only in a Cluster. The results go into a map because SCAN may return a key more than once.
 void scan(const shared_client& client, const std::optional<endpoint::address>& node, std::string_view pattern,
           std::map<std::string, lock_state>& locks) {
     std::string cursor = "0";
@@ -142,8 +144,8 @@ request release_for(const lock_state& lock, const lock_holder& holder, milliseco
 }
 
 lock_state read_key(const shared_client& client, std::string_view key) {
-    auto state = state_in(key, run_idempotent(client, query_for(tranca::key{std::string{key}}.bytes())));
-    if (!state) throw error(errc::wrong_type, "\"" + printable(key) + "\" holds no lock");
+    auto state = parse_lock_state(key, run_idempotent(client, query_for(tranca::key{std::string{key}}.bytes())));
+    if (!state) throw error(errc::wrong_type, "\"" + printable(key) + "\" is not a lock");
     return std::move(*state);
 }
 
@@ -176,7 +178,7 @@ lock_state detail::read_state(const lock_context& lock) {
     }
     std::ranges::stable_sort(state.holders, {},
                              [](const lock_holder& holder) { return holder.remaining.value_or(milliseconds::max()); });
-    // A key without holders does not show its kind.
+    // The kind cannot be inferred from a key without holders, so it is taken from the primitive.
     const auto type = lock.commands_of().type();
     if (type == protocol::kind::shared_mutex) state.type = lock_state::kind::shared_mutex;
     else if (lock.commands_of().has_shared_key()) state.type = lock_state::kind::semaphore;
@@ -187,8 +189,9 @@ bool detail::release_holder(const shared_client& client, const lock_state& lock,
     const bool was_held =
         result_of(run_idempotent(client, release_for(lock, holder, client->options().max_clock_setback))) == 1;
     for (const auto& held : client->queues().holders(holder.key)) {
-        const bool is_quorum = held->context().is_quorum();  // its other servers still have the lock
-        if (!is_quorum && held->owner().text() == holder.token) held->report_lost("an operator has released it");
+        const bool is_quorum = held->context().is_quorum();  // The other masters still have the lock.
+        if (!is_quorum && held->owner().text() == holder.token)
+            held->mark_lost("the lock was force-released by an operator");
     }
     return was_held;
 }
@@ -198,7 +201,7 @@ lock_state inspect(const client& redis, std::string_view key) { return read_key(
 void check_notifications(const endpoint& server) {
     server.validate();
     if (server.servers != endpoint::deployment::single)
-        refuse_argument("{} is not a single server", server.printable());
+        reject_argument("{} is not a single server", server.printable());
     const auto opener = std::make_shared<connector>(server, nullptr);
     const auto channel = fmt::format("tranca:{}", token::generate().text());
     opener->open(address_of(server)).command(request{"SUBSCRIBE", channel});
@@ -213,7 +216,7 @@ std::vector<lock_state> find_locks(const client& redis, std::string_view pattern
     const auto& state = state_of(redis);
     std::map<std::string, lock_state> by_name;
     if (state->is_cluster()) {
-        run_idempotent(state, request{"TIME"});  // any call makes the transport read the slot map
+        run_idempotent(state, request{"TIME"});  // Any request makes the transport load the slot map.
         for (const auto& node : state->transport().servers().masters())
             scan(state, node, pattern, by_name);
     } else {

@@ -14,22 +14,24 @@ namespace {
 
 using detail::this_thread_number;
 
-// std::lock() takes one lock, tries the others, and releases the first if one is taken. Threads that do so in several
-// orders can refuse one another for ever. So a thread that was refused several times pauses after such a release, when
-// it holds nothing. The pause must be long enough for the round trips of another thread.
-struct refusals {
-    unsigned in_a_row = 0;
+// std::lock() takes one lock, tries the others, and releases the first if one is busy. Threads that do so in different
+// orders can livelock. After several failed attempts, a thread therefore backs off following that release, when it
+// holds nothing. The delay must be long enough for another thread to complete its round trips.
+struct try_lock_history {
+    unsigned consecutive_failures = 0;
     bool last_try_failed = false;
-    clock::duration round_trip{};  // of the last try
+    clock::duration round_trip{};  // The duration of the last attempt.
 };
-thread_local refusals refused;
-constexpr unsigned usual_refusals = 3;
+thread_local try_lock_history recent_tries;
+constexpr unsigned failures_before_backoff = 3;
 
-void pause_after_refusals() {
-    if (!std::exchange(refused.last_try_failed, false) || refused.in_a_row <= usual_refusals) return;
-    const auto unit = std::clamp<clock::duration>(2 * refused.round_trip, milliseconds{1}, milliseconds{50});
-    const auto most = unit * (1U << std::min(refused.in_a_row - usual_refusals, 6U));
-    std::this_thread::sleep_for(clock::now().time_since_epoch() % most);  // as good as random
+void back_off_if_livelocked() {
+    if (!std::exchange(recent_tries.last_try_failed, false) ||
+        recent_tries.consecutive_failures <= failures_before_backoff)
+        return;
+    const auto unit = std::clamp<clock::duration>(2 * recent_tries.round_trip, milliseconds{1}, milliseconds{50});
+    const auto max_delay = unit * (1U << std::min(recent_tries.consecutive_failures - failures_before_backoff, 6U));
+    std::this_thread::sleep_for(clock::now().time_since_epoch() % max_delay);  // The clock provides the jitter.
 }
 
 }  // namespace
@@ -37,15 +39,15 @@ void pause_after_refusals() {
 bool lockable::try_lock() {
     const auto begun = clock::now();
     const bool is_locked = keep(exclusive_.try_acquire(), mode::exclusive);
-    refused = {.in_a_row = is_locked ? 0 : refused.in_a_row + 1,
-               .last_try_failed = !is_locked,
-               .round_trip = clock::now() - begun};
+    recent_tries = {.consecutive_failures = is_locked ? 0 : recent_tries.consecutive_failures + 1,
+                    .last_try_failed = !is_locked,
+                    .round_trip = clock::now() - begun};
     return is_locked;
 }
 
 const acquirable& lockable::readers() const {
     if (!shared_)
-        detail::refuse_argument("cannot lock \"{}\" for reading: the lockable was not made from a shared_mutex",
+        detail::reject_argument("cannot lock \"{}\" for reading: the lockable was not made from a shared_mutex",
                                 exclusive_.main_key().printable());
     return *shared_;
 }
@@ -76,7 +78,7 @@ guard lockable::take(mode how) noexcept {
 
 void lockable::release(mode how) noexcept {
     static_cast<void>(take(how));  // The guard releases here, after which the next owner may destroy *this.
-    pause_after_refusals();
+    back_off_if_livelocked();
 }
 
 std::stop_token lockable::lost() const noexcept {

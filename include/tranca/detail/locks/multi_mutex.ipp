@@ -1,6 +1,6 @@
-// A multi_mutex takes the mutexes of its names in their sorted order. While it waits for one, it keeps only those
-// before it. So multi_mutexes never deadlock with each other. They could with a caller who holds one name and waits
-// for another, so the names are kept only for a limited time, which doubles with each new start.
+// A multi_mutex acquires its keys in sorted order, and while it waits for one it keeps only the earlier ones, so two
+// multi_mutexes cannot deadlock. A deadlock is still possible with a caller that holds one of the keys as a plain mutex
+// and waits for another. To break it, an attempt keeps its keys for a limited time, which doubles on every restart.
 
 #include <tranca/multi_mutex.hpp>
 
@@ -27,7 +27,7 @@ std::int64_t read_confirmation(const lock_context&, call& answered) {
     return answered.replies().front().type() == reply_view::kind::text ? 1 : 0;
 }
 
-// One pass over the names, with fresh tokens.
+// One attempt to acquire all keys, with fresh owner tokens.
 class multi_attempt {
 public:
     multi_attempt(wait_context& requester, const lock_context& lock, clock::time_point deadline, wait_limit& limit)
@@ -38,14 +38,15 @@ public:
     multi_attempt(const multi_attempt&) = delete;
     ~multi_attempt() { release_kept(); }
 
-    // False: a name was taken until the deadline, or for longer than the others may be kept. Throws error.
+    // Returns false if a key stayed busy until the deadline or for longer than `keep_time`, if a kept key was lost, or
+    // if the requester was stopped. Throws error.
     task<bool> take_all(clock::duration keep_time) {
         auto keep_until = clock::time_point::max();
         bool has_waited = false;
         while (next() < lock_.key_count()) {
-            const bool is_refused = co_await try_remaining();
+            const bool is_busy = co_await try_remaining();
             if (next() == lock_.key_count()) break;
-            if (is_refused && clock::now() >= deadline_) co_return false;
+            if (is_busy && clock::now() >= deadline_) co_return false;
             if (next() > 0) keep_until = std::min(keep_until, clock::now() + keep_time);
             const bool is_granted = co_await wait_for_next(std::min(deadline_, keep_until));
             if (!is_granted) co_return false;
@@ -57,14 +58,14 @@ public:
 
     [[nodiscard]] holding&& take_result() noexcept { return std::move(kept_); }
 
-    // Releases what it has kept. True: the server has confirmed that.
+    // Releases the keys acquired so far, and returns whether the server has confirmed that.
     task<bool> give_up() {
         release_kept();
         return await_releases(requester_, lock_.clients, releases_, limit_.end());
     }
 
 private:
-    // The index of the first name that is not kept.
+    // Returns the index of the first key that is not yet held.
     [[nodiscard]] std::size_t next() const noexcept { return kept_.keys.size(); }
 
     [[nodiscard]] const mutex_protocol& commands_of(std::size_t index) const noexcept {
@@ -79,7 +80,7 @@ private:
     void release(std::size_t index, const token& owner, bool acquire_may_arrive_late) noexcept {
         auto sent = release_in_background(lock_, index, owner);
         if (acquire_may_arrive_late) repeat_release(lock_, index, owner, sent);
-        if (releases_.size() == releases_.capacity()) releases_.clear();  // so that this never allocates
+        if (releases_.size() == releases_.capacity()) releases_.clear();  // Keeps push_back() from allocating.
         releases_.push_back(std::move(sent));
     }
 
@@ -88,8 +89,8 @@ private:
             release(next() - 1, kept_.keys.back().owner, kept_.acquire_may_arrive_late);
     }
 
-    // Tries all remaining names in one write. Keeps those before the first that is not granted, and gives the later
-    // ones back. True: that name was refused. Throws its error, unless a retry may help.
+    // Tries all remaining keys in one pipeline, keeps them up to the first that is not granted, and releases the later
+    // ones. Returns true if that key was busy. If its request failed, the error is thrown unless a retry may help.
     task<bool> try_remaining() {
         for (std::size_t index = next(); index < lock_.key_count(); ++index)
             if (!is_server_checked(lock_, index)) co_await check_server(requester_, lock_, index, limit_);
@@ -99,11 +100,11 @@ private:
         const auto owner = token::generate();
         broadcast calls;
         calls.reserve(lock_.key_count() - first);
-        const scope_exit give_back{[&] { give_back_unkept(calls, first, owner); }};
-        const bool is_plain = lock_.has_plain_fences && allows_plain_fences(lock_, 0);
+        const scope_exit cleanup{[&] { release_surplus(calls, first, owner); }};
+        const bool is_plain = lock_.uses_fast_path_fencing && allows_plain_fences(lock_, 0);
         for (std::size_t index = first; index < lock_.key_count(); ++index) {
-            auto attempt = is_plain ? commands_of(index).acquire_plainly(owner) : commands_of(index).acquire(owner, {});
-            if (is_plain) attempt.add("GET", lock_.name(index));  // unlike SET NX, it fails for a key of another type
+            auto attempt = is_plain ? commands_of(index).acquire_fast(owner) : commands_of(index).acquire(owner, {});
+            if (is_plain) attempt.add("GET", lock_.name(index));  // Unlike SET NX, GET fails for a key of another type.
             calls.push_back(start_call(requester_, lock_, index, std::move(attempt)));
         }
         for (const auto& sent : calls) {
@@ -115,13 +116,13 @@ private:
             }
             const auto result = commands_of(next()).read(sent->replies());
             const auto* const success = std::get_if<grant>(&result);
-            if (success == nullptr) co_return std::holds_alternative<refusal>(result) && !sent->has_overtaken();
+            if (success == nullptr) co_return std::holds_alternative<busy_reply>(result) && !sent->has_overtaken();
             keep(owner, success->fence, offset.lease_time_of(sent->sent_at()));
         }
         co_return false;
     }
 
-    void give_back_unkept(const broadcast& calls, std::size_t first, const token& owner) noexcept {
+    void release_surplus(const broadcast& calls, std::size_t first, const token& owner) noexcept {
         for (std::size_t index = next(); index < first + calls.size(); ++index) {
             auto& sent = *calls[index - first];
             sent.cancel();
@@ -131,7 +132,8 @@ private:
 
     task<bool> wait_for_next(clock::time_point until) {
         const std::function<void()> renew = [this] { renew_kept(); };
-        driver one_key{requester_, lock_, next(), token::generate(), limit_, {.deadline = until, .before_ask = &renew}};
+        driver one_key{requester_,        lock_,  next(),
+                       token::generate(), limit_, {.deadline = until, .before_request = &renew}};
         const bool is_granted = co_await one_key.run();
         if (!is_granted) co_return false;
         keep(one_key.owner(), one_key.result().fence, one_key.lease_start());
@@ -178,7 +180,7 @@ private:
     wait_limit& limit_;
     clock::time_point renewed_at_ = clock::now();
     holding kept_{};
-    broadcast releases_;  // the latest ones
+    broadcast releases_;  // The most recent releases, which give_up() waits for.
 };
 
 class multi_lock final : public single_master_lock {
@@ -189,7 +191,7 @@ private:
     task<std::optional<holding>> acquire_keys(wait_context& requester, clock::time_point deadline) const override {
         auto limit = wait_limit::of_acquire(context(), deadline);
         wait_retries retries{context(), deadline};
-        // Random, so that two callers who block each other do not give up at the same time.
+        // The jitter keeps two callers that block each other from giving up at the same time.
         auto keep_time = std::chrono::floor<clock::duration>(first_keep_time * (1 + token::generate().jitter()));
         while (!requester.is_stopped()) {
             multi_attempt attempt{requester, context(), deadline, limit};
@@ -221,9 +223,9 @@ std::shared_ptr<const lock> make_multi(const client& redis, const Names& names, 
     for (const auto& name : names)
         keys.emplace(main_key_for(options.prefix, name).bytes());
     if (keys.empty() || keys.size() > max_names)
-        refuse_argument("a lock needs from 1 to {} names, not {}", max_names, keys.size());
+        reject_argument("a lock needs from 1 to {} names, not {}", max_names, keys.size());
     lock_context context{{state_of(redis)}, {}, lease_times{options.lease}, options.replicas, options.prefix.size()};
-    context.has_plain_fences = options.fairness == fairness::bounded;  // a plain SET may overtake the queue
+    context.uses_fast_path_fencing = options.fairness == fairness::bounded;  // A plain SET may overtake the queue.
     for (const auto& name : keys)
         context.commands.push_back(std::make_shared<mutex_protocol>(key{name}, context.times.ttl(),
                                                                     checked_label(options.label),

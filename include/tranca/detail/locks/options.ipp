@@ -10,9 +10,9 @@
 namespace tranca::inline v2::detail {
 
 const std::string& checked_label(const std::string& label) {
-    if (label_in(label) != label) throw error(errc::invalid_argument, "label: it must not have a line feed");
+    if (label_in(label) != label) throw error(errc::invalid_argument, "label: must not contain a line feed");
     if (label.size() <= 200) return label;
-    throw error(errc::invalid_argument, "label: at most 200 bytes, not " + std::to_string(label.size()));
+    throw error(errc::invalid_argument, "label: must be at most 200 bytes, not " + std::to_string(label.size()));
 }
 
 struct default_label {
@@ -24,18 +24,17 @@ struct default_label {
 };
 
 const std::string& label_or_default(const std::string& label) {
-    static const auto* const own = new per_process<default_label>;  // never destroyed: static guards use it
+    static const auto* const own = new per_process<default_label>;  // Leaked, because static guards use it at exit.
     return label.empty() ? own->get().text : label;
 }
 
 void require_replicas(const replicas& wanted, milliseconds ttl) {
     constexpr std::int64_t max_replicas = 1'000;
     if (wanted.count < 0 || wanted.count > max_replicas)
-        refuse_argument("replicas: count must be from 0 to {}, not {}", max_replicas, wanted.count);
+        reject_argument("replicas: count must be from 0 to {}, not {}", max_replicas, wanted.count);
     require_positive(wanted.within, "replicas: within");
     if (is_wanted(wanted) && wanted.within >= ttl)
-        refuse_argument("replicas: within ({} ms) must be less than the ttl ({} ms)", wanted.within.count(),
-                        ttl.count());
+        reject_argument("replicas: within ({} ms) must be less than ttl ({} ms)", wanted.within.count(), ttl.count());
 }
 
 lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
@@ -43,9 +42,9 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     if (options.margin) {
         require_not_negative(*options.margin, "margin");
         const auto certain = ttl_ > precision ? ttl_ - precision : ttl_;
-        // In milliseconds first: a huge margin overflows in the finer unit of drift.
+        // The first comparison is in milliseconds, because a huge margin would overflow the finer unit of drift().
         if (*options.margin >= options.ttl || *options.margin >= certain - drift())
-            refuse_argument("margin ({} ms) must be less than ttl ({} ms) less 1 ms and a thousandth of it",
+            reject_argument("margin ({} ms) must be less than ttl ({} ms) minus 1 ms and 0.1% for clock drift",
                             options.margin->count(), options.ttl.count());
     }
     margin_ = options.margin ? clock::duration{*options.margin} : clock::duration{options.ttl} / 10;
@@ -56,13 +55,13 @@ lease_times::lease_times(const lease_options& options) : ttl_(options.ttl) {
     const auto usable = options.ttl - std::chrono::ceil<milliseconds>(margin_);
     if (renew_every_ == milliseconds::zero() || renew_every_ < usable) return;
     if (options.renew_every)
-        refuse_argument("renew_every ({} ms) must be less than ttl - margin ({} ms)", renew_every_.count(),
+        reject_argument("renew_every ({} ms) must be less than ttl - margin ({} ms)", renew_every_.count(),
                         usable.count());
-    renew_every_ = usable / 2;  // the default would come too late
+    renew_every_ = usable / 2;  // With this margin, the default interval would outlast the lease.
 }
 
 error lease_times::late_grant(clock::duration took) const {
-    return {errc::timeout, fmt::format("too little of the ttl of {} ms was left when the reply came, after {} ms",
+    return {errc::timeout, fmt::format("too little of the {} ms TTL was left when the reply arrived after {} ms",
                                        ttl_.count(), ceil_milliseconds(took).count())};
 }
 

@@ -34,17 +34,17 @@ std::string identity_of(const endpoint& where) {
     return fmt::format("{}:{}", is_loopback ? "localhost" : where.host, where.port);
 }
 
-// Adds the drift to the margin.
+// Returns the lease times with the allowance for clock drift added to the safety margin.
 lease_times times_of(const quorum_options& options) {
     auto lease = options.lease;
-    static_cast<void>(lease_times{lease});  // first, so that errors show the user's own values
+    static_cast<void>(lease_times{lease});  // Validates first, so that errors show the user's own values.
     const auto drift = options.drift.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 100) + 2ms);
     require_not_negative(drift, "drift");
     if (drift == 0ms) return lease_times{lease};
     const auto margin = lease.margin.value_or(ceil_milliseconds(clock::duration{lease.ttl} / 10));
     if (drift >= lease.ttl || margin + drift >= lease.ttl)
-        refuse_argument("drift ({} ms) and margin ({} ms) leave nothing of ttl ({} ms)", drift.count(), margin.count(),
-                        lease.ttl.count());
+        reject_argument("drift ({} ms) plus margin ({} ms) must be less than ttl ({} ms)", drift.count(),
+                        margin.count(), lease.ttl.count());
     lease.margin = margin + drift;
     return lease_times{lease};
 }
@@ -58,16 +58,17 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
     for (const client& master : masters) {
         if (master.where().servers != endpoint::deployment::single)
             throw error(errc::invalid_argument,
-                        "a master of a quorum is one server, not one that Sentinel chooses, nor a Cluster");
+                        "each master of a quorum must be a standalone server, not a Sentinel or Cluster deployment");
         auto identity = identity_of(master.where());
         if (std::ranges::find(identities, identity) != identities.end())
-            throw error(errc::invalid_argument, master.where().printable() + ": the same master twice in a quorum");
+            throw error(errc::invalid_argument,
+                        master.where().printable() + ": the same master appears twice in the quorum");
         identities.push_back(std::move(identity));
         context.clients.push_back(state_of(master));
     }
     context.time_limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
     require_positive(context.time_limit, "time_limit");
-    // Without the fences of a mutex: a quorum proposes its own.
+    // The mutex scripts issue no fencing tokens here, because the client proposes one token to all masters.
     context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),
                                                                 checked_label(options.label), 0ms, true));
     const bool has_fences = options.fencing == fencing::on;

@@ -14,7 +14,7 @@ constexpr std::int64_t largest_limit = std::int64_t{1} << 31;
 constexpr std::int64_t largest_weight = 1'000;
 
 void require_limit(std::int64_t limit) {
-    if (limit <= 0 || limit > largest_limit) refuse_argument("limit: must be from 1 to 2^31, not {}", limit);
+    if (limit <= 0 || limit > largest_limit) reject_argument("limit: must be from 1 to 2^31, not {}", limit);
 }
 
 const permit_protocol& commands_of(const acquirable& primitive) {
@@ -42,8 +42,8 @@ semaphore::semaphore(const client& redis, std::string_view name, std::int64_t li
     : acquirable(make_semaphore(redis, name, limit, options)) {}
 
 semaphore semaphore::weighted(std::int64_t count) const {
-    const auto most = std::min(limit(), largest_weight);
-    if (count <= 0 || count > most) refuse_argument("weight: must be from 1 to {}, not {}", most, count);
+    const auto max_count = std::min(limit(), largest_weight);
+    if (count <= 0 || count > max_count) reject_argument("weight: must be from 1 to {}, not {}", max_count, count);
     auto rules = commands_of(*this).rules();
     rules.weight = count;
     auto context = detail::lock_of(*this)->context();

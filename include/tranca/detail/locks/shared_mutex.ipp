@@ -23,7 +23,7 @@ lock_context context_for(const client& redis, std::string_view name, const share
     return context;
 }
 
-// The writers' side, which also owns the other two roles.
+// The exclusive side of a shared_mutex. It also owns the shared side and the context for upgrades.
 class shared_mutex_lock final : public single_key_lock {
 public:
     shared_mutex_lock(const client& redis, std::string_view name, const shared_options& options)
@@ -43,16 +43,18 @@ void require_guard_of(const lock_context& lock, const lease& held) {
     const auto& of_guard = held.context();
     if (&of_guard.client() != &lock.client() || of_guard.name() != lock.name() ||
         of_guard.times.ttl() != lock.times.ttl())
-        refuse_argument("the guard is not of the lock \"{}\", or has another ttl", lock.name().printable());
+        reject_argument("the guard does not belong to the lock \"{}\", or has a different TTL",
+                        lock.name().printable());
 }
 
-// Returns the writer's fencing token, 0 if another upgrade waits, or nothing if readers remain or on a stop.
+// Returns the writer's fencing token, or 0 if another upgrade is already waiting. Returns nullopt if other readers
+// remain at the deadline or the wait is stopped.
 std::optional<std::uint64_t> request_upgrade(blocking_context& this_thread, const lock_context& lock, lease& holder,
                                              clock::time_point deadline) {
     auto limit = wait_limit::of_acquire(lock, deadline);
     driver upgrade{this_thread, lock, 0, holder.owner(), limit, {.deadline = deadline, .use = token_use::upgrade}};
     const scope_exit after_giving_up{[&] {
-        if (upgrade.is_release_in_doubt()) holder.forbid_upgrade();  // that release is a downgrade
+        if (upgrade.is_release_in_doubt()) holder.forbid_upgrade();  // That release could undo a later upgrade.
     }};
     return upgrade.run().get() ? std::optional{upgrade.result().fence} : std::nullopt;
 }
@@ -68,7 +70,8 @@ upgrade_result upgrade_reader(blocking_context& this_thread, const shared_mutex&
         const auto fence = request_upgrade(this_thread, lock, holder, deadline);
         if (!fence) return upgrade_result::busy;
         if (*fence == 0) break;
-        const scope_exit after_renewals{[&] { holder.may_have_ttl(lock.times.ttl()); }};  // WAIT follows a renewal.
+        const scope_exit after_renewals{
+            [&] { holder.record_possible_ttl(lock.times.ttl()); }};  // WAIT follows a renewal.
         try {
             if (is_wanted(lock.replicas))
                 static_cast<void>(replicate_grant(this_thread, lock, {&writer, 1}, lease_now(), deadline).get());
@@ -98,7 +101,7 @@ bool shared_mutex::downgrade(guard& held) const {
     require_guard_of(lock, *holder);
     const wait_limit limit{lock.command_timeout(), holder->valid_until()};
     const call_options options{
-        .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .repeat_until = limit.end()};
+        .slot = lock.client().slot_of(lock.name().bytes()), .is_idempotent = true, .retry_until = limit.end()};
     std::optional<std::uint64_t> fence;
     holder->before_downgrade();
     try {
@@ -109,10 +112,10 @@ bool shared_mutex::downgrade(guard& held) const {
         fence = read_downgrade(answered->replies().front());
     } catch (const error& failure) {
         if (failure.in_doubt()) holder->forbid_upgrade();
-        throw lock.cannot("downgrade", failure);
+        throw lock.wrap_error("downgrade", failure);
     }
     if (fence) holder->set_fence(*fence);
-    else holder->report_lost("the lease had ended on the server");
+    else holder->mark_lost("the lease had ended on the server");
     return holder->held();
 }
 
@@ -133,8 +136,8 @@ upgrade_result shared_mutex::try_upgrade_until(guard& held, clock::time_point de
         if (result == upgrade_result::busy) require_open(lock);
         if (holder->held()) return result;
     } catch (const error& failure) {
-        if (failure.reason() != errc::lease_lost) throw lock.cannot("upgrade", failure);
-        holder->report_lost("the lease had ended on the server");
+        if (failure.reason() != errc::lease_lost) throw lock.wrap_error("upgrade", failure);
+        holder->mark_lost("the lease had ended on the server");
     }
     return upgrade_result::lost;
 }

@@ -8,14 +8,14 @@
 
 namespace tranca::testing::inline v2 {
 
-// What a fake lock and its leases share.
+// The in-memory stand-in for Redis, shared by a fake lock and its leases.
 struct fake_lock::memory final : detail::lease_backend {
     mutable std::mutex mutex;
     state now = state::working;
     std::uint64_t fence = 0;
     std::weak_ptr<detail::lease> holder;
 
-    static error silence() { return {errc::timeout, "no reply from the fake server", effect::in_doubt}; }
+    static error timeout_error() { return {errc::timeout, "no reply from the fake server", effect::in_doubt}; }
 
     detail::broadcast send(detail::wait_context&, const detail::lock_context&, const detail::call_options&,
                            const request_maker&) const override {
@@ -25,13 +25,13 @@ struct fake_lock::memory final : detail::lease_backend {
     detail::task<detail::lock_result> await(detail::wait_context&, const detail::lock_context&,
                                             const detail::broadcast&, detail::wait_limit) const override {
         const std::lock_guard guard{mutex};
-        if (now == state::silent) co_return detail::lock_result{.failure = silence(), .was_in_doubt = true};
+        if (now == state::silent) co_return detail::lock_result{.failure = timeout_error(), .was_in_doubt = true};
         co_return detail::lock_result{.value = now == state::taken ? -1 : 1};
     }
 
     std::optional<lock_state> inspect() const override {
         const std::lock_guard guard{mutex};
-        if (now == state::silent) throw silence();
+        if (now == state::silent) throw timeout_error();
         const auto held = holder.lock();
         lock_state result{.name = "fake"};
         if (now == state::taken || (held && held->held())) result.holders.push_back({.label = "fake", .key = "fake"});
@@ -45,7 +45,7 @@ struct fake_lock::memory final : detail::lease_backend {
             now = next;
             loser = std::exchange(holder, {}).lock();
         }
-        if (loser) loser->report_lost(why);  // with nothing locked: a listener may use the lock
+        if (loser) loser->mark_lost(why);  // Outside the mutex, because a callback may use the lock.
     }
 };
 
@@ -72,7 +72,7 @@ public:
 private:
     std::shared_ptr<detail::lease> try_once() const {
         const std::lock_guard guard{memory_->mutex};
-        if (memory_->now == state::silent) throw memory::silence();
+        if (memory_->now == state::silent) throw memory::timeout_error();
         const auto other = memory_->holder.lock();
         if (memory_->now == state::taken || (other && other->held())) return nullptr;
         auto held =
@@ -100,7 +100,7 @@ void fake_lock::expire() const { memory_->lose(state::working, "the key was gone
 
 temporary_redis::temporary_redis(const std::string& program) : owner_(detail::os::process_id()) {
     directory_ = detail::os::make_private_directory((std::filesystem::temp_directory_path() / "tranca-").string());
-    if (directory_.empty()) throw std::runtime_error{"cannot make a temporary directory for a Unix socket"};
+    if (directory_.empty()) throw std::runtime_error{"cannot create a temporary directory for a Unix socket"};
     pid_ = detail::os::start_child({program, "--port", "0", "--unixsocket", (directory_ / "redis.sock").string(),
                                     "--dir", directory_.string(), "--save", "", "--appendonly", "no"});
     constexpr milliseconds limit{10'000};
@@ -122,7 +122,7 @@ temporary_redis::~temporary_redis() { end(); }
 std::string temporary_redis::url() const { return "unix://" + (directory_ / "redis.sock").string(); }
 
 void temporary_redis::end() noexcept {
-    if (detail::os::process_id() != owner_) return;  // a copy in a child after fork()
+    if (detail::os::process_id() != owner_) return;  // A forked child must not stop its parent's server.
     if (pid_ > 0) detail::os::kill_child(pid_);
     std::error_code ignored;
     std::filesystem::remove_all(directory_, ignored);

@@ -1,12 +1,12 @@
 #pragma once
 
-// One request on its way to a server, and its result.
+// A call tracks one request through the transport, including its retries, and holds its result.
 //
 //     auto ping = std::make_shared<call>(request{"PING"}, call_options{}, waker);
 //     transport.send(ping);
 //     if (ping->is_done()) use(ping->replies());
 //
-// The sender and the transport share it. The sender may stop waiting at any time.
+// The sender and the transport share ownership, so that the sender can stop waiting at any time.
 
 #include <cassert>
 #include <mutex>
@@ -20,31 +20,32 @@
 namespace tranca::inline v2::detail {
 
 struct call_options {
-    unsigned slot = 0;                        ///< The hash slot of its keys. Only a Cluster uses it.
-    std::optional<endpoint::address> node{};  ///< Sends it to this server, whatever the slot.
+    unsigned slot = 0;                        ///< The hash slot of the keys. Only used with Cluster.
+    std::optional<endpoint::address> node{};  ///< Sends the call to this server, regardless of the slot.
 
-    /// If its slot has another server by now, it ends unwritten with errc::moved. Redirects are still followed.
+    /// If the slot now belongs to a different server, the call fails with errc::moved without being written. Redirects
+    /// are still followed.
     std::optional<endpoint::address> expected_server{};
 
-    /// May it be executed twice? Then it is repeated after any temporary failure, until `repeat_until`.
-    /// Otherwise it is repeated only while a Cluster refuses it with TRYAGAIN or CLUSTERDOWN.
+    /// An idempotent call is retried after any temporary failure, until `retry_until`. Other calls are retried only
+    /// after TRYAGAIN or CLUSTERDOWN, which prove that they were not executed.
     bool is_idempotent = false;
-    clock::time_point repeat_until = clock::time_point::min();
+    clock::time_point retry_until = clock::time_point::min();
 
-    /// How long the server may stay silent before the connection counts as dead. Empty: command_timeout.
-    std::optional<milliseconds> time_limit{};
+    /// How long the server may stay silent before the connection is considered dead. Defaults to command_timeout.
+    std::optional<milliseconds> timeout{};
 
-    /// If its reply says that the hand-over is unfinished, a copy is sent in the background; see is_unfinished().
+    /// A release is sent again in the background if its reply reports an unfinished handover. See is_unfinished().
     bool is_release = false;
 
-    /// For a renewal or release, which has no effect on a server that lacks its owner token. It does not wait for
-    /// discovery, but is repeated on a confirmed route if the reply is "not held". See topology/route_table.hpp.
+    /// Set for renewals and releases, which have no effect on a server that lacks their owner token. Such a call does
+    /// not wait for discovery, but is retried on a confirmed route if the reply is "not held". See route_table.hpp.
     bool allows_unconfirmed_route = false;
 
-    bool is_urgent = false;             ///< It goes before the requests that are not yet written.
-    bool is_retry = false;              ///< It may wait for the next regular attempt to connect.
-    bool needs_own_connection = false;  ///< It may block its connection.
-    bool allows_long_replies = false;   ///< Up to 1 GB instead of 4 MB, which no reply to a lock's command reaches.
+    bool is_urgent = false;             ///< The call goes ahead of those that have not been written yet.
+    bool is_retry = false;              ///< The call does not shorten the reconnect backoff.
+    bool needs_own_connection = false;  ///< The call may block, so it gets a dedicated connection.
+    bool allows_long_replies = false;   ///< Raises the reply size limit from 4 MB to 1 GB.
 };
 
 class call {
@@ -55,37 +56,36 @@ public:
         replies_.reserve(commands_.size());
     }
 
-    std::shared_ptr<call> next_in_list{};  ///< For the transport.
+    std::shared_ptr<call> next_in_list{};  ///< The intrusive link for call_list.
 
-    /// Only before it is sent.
+    // These setters may only be used before the call is sent.
     void set_slot(unsigned slot) noexcept { options_.slot = slot; }
     void set_max_stale_wait(milliseconds time) noexcept { max_stale_wait_ = time; }  ///< See route_request.
 
-    // For the sender. Thread-safe.
+    // The sender may use the following functions at any time, from any thread.
 
-    /// Also wakes `to_wake` when the call is done.
+    /// Registers an additional waker. Does nothing if the call is already done.
     void add_waker(std::weak_ptr<waker> to_wake);
     [[nodiscard]] bool is_done() const noexcept { return (state_ & done) != 0; }
 
-    /// From now on it is neither written nor repeated.
-    void cancel() noexcept { state_ |= cancelled; }
-    [[nodiscard]] bool is_cancelled() const noexcept { return (state_ & cancelled) != 0; }
+    /// Prevents any further write or retry. An attempt that is already in flight may still be executed.
+    void cancel() noexcept { state_ |= canceled; }
+    [[nodiscard]] bool is_canceled() const noexcept { return (state_ & canceled) != 0; }
 
-    /// Was it written at least once?
     [[nodiscard]] bool was_written() const noexcept { return (state_ & written) != 0; }
 
-    /// May the server have executed it without a reply, or still execute it?
+    /// Returns whether the server may have executed the call, or may still do so, although no reply has arrived.
     [[nodiscard]] bool is_in_doubt() const noexcept { return (state_ & (in_flight | lost_reply)) != 0; }
 
-    /// Has a connection failed while it was in flight? Then it may arrive after later requests.
+    /// Returns whether an attempt failed while in flight, in which case it may reach the server after later requests.
     [[nodiscard]] bool has_lost_reply() const noexcept { return (state_ & lost_reply) != 0; }
 
-    /// Why its last attempt failed: a transport error, or the first error reply. Empty: none has failed.
+    /// Returns the transport error or first error reply of the last attempt, if that attempt failed.
     [[nodiscard]] std::optional<error> failure() const noexcept;
 
-    // For the sender, once it is done.
+    // The sender may use the following functions once the call is done.
 
-    /// One for each command; none after a transport error.
+    /// Returns one reply per command, or none after a transport error.
     [[nodiscard]] std::span<reply> replies() noexcept {
         assert(is_done());
         return replies_;
@@ -93,7 +93,7 @@ public:
     [[nodiscard]] clock::time_point sent_at() const noexcept { return sent_at_; }
     [[nodiscard]] const endpoint::address& server() const noexcept { return *server_; }
 
-    /// It was executed before an earlier request, which had to be sent again.
+    /// Returns whether the call was executed ahead of an earlier request that had to be resent.
     [[nodiscard]] bool has_overtaken() const noexcept { return has_overtaken_; }
 
 private:
@@ -101,7 +101,7 @@ private:
     friend class transport;
 
     // The bits of state_.
-    static constexpr unsigned written = 1, in_flight = 2, lost_reply = 4, cancelled = 8, has_wakers = 16, done = 32;
+    static constexpr unsigned written = 1, in_flight = 2, lost_reply = 4, canceled = 8, has_wakers = 16, done = 32;
 
     [[nodiscard]] bool begin_write(clock::time_point now) noexcept;
     void set_failure(const std::optional<error>& failure) noexcept;
@@ -110,27 +110,27 @@ private:
     [[nodiscard]] std::optional<clock::time_point> next_attempt(errc reason, clock::time_point now) noexcept;
     void finish() noexcept;
 
-    // Only the thread that polls the transport uses these, until the call is done.
+    // Until the call is done, only the poller accesses these members.
     request commands_;
     call_options options_;
     const std::weak_ptr<waker> sender_;
     std::vector<reply> replies_;
     std::shared_ptr<const endpoint::address> server_;
-    std::optional<redirect> redirect_;  // where the next attempt goes
+    std::optional<redirect> redirect_;  // Where the next attempt goes.
     clock::time_point sent_at_{};
-    clock::time_point repeat_at_{};
-    std::size_t key_hash_ = 0;  // of its first key, while it is delayed
+    clock::time_point retry_at_{};
+    std::size_t key_hash_ = 0;  // The hash of the first key, set while the call waits for a retry.
     unsigned failures_ = 0;
     unsigned redirects_ = 0;
     std::optional<clock::time_point> awaits_route_since_;
     milliseconds max_stale_wait_ = milliseconds::max();
     bool is_route_unconfirmed_ = false;
-    bool was_rerouted_ = false;  // after its server was unreachable
+    bool was_rerouted_ = false;  // A call is rerouted once if its server is unreachable.
     bool has_overtaken_ = false;
 
     std::atomic<unsigned> state_ = 0;
 
-    mutable std::mutex mutex_;  // guards the next two until the call is done; only the poller changes the second
+    mutable std::mutex mutex_;  // Guards the members below until the call is done. Only the poller sets failure_.
     std::vector<std::weak_ptr<waker>> wakers_;
     std::optional<error> failure_;
 };

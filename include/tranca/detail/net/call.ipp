@@ -17,19 +17,20 @@ std::optional<error> call::failure() const noexcept {
     return failure_;
 }
 
-// False: it was cancelled. It is one atomic step, so that a sender that cancels learns whether it was written.
+// Marks the call as in flight, or returns false if it was canceled. The check and the update are one atomic step, so
+// that a sender that cancels can tell whether the call was written.
 bool call::begin_write(clock::time_point now) noexcept {
     assert(!is_done());
     auto state = state_.load();
     do {
-        if ((state & cancelled) != 0) return false;
+        if ((state & canceled) != 0) return false;
     } while (!state_.compare_exchange_weak(state, state | written | in_flight));
     replies_.clear();
     sent_at_ = now;
     return true;
 }
 
-// Records how an attempt has ended.
+// Records the outcome of an attempt, which is std::nullopt for success.
 void call::set_failure(const std::optional<error>& failure) noexcept {
     if (failure && failure->in_doubt()) state_ |= lost_reply;
     if (failure || failure_) {
@@ -39,14 +40,15 @@ void call::set_failure(const std::optional<error>& failure) noexcept {
     state_ &= ~in_flight;
 }
 
-// Has the server refused EVALSHA itself, for a lack of the command or of the right?
+// Returns whether the server rejected EVALSHA itself, because it is unsupported or denied by an ACL.
 bool call::lacks_evalsha() const {
     const auto& first = replies_.front();
-    return script::starts_with_evalsha(commands_) && first.is_error() && is_final(reason_in(first)) &&
+    return script::starts_with_evalsha(commands_) && first.is_error() && is_permanent(reason_in(first)) &&
            contains_words(first.text(), "evalsha");
 }
 
-// Looks at replies of which some are errors. True: send it again, with the text of its script or to another node.
+// Handles NOSCRIPT and redirects. Returns true if the call should be resent, with the script's source or to another
+// node. A partly executed call is never redirected, because some of its commands would run twice.
 bool call::prepare_resend(bool follows_redirects) {
     if ((reason_in(replies_.front()) == errc::no_script || lacks_evalsha()) && script::starts_with_evalsha(commands_)) {
         commands_ = script::with_text(commands_);
@@ -54,22 +56,23 @@ bool call::prepare_resend(bool follows_redirects) {
     }
     const auto has_redirect = [](const reply& received) { return is_redirect(reason_in(received)); };
     const auto redirected = std::ranges::find_if(replies_, has_redirect);
-    const bool has_run_in_part = !is_transaction(commands_) && !std::ranges::all_of(replies_, has_redirect);
-    if (redirected == replies_.end() || has_run_in_part || !follows_redirects || options_.node) return false;
+    const bool is_partly_executed = !is_transaction(commands_) && !std::ranges::all_of(replies_, has_redirect);
+    if (redirected == replies_.end() || is_partly_executed || !follows_redirects || options_.node) return false;
     redirect_ = parse_redirect(redirected->text(), *server_);
     return redirect_ && redirects_++ < max_redirects;
 }
 
-// When to repeat it after a failure. Empty: never.
+// Returns when to retry after a failure, or nothing to give up.
 std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_point now) noexcept {
     const bool has_bad_redirect = !replies_.empty() && is_redirect(reason_in(replies_.front()));
-    const bool was_refused_by_cluster =
+    const bool was_rejected_by_cluster =
         (reason == errc::try_again || reason == errc::cluster_down) && !has_bad_redirect && !is_in_doubt();
-    if (is_cancelled() || is_final(reason) || !(options_.is_idempotent || was_refused_by_cluster)) return std::nullopt;
+    if (is_canceled() || is_permanent(reason) || !(options_.is_idempotent || was_rejected_by_cluster))
+        return std::nullopt;
     redirects_ = 0;
     if (failures_++ == 0 && may_be_stale(reason)) return now;
-    repeat_at_ = now + retry_delay(reason, failures_ / 4);  // the delay doubles after every four failures
-    return repeat_at_ < options_.repeat_until ? std::optional{repeat_at_} : std::nullopt;
+    retry_at_ = now + retry_delay(reason, failures_ / 4);  // The delay doubles every four failures.
+    return retry_at_ < options_.retry_until ? std::optional{retry_at_} : std::nullopt;
 }
 
 void call::finish() noexcept {

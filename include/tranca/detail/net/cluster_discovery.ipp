@@ -19,7 +19,7 @@ cluster_answer read_cluster_answer(std::span<const reply> replies, const discove
                     (is_standalone ? "it is not a Cluster node: " : "") + printable(slots.text(), 500));
     }
     auto map = slot_map::read(slots, node.name);
-    if (map.empty()) throw error(errc::cluster_down, "it knows no hash slots");
+    if (map.empty()) throw error(errc::cluster_down, "it reports no assigned hash slots");
     // An ACL may deny CLUSTER INFO.
     return {std::move(map), info.type() == reply_view::kind::text && contains_words(info.text(), "cluster_state:fail")};
 }

@@ -1,18 +1,18 @@
 #pragma once
 
-// One connection to one Redis server: a stream, and the reply parser of hiredis.
+// A connection to one Redis server, which combines a stream with the hiredis reply parser.
 //
 //     connection redis{endpoint::parse("redis://localhost")};
 //     auto value = redis.command(request{"GET", "a"});
 //     auto both = redis.round_trip(request{"GET", "a"}.add("GET", "b"));
 //
-// The sockets are ours, since hiredis 0.14 has no TLS and no time limit for a whole call.
+// The library manages its own sockets because hiredis 0.14 has neither TLS nor a deadline for a whole round trip.
 //
-// Every call ends within its time limit, even if signals arrive or the server hangs, closes, or sends garbage. After a
-// transport error or a timeout round_trip() cannot be used again, so a late reply is never taken for the next one.
-// The process gets no SIGPIPE. In a child after fork() round_trip() throws errc::forked, and nothing is sent.
-// If a firewall or load balancer drops the connection, a request fails with connection_lost before its time is over,
-// and an idle connection within 15 seconds. It does not reconnect: `pipeline` does. Not thread-safe.
+// Blocking functions meet their deadline even if signals arrive or the server hangs or sends garbage. After a transport
+// error or timeout, round_trip() keeps failing, so that a late reply is never mistaken for that of the next command.
+// In a forked child it throws errc::forked without sending anything.
+//
+// A connection is not thread-safe, and leaves reconnecting to `pipeline`.
 
 #include <vector>
 
@@ -23,73 +23,74 @@ struct redisReader;
 
 namespace tranca::inline v2::detail {
 
-/// Turns bytes into replies. No I/O.
+/// An incremental RESP parser.
 class reply_parser {
 public:
     reply_parser();
     void feed(std::string_view bytes);
 
-    /// Empty: more bytes are needed. Skips RESP3 messages, which belong to no command. Throws errc::protocol.
+    /// Returns the next reply, or nothing if more bytes are needed. Skips RESP3 push messages. Throws errc::protocol.
     [[nodiscard]] std::optional<reply> next();
     [[nodiscard]] bool has_bytes() const noexcept;
     [[nodiscard]] std::size_t unfinished_bytes() const noexcept { return unfinished_; }
 
 private:
     std::unique_ptr<redisReader, void (*)(redisReader*)> reader_;
-    std::size_t unfinished_ = 0;  // fed since the last reply
+    std::size_t unfinished_ = 0;  // The number of bytes fed since the last complete reply.
 };
 
-/// Decodes exactly one reply. Throws errc::protocol. No I/O.
+/// Parses a buffer that contains exactly one reply. Throws errc::protocol otherwise.
 [[nodiscard]] reply parse_reply(std::string_view bytes);
 
-/// What a server must be. With Sentinel a known master may have become a replica.
+/// The role that a new connection requires of its server. With Sentinel, a known master may have become a replica.
 enum class server_role { any, master };
 
-/// In bytes. No reply to a lock's command comes near the second.
-inline constexpr std::size_t longest_reply = 1U << 30, longest_lock_reply = 4U << 20;
+/// Reply size limits in bytes, for the application's commands and for the library's own.
+inline constexpr std::size_t max_reply_size = 1U << 30, max_lock_reply_size = 4U << 20;
 
 /// A connected, authenticated socket that speaks the Redis protocol.
 class connection {
 public:
-    /// Looks the host up, connects, starts TLS, and sends AUTH, SELECT and CLIENT SETNAME as the endpoint asks. For a
-    /// master it also sends ROLE, if the account may. Ends after connect_timeout, and by `until`. Throws connect_failed
-    /// (also if it is no master), tls_failed, authentication, or the server's error reply. Never in doubt.
+    /// Resolves the host, connects, starts TLS, and sends AUTH, SELECT and CLIENT SETNAME as configured. If a master is
+    /// expected, ROLE verifies that unless an ACL denies it. Gives up after connect_timeout or at `until`.
+    /// @throws error with connect_failed (also for a replica), tls_failed, authentication, or the server's error reply.
+    ///         The error is never in doubt.
     explicit connection(const endpoint& where, server_role expected = server_role::any,
                         clock::time_point until = clock::time_point::max());
 
-    // Blocking, for handshakes and for the search for servers. `deadline`: by default command_timeout from now.
+    // The blocking interface, for handshakes and discovery. The deadline defaults to command_timeout from now.
 
-    /// Sends commands in one write, and returns as many replies, also error replies. One round trip.
+    /// Pipelines the commands and returns one reply for each, including error replies.
     /// Throws timeout, connection_lost or protocol.
     [[nodiscard]] std::vector<reply> round_trip(const request& commands,
                                                 std::optional<clock::time_point> deadline = {});
 
-    /// The same for one command. Throws an error reply, too.
+    /// Like round_trip() for a single command, but throws if the reply is an error.
     reply command(const request& command, std::optional<clock::time_point> deadline = {});
 
-    // Without blocking, for a pipeline or a subscription. After an exception, close the connection.
+    // The non-blocking interface, for pipelines and subscriptions. After an exception, the connection must be closed.
 
-    /// Adds commands to what flush() sends.
+    /// Appends commands to the output buffer.
     void queue(const request& commands);
 
-    /// Sends what the socket takes. True: nothing is left.
+    /// Writes as much as the socket accepts, and returns whether the output buffer is now empty.
     [[nodiscard]] bool flush() { return stream_->flush(); }
     [[nodiscard]] bool has_unsent() const noexcept { return stream_->has_unsent(); }
 
-    /// Reads a part of what has arrived, for next_reply(). False: nothing had arrived.
+    /// Feeds one read from the socket to the parser. Returns false if no data was available.
     bool read_available() { return read(clock::time_point::min()); }
     [[nodiscard]] std::optional<reply> next_reply() { return parser_.next(); }
 
-    /// Throws errc::protocol if more bytes than these have arrived for the next reply.
+    /// Throws errc::protocol if the incomplete next reply already exceeds this size.
     void require_reply_below(std::size_t bytes) const;
 
-    /// For an idle connection: has it failed, has the server closed it, or has it sent something? Does not wait.
+    /// Returns whether an idle connection is unusable because it has failed, was closed, or has unexpected input.
     [[nodiscard]] bool is_stale() const noexcept;
 
     [[nodiscard]] int descriptor() const noexcept { return stream_->descriptor(); }
     [[nodiscard]] const endpoint& where() const noexcept { return *where_; }
 
-    /// When to open another one, because its credentials expire.
+    /// When to replace this connection because its credentials are about to expire.
     clock::time_point replace_at = clock::time_point::max();
 
 private:
@@ -97,19 +98,19 @@ private:
     [[nodiscard]] reply await_reply(clock::time_point deadline);
     void read_last_reply(std::vector<reply>& replies);
 
-    std::unique_ptr<const endpoint> where_;  // a pointer, so that a connection is cheap to move
+    std::unique_ptr<const endpoint> where_;  // On the heap, so that a connection is cheap to move.
     std::unique_ptr<stream> stream_;
-    std::vector<char> buffer_ = std::vector<char>(32 * 1'024);  // the caller may run on a small stack
+    std::vector<char> buffer_ = std::vector<char>(32 * 1'024);  // On the heap, because the stack may be small.
     reply_parser parser_;
-    bool is_broken_ = false;  // further replies cannot be trusted
+    bool is_broken_ = false;  // Replies can no longer be matched to commands.
 };
 
 [[nodiscard]] inline endpoint::address address_of(const endpoint& where) { return {where.host, where.port}; }
 
-/// What to add to the text of an error if the server has never sent a reply. Pure.
-[[nodiscard]] std::string_view cure_for_no_reply(const endpoint& where, errc reason) noexcept;
+/// Returns a hint to append to the error message if the server has never replied.
+[[nodiscard]] std::string_view hint_for_no_reply(const endpoint& where, errc reason) noexcept;
 
-/// The first error reply, also one inside the reply to EXEC, with its command and key in the text. No I/O.
+/// Returns the first error reply, including those nested in an EXEC reply. The message names the command and its key.
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
                                                   const endpoint& where);
 

@@ -9,7 +9,6 @@ namespace tranca::inline v2::detail {
 
 namespace {
 
-// Commands that set a connection up; sent again on every new one.
 request handshake(const endpoint& where) {
     request commands;
     if (!where.password.empty() && where.user.empty()) commands.add("AUTH", where.password);
@@ -18,20 +17,21 @@ request handshake(const endpoint& where) {
     return commands;
 }
 
-// Redis does not say which command of a script it lacks. The streams of the fences are the only unusual ones.
-std::string_view cure_for(std::string_view error_text) {
+// Redis does not name the unknown command in a script. The only unusual ones are the stream commands that issue
+// fencing tokens.
+std::string_view hint_for(std::string_view error_text) {
     const bool lacks_command = contains_words(error_text, "command called from");
     return lacks_command ? "; if the server has no streams, fencing::off avoids them" : "";
 }
 
 error error_of(const reply_view& received, const request& commands, std::size_t index, const endpoint& where) {
-    // The server repeats arguments in some error texts, and one of them may be a password or a token.
+    // Some error messages echo the arguments, which may include a password or an owner token.
     const auto text = received.text().substr(0, received.text().find(", with args beginning with"));
     const auto reason = classify_error_reply(text);
     const auto operation = commands.describe(index);
-    // A proxy may have passed the command on before its server failed.
+    // A proxy may have forwarded the command before its backend failed.
     const bool may_have_run = reason == errc::unavailable || text.find(script_aborted_by_migration) != text.npos;
-    return {reason, fmt::format("{} on {}: {}{}", operation, where.printable(), printable(text, 500), cure_for(text)),
+    return {reason, fmt::format("{} on {}: {}{}", operation, where.printable(), printable(text, 500), hint_for(text)),
             may_have_run ? effect::in_doubt : effect::none};
 }
 
@@ -43,14 +43,14 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
     stream_ = where.kind == endpoint::transport::tls ? open_tls_stream(where, deadline)
                                                      : std::make_unique<stream>(where, deadline);
     auto commands = handshake(where);
-    const auto required = commands.size();  // NOPERM is ignored for the commands added below
+    const auto required = commands.size();  // NOPERM is ignored for the commands added below.
     if (!where.client_name.empty()) commands.add("CLIENT", "SETNAME", where.client_name);
     if (expected == server_role::master) commands.add("ROLE");
     std::vector<reply> replies;
     try {
         replies = round_trip(commands, deadline);
     } catch (const error& failure) {
-        throw error(failure.reason(), failure.text() + std::string{cure_for_no_reply(where, failure.reason())});
+        throw error(failure.reason(), failure.text() + std::string{hint_for_no_reply(where, failure.reason())});
     }
     for (std::size_t i = 0; i < replies.size(); ++i)
         if (replies[i].is_error() && (i < required || reason_in(replies[i]) != errc::no_permission))
@@ -59,7 +59,7 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
     const auto role = replies.back()[0].text();
     if (role != "master")
         throw error(errc::connect_failed,
-                    fmt::format("{} is no master but a {}", where.printable(), printable(role, 20)));
+                    fmt::format("{} is not a master (its role is {})", where.printable(), printable(role, 20)));
 }
 
 std::vector<reply> connection::round_trip(const request& commands, std::optional<clock::time_point> deadline) {
@@ -67,8 +67,8 @@ std::vector<reply> connection::round_trip(const request& commands, std::optional
     if (commands.size() == 0) return replies;
     if (stream_->inherited())
         throw error(errc::forked, commands.describe() + ": the connection belongs to the parent process");
-    if (std::exchange(is_broken_, true))  // stays set if anything throws
-        throw error(errc::connection_lost, commands.describe() + ": the connection failed before");
+    if (std::exchange(is_broken_, true))  // The flag stays set if anything below throws.
+        throw error(errc::connection_lost, commands.describe() + ": the connection has already failed");
     const auto until = deadline.value_or(deadline_after(where_->command_timeout));
     try {
         queue(commands);
@@ -76,7 +76,7 @@ std::vector<reply> connection::round_trip(const request& commands, std::optional
         while (replies.size() < commands.size())
             replies.push_back(await_reply(until));
     } catch (const error& failure) {
-        // A server that refuses the connection sends one error, such as "max number of clients reached", and closes.
+        // A server that rejects a client sends one error, such as "max number of clients reached", and disconnects.
         if (replies.empty() && failure.reason() == errc::connection_lost) read_last_reply(replies);
         if (replies.size() == 1 && replies[0].is_error() && failure.reason() == errc::connection_lost)
             throw error_of(replies[0], commands, 0, *where_);
@@ -95,11 +95,11 @@ reply connection::command(const request& command, std::optional<clock::time_poin
 }
 
 reply connection::await_reply(clock::time_point deadline) {
-    for (bool is_over = false;; read(deadline)) {
+    for (bool timed_out = false;; read(deadline)) {
         if (auto received = parser_.next()) return std::move(*received);
-        require_reply_below(longest_reply / 16);  // the slot map of a large Cluster is the longest
-        if (is_over) throw error(errc::timeout, "no reply in time");
-        is_over = clock::now() >= deadline;  // reads once more; a server may never stop sending
+        require_reply_below(max_reply_size / 16);  // This leaves room for the slot map of a large Cluster.
+        if (timed_out) throw error(errc::timeout, "no reply in time");
+        timed_out = clock::now() >= deadline;  // Allow only one more read, since a server may never stop sending.
     }
 }
 
@@ -108,7 +108,7 @@ void connection::read_last_reply(std::vector<reply>& replies) try {
     read_available();
     if (auto received = parser_.next()) replies.push_back(std::move(*received));
 } catch (const error&) {
-    // There is none.
+    // The caller reports the original failure instead.
 }
 
 void connection::queue(const request& commands) { stream_->queue(commands.bytes()); }
@@ -127,12 +127,12 @@ bool connection::is_stale() const noexcept {
     return is_broken_ || stream_->inherited() || parser_.has_bytes() || stream_->readable_or_closed();
 }
 
-std::string_view cure_for_no_reply(const endpoint& where, errc reason) noexcept {
+std::string_view hint_for_no_reply(const endpoint& where, errc reason) noexcept {
     const bool may_expect_tls = reason == errc::connection_lost || reason == errc::protocol;
     return may_expect_tls && where.kind == endpoint::transport::tcp ? " (if the port expects TLS, use rediss://)" : "";
 }
 
-// A command that is refused inside MULTI says why. EXEC then only says that it gave up.
+// Top-level errors come first because a command rejected inside MULTI gives the cause, while EXEC only says EXECABORT.
 std::optional<error> first_error_in(std::span<const reply> replies, const request& commands, const endpoint& where) {
     for (std::size_t i = 0; i < replies.size(); ++i)
         if (replies[i].is_error()) return error_of(replies[i], commands, i, where);

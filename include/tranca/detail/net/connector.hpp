@@ -2,11 +2,11 @@
 
 // Opens the connections of a client, each with the credentials that are valid at that time.
 //
-// Credentials may change: by client_options::credentials, or by endpoint::password_file. Both are asked for each new
-// connection, on a thread of their own. If they are slow or fail, the last credentials are tried first. So a broken
-// connection is replaced in time for the renewals of held locks.
+// Rotating credentials come from client_options::credentials or endpoint::password_file, and are fetched on a separate
+// thread for each new connection. If the fetch is slow or fails, the previous credentials are tried first, so that a
+// broken connection is replaced in time to renew the held locks.
 //
-// Thread-safe. open() blocks: neither a caller nor the I/O thread calls it.
+// The class is thread-safe. Opening a connection blocks, so it must be done on a background thread.
 
 #include <condition_variable>
 #include <mutex>
@@ -23,10 +23,10 @@ public:
     connector(endpoint where, std::function<credentials()> source);
 
     /// Connects to a master, and sets connection::replace_at if the credentials expire.
-    /// @throws error as connection's constructor, and errc::connect_failed for a node of another Cluster.
+    /// @throws error like the constructor of connection, or with errc::connect_failed for a node of another Cluster.
     [[nodiscard]] connection open(const endpoint::address& server, server_role role = server_role::any);
 
-    /// The same for a connection that replaces an open one. It waits for new credentials, however long that takes.
+    /// Like open(), but waits for fresh credentials without falling back, since the old connection still works.
     [[nodiscard]] connection open_replacement(const endpoint::address& server, server_role role = server_role::any);
 
     /// Connects to a sentinel or node for discovery, which checks its identity itself.
@@ -51,16 +51,16 @@ private:
                                        clock::time_point until);
 
     const endpoint where_;
-    const std::function<credentials()> source_;  // empty: those of the endpoint never change
-    std::atomic<bool> was_accepted_ = false;     // a server has accepted some credentials of the source
+    const std::function<credentials()> source_;  // Null if the credentials are static.
+    std::atomic<bool> was_accepted_ = false;     // A server has accepted credentials from source_ before.
 
-    std::mutex mutex_;  // guards all below
+    std::mutex mutex_;  // Guards the members below.
     std::condition_variable fetched_;
     std::shared_ptr<const topology> topology_;
     bool is_fetching_ = false;
     std::uint64_t completed_fetches_ = 0;
     std::optional<credentials> latest_;
-    std::optional<error> failure_;  // of the last fetch
+    std::optional<error> failure_;  // Set if the last fetch failed.
 };
 
 }  // namespace tranca::inline v2::detail

@@ -10,14 +10,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// After this time a new connection tries the last credentials instead.
+// If a fetch takes longer than this, a new connection tries the previous credentials instead.
 constexpr milliseconds source_timeout{100};
 
-// A source that has given no usable credentials after this time makes the attempt to connect fail.
-constexpr milliseconds longest_fetch{30'000};
+// A connection attempt fails if it has no usable credentials after this time.
+constexpr milliseconds max_fetch_time{30'000};
 
-// A source may return the same credentials until shortly before they expire.
-constexpr milliseconds shortest_connection_life{250};
+// Limits the reconnect rate, because a provider may return the same credentials until shortly before they expire.
+constexpr milliseconds min_connection_lifetime{250};
 
 credentials read_password_file(const endpoint& where) {
     std::ifstream file{where.password_file};
@@ -25,7 +25,7 @@ credentials read_password_file(const endpoint& where) {
     std::getline(file, password);
     if (password.ends_with('\r')) password.pop_back();
     if (password.empty())
-        throw std::runtime_error{"no password can be read from " + printable(where.password_file, 200)};
+        throw std::runtime_error{"cannot read a password from " + printable(where.password_file, 200)};
     return {.user = where.user, .password = std::move(password)};
 }
 
@@ -34,13 +34,13 @@ std::function<credentials()> source_for(const endpoint& where, std::function<cre
     return std::bind_front(read_password_file, where);
 }
 
-// After three quarters of the time that is left.
+// A connection is replaced after three quarters of the remaining lifetime of its credentials.
 clock::time_point replacement_time(const credentials& login) {
     if (!login.expires_at) return clock::time_point::max();
-    using wide_seconds = std::chrono::duration<double>;  // so that no difference can overflow
+    using wide_seconds = std::chrono::duration<double>;  // Floating point avoids overflow in the subtraction.
     const auto now = std::chrono::system_clock::now();
     const auto left = wide_seconds{login.expires_at->time_since_epoch()} - wide_seconds{now.time_since_epoch()};
-    return deadline_after(left.count() > 0 ? std::max(ceil_milliseconds(left * 0.75), shortest_connection_life) : 5s);
+    return deadline_after(left.count() > 0 ? std::max(ceil_milliseconds(left * 0.75), min_connection_lifetime) : 5s);
 }
 
 // Another Cluster would accept every command, so a node must prove that it belongs to this one. Its slot map decides
@@ -99,7 +99,7 @@ connection connector::open_master(const endpoint::address& server,
         return redis;
     } catch (const error& failure) {
         if (!known->resolved) throw not_in_doubt(failure);
-        throw error(failure.reason(), where_.printable() + ": " + failure.text());  // The text has only the IP address.
+        throw error(failure.reason(), where_.printable() + ": " + failure.text());  // Adds the DNS name.
     }
 }
 
@@ -114,16 +114,16 @@ connection connector::open_at(const endpoint& target, server_role role, clock::t
         }
     }
     try {
-        return open_with(await_fetch(fetch, std::min(until, deadline_after(longest_fetch))), target, role, until);
+        return open_with(await_fetch(fetch, std::min(until, deadline_after(max_fetch_time))), target, role, until);
     } catch (const error& failure) {
-        // During a rotation the server and the source may disagree for a moment. That must not end a wait.
+        // During a rotation, the server and the provider may briefly disagree, so the error must be retryable.
         if (failure.reason() == errc::authentication && was_accepted_)
             throw error(errc::connect_failed, failure.what());
         throw;
     }
 }
 
-// Returns the number of the fetch to wait for. Connections that are opened at the same time share one.
+// Returns the sequence number of the fetch to wait for. Concurrent connection attempts share one fetch.
 std::uint64_t connector::start_fetch() {
     const std::lock_guard lock{mutex_};
     if (!is_fetching_) start_thread([self = shared_from_this()] { self->run_fetch(); }).detach();
@@ -133,7 +133,7 @@ std::uint64_t connector::start_fetch() {
 
 // Describes the exception that client_options::credentials has just thrown.
 static error credentials_error(const endpoint& where, errc reason) noexcept try {
-    return {reason, fmt::format("asking for the credentials of {}: {}", where.printable(), current_error().text())};
+    return {reason, fmt::format("fetching the credentials for {}: {}", where.printable(), current_error().text())};
 } catch (const std::bad_alloc&) {
     return no_memory();
 }
@@ -154,7 +154,7 @@ void connector::run_fetch() noexcept {
     fetched_.notify_all();
 }
 
-// Empty: there are new credentials, or no earlier ones.
+// Waits briefly for the fetch. If it is slow or fails, returns the previous credentials, if any.
 std::optional<credentials> connector::fallback_credentials(std::uint64_t fetch) {
     std::unique_lock lock{mutex_};
     const bool is_done = fetched_.wait_for(lock, source_timeout, [&] { return completed_fetches_ >= fetch; });
@@ -163,11 +163,11 @@ std::optional<credentials> connector::fallback_credentials(std::uint64_t fetch) 
 
 credentials connector::await_fetch(std::uint64_t fetch, clock::time_point until) {
     std::unique_lock lock{mutex_};
-    until = std::min(until, deadline_after(24h));  // max() may overflow in a wait
+    until = std::min(until, deadline_after(24h));  // time_point::max() could overflow in wait_until().
     while (!fetched_.wait_until(lock, next_cancellation_check(until), [&] { return completed_fetches_ >= fetch; }))
         if (clock::now() >= until)
             throw error(errc::connect_failed,
-                        fmt::format("the credentials of {} did not come in time", where_.printable()));
+                        fmt::format("timed out fetching the credentials for {}", where_.printable()));
     if (failure_) throw *failure_;
     return *latest_;
 }

@@ -35,14 +35,14 @@ constexpr std::array<url_scheme, 8> schemes{{
     {"rediss-cluster", transport::tls, deployment::cluster},
 }};
 
-// Never quotes the URL: any part of it may belong to a password that was not encoded.
-[[noreturn]] void refuse_url(std::string_view reason) {
-    throw error(errc::invalid_url, fmt::format("the Redis URL cannot be read: {}", reason));
+// The message never quotes the URL, because any part of it may belong to a password that was not percent-encoded.
+[[noreturn]] void reject_url(std::string_view reason) {
+    throw error(errc::invalid_url, fmt::format("invalid Redis URL: {}", reason));
 }
 
-[[noreturn]] void refuse_member(std::string_view text) { detail::refuse_argument("endpoint: {}", text); }
+[[noreturn]] void reject_endpoint(std::string_view text) { detail::reject_argument("endpoint: {}", text); }
 
-std::string decoded(std::string_view text, std::string_view part) {
+std::string percent_decode(std::string_view text, std::string_view part) {
     std::string result;
     for (std::size_t i = 0; i < text.size(); ++i) {
         unsigned value = static_cast<unsigned char>(text[i]);
@@ -50,7 +50,7 @@ std::string decoded(std::string_view text, std::string_view part) {
             const auto digits = text.substr(i + 1, 2);
             const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
             if (failure != std::errc{} || end != digits.data() + 2)
-                refuse_url(fmt::format("a % in the {} is not followed by two hexadecimal digits", part));
+                reject_url(fmt::format("a % in the {} is not followed by two hexadecimal digits", part));
             i += 2;
         }
         result += static_cast<char>(value);
@@ -63,42 +63,42 @@ milliseconds duration_with_unit(std::string_view text, std::string_view option) 
     const auto unit = text.substr(digits.size());
     const auto number = parse_integer<std::int64_t>(digits);
     if (!number || (unit != "ms" && unit != "s"))
-        refuse_url(fmt::format("{} must be a number with its unit, as in 500ms or 2s", option));
-    if (*number > detail::longest_duration.count()) refuse_url(fmt::format("{} is too long", option));
+        reject_url(fmt::format("{} must be a number with its unit, as in 500ms or 2s", option));
+    if (*number > detail::longest_duration.count()) reject_url(fmt::format("{} is too long", option));
     return unit == "s" ? milliseconds{std::chrono::seconds{*number}} : milliseconds{*number};
 }
 
 int database_number(std::string_view text) {
     const auto number = parse_integer<int>(text);
-    if (!number || *number < 0) refuse_url("the database is not a number from 0 on");
+    if (!number || *number < 0) reject_url("the database must be a non-negative integer");
     return *number;
 }
 
 bool yes_or_no(std::string_view text, std::string_view option) {
-    if (text != "yes" && text != "no") refuse_url(fmt::format("{} must be yes or no", option));
+    if (text != "yes" && text != "no") reject_url(fmt::format("{} must be yes or no", option));
     return text == "yes";
 }
 
-// With or without a zone, as in fe80::1%eth0.
+// Accepts an optional zone ID, as in fe80::1%eth0.
 bool is_ipv6(const std::string& text) { return detail::os::is_ipv6_address(text.substr(0, text.find('%'))); }
 
-endpoint::address address_in(std::string_view text, std::uint16_t usual_port) {
-    endpoint::address server{.port = usual_port};
+endpoint::address address_in(std::string_view text, std::uint16_t default_port) {
+    endpoint::address server{.port = default_port};
     if (text.starts_with('[')) {
         text.remove_prefix(1);
-        server.host = decoded(take_until(text, "]"), "host");
-        if (text.empty()) refuse_url("the [ of an IPv6 address is not closed");
-        if (!server.host.empty() && !is_ipv6(server.host)) refuse_url("what stands in [ ] is not an IPv6 address");
+        server.host = percent_decode(take_until(text, "]"), "host");
+        if (text.empty()) reject_url("the [ of an IPv6 address is not closed");
+        if (!server.host.empty() && !is_ipv6(server.host)) reject_url("the host in [ ] is not an IPv6 address");
         text.remove_prefix(1);
-        if (!text.empty() && !text.starts_with(':')) refuse_url("something other than a port follows the ]");
+        if (!text.empty() && !text.starts_with(':')) reject_url("something other than a port follows the ]");
     } else {
-        server.host = decoded(take_until(text, ":"), "host");
-        if (text.find(':', 1) != std::string_view::npos) refuse_url("an IPv6 address must stand in [ ]");
+        server.host = percent_decode(take_until(text, ":"), "host");
+        if (text.find(':', 1) != std::string_view::npos) reject_url("an IPv6 address must be enclosed in [ ]");
     }
-    if (server.host.empty()) refuse_url("there is no host");
+    if (server.host.empty()) reject_url("the host is missing");
     if (text.empty()) return server;
     const auto port = parse_integer<std::uint16_t>(text.substr(1));
-    if (!port || *port == 0) refuse_url("the port is not a number from 1 to 65535");
+    if (!port || *port == 0) reject_url("the port is not a number from 1 to 65535");
     server.port = *port;
     return server;
 }
@@ -107,10 +107,10 @@ void apply_address_map(endpoint& target, std::string_view entries) {
     while (!entries.empty()) {
         auto entry = take_item(entries, ",");
         if (entry.find('=') == std::string_view::npos)
-            refuse_url("address_map needs entries such as 10.0.0.1:6379=localhost:7000");
+            reject_url("address_map needs entries such as 10.0.0.1:6379=localhost:7000");
         const auto announced = address_in(take_item(entry, "="), 0);
         if (!target.address_map.emplace(announced, address_in(entry, 0)).second)
-            refuse_url("address_map has two entries for one address");
+            reject_url("address_map has two entries for one address");
     }
 }
 
@@ -124,7 +124,7 @@ endpoint::address translate(const std::map<endpoint::address, endpoint::address>
 
 void apply_option(endpoint& target, std::string_view name, const std::string& value) {
     const auto tls = [&]() -> tls_options& {
-        if (target.kind != transport::tls) refuse_url(fmt::format("the option {} needs rediss://", name));
+        if (target.kind != transport::tls) reject_url(fmt::format("the option {} needs rediss://", name));
         return target.tls;
     };
     if (name == "db") target.database = database_number(value);
@@ -144,76 +144,78 @@ void apply_option(endpoint& target, std::string_view name, const std::string& va
     else if (name == "address_map") apply_address_map(target, value);
     else if (name == "sentinel_timeout") target.sentinel_timeout = duration_with_unit(value, name);
     else if (name == "check_every") target.check_every = duration_with_unit(value == "0" ? "0ms" : value, name);
-    else refuse_url(fmt::format("there is no option \"{}\"; endpoint.hpp lists them", detail::printable(name, 30)));
+    else
+        reject_url(fmt::format("unknown option \"{}\"; see endpoint.hpp for the supported options",
+                               detail::printable(name, 30)));
     if (name.starts_with("sentinel_") && target.servers != deployment::sentinel)
-        refuse_url(fmt::format("the option {} needs redis-sentinel://", name));
+        reject_url(fmt::format("the option {} needs redis-sentinel://", name));
 }
 
 void apply_query(endpoint& target, std::string_view query) {
     while (!query.empty()) {
         auto item = take_item(query, "&");
         if (item.empty()) continue;
-        if (item.find('=') == std::string_view::npos) refuse_url("an option has no value (name=value)");
+        if (item.find('=') == std::string_view::npos) reject_url("an option has no value (name=value)");
         const auto name = take_item(item, "=");
-        apply_option(target, name, decoded(item, "options"));
+        apply_option(target, name, percent_decode(item, "options"));
     }
 }
 
-void apply_account(endpoint& target, std::string_view account) {
-    target.user = decoded(take_item(account, ":"), "user");
-    target.password = decoded(account, "password");
+void apply_userinfo(endpoint& target, std::string_view userinfo) {
+    target.user = percent_decode(take_item(userinfo, ":"), "user");
+    target.password = percent_decode(userinfo, "password");
 }
 
 void apply_hosts(endpoint& target, std::string_view hosts) {
-    const std::uint16_t usual_port = target.servers == deployment::sentinel ? 26379 : 6379;
+    const std::uint16_t default_port = target.servers == deployment::sentinel ? 26379 : 6379;
     for (auto commas = std::ranges::count(hosts, ','); commas >= 0; --commas)
-        target.seeds.push_back(address_in(take_item(hosts, ","), usual_port));
+        target.seeds.push_back(address_in(take_item(hosts, ","), default_port));
     if (target.servers != deployment::single) target.host.clear();
     else if (target.seeds.size() == 1) target = target.at(target.seeds.front());
-    else refuse_url("several hosts need redis-sentinel:// or redis-cluster://");
+    else reject_url("several hosts need redis-sentinel:// or redis-cluster://");
 }
 
 void apply_path(endpoint& target, std::string_view path) {
     if (target.kind == transport::unix_socket) {
-        target.path = decoded(path, "path");
+        target.path = percent_decode(path, "path");
         return;
     }
     if (target.servers == deployment::sentinel && !path.empty()) {
         path.remove_prefix(1);
-        target.master_name = decoded(take_until(path, "/"), "name of the master");
+        target.master_name = percent_decode(take_until(path, "/"), "name of the master");
     }
     if (path.size() > 1) target.database = database_number(path.substr(1));
 }
 
-bool has_control_or_blank(std::string_view text) {
+bool has_control_or_space(std::string_view text) {
     return std::any_of(text.begin(), text.end(), [](char c) { return c <= ' ' || c > '~'; });
 }
 
-// C functions stop at a NUL byte: they would check another name, or read another file.
+// C APIs truncate a string at a NUL byte, so they would verify the wrong name or read the wrong file.
 void require_no_nul(std::string_view text, std::string_view what) {
-    if (text.find('\0') != std::string_view::npos) refuse_member(fmt::format("{} holds a NUL byte", what));
+    if (text.find('\0') != std::string_view::npos) reject_endpoint(fmt::format("{} contains a NUL byte", what));
 }
 
-void require_account(const std::string& user, const std::string& password) {
+void require_credentials(const std::string& user, const std::string& password) {
     require_no_nul(user, "the user");
-    if (!user.empty() && password.empty()) refuse_member("there is a user but no password");
+    if (!user.empty() && password.empty()) reject_endpoint("there is a user but no password");
 }
 
 void require_host(const std::string& host) {
     const bool is_name = host.find_first_of("/@[]:?#") == std::string::npos;
-    if (host.empty() || has_control_or_blank(host) || !(is_name || is_ipv6(host)))
-        refuse_member("the host must be a name or an address");
+    if (host.empty() || has_control_or_space(host) || !(is_name || is_ipv6(host)))
+        reject_endpoint("the host must be a name or an address");
 }
 
 void require_address(const std::string& host, std::uint16_t port) {
     require_host(host);
-    if (port == 0) refuse_member("the port must not be 0");
+    if (port == 0) reject_endpoint("the port must not be 0");
 }
 
 void require_socket(const std::string& path) {
-    if (path.empty()) refuse_member("a Unix socket needs a path");
+    if (path.empty()) reject_endpoint("a Unix socket needs a path");
     require_no_nul(path, "the path of the socket");
-    if (path.size() > detail::os::longest_socket_path()) refuse_member("the path of the socket is too long");
+    if (path.size() > detail::os::max_socket_path()) reject_endpoint("the path of the socket is too long");
 }
 
 void require_tls(const tls_options& tls) {
@@ -221,12 +223,13 @@ void require_tls(const tls_options& tls) {
          {&tls.ca_file, &tls.ca_directory, &tls.certificate, &tls.private_key, &tls.server_name})
         require_no_nul(*each, "a TLS option");
     if (tls.certificate.empty() != tls.private_key.empty())
-        refuse_member("certificate and private_key go together: one of them is missing");
+        reject_endpoint("certificate and private_key must be set together");
 }
 
 void require_seeds(const endpoint& where) {
-    if (where.kind == transport::unix_socket) refuse_member("sentinels and Clusters have no Unix sockets");
-    if (where.seeds.empty()) refuse_member("there is no host to ask");
+    if (where.kind == transport::unix_socket)
+        reject_endpoint("Unix sockets are not supported with Sentinel or Cluster");
+    if (where.seeds.empty()) reject_endpoint("at least one seed host is required");
     for (const auto& each : where.seeds)
         require_address(each.host, each.port);
     for (const auto& [announced, reachable] : where.address_map) {
@@ -234,13 +237,13 @@ void require_seeds(const endpoint& where) {
         require_host(reachable.host);
     }
     if (where.servers == deployment::cluster) {
-        if (where.database != 0) refuse_member("a Cluster has no database but 0");
+        if (where.database != 0) reject_endpoint("a Cluster supports only database 0");
         return;
     }
-    if (where.master_name.empty()) refuse_member("there is no name of a master, as in redis-sentinel://host/mymaster");
+    if (where.master_name.empty()) reject_endpoint("a master name is required, as in redis-sentinel://host/mymaster");
     require_no_nul(where.master_name, "the name of the master");
-    require_account(where.sentinel_user,
-                    where.sentinel_password_file.empty() ? where.sentinel_password : where.sentinel_password_file);
+    require_credentials(where.sentinel_user,
+                        where.sentinel_password_file.empty() ? where.sentinel_password : where.sentinel_password_file);
     require_no_nul(where.sentinel_password_file, "sentinel_password_file");
     detail::require_positive(where.sentinel_timeout, "sentinel_timeout");
 }
@@ -259,30 +262,29 @@ endpoint endpoint::parse(std::string_view url) {
     const auto colon = std::min(url.find("://"), url.size());
     const auto scheme = std::ranges::find(schemes, url.substr(0, colon), &url_scheme::name);
     if (colon == url.size() || scheme == schemes.end())
-        refuse_url(
+        reject_url(
             "it must be host:port, or begin with redis://, rediss://, unix://, tcp://, redis-sentinel:// or "
             "redis-cluster://");
     endpoint target{.kind = scheme->kind, .servers = scheme->servers};
     auto rest = url.substr(colon + 3);
     auto authority = take_until(rest, "/?#");
     if (rest.find('@') != std::string_view::npos)
-        refuse_url(
+        reject_url(
             "an @ follows a /, ? or #: those must be written %2F, %3F and %23 in a user or password, and @ as %40");
     if (const auto at = authority.rfind('@'); at != std::string_view::npos) {
         if (target.servers != deployment::single && authority.find('@') != at)
-            refuse_url(
-                "there are two @: the account stands once, before the first host, and an @ in it is written %40");
-        apply_account(target, authority.substr(0, at));
+            reject_url("more than one @: give the credentials once, before the first host, and encode @ as %40");
+        apply_userinfo(target, authority.substr(0, at));
         authority.remove_prefix(at + 1);
     }
-    if (rest.find('#') != std::string_view::npos) refuse_url("it has a #, which must be written %23");
+    if (rest.find('#') != std::string_view::npos) reject_url("it has a #, which must be written %23");
     if (target.kind != transport::unix_socket) apply_hosts(target, authority);
     else if (!authority.empty())
-        refuse_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
+        reject_url("unix:// is followed by the path of a socket, as in unix:///run/redis.sock");
     apply_path(target, take_item(rest, "?"));
     apply_query(target, rest);
     if (!target.user.empty() && target.password.empty() && target.password_file.empty())
-        refuse_url("there is a user, but no password and no password_file");
+        reject_url("there is a user, but no password and no password_file");
     target.validate();
     return target;
 }
@@ -291,11 +293,11 @@ void endpoint::validate() const {
     detail::require_positive(connect_timeout, "connect_timeout");
     detail::require_positive(command_timeout, "command_timeout");
     detail::require_not_negative(check_every, "check_every");
-    if (servers == deployment::single && !address_map.empty()) refuse_member("address_map needs Sentinel or Cluster");
-    if (database < 0) refuse_member(fmt::format("the database ({}) must not be negative", database));
-    require_account(user, password_file.empty() ? password : password_file);
+    if (servers == deployment::single && !address_map.empty()) reject_endpoint("address_map needs Sentinel or Cluster");
+    if (database < 0) reject_endpoint(fmt::format("the database ({}) must not be negative", database));
+    require_credentials(user, password_file.empty() ? password : password_file);
     require_no_nul(password_file, "password_file");
-    if (has_control_or_blank(client_name)) refuse_member("client_name must be printable ASCII without blanks");
+    if (has_control_or_space(client_name)) reject_endpoint("client_name must be printable ASCII without spaces");
     require_tls(tls);
     if (servers != deployment::single) require_seeds(*this);
     else if (kind == transport::unix_socket) require_socket(path);
@@ -319,7 +321,7 @@ std::string endpoint::printable() const {
     auto text = fmt::format("{}://", scheme == schemes.end() ? "invalid" : scheme->name);
     if (!user.empty()) text += detail::printable(user) + "@";
     if (kind == transport::unix_socket)
-        return text + detail::printable(path, 4 * detail::os::longest_socket_path()) +
+        return text + detail::printable(path, 4 * detail::os::max_socket_path()) +
                (database == 0 ? "" : fmt::format("?db={}", database));
     const auto hosts = servers == deployment::single ? std::vector{address{host, port}} : seeds;
     for (const auto& each : hosts)

@@ -9,7 +9,7 @@ void failover_listener::follow_one_of(const std::vector<discovery_source>& senti
         try {
             subscription_->take();
         } catch (const error& failure) {
-            if (is_final(failure.reason())) next_attempt_ = deadline_after(5min);
+            if (is_permanent(failure.reason())) next_attempt_ = deadline_after(5min);
         }
         subscription_.reset();
     }
@@ -39,7 +39,7 @@ void failover_listener::listen(const discovery_source& sentinel) const {
             const auto message = (*received)[2].text();
             if (message.starts_with(name) || message.find("@ " + name) != message.npos) on_failover_();
         }
-        redis.require_reply_below(longest_lock_reply);
+        redis.require_reply_below(max_lock_reply_size);
         sleep_until_readable(redis.descriptor());
         redis.read_available();
     }

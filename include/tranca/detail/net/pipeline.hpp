@@ -1,11 +1,11 @@
 #pragma once
 
-// One connection to one server, with any number of calls in flight. It never blocks.
+// A non-blocking connection to one server, with many calls in flight.
 //
-// Calls that arrive together leave in one write, and the server executes them in that order. Another thread connects.
-// If a call must be sent again, writing stops until all replies have arrived. So the calls behind it stay behind it.
+// Queued calls are batched into one write, and the server executes them in order. If a call must be resent, writing
+// pauses until all outstanding replies have arrived, so that the calls still queued cannot overtake it.
 //
-// Only the thread that polls the transport uses it.
+// Only the poller uses this class. Connections are opened on a background thread.
 
 #include <tranca/detail/net/call.hpp>
 #include <tranca/detail/net/connector.hpp>
@@ -15,7 +15,7 @@ namespace tranca::inline v2::detail {
 
 class pipeline {
 public:
-    /// `is_dedicated`: it serves one call at a time; see call_options::needs_own_connection.
+    /// A dedicated pipeline serves one call at a time. See call_options::needs_own_connection.
     pipeline(std::shared_ptr<connector> opener, const endpoint::address& server, server_role role, bool is_dedicated)
         : connector_(std::move(opener)),
           server_(connector_->where().at(server)),
@@ -26,15 +26,15 @@ public:
     /// Queues the first call of `from`.
     void add(call_list& from, clock::time_point now) noexcept;
 
-    // After each of these three has thrown, the transport must call fail_all().
+    // If any of the next three functions throws, the transport must call fail_all().
 
-    /// Connects if necessary, and writes the queued calls. `connected` is raised when an attempt to connect ends.
+    /// Connects if necessary and writes the queued calls. `connected` is raised when a connection attempt completes.
     void write(clock::time_point now, const std::shared_ptr<interrupt>& connected);
 
-    /// Reads what has arrived. Calls that have all their replies go to answered().
+    /// Reads the available input, and moves the calls that have all their replies to answered().
     void read(clock::time_point now);
 
-    /// Throws if the server has been silent for too long. Reads once more first: this process may have paused.
+    /// Throws if the server has been silent for too long. Reads once more first, in case this process was paused.
     void require_progress(clock::time_point now);
 
     /// Closes the connection, and returns all calls, each with this failure.
@@ -42,17 +42,17 @@ public:
 
     [[nodiscard]] call_list& answered() noexcept { return answered_; }
 
-    /// Keeps the first answered call, which must be sent again, and stops writing.
+    /// Sets the first answered call aside to be resent, and pauses writing.
     void hold_for_resend() noexcept { to_resend_.push(answered_.pop()); }
     [[nodiscard]] bool has_resends() const noexcept { return !to_resend_.empty(); }
 
     /// Stops writing, and closes the connection once all replies have arrived.
     void retire() noexcept { is_retired_ = true; }
 
-    /// If writing was stopped and all replies have arrived: appends the calls that are left, in their order.
+    /// Appends the remaining calls to `to`, in order, once writing has stopped and all replies have arrived.
     void return_if_drained(call_list& to) noexcept;
 
-    /// Closes the connection if it has had no call since this time.
+    /// Closes the connection if nothing is in flight and no reply has arrived after `time`.
     void close_if_idle_since(clock::time_point time) noexcept;
 
     /// Closes an idle connection that the server has closed. Otherwise the next call would be lost, and in doubt.
@@ -69,7 +69,7 @@ public:
 
     [[nodiscard]] os::poll_entry poll_entry() const noexcept;
 
-    /// When write() or require_progress() has work even if nothing arrives.
+    /// Returns when write() or require_progress() must run even if no input arrives.
     [[nodiscard]] clock::time_point next_time() const noexcept;
 
     [[nodiscard]] bool is_idle() const noexcept { return queued_.empty() && in_flight_.empty() && !has_resends(); }
@@ -85,17 +85,17 @@ private:
     void connect(clock::time_point now, const std::shared_ptr<interrupt>& connected);
     void replace_if_due(clock::time_point now, const std::shared_ptr<interrupt>& connected);
     void write_queued(clock::time_point now);
-    void start_time_limits(bool was_idle) noexcept;
+    void start_timeouts(bool was_idle) noexcept;
     void take_reply(reply received);
     [[nodiscard]] bool can_write() const noexcept;
-    [[nodiscard]] clock::time_point silence_ends_at() const noexcept;
+    [[nodiscard]] clock::time_point reply_deadline() const noexcept;
     [[nodiscard]] clock::time_point next_connect() const noexcept;
-    [[nodiscard]] milliseconds time_limit() const noexcept;
+    [[nodiscard]] milliseconds reply_timeout() const noexcept;
     [[nodiscard]] error failure_of(const call& failed, const error& failure, bool was_written) const noexcept;
 
     const std::shared_ptr<connector> connector_;
     const endpoint server_;
-    const std::shared_ptr<const endpoint::address> address_;  // shared with its calls
+    const std::shared_ptr<const endpoint::address> address_;  // Shared with the calls.
     const server_role role_;
     const bool is_dedicated_;
 
@@ -103,22 +103,21 @@ private:
     std::optional<background_task<connection>> connecting_;
     replacement replacement_;
     bool is_retired_ = false;
-    bool has_read_asking_reply_ = false;  // the last reply was that to ASKING
-    bool has_replied_ = false;            // on any connection
-    clock::time_point last_reply_at_{};   // time_point{}: none yet on this connection
+    bool has_read_asking_reply_ = false;  // The previous reply belonged to ASKING.
+    bool has_replied_ = false;            // The server has replied on this or an earlier connection.
+    clock::time_point last_reply_at_{};   // Zero until the first reply on this connection.
 
     // When bytes last arrived, or a call was written to an idle connection.
     clock::time_point silent_since_{};
 
-    // The shortest call_options::time_limit of the calls that are being written, and when such a limit ends.
-    // Bytes that arrive cancel it.
-    std::optional<milliseconds> pending_time_limit_;
-    clock::time_point short_limit_ends_at_ = clock::time_point::max();
+    // The shortest per-call timeout in the batch being written, and the resulting deadline, which any input cancels.
+    std::optional<milliseconds> pending_timeout_;
+    clock::time_point short_deadline_ = clock::time_point::max();
 
-    // While the server is out of reach.
+    // The state of the reconnect backoff.
     std::optional<clock::time_point> first_failed_connect_;
     clock::time_point last_failed_connect_{};
-    bool has_first_attempt_ = false;  // a queued call is not a retry
+    bool has_first_attempt_ = false;  // At least one queued call is not a retry.
 
     call_list queued_, in_flight_, answered_, to_resend_;
 };

@@ -9,10 +9,10 @@ namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
-// A renewal is written at once, but the server executes up to this many other calls before it.
+// Bounds the delay of a renewal, which bypasses the queue but is still executed after the calls in flight.
 constexpr std::size_t max_in_flight = 256;
 
-// The server can start on the first part while the next one is prepared.
+// Large batches are written in chunks, so that the server can work on one while the next is prepared.
 constexpr std::size_t bytes_per_write = 64 * 1'024;
 
 void pipeline::add(call_list& from, clock::time_point now) noexcept {
@@ -33,21 +33,21 @@ void pipeline::write(clock::time_point now, const std::shared_ptr<interrupt>& co
         while (connection_->flush() && can_write())
             write_queued(now);
     } catch (const error&) {
-        read(now);  // throws the server's reason for closing, if that has arrived
+        read(now);  // Prefer the server's own error message, if it sent one before closing.
         throw;
     }
-    if (in_flight_.size() > in_flight_before) start_time_limits(in_flight_before == 0);
+    if (in_flight_.size() > in_flight_before) start_timeouts(in_flight_before == 0);
 }
 
-// Reads the clock after the write. A pause of this process before the write is not the server's silence.
-void pipeline::start_time_limits(bool was_idle) noexcept {
+// The clock is read after the write, so that an earlier pause of this process does not count against the server.
+void pipeline::start_timeouts(bool was_idle) noexcept {
     const auto now = clock::now();
     if (was_idle) silent_since_ = now;
-    if (const auto limit = std::exchange(pending_time_limit_, std::nullopt))
-        short_limit_ends_at_ = std::min(short_limit_ends_at_, deadline_after(*limit, now));
+    if (const auto limit = std::exchange(pending_timeout_, std::nullopt))
+        short_deadline_ = std::min(short_deadline_, deadline_after(*limit, now));
 }
 
-// A busy connection is not worth the system call.
+// The check costs a system call, so it is skipped for a shared connection that has just replied.
 void pipeline::close_if_stale(clock::time_point now) noexcept {
     if (!connection_ || !is_idle()) return;
     if (last_reply_at_ == clock::time_point{} || (!is_dedicated_ && now - last_reply_at_ < 1ms)) return;
@@ -64,7 +64,7 @@ void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& 
     connecting_.reset();
     last_failed_connect_ = now;
     first_failed_connect_ = first_failed_connect_.value_or(now);
-    connection_ = attempt.take();  // throws if it has failed
+    connection_ = attempt.take();  // Throws if the attempt failed, which leaves the backoff state set.
     first_failed_connect_.reset();
     last_reply_at_ = {};
 }
@@ -78,7 +78,7 @@ void pipeline::replace_if_due(clock::time_point now, const std::shared_ptr<inter
     if (replacement_.is_done() && in_flight_.empty()) replacement_.apply(*connection_, now);
 }
 
-// The pauses between attempts grow with the length of an outage.
+// The backoff grows with the length of the outage.
 clock::time_point pipeline::next_connect() const noexcept {
     if (!first_failed_connect_) return clock::time_point::min();
     const auto outage = last_failed_connect_ - *first_failed_connect_;
@@ -101,8 +101,8 @@ void pipeline::write_queued(clock::time_point now) {
         const bool is_asking = next.redirect_ && next.redirect_->kind == redirect::kinds::ask;
         if (is_asking) connection_->queue(with_asking(next.commands_));
         else connection_->queue(next.commands_);
-        const auto& limit = next.options_.time_limit;
-        if (limit && *limit < pending_time_limit_.value_or(server_.command_timeout)) pending_time_limit_ = limit;
+        const auto& limit = next.options_.timeout;
+        if (limit && *limit < pending_timeout_.value_or(server_.command_timeout)) pending_timeout_ = limit;
         size += next.commands_.bytes().size();
     }
 }
@@ -111,7 +111,7 @@ void pipeline::read(clock::time_point now) {
     assert(connection_);
     if (connection_->read_available()) {
         silent_since_ = now;
-        short_limit_ends_at_ = clock::time_point::max();
+        short_deadline_ = clock::time_point::max();
     }
     while (auto received = connection_->next_reply()) {
         last_reply_at_ = now;
@@ -119,47 +119,47 @@ void pipeline::read(clock::time_point now) {
         take_reply(std::move(*received));
     }
     const bool allows_long_reply = !in_flight_.empty() && in_flight_.front().options_.allows_long_replies;
-    connection_->require_reply_below(allows_long_reply ? longest_reply : longest_lock_reply);
+    connection_->require_reply_below(allows_long_reply ? max_reply_size : max_lock_reply_size);
 }
 
 void pipeline::take_reply(reply received) {
-    // After these two the server closes the connection without reading any request.
+    // The server sends these two errors without reading any request, and then closes the connection.
     if (received.is_error() && (received.text().starts_with("DENIED") || reason_in(received) == errc::max_clients))
         throw error(reason_in(received), printable(received.text(), 500));
-    if (in_flight_.empty()) throw error(errc::protocol, "a reply that nobody asked for");
+    if (in_flight_.empty()) throw error(errc::protocol, "received an unsolicited reply");
     auto& first = in_flight_.front();
     const bool is_asking = first.redirect_ && first.redirect_->kind == redirect::kinds::ask;
     const bool follows_an_asking = is_asking && (first.replies_.empty() || !is_transaction(first.commands_));
     has_read_asking_reply_ = follows_an_asking && !has_read_asking_reply_;
-    if (has_read_asking_reply_) return;  // this is the reply to ASKING
+    if (has_read_asking_reply_) return;  // Discard the reply to ASKING.
     first.replies_.push_back(std::move(received));
     if (first.replies_.size() < first.commands_.size()) return;
     first.redirect_.reset();
     answered_.push(in_flight_.pop());
 }
 
-milliseconds pipeline::time_limit() const noexcept {
-    return in_flight_.front().options_.time_limit.value_or(server_.command_timeout);
+milliseconds pipeline::reply_timeout() const noexcept {
+    return in_flight_.front().options_.timeout.value_or(server_.command_timeout);
 }
 
 void pipeline::require_progress(clock::time_point now) {
-    const auto is_overdue = [&] { return !in_flight_.empty() && now >= silence_ends_at(); };
+    const auto is_overdue = [&] { return !in_flight_.empty() && now >= reply_deadline(); };
     if (is_overdue()) read(now);
     if (!is_overdue()) return;
-    // A short time limit fails all calls as connection_lost, so that the others are retried at once.
-    if (time_limit() < server_.command_timeout || now >= short_limit_ends_at_)
+    // A short per-call timeout is reported as connection_lost, so that the other calls are retried immediately.
+    if (reply_timeout() < server_.command_timeout || now >= short_deadline_)
         throw error(errc::connection_lost, "no reply in time for a renewal", effect::in_doubt);
     throw error(errc::timeout, "no reply in time", effect::in_doubt);
 }
 
-clock::time_point pipeline::silence_ends_at() const noexcept {
-    return std::min(deadline_after(time_limit(), silent_since_), short_limit_ends_at_);
+clock::time_point pipeline::reply_deadline() const noexcept {
+    return std::min(deadline_after(reply_timeout(), silent_since_), short_deadline_);
 }
 
 clock::time_point pipeline::next_time() const noexcept {
     if (!connection_) return queued_.empty() || connecting_ ? clock::time_point::max() : next_connect();
     const auto next = replacement_.next_time(*connection_);
-    if (!in_flight_.empty()) return std::min(next, silence_ends_at());
+    if (!in_flight_.empty()) return std::min(next, reply_deadline());
     return queued_.empty() ? next : clock::time_point::min();
 }
 
@@ -171,8 +171,8 @@ call_list pipeline::fail_all(const error& failure) noexcept {
             failed.set_failure(failure_of(failed, failure, calls == &in_flight_));
         }
     connection_.reset();
-    pending_time_limit_.reset();
-    short_limit_ends_at_ = clock::time_point::max();
+    pending_timeout_.reset();
+    short_deadline_ = clock::time_point::max();
     is_retired_ = has_first_attempt_ = has_read_asking_reply_ = false;
     call_list result = std::move(to_resend_);
     result.append(in_flight_);
@@ -181,12 +181,12 @@ call_list pipeline::fail_all(const error& failure) noexcept {
 }
 
 error pipeline::failure_of(const call& failed, const error& failure, bool was_written) const noexcept try {
-    if (!connection_) return not_in_doubt(failure);  // its text names the server
-    const auto cure = has_replied_ ? "" : cure_for_no_reply(server_, failure.reason());
-    const bool was_refused = failure.reason() == errc::max_clients || failure.reason() == errc::authentication;
+    if (!connection_) return not_in_doubt(failure);  // A connect error already names the server.
+    const auto hint = has_replied_ ? "" : hint_for_no_reply(server_, failure.reason());
+    const bool was_rejected = failure.reason() == errc::max_clients || failure.reason() == errc::authentication;
     return {failure.reason(),
-            fmt::format("{} on {}: {}{}", failed.commands_.describe(), server_.printable(), failure.text(), cure),
-            was_written && !was_refused ? effect::in_doubt : effect::none};
+            fmt::format("{} on {}: {}{}", failed.commands_.describe(), server_.printable(), failure.text(), hint),
+            was_written && !was_rejected ? effect::in_doubt : effect::none};
 } catch (const std::bad_alloc&) {
     return no_memory();
 }

@@ -1,14 +1,14 @@
 #pragma once
 
-// Decides which thread does the I/O of a transport. One thread at a time, the poller, does all of it.
+// Selects the poller, which is the one thread that performs all I/O for a transport at any given time.
 //
-// That is the I/O thread, unless one thread of the program is the only user of the client. That thread writes and reads
-// for itself, which saves two thread switches. But it may be stalled at any time, so nobody else may depend on it:
-// - While it sleeps in poll(), the I/O thread takes the role over as soon as anybody else has work.
-// - While any lease is renewed, callers only follow: they sleep until the I/O thread wakes them.
-// - They also follow for 100 ms after another thread or a coroutine has used the transport.
+// The poller is normally the I/O thread. An application thread that is the only user of its client polls for itself,
+// which saves two context switches per request. Because that thread may stall, nothing else is allowed to depend on it:
+// - While it sleeps in poll(), the I/O thread takes over as soon as another thread has work.
+// - While any lease is being renewed, all callers are followers, which sleep until the I/O thread wakes them.
+// - Callers are also followers for 100 ms after another thread or a coroutine has used the transport.
 //
-// Not thread-safe: the transport locks it. It reads no clock.
+// The class is not thread-safe, and is guarded by the transport's mutex.
 
 #include <cassert>
 #include <thread>
@@ -20,14 +20,14 @@ namespace tranca::inline v2::detail {
 
 class poller_role {
 public:
-    /// A thread begins to wait. True: it is the poller. Either way it counts as a waiter until end_wait().
+    /// Registers a waiting thread until end_wait(), and returns whether it has become the poller.
     [[nodiscard]] bool begin_wait(std::thread::id thread, clock::time_point now, bool renews_leases) noexcept {
         if (last_user_ && *last_user_ != thread) share(now);
         last_user_ = thread;
         return ++waiters_ == 1 && !renews_leases && now >= shared_until_ && take();
     }
 
-    /// Somebody begins to wait who never polls, such as a coroutine.
+    /// Registers a waiter that never polls, such as a coroutine.
     void begin_following(clock::time_point now) noexcept {
         share(now);
         ++waiters_;
@@ -38,23 +38,23 @@ public:
         --waiters_;
     }
 
-    /// Makes the calling thread the poller, also in place of one that sleeps. False: another poller is at work.
+    /// Makes the calling thread the poller, displacing a sleeping one. Returns false if another poller is working.
     [[nodiscard]] bool take() noexcept { return std::exchange(poller_, poller::working) != poller::working; }
     void leave() noexcept { poller_ = poller::none; }
 
-    /// A waiter that is the poller goes to sleep in poll().
+    /// Records that the polling waiter is about to sleep in poll().
     void begin_sleep() noexcept {
         assert(has_working_poller());
         poller_ = poller::sleeping;
     }
 
-    /// False: another thread has taken the role meanwhile.
+    /// Reclaims the role after poll(). Returns false if another thread has taken it in the meantime.
     [[nodiscard]] bool end_sleep() noexcept { return has_sleeping_poller() && take(); }
 
     [[nodiscard]] bool has_working_poller() const noexcept { return poller_ == poller::working; }
     [[nodiscard]] bool has_sleeping_poller() const noexcept { return poller_ == poller::sleeping; }
 
-    /// Does anybody wait who does not poll?
+    /// Returns whether any waiter depends on another thread to poll.
     [[nodiscard]] bool has_followers() const noexcept { return waiters_ > (has_sleeping_poller() ? 1U : 0U); }
 
 private:

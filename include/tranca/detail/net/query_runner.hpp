@@ -57,7 +57,7 @@ private:
         std::shared_ptr<connection> redis;
         bool has_failed = false;
         clock::time_point task_started_at{};
-        std::vector<endpoint::address> late_addresses;  // Otherwise a slow resolver would never be heard.
+        std::vector<endpoint::address> late_addresses;  // Saved for the next round if DNS resolution was slow.
     };
 
     void begin_round(const std::vector<discovery_source>& learned, clock::time_point deadline) {
@@ -108,17 +108,17 @@ private:
     [[nodiscard]] task_result perform(const discovery_source& source, std::shared_ptr<connection> redis,
                                       clock::time_point deadline) const {
         if (source.needs_resolving) return {.resolved = resolve(connector_->endpoint_of(source), deadline)};
-        const auto ask = [&] {
+        const auto run_query = [&] {
             return task_result{.answer = parse_(redis->round_trip(commands_, deadline), source), .redis = redis};
         };
         try {
-            if (redis && clock::now() < redis->replace_at && !redis->is_stale()) return ask();
+            if (redis && clock::now() < redis->replace_at && !redis->is_stale()) return run_query();
         } catch (const error& failure) {
             // The connection may have been half-open, or its credentials may have expired.
             if (failure.reason() != errc::connection_lost && failure.reason() != errc::authentication) throw;
         }
         redis = std::make_shared<connection>(connector_->open_source(source, deadline));
-        return ask();
+        return run_query();
     }
 
     void collect_results() {

@@ -1,6 +1,6 @@
 #pragma once
 
-// Opens the successor of a connection whose credentials expire, while that connection goes on working.
+// Replaces a connection whose credentials are about to expire. The old one stays in use until the new one is open.
 
 #include <tranca/detail/net/connection.hpp>
 
@@ -19,7 +19,7 @@ public:
 
     [[nodiscard]] bool is_done() const noexcept { return opening_ && opening_->is_done(); }
 
-    /// Once it is done: replaces the connection. If the new one has failed, the next attempt is due a second later.
+    /// Swaps in the new connection, or schedules a retry in one second if opening it failed. Requires is_done().
     void apply(connection& current, clock::time_point now) noexcept {
         try {
             current = opening_->take();
@@ -31,7 +31,7 @@ public:
 
     void cancel() noexcept { opening_.reset(); }
 
-    /// When to look at it again.
+    /// Returns when to check is_due() or is_done() next.
     [[nodiscard]] clock::time_point next_time(const connection& current) const noexcept {
         return opening_ ? deadline_after(milliseconds{50}) : current.replace_at;
     }

@@ -1,4 +1,4 @@
-// Replies and their parser: the only file that uses hiredis.
+// Implements replies and their parser. This is the only file of the client tier that uses hiredis.
 
 #include <tranca/detail/net/connection.hpp>
 
@@ -14,8 +14,8 @@ namespace tranca::inline v2 {
 
 namespace {
 
-[[noreturn]] void refuse_kind(const char* wanted) {
-    throw error(errc::protocol, std::string{"a reply is not what was asked for: expected "} + wanted);
+[[noreturn]] void throw_unexpected_type(const char* wanted) {
+    throw error(errc::protocol, std::string{"unexpected reply: expected "} + wanted);
 }
 
 }  // namespace
@@ -27,14 +27,14 @@ reply_view::kind reply_view::type() const noexcept {
     case REDIS_REPLY_STATUS: return kind::status;
     case REDIS_REPLY_ERROR: return kind::error;
     case REDIS_REPLY_ARRAY: return kind::array;
-#ifdef REDIS_REPLY_MAP  // RESP3, from hiredis 1.0 on
+#ifdef REDIS_REPLY_MAP  // RESP3 types exist since hiredis 1.0.
     case REDIS_REPLY_MAP:
     case REDIS_REPLY_SET:
     case REDIS_REPLY_ATTR:
     case REDIS_REPLY_PUSH: return kind::array;
     case REDIS_REPLY_BOOL: return kind::integer;
 #endif
-    default: return kind::text;  // strings, and RESP3's doubles, big numbers and verbatim strings
+    default: return kind::text;  // Bulk strings, and RESP3 doubles, big numbers and verbatim strings.
     }
 }
 
@@ -43,33 +43,33 @@ bool reply_view::is_ok() const noexcept {
 }
 
 std::int64_t reply_view::integer() const {
-    if (type() != kind::integer) refuse_kind("a number");
+    if (type() != kind::integer) throw_unexpected_type("a number");
     return raw_->integer;
 }
 
 std::string_view reply_view::text() const {
-    if (type() != kind::text && type() != kind::status && type() != kind::error) refuse_kind("text");
+    if (type() != kind::text && type() != kind::status && type() != kind::error) throw_unexpected_type("text");
     return {raw_->str, static_cast<std::size_t>(raw_->len)};
 }
 
 std::size_t reply_view::size() const {
-    if (type() != kind::array) refuse_kind("an array");
+    if (type() != kind::array) throw_unexpected_type("an array");
     return static_cast<std::size_t>(raw_->elements);
 }
 
 reply_view reply_view::operator[](std::size_t index) const {
-    if (index >= size()) refuse_kind("a longer array");
+    if (index >= size()) throw_unexpected_type("a longer array");
     return reply_view{raw_->element[index]};
 }
 
-void reply::freed_by_hiredis::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
+void reply::hiredis_deleter::operator()(redisReply* raw) const noexcept { ::freeReplyObject(raw); }
 
 reply detail::parse_reply(std::string_view bytes) {
     reply_parser parser;
     parser.feed(bytes);
     auto parsed_reply = parser.next();
-    if (!parsed_reply) throw error(errc::protocol, "decoding a reply: it is not complete");
-    if (parser.has_bytes()) throw error(errc::protocol, "decoding a reply: bytes follow it");
+    if (!parsed_reply) throw error(errc::protocol, "decoding a reply: the input is incomplete");
+    if (parser.has_bytes()) throw error(errc::protocol, "decoding a reply: unexpected trailing bytes");
     return std::move(*parsed_reply);
 }
 
@@ -80,24 +80,23 @@ namespace tranca::inline v2::detail {
 namespace {
 
 constexpr std::size_t max_elements = std::size_t{1} << 24U;
-constexpr int deepest_array = 32;
+constexpr int max_array_depth = 32;
 
-// The constructors of hiredis.
+// The default reply factories of hiredis.
 redisReplyObjectFunctions hiredis_functions{};
 
-// hiredis reserves memory for all elements that an array announces, and frees nested arrays by recursion. Without these
-// limits a faulty server could exhaust the memory or the stack. The type of the count depends on the version of
-// hiredis.
+// hiredis allocates memory for the announced length of an array, and frees nested arrays recursively. Without these
+// limits, a faulty server could exhaust the heap or the stack. `Count` depends on the hiredis version.
 template <class Count>
 void* make_bounded_array(const redisReadTask* task, Count elements) {
     int depth = 0;
     for (const auto* outer = task->parent; outer != nullptr; outer = outer->parent)
         ++depth;
-    // Only the outer two levels of a reply are long. Freeing an array takes time for each announced element, even if
-    // none arrived.
-    const auto most = depth < 2 ? max_elements : max_elements / 16;
-    const bool within = depth < deepest_array && static_cast<std::size_t>(elements) <= most;
-    return within ? hiredis_functions.createArray(task, elements) : nullptr;
+    // Only the two outer levels of a legitimate reply are long. Deeper ones get a lower limit, because freeing an
+    // array takes time for each announced element even if none arrived.
+    const auto limit = depth < 2 ? max_elements : max_elements / 16;
+    const bool is_allowed = depth < max_array_depth && static_cast<std::size_t>(elements) <= limit;
+    return is_allowed ? hiredis_functions.createArray(task, elements) : nullptr;
 }
 
 }  // namespace

@@ -20,14 +20,14 @@ public:
     router(std::shared_ptr<connector> opener, const client_options& options,
            std::shared_ptr<interrupt> on_discovery_done, std::function<void()> request_poll);
 
-    // For any thread.
+    // Any thread may call the following functions.
 
     /// Returns the last known master of a slot, or an address without a host.
     [[nodiscard]] address known(unsigned slot) const;
     [[nodiscard]] std::vector<address> masters() const;
     [[nodiscard]] std::optional<error> last_failure() const noexcept;
 
-    // For the poller of the transport. See route_table.
+    // Only the poller may call the following functions. See route_table for their meaning.
 
     [[nodiscard]] route_decision decide(const route_request& wanted, clock::time_point now);
     void on_moved(const redirect& moved, clock::time_point now);
@@ -57,10 +57,10 @@ private:
     const std::function<void()> request_poll_;
     std::minstd_rand random_;
 
-    mutable std::mutex mutex_;  // guards the table; never held during I/O
+    mutable std::mutex mutex_;  // Guards table_, and is never held during I/O.
     route_table table_;
 
-    // Last, because their threads use the members above.
+    // Declared last because their threads use the members above.
     std::unique_ptr<discovery> discovery_;
     std::optional<background_task<topology>> running_;
 };

@@ -12,7 +12,8 @@ namespace tranca::inline v2::detail {
 
 namespace {
 
-[[noreturn]] void refuse(const endpoint& where, std::string_view reason, errc code = errc::connect_failed) {
+[[noreturn]] void throw_connect_error(const endpoint& where, std::string_view reason,
+                                      errc code = errc::connect_failed) {
     throw error(code, fmt::format("connecting to {}: {}", where.printable(), reason));
 }
 
@@ -20,37 +21,38 @@ bool is_out_of_descriptors(std::error_code failure) {
     return failure == std::errc::too_many_files_open || failure == std::errc::too_many_files_open_in_system;
 }
 
-[[noreturn]] void refuse(const endpoint& where, std::error_code failure) {
-    refuse(where, failure.message(), is_out_of_descriptors(failure) ? errc::no_resources : errc::connect_failed);
+[[noreturn]] void throw_connect_error(const endpoint& where, std::error_code failure) {
+    throw_connect_error(where, failure.message(),
+                        is_out_of_descriptors(failure) ? errc::no_resources : errc::connect_failed);
 }
 
-// The resolver has no time limit that we could set. So another thread asks it, and is left behind if it is too slow.
-// That thread may outlive the client, so it uses nothing of it.
+// getaddrinfo() has no timeout, so it runs on a detached thread that is abandoned at the deadline. That thread may
+// outlive the client and must not refer to it.
 os::lookup_result look_up_until(const endpoint& where, clock::time_point deadline) {
     const auto lookup =
         std::make_shared<std::packaged_task<os::lookup_result()>>(std::bind_front(os::look_up, where.host, where.port));
     auto result = lookup->get_future();
     start_thread([lookup] { (*lookup)(); }).detach();
     while (result.wait_until(next_cancellation_check(deadline)) != std::future_status::ready)
-        if (clock::now() >= deadline) refuse(where, "the name service did not answer in time");
+        if (clock::now() >= deadline) throw_connect_error(where, "DNS resolution timed out");
     return result.get();
 }
 
 std::vector<os::socket_address> addresses_of(const endpoint& where, clock::time_point deadline) {
     auto result = os::is_ip_address(where.host) ? os::look_up(where.host, where.port) : look_up_until(where, deadline);
-    if (result.failure) refuse(where, result.failure);
-    if (result.addresses.empty()) refuse(where, result.reason);
+    if (result.failure) throw_connect_error(where, result.failure);
+    if (result.addresses.empty()) throw_connect_error(where, result.reason);
     return std::move(result.addresses);
 }
 
-// Firewalls and load balancers drop connections silently. So idle connections are probed, and a request without a TCP
-// acknowledgement fails early enough for a retry. A frozen Redis does not trigger this, since its kernel still
+// Firewalls and load balancers drop connections silently, so idle connections are probed, and a request without a TCP
+// acknowledgment fails early enough for a retry. A stalled Redis does not trigger this, because its kernel still
 // acknowledges.
 void set_keepalive(int descriptor, const endpoint& where) noexcept {
     constexpr std::chrono::seconds idle{10}, between_probes{5};
-    constexpr milliseconds shortest{300};
-    constexpr milliseconds longest{60'000};
-    const auto unacknowledged = std::clamp(where.command_timeout * 2 / 5, shortest, longest);
+    constexpr milliseconds min_timeout{300};
+    constexpr milliseconds max_timeout{60'000};
+    const auto unacknowledged = std::clamp(where.command_timeout * 2 / 5, min_timeout, max_timeout);
     os::set_tcp_limits(descriptor, {idle, between_probes, unacknowledged});
 }
 
@@ -73,7 +75,7 @@ struct connecting_sockets {
     }
 
     void begin(const os::socket_address& address) {
-        pending.reserve(pending.size() + 1);  // so that no socket leaks
+        pending.reserve(pending.size() + 1);  // Otherwise push_back() could throw and leak the socket.
         auto& added = attempts.emplace_back(attempt{address});
         added.descriptor = open_socket(address.family);
         added.failure = added.descriptor < 0 ? os::last_error() : os::begin_connect(added.descriptor, address);
@@ -81,7 +83,7 @@ struct connecting_sockets {
         else if (added.descriptor >= 0) close_socket(std::exchange(added.descriptor, -1));
     }
 
-    // Waits until one is connected, and passes it to the caller. Returns null if one has failed or the time is over.
+    // Waits for an attempt to complete. Returns null on failure or timeout; otherwise the caller owns the socket.
     const attempt* wait(clock::time_point until) {
         if (pending.empty() || !wait_for_any(pending, until)) return nullptr;
         const auto ready = std::ranges::find_if(pending, &os::poll_entry::revents);
@@ -97,12 +99,12 @@ struct connecting_sockets {
     [[noreturn]] void throw_failures(const endpoint& where) const {
         std::string reasons;
         for (const auto& tried : attempts) {
-            if (is_out_of_descriptors(tried.failure)) refuse(where, tried.failure);
+            if (is_out_of_descriptors(tried.failure)) throw_connect_error(where, tried.failure);
             if (!reasons.empty()) reasons += "; ";
             if (attempts.size() > 1) reasons += printable(numeric_address(tried.address)) + ": ";
             reasons += tried.failure ? tried.failure.message() : "Connection timed out";
         }
-        refuse(where, reasons);
+        throw_connect_error(where, reasons);
     }
 
     std::vector<attempt> attempts;
@@ -116,7 +118,7 @@ int connect_unix(const endpoint& where, clock::time_point deadline) {
         if (const auto* const connected = sockets.wait(deadline)) return connected->descriptor;
         if (sockets.attempts.front().failure != std::errc::resource_unavailable_try_again)
             sockets.throw_failures(where);
-        if (clock::now() >= deadline) refuse(where, "Connection timed out");
+        if (clock::now() >= deadline) throw_connect_error(where, "Connection timed out");
         // The listen backlog is full, and poll() cannot wait for room there.
         std::this_thread::sleep_until(next_cancellation_check(std::min(deadline, deadline_after(milliseconds{2}))));
     }
@@ -184,7 +186,7 @@ bool stream::flush() {
 void stream::flush_all(clock::time_point deadline) {
     while (!flush())
         if (!wait_for_event(descriptor_, os::writable, deadline))
-            throw error(errc::timeout, "the server takes no more bytes");
+            throw error(errc::timeout, "timed out writing to the server");
 }
 
 std::string_view stream::receive(std::span<char> buffer, clock::time_point deadline) {

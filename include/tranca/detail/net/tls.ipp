@@ -22,7 +22,7 @@ namespace {
 using ssl_context = std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)>;
 using ssl_session = std::unique_ptr<SSL, decltype(&::SSL_free)>;
 
-[[noreturn]] void refuse_tls(const endpoint& where, std::string_view reason, errc code = errc::tls_failed) {
+[[noreturn]] void throw_tls_error(const endpoint& where, std::string_view reason, errc code = errc::tls_failed) {
     throw error(code, fmt::format("starting TLS with {}: {}", where.printable(), reason));
 }
 
@@ -35,50 +35,50 @@ std::string openssl_reason() {
 
 const char* or_null(const std::string& text) { return text.empty() ? nullptr : text.c_str(); }
 
-void trust(SSL_CTX* context, const endpoint& where) {
+void load_trusted_cas(SSL_CTX* context, const endpoint& where) {
     const auto& tls = where.tls;
     ::SSL_CTX_set_verify(context, tls.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
     if (!tls.verify) return;
-    const bool of_system = tls.ca_file.empty() && tls.ca_directory.empty();
-    const int loaded = of_system
+    const bool uses_system_cas = tls.ca_file.empty() && tls.ca_directory.empty();
+    const int loaded = uses_system_cas
                            ? ::SSL_CTX_set_default_verify_paths(context)
                            : ::SSL_CTX_load_verify_locations(context, or_null(tls.ca_file), or_null(tls.ca_directory));
     if (loaded != 1)
-        refuse_tls(where, "the trusted authorities (ca_file, ca_directory) cannot be read: " + openssl_reason());
+        throw_tls_error(where, "the CA certificates (ca_file, ca_directory) cannot be read: " + openssl_reason());
 }
 
-void identify(SSL_CTX* context, const endpoint& where) {
+void load_client_certificate(SSL_CTX* context, const endpoint& where) {
     const auto& tls = where.tls;
     if (tls.certificate.empty()) return;
     if (::SSL_CTX_use_certificate_chain_file(context, tls.certificate.c_str()) != 1)
-        refuse_tls(where, "the certificate cannot be read: " + openssl_reason());
+        throw_tls_error(where, "the certificate cannot be read: " + openssl_reason());
     if (::SSL_CTX_use_PrivateKey_file(context, tls.private_key.c_str(), SSL_FILETYPE_PEM) != 1)
-        refuse_tls(where, "the private_key cannot be read or does not fit the certificate: " + openssl_reason());
+        throw_tls_error(where, "the private_key cannot be read or does not match the certificate: " + openssl_reason());
 }
 
-// Sends the name by SNI, and requires it in the certificate. If OpenSSL refused the name, it would check none.
+// Sets the name for SNI and certificate verification. A failure is fatal, because OpenSSL would then accept any name.
 void expect_name(SSL* session, const endpoint& where) {
     const auto& name = where.tls.server_name.empty() ? where.host : where.tls.server_name;
-    auto* const rules = ::SSL_get0_param(session);
+    auto* const params = ::SSL_get0_param(session);
     const bool is_expected = os::is_ip_address(name)
-                                 ? ::X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1
+                                 ? ::X509_VERIFY_PARAM_set1_ip_asc(params, name.c_str()) == 1
                                  : ::SSL_set_tlsext_host_name(session, name.c_str()) == 1 &&
-                                       ::X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;
-    if (!is_expected) refuse_tls(where, "the name of the server cannot be checked: " + openssl_reason());
+                                       ::X509_VERIFY_PARAM_set1_host(params, name.data(), name.size()) == 1;
+    if (!is_expected) throw_tls_error(where, "the name of the server cannot be checked: " + openssl_reason());
 }
 
 ssl_context make_context(const endpoint& where) {
     // A static guard releases after main() has returned, so OpenSSL must not free its state at exit.
     ::OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);
     ssl_context context{::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free};
-    if (!context) refuse_tls(where, openssl_reason());
-    if (::SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION) != 1) refuse_tls(where, openssl_reason());
-    trust(context.get(), where);
-    identify(context.get(), where);
+    if (!context) throw_tls_error(where, openssl_reason());
+    if (::SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION) != 1) throw_tls_error(where, openssl_reason());
+    load_trusted_cas(context.get(), where);
+    load_client_certificate(context.get(), where);
     return context;
 }
 
-// Changes when a file is written or replaced.
+// Returns a string that changes when any of the files is modified or replaced.
 std::string version_of(const std::vector<std::string>& paths) {
     std::string version;
     for (const auto& path : paths)
@@ -92,7 +92,7 @@ std::vector<std::string> files_of(const tls_options& tls) {
     return {tls.ca_file, tls.ca_directory, tls.certificate, tls.private_key, system_file};
 }
 
-// Reading the authorities of the system takes 60 ms. So all connections with the same files share one context.
+// Loading the system's CA certificates takes about 60 ms, so connections that use the same files share one context.
 class context_cache {
 public:
     ssl_session new_session(const endpoint& where) {
@@ -103,7 +103,7 @@ public:
         try {
             if (cached.version != version) cached = {make_context(where), version};
         } catch (const error&) {
-            if (!cached.context) throw;  // otherwise a rotation may have replaced only one of the files so far
+            if (!cached.context) throw;  // Otherwise keep the old context, as a rotation may be half complete.
         }
         return {::SSL_new(cached.context.get()), &::SSL_free};
     }
@@ -118,22 +118,22 @@ private:
     std::map<std::pair<std::vector<std::string>, bool>, entry> contexts_;
 };
 
-std::string_view cure_for_certificate(long result) {
+std::string_view hint_for_certificate(long result) {
     if (result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH)
         return "; server_name= in the URL sets the name to expect";
-    const bool has_other_dates = result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID;
-    return has_other_dates ? "" : "; ca_file= in the URL names the authority to trust";
+    const bool is_date_error = result == X509_V_ERR_CERT_HAS_EXPIRED || result == X509_V_ERR_CERT_NOT_YET_VALID;
+    return is_date_error ? "" : "; ca_file= in the URL sets the CA to trust";
 }
 
 ssl_session session_for(const endpoint& where) {
-    static const auto* const cache = new per_process<context_cache>;  // never destroyed: other threads may use it
+    static const auto* const cache = new per_process<context_cache>;  // Leaked, as threads may use it during exit.
     auto session = cache->get().new_session(where);
-    if (!session) refuse_tls(where, openssl_reason());
+    if (!session) throw_tls_error(where, openssl_reason());
     expect_name(session.get(), where);
     return session;
 }
 
-// OpenSSL works in memory; the base class sends and receives.
+// OpenSSL only uses memory BIOs, and the base class performs the socket I/O.
 class tls_stream final : public stream {
 public:
     tls_stream(const endpoint& where, clock::time_point deadline)
@@ -144,23 +144,23 @@ public:
             ::ERR_clear_error();
             const int outcome = ::SSL_connect(session_.get());
             is_done = outcome == 1;
-            const bool is_refused = !is_done && ::SSL_get_error(session_.get(), outcome) != SSL_ERROR_WANT_READ;
-            const auto reason = is_refused ? openssl_reason() : std::string{};
+            const bool has_failed = !is_done && ::SSL_get_error(session_.get(), outcome) != SSL_ERROR_WANT_READ;
+            const auto reason = has_failed ? openssl_reason() : std::string{};
             bool is_in_time = true;
             try {
-                queue_pending();  // also the alert that says why we refuse
+                queue_pending();  // After a failure, this is the TLS alert that tells the server why.
                 flush_all(deadline);
-                if (!is_done && !is_refused) is_in_time = clock::now() < deadline && receive_more(buffer, deadline);
+                if (!is_done && !has_failed) is_in_time = clock::now() < deadline && receive_more(buffer, deadline);
             } catch (const error& failure) {
-                if (!is_refused) refuse_tls(where, failure.text(), errc::connect_failed);
+                if (!has_failed) throw_tls_error(where, failure.text(), errc::connect_failed);
             }
             if (!is_in_time)
-                refuse_tls(where, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
-            if (!is_refused) continue;
+                throw_tls_error(where, "no reply in time (if the port has no TLS, use redis://)", errc::connect_failed);
+            if (!has_failed) continue;
             const auto result = ::SSL_get_verify_result(session_.get());
-            if (result == X509_V_OK) refuse_tls(where, reason);
-            refuse_tls(where, fmt::format("the server's certificate: {}{}", ::X509_verify_cert_error_string(result),
-                                          cure_for_certificate(result)));
+            if (result == X509_V_OK) throw_tls_error(where, reason);
+            throw_tls_error(where, fmt::format("the server's certificate: {}{}",
+                                               ::X509_verify_cert_error_string(result), hint_for_certificate(result)));
         }
     }
 
@@ -171,10 +171,10 @@ public:
         queue_pending();
     }
 
-    // Returns all that has arrived: poll() would not report bytes that stay inside OpenSSL.
+    // Decrypts all available input, because poll() would not report bytes that stay buffered in OpenSSL.
     std::string_view receive(std::span<char> buffer, clock::time_point deadline) override {
         decrypted_.clear();
-        for (bool is_over = false;;) {  // a server may send records without data for ever
+        for (bool timed_out = false;;) {  // A server could send empty records forever.
             ::ERR_clear_error();
             int count = 0;
             while ((count = ::SSL_read(session_.get(), buffer.data(), static_cast<int>(buffer.size()))) > 0)
@@ -183,9 +183,9 @@ public:
             const int wanted = ::SSL_get_error(session_.get(), count);
             if (wanted == SSL_ERROR_ZERO_RETURN) throw error(errc::connection_lost, "the server closed the connection");
             if (wanted != SSL_ERROR_WANT_READ) throw error(errc::connection_lost, openssl_reason());
-            queue_pending();  // TLS may have to write in order to read
+            queue_pending();  // TLS may have to write in order to read.
             static_cast<void>(flush());
-            if (std::exchange(is_over, clock::now() >= deadline) || !receive_more(buffer, deadline)) return {};
+            if (std::exchange(timed_out, clock::now() >= deadline) || !receive_more(buffer, deadline)) return {};
         }
     }
 

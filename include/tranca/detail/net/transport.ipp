@@ -9,13 +9,13 @@ namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
-// While a server is down, further calls are not repeated.
+// Bounds memory use during an outage. Calls beyond this limit fail instead of being retried.
 constexpr std::size_t max_delayed_calls = 10'000;
 
-// Each attempt to connect takes a thread. Further calls wait until a dedicated pipeline is free.
+// Each connection attempt needs a thread, so calls beyond this limit wait until a dedicated pipeline is free.
 constexpr std::ptrdiff_t max_connecting = 16;
 
-// The I/O thread reads the replies that nobody waits for after this time. Often the next caller has done it by then.
+// The I/O thread waits this long before reading replies that nobody awaits, as the next caller often reads them first.
 constexpr milliseconds unattended_time{20};
 
 static std::size_t hash_of_key(const request& commands) noexcept try {
@@ -31,7 +31,7 @@ transport::transport(endpoint where, const client_options& options, transport_ow
       owner_(owner),
       connector_(std::make_shared<connector>(where_, options.credentials)) {
     if (interrupt_->descriptor() < 0 || waiter_interrupt_.descriptor() < 0)
-        throw error(errc::no_resources, "no descriptor is left for the client");
+        throw error(errc::no_resources, "out of file descriptors for the client");
     if (needs_discovery(where_)) router_.emplace(connector_, options, interrupt_, [this] { request_poll(); });
 }
 
@@ -48,7 +48,7 @@ void transport::send_in_background(std::shared_ptr<call> outgoing) {
     owner_.request_poller(poller_needed_at());
 }
 
-void transport::remember_silence(clock::time_point waiting_since) noexcept {
+void transport::record_timeout(clock::time_point waiting_since) noexcept {
     if (replied_at_.load() < waiting_since) failed_at_ = clock::now();
 }
 
@@ -73,11 +73,11 @@ void transport::request_poll() noexcept {
 bool transport::has_calls_to_deliver(clock::time_point since) noexcept {
     const std::lock_guard lock{mutex_};
     if (is_close_pending_) return true;
-    if (!was_reached() && is_connecting()) return false;  // it holds no lock, so it has none to release
+    if (!was_reached() && is_connecting()) return false;  // Such a client cannot have any locks to release.
     return (has_calls_ || !inbox_.empty()) && connect_failed_at_.load() < since;
 }
 
-// Who polls.
+// Poller selection.
 
 bool transport::begin_wait() noexcept {
     const auto now = clock::now();
@@ -115,7 +115,7 @@ bool transport::end_sleep() noexcept {
 bool transport::poll_if_needed(clock::time_point now) noexcept {
     const std::lock_guard lock{mutex_};
     if (needed_at() > now) return false;
-    if (role_.has_sleeping_poller()) waiter_interrupt_.raise();  // its poll() would keep closed sockets open
+    if (role_.has_sleeping_poller()) waiter_interrupt_.raise();  // Its poll() would keep closed sockets open.
     take_inbox();
     return role_.take();
 }
@@ -125,12 +125,12 @@ clock::time_point transport::poller_needed_at() noexcept {
     return needed_at();
 }
 
-// Call this and the next two with `mutex_` locked.
+// This function and the next two require `mutex_` to be locked.
 clock::time_point transport::needed_at() const noexcept {
     if (role_.has_working_poller()) return clock::time_point::max();
     if (!inbox_.empty() || is_close_pending_ || is_poll_requested_) return clock::time_point::min();
     if (role_.has_sleeping_poller()) return role_.has_followers() ? clock::time_point::min() : clock::time_point::max();
-    return role_.has_followers() && (has_calls_ || notices_.has_listeners()) ? clock::time_point::min() : due_at_;
+    return role_.has_followers() && (has_calls_ || subscriber_.has_listeners()) ? clock::time_point::min() : due_at_;
 }
 
 void transport::take_inbox() noexcept {
@@ -146,7 +146,7 @@ void transport::unlock_and_request_poller(std::unique_lock<std::mutex>& lock) no
     if (when != clock::time_point::max()) owner_.request_poller(when);
 }
 
-// Wakes the senders last. Each may then become the poller for its next call.
+// The senders are woken after the role is given up, so that they can become the poller for their next call.
 void transport::end_polling() noexcept {
     call_list finished = std::move(finished_);
     const bool has_closed = std::exchange(this_poll_applies_close_, false);
@@ -171,10 +171,10 @@ bool transport::has_unfinished_calls() const noexcept {
     return !returned_.empty() || !delayed_.empty() || awaits_replies();
 }
 
-// When there is work even if nothing arrives.
+// Returns when work is due even if no input arrives.
 clock::time_point transport::next_time() const noexcept {
     if (!returned_.empty() || !finished_.empty() || this_poll_applies_close_) return clock::time_point::min();
-    auto next = std::min(next_repeat_, next_idle_check_);
+    auto next = std::min(next_retry_, next_idle_check_);
     if (router_) next = std::min(next, router_->next_time());
     for (const auto& target : pipelines_)
         next = std::min(next, target.next_time());
@@ -189,8 +189,8 @@ clock::time_point transport::prepare(std::vector<os::poll_entry>& entries) {
     if (router_) apply_discovery(now);
     first_entry_ = entries.size();
     entries.push_back({interrupt_->descriptor(), os::readable, 0});
-    const auto next_for_notices = notices_.prepare(now, entries, unrouted_);
-    take_due_repeats(now);
+    const auto next_for_subscriber = subscriber_.prepare(now, entries, unrouted_);
+    take_due_retries(now);
     close_idle_pipelines(now);
     route_all(now);
     bool is_connecting = !unrouted_.empty() && std::ranges::none_of(pipelines_, &pipeline::is_connected);
@@ -202,20 +202,20 @@ clock::time_point transport::prepare(std::vector<os::poll_entry>& entries) {
     plan_idle_check(now);
     is_connecting_ = is_connecting;
     has_backlog_ = std::ranges::any_of(pipelines_, &pipeline::has_backlog);
-    // The last calls were cancelled. Only end_polling() tells a thread that waits for their delivery.
+    // If the last calls were canceled, skip the sleep so that end_polling() tells has_calls_to_deliver() promptly.
     if (had_calls && !has_unfinished_calls()) return clock::time_point::min();
-    return std::min(next_for_notices, next_time());
+    return std::min(next_for_subscriber, next_time());
 }
 
-void transport::take_due_repeats(clock::time_point now) noexcept {
-    if (now < next_repeat_ && !this_poll_applies_close_) return;
-    next_repeat_ = clock::time_point::max();
+void transport::take_due_retries(clock::time_point now) noexcept {
+    if (now < next_retry_ && !this_poll_applies_close_) return;
+    next_retry_ = clock::time_point::max();
     for (call_list all = std::move(delayed_); !all.empty();) {
-        const auto when = all.front().repeat_at_;
+        const auto when = all.front().retry_at_;
         const bool is_due =
-            this_poll_applies_close_ || when <= now + 5ms;  // a little early, so that the list is seldom searched
+            this_poll_applies_close_ || when <= now + 5ms;  // The slack batches retries into fewer scans.
         (is_due ? returned_ : delayed_).push(all.pop());
-        if (!is_due) next_repeat_ = std::min(next_repeat_, when);
+        if (!is_due) next_retry_ = std::min(next_retry_, when);
     }
 }
 
@@ -224,7 +224,7 @@ void transport::apply_discovery(clock::time_point now) noexcept {
     if (result.outage) owner_.on_discovery_outage(*result.outage);
     if (result.change && result.change->may_have_lost_data) leave_masters(result.change->former_masters, now);
     if (result.change) owner_.on_topology_change(*result.change);
-    if (now >= router_->next_time()) router_->on_timer(notices_.has_listeners() || owner_.holds_leases(), now);
+    if (now >= router_->next_time()) router_->on_timer(subscriber_.has_listeners() || owner_.holds_leases(), now);
 }
 
 static error master_replaced() noexcept try {
@@ -247,7 +247,7 @@ void transport::leave_masters(const std::vector<endpoint::address>& former, cloc
         call_list unwritten;
         target.return_unwritten(unwritten);
         for (auto failed = target.fail_all(master_replaced()); !failed.empty();)
-            repeat_or_finish_first(failed, now);
+            retry_or_finish_first(failed, now);
         returned_.append(unwritten);
     }
     for (auto& rerouted : returned_)
@@ -255,7 +255,7 @@ void transport::leave_masters(const std::vector<endpoint::address>& former, cloc
     std::ranges::replace_if(
         last_route_, [&](const pipeline* last) { return last != nullptr && is_former(*last); }, nullptr);
     pipelines_.remove_if([&](const pipeline& target) { return is_former(target) && target.is_idle(); });
-    notices_.on_masters_replaced(former, now);
+    subscriber_.on_masters_replaced(former, now);
 }
 
 void transport::route_all(clock::time_point now) {
@@ -264,33 +264,33 @@ void transport::route_all(clock::time_point now) {
     for (call_list all = std::move(unrouted_); !all.empty();) {
         auto& outgoing = all.front();
         try {
-            if (outgoing.is_cancelled()) all.pop();
+            if (outgoing.is_canceled()) all.pop();
             else if (auto* const target = pipeline_for(outgoing, now)) add_first(all, *target, now);
             else unrouted_.push(all.pop());
             continue;
         } catch (const error& failure) {
             outgoing.set_failure(failure);
             if (is_server_state(failure.reason()))
-                replied_at_ = now;  // such an error is a reply, so the server was reached
+                replied_at_ = now;  // This error came from the server, so it is reachable.
             if (!is_redirect(failure.reason())) connect_failed_at_ = failed_at_ = clock::now();
         } catch (const std::bad_alloc&) {
             outgoing.set_failure(no_memory());
         }
         outgoing.replies_.clear();
         outgoing.awaits_route_since_.reset();
-        repeat_or_finish_first(all, now);
+        retry_or_finish_first(all, now);
     }
 }
 
 void transport::add_first(call_list& from, pipeline& target, clock::time_point now) noexcept {
-    // While the server is down, thousands of calls may be delayed, and none can overtake them.
-    // A call that follows a redirect comes here again, and is then still ahead of those that it has overtaken.
-    if (target.is_connected() && hasten_delayed_calls(from.front())) from.front().has_overtaken_ = true;
+    // The scan is skipped while the server is down, when thousands of calls may be delayed and none can be overtaken.
+    // The flag is never cleared, because a redirected call passes through here again and is still ahead.
+    if (target.is_connected() && expedite_delayed_calls(from.front())) from.front().has_overtaken_ = true;
     from.front().awaits_route_since_.reset();
     target.add(from, now);
 }
 
-// Null: the call must wait: for discovery, a dedicated pipeline, or an earlier release.
+// Returns null if the call must wait for discovery, a dedicated pipeline, or an earlier release.
 pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     const auto& options = outgoing.options_;
     if (lacks_evalsha_ && script::starts_with_evalsha(outgoing.commands_))
@@ -318,7 +318,7 @@ pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
 }
 
 // Returns nothing while the call waits for discovery. Later calls for its key wait too, because a release that
-// overtook an acquire would leave the lock held for nobody. Renewals may always overtake.
+// overtook an acquire would leave an orphaned lock. Renewals may always overtake.
 std::optional<endpoint::address> transport::route_for(call& outgoing, clock::time_point now) {
     const auto& options = outgoing.options_;
     if (!outgoing.awaits_route_since_) outgoing.awaits_route_since_ = now;
@@ -371,25 +371,25 @@ void transport::close_idle_pipelines(clock::time_point now) noexcept {
     std::size_t dedicated = 0;
     for (auto& target : pipelines_) {
         const bool is_surplus = target.is_dedicated() && target.is_connected() && ++dedicated > max_idle_connections_;
-        const auto longest_idle_time = is_surplus ? std::min(1'000ms, max_idle_time_) : max_idle_time_;
-        target.close_if_idle_since(deadline_after(-longest_idle_time, now));
+        const auto idle_timeout = is_surplus ? std::min(1'000ms, max_idle_time_) : max_idle_time_;
+        target.close_if_idle_since(deadline_after(-idle_timeout, now));
     }
 }
 
-// Call this after pipeline::write(). A connection that opens there may get its reply with no further prepare().
+// This must run after pipeline::write(), because a connection opened there may become idle without another prepare().
 void transport::plan_idle_check(clock::time_point now) noexcept {
     const auto dedicated = std::ranges::count_if(
         pipelines_, [](const pipeline& target) { return target.is_dedicated() && target.is_connected(); });
     next_idle_check_ = std::cmp_greater(dedicated, max_idle_connections_) ? now + 250ms : clock::time_point::max();
 }
 
-// After poll(): reading, and what becomes of each call.
+// After poll(): reading replies, and finishing or retrying calls.
 
 void transport::receive(std::span<const os::poll_entry> entries) noexcept {
     const auto now = clock::now();
     auto entry = entries.begin() + static_cast<std::ptrdiff_t>(first_entry_);
     if ((entry++)->revents != 0) interrupt_->clear();
-    entry += notices_.receive({entry, entries.end()});
+    entry += subscriber_.receive({entry, entries.end()});
     for (auto& target : pipelines_) {
         const bool is_readable = ((entry++)->revents & ~os::writable) != 0 && target.is_connected();
         run_and_collect(target, now, [&] {
@@ -398,16 +398,16 @@ void transport::receive(std::span<const os::poll_entry> entries) noexcept {
         });
         if (is_closed_ && target.is_idle()) target.close_if_idle_since(now);
     }
-    if (is_closed_ && !notices_.has_listeners()) notices_.unsubscribe_all();
+    if (is_closed_ && !subscriber_.has_listeners()) subscriber_.unsubscribe_all();
 }
 
-// Does some work on a pipeline, and takes the calls that it has answered, failed or given back.
+// Runs `work`, and then collects the calls that the pipeline has answered, failed or returned for rerouting.
 void transport::run_and_collect(pipeline& target, clock::time_point now, const auto& work) noexcept {
     std::optional<error> failure;
     try {
         work();
     } catch (...) {
-        failure = current_error();  // a reply may be lost: the next one must not be taken for it
+        failure = current_error();  // Any exception may have dropped a reply, so the connection must be closed.
     }
     while (!target.answered().empty())
         handle_first_answered(target, now);
@@ -418,7 +418,7 @@ void transport::run_and_collect(pipeline& target, clock::time_point now, const a
 void transport::handle_first_answered(pipeline& target, clock::time_point now) noexcept {
     auto& answered = target.answered().front();
     replied_at_.store(now, std::memory_order_relaxed);
-    answered.has_overtaken_ = answered.has_overtaken_ || target.has_resends() || hasten_delayed_calls(answered);
+    answered.has_overtaken_ = answered.has_overtaken_ || target.has_resends() || expedite_delayed_calls(answered);
     try {
         const auto failure = first_error_in(answered.replies_, answered.commands_, target.server());
         answered.set_failure(failure);
@@ -431,7 +431,7 @@ void transport::handle_first_answered(pipeline& target, clock::time_point now) n
         if (!failure) return finished_.push(target.answered().pop());
         lacks_evalsha_ = lacks_evalsha_ || answered.lacks_evalsha();
         if (answered.prepare_resend(where_.servers == endpoint::deployment::cluster)) {
-            answered.set_failure(std::nullopt);  // a sender that gives up must not take NOSCRIPT for the result
+            answered.set_failure(std::nullopt);  // A sender that gives up must not see NOSCRIPT as the result.
             return target.hold_for_resend();
         }
         on_error_reply(target, answered, *failure);
@@ -440,17 +440,17 @@ void transport::handle_first_answered(pipeline& target, clock::time_point now) n
         answered.set_failure(current_error());
     }
     answered.redirect_.reset();
-    repeat_or_finish_first(target.answered(), now);
+    retry_or_finish_first(target.answered(), now);
 }
 
-// Makes the delayed calls for the same key due, such as a release that has failed. True: `later` overtakes some.
-bool transport::hasten_delayed_calls(const call& later) noexcept {
+// Makes delayed calls for the same key, such as a failed release, due now. Returns whether `later` overtakes any.
+bool transport::expedite_delayed_calls(const call& later) noexcept {
     if (delayed_.empty() || later.options_.is_idempotent) return false;
     const auto key_hash = hash_of_key(later.commands_);
     bool overtakes = false;
     for (auto& earlier : delayed_) {
-        if (earlier.key_hash_ != key_hash || earlier.is_cancelled()) continue;
-        earlier.repeat_at_ = next_repeat_ = clock::time_point::min();
+        if (earlier.key_hash_ != key_hash || earlier.is_canceled()) continue;
+        earlier.retry_at_ = next_retry_ = clock::time_point::min();
         overtakes = true;
     }
     return overtakes;
@@ -460,15 +460,14 @@ void transport::on_error_reply(pipeline& target, call& answered, const error& fa
     const auto reason = failure.reason();
     if (is_redirect(reason) && where_.servers == endpoint::deployment::cluster) {
         router_->on_server_failure(target.address(), clock::now());
-        const bool was_followed_in_vain = std::ranges::all_of(answered.replies_, &reply::is_error);
-        if (was_followed_in_vain)
-            answered.set_failure(
-                error{errc::try_again, failure.text() + "; this redirect is invalid, or one of too many"});
+        const bool have_all_failed = std::ranges::all_of(answered.replies_, &reply::is_error);
+        if (have_all_failed)
+            answered.set_failure(error{errc::try_again, failure.text() + "; invalid redirect or too many redirects"});
     }
     if (is_redirect(reason) && where_.servers != endpoint::deployment::cluster)
         answered.set_failure(
             error{errc::server, failure.text() + "; this is a Cluster: use redis-cluster:// in the URL"});
-    if (reason == errc::authentication && connector_->has_changing_credentials()) {  // they have expired
+    if (reason == errc::authentication && connector_->has_changing_credentials()) {  // They may have expired.
         answered.set_failure(error{errc::connection_lost, failure.text()});
         target.retire();
     }
@@ -483,8 +482,8 @@ void transport::on_error_reply(pipeline& target, call& answered, const error& fa
 void transport::on_pipeline_failure(pipeline& target, const error& failure, clock::time_point now) noexcept {
     const bool has_failed_to_connect = !target.is_connected();
     auto failed = target.fail_all(failure);
-    if (failed.empty()) return;                                // the server has closed an idle connection
-    if (is_server_state(failure.reason())) replied_at_ = now;  // such an error is a reply, so the server was reached
+    if (failed.empty()) return;                                // The server has closed an idle connection.
+    if (is_server_state(failure.reason())) replied_at_ = now;  // This error came from the server.
     failed_at_ = clock::now();
     if (has_failed_to_connect) connect_failed_at_ = failed_at_.load();
     close_idle_dedicated(target.address(), now);
@@ -497,17 +496,17 @@ void transport::on_pipeline_failure(pipeline& target, const error& failure, cloc
     const bool may_be_replaced = has_failed_to_connect && router_ && may_differ_elsewhere(failure.reason());
     while (!failed.empty()) {
         if (may_be_replaced && !std::exchange(failed.front().was_rerouted_, true)) returned_.push(failed.pop());
-        else repeat_or_finish_first(failed, now);
+        else retry_or_finish_first(failed, now);
     }
 }
 
-// What ended one connection, a firewall or a failover, has most likely ended the idle ones, too.
+// A firewall or failover that broke one connection has most likely broken the idle ones too.
 void transport::close_idle_dedicated(const endpoint::address& server, clock::time_point now) noexcept {
     for (auto& target : pipelines_)
         if (target.is_dedicated() && target.is_idle() && target.address() == server) target.close_if_idle_since(now);
 }
 
-void transport::repeat_or_finish_first(call_list& failed, clock::time_point now) noexcept {
+void transport::retry_or_finish_first(call_list& failed, clock::time_point now) noexcept {
     assert(failed.front().failure());
     auto& first = failed.front();
     const auto reason = first.failure()->reason();
@@ -515,7 +514,7 @@ void transport::repeat_or_finish_first(call_list& failed, clock::time_point now)
     if (when == now) return returned_.push(failed.pop());
     if (!when || delayed_.size() >= max_delayed_calls) return finished_.push(failed.pop());
     first.key_hash_ = hash_of_key(first.commands_);
-    next_repeat_ = std::min(next_repeat_, *when);
+    next_retry_ = std::min(next_retry_, *when);
     delayed_.push(failed.pop());
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 
-// What an error means for the operation that got it, and when to retry. The table is in common/error_table.hpp.
-// No I/O, no clock.
+// Classifies errors and decides when to retry, based on the table in common/error_table.hpp.
 
 #include <tranca/command.hpp>
 #include <tranca/detail/common/error_reply.hpp>
@@ -10,7 +9,7 @@
 
 namespace tranca::inline v2::detail {
 
-/// The same error, also in doubt if `is_unconfirmed`: an earlier try of the same command got no reply.
+/// Returns a copy of the error, marked as in doubt if an earlier attempt got no reply (`is_unconfirmed`).
 [[nodiscard]] inline error in_doubt_if(const error& failure, bool is_unconfirmed) {
     return {failure.reason(), failure.text(), is_unconfirmed || failure.in_doubt() ? effect::in_doubt : effect::none};
 }
@@ -18,10 +17,10 @@ namespace tranca::inline v2::detail {
 /// An operation follows at most this many redirects in a row.
 inline constexpr unsigned max_redirects = 5;
 
-/// An attempt that ran ahead of its client's own release is repeated at most this often.
+/// The retry limit for an attempt that was executed ahead of the same client's earlier release.
 inline constexpr unsigned max_overtakings = 5;
 
-/// The pause before a retry. It doubles with each earlier failure in a row, up to 640 ms.
+/// Returns the backoff before a retry, which doubles with each consecutive failure, up to 640 ms.
 [[nodiscard]] milliseconds retry_delay(errc reason, unsigned earlier_failures = 0) noexcept;
 
 /// Classifies an error reply, and returns errc{} for any other reply.
@@ -31,41 +30,41 @@ inline constexpr unsigned max_overtakings = 5;
 
 [[nodiscard]] inline bool is_redirect(errc reason) noexcept { return remedy_for(reason) == remedy::redirect; }
 
-/// May another server reply differently? Other errors concern the account or the settings, which all servers share.
+/// Returns whether another server might not give this error. Credentials and settings are shared by all servers.
 [[nodiscard]] inline bool may_differ_elsewhere(errc reason) noexcept {
     return is_server_state(reason) || reason == errc::protocol || remedy_for(reason) == remedy::reconnect;
 }
 
-/// The server is demoted or restarts: the next request needs another connection.
+/// Returns whether the server has been demoted or is restarting, so that the next request needs a new connection.
 constexpr bool ends_connection(errc reason) {
     return reason == errc::read_only || reason == errc::loading || reason == errc::master_down;
 }
 
-/// The connection may have been closed, or its server demoted, while it was idle: one retry needs no pause.
+/// Returns whether a connection that went stale while idle could explain the error, which justifies an immediate retry.
 constexpr bool may_be_stale(errc reason) { return reason == errc::connection_lost || reason == errc::read_only; }
 
-/// The same error for a caller whose own request was not sent.
+/// Returns a copy of the error that is not in doubt, for a caller whose own request was never sent.
 [[nodiscard]] inline error not_in_doubt(const error& failure) { return {failure.reason(), failure.text()}; }
 
-/// Adds `cure` to the text if the error may mean that a command is missing. twemproxy says that by closing.
-[[nodiscard]] inline error with_cure_if_unsupported(const error& failure, const std::string& cure) {
+/// Appends `hint` to the message if a command may be unsupported, which twemproxy reports by disconnecting.
+[[nodiscard]] inline error with_hint_if_unsupported(const error& failure, const std::string& hint) {
     if (failure.reason() != errc::server && failure.reason() != errc::connection_lost) return failure;
-    return in_doubt_if(error{failure.reason(), failure.text() + "; " + cure}, failure.in_doubt());
+    return in_doubt_if(error{failure.reason(), failure.text() + "; " + hint}, failure.in_doubt());
 }
 
 /// Decides whether and when an acquisition retries.
 ///
-/// - A final error ends it.
+/// - A permanent error is never retried.
 /// - A redirect, or a failure that a stale connection explains, is retried at once, even after the deadline. This is
 ///   allowed once per server, because an attempt on a quorum can end before it has found every stale connection.
-/// - Other failures are retried after growing pauses, until the deadline.
-/// - Without a deadline it ends if its server was never reached, since the address may be wrong.
+/// - Other failures are retried with exponential backoff until the deadline.
+/// - Without a deadline, the acquisition gives up if no server was ever reached, because the address may be wrong.
 struct retry_policy {
     clock::time_point deadline;
     std::size_t servers = 1;
-    unsigned failures = 0;  ///< Since the last success.
+    unsigned failures = 0;  ///< The number of failures since the last success.
 
-    /// When to retry; `now`: at once. Empty: give up. `was_reached`: a server has replied to this client before.
+    /// Returns when to retry, or nothing to give up. `was_reached` is whether a server has ever replied to this client.
     [[nodiscard]] std::optional<clock::time_point> on_failure(errc reason, bool was_reached,
                                                               clock::time_point now) noexcept;
     void on_success() noexcept { failures = 0; }

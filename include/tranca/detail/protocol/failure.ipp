@@ -14,7 +14,7 @@ milliseconds retry_delay(errc reason, unsigned earlier_failures) noexcept {
 std::optional<clock::time_point> retry_policy::on_failure(errc reason, bool was_reached,
                                                           clock::time_point now) noexcept {
     const bool may_retry_at_once = failures++ < servers;
-    if (is_final(reason)) return std::nullopt;
+    if (is_permanent(reason)) return std::nullopt;
     if (may_retry_at_once && (may_be_stale(reason) || is_redirect(reason))) return now;
     if (deadline == clock::time_point::max() ? !was_reached : now >= deadline) return std::nullopt;
     const auto earlier_failures = failures - std::min(failures, static_cast<unsigned>(servers));

@@ -1,9 +1,9 @@
 #pragma once
 
-// The text of guard::hand_off(): "tranca1-<token>-<weight>-<checksum>".
+// Formats and parses the string that guard::hand_off() returns: "tranca1-<owner token>-<weight>-<checksum>".
 //
-// The checksum also covers the key and the kind of the lock. So a text that is garbled, or of another lock, is refused
-// before anything is sent. It is no secret: any account that may read the key can make the text.
+// The checksum also covers the key and the type of the lock, so that a string that is corrupt or belongs to another
+// lock is rejected locally. The string is not a secret, because any ACL user who can read the key can construct it.
 
 #include <tranca/detail/protocol/protocol.hpp>
 #include <tranca/detail/util/sha1.hpp>
@@ -22,15 +22,16 @@ struct hand_off_offer {
     return text + std::string{sha1_of(fmt::format("{}{}{}", text, letter, commands.name().bytes())).data(), 8};
 }
 
-/// Throws errc::invalid_argument. The error does not quote the text.
+/// Throws errc::invalid_argument, without quoting the string, unless it is valid for this lock.
 [[nodiscard]] inline hand_off_offer parse_hand_off(const protocol& commands, std::string_view text) {
     auto rest = text;
     static_cast<void>(take_item(rest, "-"));
     const auto owner = take_item(rest, "-");
     const auto weight = parse_integer<std::int64_t>(take_item(rest, "-"));
-    if (owner.size() != token::size || !weight || hand_off_text(commands, {token::of_text(owner), *weight}) != text)
-        refuse_argument("cannot adopt \"{}\": the text is garbled, or of another lock", commands.name().printable());
-    return {token::of_text(owner), *weight};
+    if (owner.size() != token::size || !weight || hand_off_text(commands, {token::from_string(owner), *weight}) != text)
+        reject_argument("cannot adopt \"{}\": the string is corrupt or belongs to another lock",
+                        commands.name().printable());
+    return {token::from_string(owner), *weight};
 }
 
 }  // namespace tranca::inline v2::detail

@@ -13,29 +13,29 @@
 
 namespace tranca::inline v2::detail {
 
-/// `prefix` + `name` as a key. An empty name is refused even if the prefix is not. No I/O.
+/// Returns the key `prefix` + `name`. Throws errc::invalid_argument for an empty name, even with a prefix.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);
 
-/// What Redis Cluster hashes: the part between the first '{' and the next '}' if there is something between them,
-/// otherwise the whole key. Pure. Source: Redis Cluster specification, "Hash tags".
+/// Returns the part of a key that Redis Cluster hashes: whatever is between the first '{' and the next '}', or the
+/// whole key if that is missing or empty. See "Hash tags" in the Redis Cluster specification.
 [[nodiscard]] std::string_view hash_tag(std::string_view key_bytes) noexcept;
 
-/// Throws errc::invalid_argument if `name` has braces that form no proper hash tag: keys derived from such a name could
-/// fall into different Cluster slots. For primitives that use more than one key. No I/O.
+/// Throws errc::invalid_argument if `name` has braces that do not form a hash tag, because its helper keys could then
+/// fall into different hash slots.
 void require_proper_hash_tag(std::string_view name);
 
-/// `prefix` + `name` as the main key of a primitive that has helper keys. Throws errc::invalid_argument for a bad name
-/// or hash tag. No I/O.
+/// Like prefixed_key(), for a primitive that has helper keys. Also rejects a malformed hash tag, and a name that could
+/// collide with another lock's helper key.
 [[nodiscard]] key main_key_for(std::string_view prefix, std::string_view name);
 
-/// Another key of a primitive: lock:a:{lock:a}:queue, lock:{shop}:7:{shop}:queue. It begins with the main key, so one
-/// ACL pattern covers both, and it has the same hash slot. Two main keys never share one. Pure.
+/// Returns an auxiliary key of a primitive, such as lock:a:{lock:a}:queue or lock:{shop}:7:{shop}:queue. It is unique
+/// to the main key, has the same hash slot, and starts with the main key so that one ACL pattern covers both.
 [[nodiscard]] std::string helper_key(std::string_view main_key, std::string_view role);
 
-/// Does it have the form of a helper_key()? main_key_for() refuses such a name. Pure.
+/// Returns whether a key has the form of a helper_key().
 [[nodiscard]] bool is_helper_key(std::string_view key_bytes);
 
-/// For people: "n1:6379", "[::1]:6379". Pure.
+/// Formats an address for messages, as in "n1:6379" or "[::1]:6379".
 [[nodiscard]] std::string printable(const endpoint::address& server);
 
 }  // namespace tranca::inline v2::detail

@@ -12,7 +12,7 @@ namespace tranca::inline v2 {
 key::key(std::string bytes) : bytes_(std::move(bytes)) {
     if (bytes_.empty()) throw error(errc::invalid_argument, "a key must not be empty");
     if (bytes_.size() > max_size)
-        detail::refuse_argument("key {} has {} bytes, more than the {} allowed", printable(), bytes_.size(), max_size);
+        detail::reject_argument("key {} has {} bytes, more than the {} allowed", printable(), bytes_.size(), max_size);
 }
 
 std::string key::printable() const { return detail::printable(bytes_); }
@@ -37,8 +37,8 @@ std::string_view hash_tag(std::string_view key_bytes) noexcept {
 void require_proper_hash_tag(std::string_view name) {
     const bool has_braces = name.find_first_of("{}") != std::string_view::npos;
     if (has_braces && hash_tag(name).size() == name.size())
-        detail::refuse_argument(
-            "the braces in the name {} form no hash tag: use them as in \"{{tag}}rest\" or not at all",
+        detail::reject_argument(
+            "the braces in the name {} do not form a hash tag: use them as in \"{{tag}}rest\" or not at all",
             printable(name));
 }
 
@@ -46,7 +46,7 @@ key main_key_for(std::string_view prefix, std::string_view name) {
     auto whole = prefixed_key(prefix, name);
     require_proper_hash_tag(whole.bytes());
     if (is_helper_key(whole.bytes()))
-        refuse_argument("the name {} has the form of another lock's helper key", whole.printable());
+        reject_argument("the name {} has the form of another lock's helper key", whole.printable());
     return whole;
 }
 
@@ -72,7 +72,7 @@ token token::generate() {
     for (std::size_t i = 0; i < 4; ++i)
         bytes[i] = static_cast<unsigned char>(seconds >> (24 - 8 * i));
     if (const auto failure = os::fill_random(&bytes[4], bytes.size() - 4))
-        throw error(errc::no_resources, "cannot get random bits for a token: " + failure.message());
+        throw error(errc::no_resources, "cannot get random bytes for an owner token: " + failure.message());
     constexpr auto digit = [](int value) { return static_cast<char>(value + (value < 10 ? '0' : 'a' - 10)); };
     token fresh;
     for (std::size_t i = 0; i < bytes.size(); ++i) {

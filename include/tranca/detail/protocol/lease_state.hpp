@@ -4,16 +4,16 @@
 //
 //     lease_state state{times, sent, now};
 //     if (state.on_timer(now) == lease_state::work::renew) send_renewal();
-//     const bool is_lost = state.on_extension(refusal, sent, now);
+//     const bool is_lost = state.on_extension(rejection, sent, now);
 //
-// Its phases:
-//     held
-//     lost          Its time is up, or the server does not have it. Its holder may still release it.
-//     releasing     Its release awaits the reply.
-//     unconfirmed   Its release has failed, and may be repeated.
-//     ended         Released or abandoned. release_after() and hand_off() count as releases.
+// A lease is in one of these phases:
+//     held          The holder can rely on the lease until valid_until().
+//     lost          The lease has expired or is missing on the server. The holder may still release it.
+//     releasing     A release is in flight.
+//     unconfirmed   The release has failed and may be retried.
+//     ended         The lease was released or abandoned. release_after() and hand_off() count as releases.
 //
-// It has no socket, thread or clock; runtime/lease.ipp does the I/O. For one thread at a time.
+// The class performs no I/O and reads no clock; runtime/lease.ipp drives it. Not thread-safe.
 
 #include <utility>
 
@@ -27,47 +27,47 @@ struct lock_result {
     std::int64_t value = 0;          ///< See result_of().
     std::optional<error> failure{};  ///< If set, `value` has no meaning.
     bool was_in_doubt = false;       ///< The command may have been executed more than once.
-    clock::time_point sent{};        ///< No command that has succeeded was written earlier.
+    clock::time_point sent{};        ///< A lower bound on the send time of the successful commands.
 };
 
 class lease_state {
 public:
     enum class work { none, renew, verify, report_loss };
 
-    /// The servers keep the lock for a ttl from `start`. `times` must outlive it.
+    /// Creates a lease that the servers keep for one TTL from `start`. `times` must outlive this object.
     lease_state(const lease_times& times, lease_time start, lease_time now) noexcept;
 
-    /// The lease of the next holder in this process. It ends when this one would.
+    /// Returns the lease for the next holder in this process, which inherits this lease's expiry.
     [[nodiscard]] lease_state successor(lease_time now) const noexcept;
 
-    /// The same as valid_until(), but min() once it is lost or has ended.
+    /// Returns valid_until() while the lease is held, and min() afterward.
     [[nodiscard]] lease_time held_until() const noexcept { return is_live() ? valid_until_ : lease_time::min(); }
 
-    /// Until then the holder may rely on it: see lease_times::safe_until().
+    /// Returns the time until which the holder can rely on the lease. See lease_times::safe_until().
     [[nodiscard]] lease_time valid_until() const noexcept { return valid_until_; }
 
-    /// By then the server has surely expired it.
+    /// Returns the time by which the server is certain to have expired the lease.
     [[nodiscard]] lease_time expired_by() const noexcept { return expired_by_; }
 
     [[nodiscard]] bool is_releasing() const noexcept { return phase_ == phase::releasing; }
 
-    /// Has its holder released or abandoned it?
+    /// Returns whether the holder has released or abandoned the lease.
     [[nodiscard]] bool has_ended() const noexcept { return !is_live() && phase_ != phase::lost; }
 
-    /// Was it still held when its holder ended it?
+    /// Returns whether the lease was still valid when the holder ended it.
     [[nodiscard]] bool has_ended_in_time() const noexcept { return has_ended_in_time_; }
 
-    /// Null: it was not lost.
+    /// Returns why the lease was lost, or null if it was not.
     [[nodiscard]] const char* loss_reason() const noexcept { return loss_reason_; }
 
-    // Renewal and loss. The functions that return a bool say whether this call has lost it. That happens once.
+    // Renewal and loss. The non-const functions that return bool return true if that call marked the lease as lost,
+    // which happens at most once.
 
-    /// Until this call it is not renewed.
     void start_renewals() noexcept { has_started_renewals_ = true; }
 
     [[nodiscard]] bool is_renewed() const noexcept { return has_started_renewals_ && is_live(); }
 
-    /// When to call on_timer(). max(): never.
+    /// Returns when to call on_timer(), or max() if there is nothing left to do.
     [[nodiscard]] lease_time next_event() const noexcept;
     [[nodiscard]] work on_timer(lease_time now) noexcept;
 
@@ -75,7 +75,7 @@ public:
     [[nodiscard]] milliseconds renewal_ttl(lease_time now) const noexcept;
 
     /// Records that the server may have set this TTL, whether or not a reply arrives.
-    void may_have_ttl(milliseconds ttl, lease_time now) noexcept {
+    void record_possible_ttl(milliseconds ttl, lease_time now) noexcept {
         expired_by_ = std::max(expired_by_, times_->with_ttl(ttl).expired_by(now));
     }
 
@@ -89,8 +89,8 @@ public:
         if (std::exchange(is_writer_, false)) downgraded_at_ = now;
     }
 
-    /// `refusal`: why the server has not extended it; null: it has.
-    [[nodiscard]] bool on_extension(const char* refusal, lease_time sent, lease_time now) noexcept;
+    /// Handles the reply to an extension. `rejection` is why the server did not extend the lease, or null on success.
+    [[nodiscard]] bool on_extension(const char* rejection, lease_time sent, lease_time now) noexcept;
 
     /// Schedules a check that the new master has the lease. That is an early renewal, unless the lease must not be
     /// extended. It is repeated until a request that was sent after the change has succeeded.
@@ -99,19 +99,21 @@ public:
         if (sent >= master_changed_at_) verify_at_ = lease_time::max();
     }
 
-    /// After a renewal that has failed.
+    /// Schedules a retry after a failed renewal.
     void renew_soon(lease_time now) noexcept;
 
     [[nodiscard]] bool lose(const char* reason) noexcept;
-    [[nodiscard]] bool lose_if_over(lease_time now) noexcept { return now >= valid_until_ && lose("the lease ended"); }
+    [[nodiscard]] bool lose_if_expired(lease_time now) noexcept {
+        return now >= valid_until_ && lose("the lease ended");
+    }
 
-    // The ways in which its holder ends it.
+    // Release and abandonment.
 
-    /// False: there is nothing to release, or a release is under way.
+    /// Starts a release. Returns false if there is nothing to release or a release is already in flight.
     [[nodiscard]] bool begin_release(lease_time now) noexcept;
     [[nodiscard]] release_result end_release(const lock_result& outcome) noexcept;
 
-    /// Without a release. False: it had ended before.
+    /// Ends the lease without a release. Returns false if it had already ended.
     [[nodiscard]] bool end(lease_time now) noexcept;
 
 private:
@@ -135,7 +137,7 @@ private:
     bool is_writer_ = false;
     bool has_started_renewals_ = false;
     bool has_ended_in_time_ = false;
-    bool is_release_in_doubt_ = false;  // a release may have been executed without a reply
+    bool is_release_in_doubt_ = false;  // A release may have been executed without a reply.
 };
 
 }  // namespace tranca::inline v2::detail

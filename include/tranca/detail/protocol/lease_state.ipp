@@ -10,7 +10,7 @@ constexpr milliseconds verification_retry_delay{500};
 
 // Renewal times are rounded down to multiples of this step, so that many leases fall due together and one command
 // renews them. It is about 200 ms and at most a quarter of the interval, since other requests wait behind such a burst.
-// It divides the interval, so a lease is not renewed more often for it.
+// The step divides the interval evenly, so the rounding does not make renewals more frequent.
 static clock::duration renewal_step(clock::duration interval) noexcept {
     return interval / std::max<clock::rep>(interval / milliseconds{200}, 4);
 }
@@ -28,11 +28,11 @@ lease_state lease_state::successor(lease_time now) const noexcept {
     return next;
 }
 
-// The server has executed a request that was sent at `sent`.
+// Restarts the lease after the server has confirmed a request that was sent at `sent`.
 void lease_state::restart(lease_time sent, lease_time now) noexcept {
     assert(is_live());
     valid_until_ = std::max(valid_until_, times_->safe_until(sent));
-    may_have_ttl(renewal_ttl(sent), now);
+    record_possible_ttl(renewal_ttl(sent), now);
     const clock::duration interval = times_->renew_every();
     if (interval == clock::duration::zero()) return;
     const auto next = sent + interval;
@@ -50,14 +50,14 @@ bool lease_state::may_renew_at(lease_time when) const noexcept {
 
 lease_state::work lease_state::on_timer(lease_time now) noexcept {
     if (now < next_event()) return work::none;
-    if (lose_if_over(now)) return work::report_loss;
+    if (lose_if_expired(now)) return work::report_loss;
     if (now >= verify_at_) {
         verify_at_ = now + verification_retry_delay;
         if (!may_renew_at(now)) return work::verify;
     }
-    // In case there is no reply.
+    // Schedule another attempt in case this one gets no reply.
     renew_at_ = now + std::max<clock::duration>((valid_until_ - now) / 4 * 3, milliseconds{1});
-    may_have_ttl(renewal_ttl(now), now);
+    record_possible_ttl(renewal_ttl(now), now);
     return work::renew;
 }
 
@@ -71,14 +71,14 @@ void lease_state::prolong(milliseconds ttl, lease_time sent, lease_time now) noe
     extended_until_ = std::max(extended_until_, sent + ttl);
 }
 
-bool lease_state::on_extension(const char* refusal, lease_time sent, lease_time now) noexcept {
+bool lease_state::on_extension(const char* rejection, lease_time sent, lease_time now) noexcept {
     if (phase_ != phase::held) return false;
-    if (refusal != nullptr && sent <= downgraded_at_) {  // The downgrade may have overtaken the request.
+    if (rejection != nullptr && sent <= downgraded_at_) {  // The downgrade may have overtaken the request.
         renew_soon(now);
         return false;
     }
-    if (refusal != nullptr) return lose(refusal);
-    if (lose_if_over(now)) return true;  // a guard that was false stays false
+    if (rejection != nullptr) return lose(rejection);
+    if (lose_if_expired(now)) return true;  // A guard that has turned false must stay false.
     restart(sent, now);
     on_verified(sent);
     return false;
@@ -105,7 +105,7 @@ release_result lease_state::end_release(const lock_result& outcome) noexcept {
     assert(phase_ == phase::releasing);
     const auto& failure = outcome.failure;
     phase_ = failure ? phase::unconfirmed : phase::ended;
-    const bool may_still_run = failure && (failure->in_doubt() || !is_final(failure->reason()));
+    const bool may_still_run = failure && (failure->in_doubt() || !is_permanent(failure->reason()));
     is_release_in_doubt_ = is_release_in_doubt_ || outcome.was_in_doubt || may_still_run;
     if (failure) return release_result::unknown;
     // An earlier release without a reply may have freed the lock. Then 0 or -1 does not prove that the lease had ended.

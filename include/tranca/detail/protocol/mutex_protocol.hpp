@@ -11,7 +11,7 @@ inline constexpr std::string_view reserved_for_the_queue = "reserved";
 
 class mutex_protocol final : public protocol {
 public:
-    /// `fence_ttl`: how long the server keeps the last fence. Zero: no fences are wanted.
+    /// `fence_ttl` is how long the server remembers the last fencing token. Zero disables fencing tokens.
     mutex_protocol(key name, milliseconds ttl, std::string label, milliseconds fence_ttl, bool is_quorum = false)
         : protocol(kind::mutex, std::move(name)),
           ttl_(ttl),
@@ -20,9 +20,9 @@ public:
           is_quorum_(is_quorum) {}
 
     request acquire(const token& owner, const std::optional<ticket>& waiting) const override;
-    request acquire_plainly(const token& owner) const override;
+    request acquire_fast(const token& owner) const override;
     acquire_result read(std::span<const reply> replies) const override;
-    std::optional<grant> read_notice(std::string_view fence) const override;
+    std::optional<grant> read_notification(std::string_view fence) const override;
 
     request release(const holder_id& holder) const override;
     request extend(const holder_id& holder, milliseconds ttl) const override;

@@ -16,7 +16,7 @@ request mutex_protocol::acquire(const token& owner, const std::optional<ticket>&
     return which.call(all_keys(), value_for(owner), ttl_, fence_ttl_, waiting->stamp, waiting->channel);
 }
 
-request mutex_protocol::acquire_plainly(const token& owner) const {
+request mutex_protocol::acquire_fast(const token& owner) const {
     request commands{"SET", name(), value_for(owner), "NX", "PX", ttl_};
     if (!has_fences()) return commands;
     const auto fences = state_key();
@@ -26,17 +26,17 @@ request mutex_protocol::acquire_plainly(const token& owner) const {
 
 acquire_result mutex_protocol::read(std::span<const reply> replies) const {
     const auto& first = replies.front();
-    const bool is_of_script = replies.size() == 1;  // or of a plain SET without a fence
-    if (is_of_script && first.type() == reply_view::kind::array) return read_refusal(first);
-    if (is_of_script && has_fences()) return grant{.fence = required_fence_of(first.text())};
-    if (!was_set(first)) return refusal{};
+    const bool is_single_reply = replies.size() == 1;  // From the script, or from SET if fencing is off.
+    if (is_single_reply && first.type() == reply_view::kind::array) return read_busy_reply(first);
+    if (is_single_reply && has_fences()) return grant{.fence = required_fence_of(first.text())};
+    if (!was_set(first)) return busy_reply{};
     if (!has_fences()) return grant{};
     const auto fence = fence_of(replies[1].text());
     if (fence == 0) return missing_fence{};
     return grant{.fence = fence};
 }
 
-std::optional<grant> mutex_protocol::read_notice(std::string_view fence) const try {
+std::optional<grant> mutex_protocol::read_notification(std::string_view fence) const try {
     return has_fences() ? grant{.fence = required_fence_of(fence)} : grant{};
 } catch (const error&) {
     return std::nullopt;
@@ -61,13 +61,13 @@ request mutex_protocol::transfer(const holder_id& holder, const holder_id& succe
 }
 
 request mutex_protocol::adopt(const token& offered, const token& adopter) const {
-    return scripts::mutex_adopt.call({main_key(), state_key()}, value_for(holder_id::of_offer(offered)),
+    return scripts::mutex_adopt.call({main_key(), state_key()}, value_for(holder_id::for_offer(offered)),
                                      value_for(adopter), ttl_, fence_ttl_);
 }
 
-// Uses a key that is never held. Otherwise the script could return before DEL, and not check that right.
-// A renewal reaches PTTL and PEXPIRE only for a lock that is held, so those rights are checked separately.
-// The last command loads the script that acquires.
+// The probe uses a key that is never held, because the script could otherwise return before DEL and leave that
+// permission unchecked. A renewal reaches PTTL and PEXPIRE only for a held lock, so those are checked separately.
+// The last command loads the acquire script.
 request mutex_protocol::probe(const token& nobody) const {
     const auto unused = helper_key(main_key(), "probe");
     auto commands = scripts::mutex_release.call({unused, unused, unused, unused}, value_for(nobody));

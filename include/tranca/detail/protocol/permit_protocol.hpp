@@ -11,23 +11,23 @@ enum class permit_role { weighted, reader, writer, upgrade };
 
 struct permit_rules {
     permit_role role = permit_role::weighted;
-    std::int64_t limit = 0;    ///< Of a semaphore.
+    std::int64_t limit = 0;    ///< The total number of permits of a semaphore.
     std::int64_t weight = 1;   ///< How many permits of a semaphore one acquisition takes.
-    bool is_numbered = false;  ///< Each permit has a number, and each grant a fence.
+    bool is_numbered = false;  ///< Each permit has a number, and each grant has a fencing token.
     milliseconds ttl{0};
     milliseconds grace_period{0};  ///< How long the state outlives the last lease.
     std::string label{};
 };
 
-/// An upgrade uses the token of the reader's lease, and its release() is a downgrade.
-/// If the reader's lease is gone, read() throws errc::lease_lost. If another upgrade waits, the grant has no fence.
+/// An upgrade reuses the reader's owner token, and its release() is a downgrade. If the reader's lease is gone, read()
+/// throws errc::lease_lost. If another upgrade is already waiting, read() returns a grant without a fencing token.
 class permit_protocol final : public protocol {
 public:
     permit_protocol(key name, permit_rules rules);
 
     request acquire(const token& owner, const std::optional<ticket>& waiting) const override;
     acquire_result read(std::span<const reply> replies) const override;
-    std::optional<grant> read_notice(std::string_view fence) const override;
+    std::optional<grant> read_notification(std::string_view fence) const override;
 
     request release(const holder_id& holder) const override;
     request extend(const holder_id& holder, milliseconds ttl) const override;
@@ -38,7 +38,7 @@ public:
     request renew_helper_keys() const override;
     std::int64_t weight() const noexcept override { return rules_.weight; }
 
-    /// Also admits the waiters that fit under the new limit. The reply is 1.
+    /// Builds a request that changes the limit and admits the waiters that now fit. The reply is 1.
     [[nodiscard]] request set_limit(std::int64_t limit) const;
 
     [[nodiscard]] const permit_rules& rules() const noexcept { return rules_; }
@@ -53,7 +53,7 @@ private:
     permit_rules rules_;
 };
 
-/// Reads the reply to a downgrade: the reader's fence. Empty: the lease is gone. Throws errc::protocol.
+/// Returns the reader's fencing token from a downgrade reply, or nothing if the lease is gone. Throws errc::protocol.
 [[nodiscard]] std::optional<std::uint64_t> read_downgrade(const reply_view& received);
 
 }  // namespace tranca::inline v2::detail

@@ -54,7 +54,7 @@ request permit_protocol::acquire(const token& owner, const std::optional<ticket>
 
 acquire_result permit_protocol::read(std::span<const reply> replies) const {
     const auto& received = replies.front();
-    if (received.type() == reply_view::kind::array) return read_refusal(received);
+    if (received.type() == reply_view::kind::array) return read_busy_reply(received);
     if (received.type() != reply_view::kind::integer) return read_grant(received.text());
     const auto number = received.integer();
     if (is_semaphore() && number > 0)
@@ -63,26 +63,27 @@ acquire_result permit_protocol::read(std::span<const reply> replies) const {
         throw error(errc::try_again, "the server has lost the permit numbers of a holder that runs tranca 1.0");
     if (rules_.role == permit_role::upgrade && number == 0) return grant{};
     if (rules_.role == permit_role::upgrade && number == -1) throw lease_lost("the lease had ended on the server");
-    throw error(errc::protocol, "a number that was not asked for");
+    throw error(errc::protocol, "unexpected integer reply to an acquire");
 }
 
-// "OK", "<fence>", or "<fence> <number> <number>..."
+// A grant is either "OK", or a fencing token followed by any permit numbers, separated by spaces.
 grant permit_protocol::read_grant(std::string_view text) const {
     if (is_semaphore() && !rules_.is_numbered) {
-        if (text != "OK") throw error(errc::protocol, "neither OK nor a refusal");
+        if (text != "OK") throw error(errc::protocol, "unexpected string reply to an acquire");
         return {};
     }
     grant result{.fence = parse_integer<std::uint64_t>(take_item(text, " ")).value_or(0)};
     while (!text.empty())
         result.permits.push_back(parse_integer<std::int64_t>(take_item(text, " ")).value_or(-1));
-    const bool are_numbers_right = std::cmp_equal(result.permits.size(), rules_.is_numbered ? rules_.weight : 0) &&
+    const bool has_valid_permits = std::cmp_equal(result.permits.size(), rules_.is_numbered ? rules_.weight : 0) &&
                                    std::ranges::all_of(result.permits, [](std::int64_t number) { return number >= 0; });
-    if (result.fence == 0 || !are_numbers_right) throw error(errc::protocol, "not the grant that was asked for");
+    if (result.fence == 0 || !has_valid_permits)
+        throw error(errc::protocol, "the grant has an invalid fencing token or permit numbers");
     return result;
 }
 
-std::optional<grant> permit_protocol::read_notice(std::string_view fence) const {
-    if (rules_.is_numbered) return std::nullopt;  // only the reply to an acquire has the numbers
+std::optional<grant> permit_protocol::read_notification(std::string_view fence) const {
+    if (rules_.is_numbered) return std::nullopt;  // Only the reply to an acquire has the permit numbers.
     if (is_semaphore()) return grant{};
     const auto number = parse_integer<std::uint64_t>(fence).value_or(0);
     return number == 0 ? std::nullopt : std::optional{grant{.fence = number}};
@@ -108,7 +109,7 @@ request permit_protocol::probe(const token& nobody) const {
 std::optional<std::uint64_t> read_downgrade(const reply_view& received) {
     if (received.type() == reply_view::kind::integer && received.integer() == -1) return std::nullopt;
     const auto fence = parse_integer<std::uint64_t>(received.text());
-    if (fence.value_or(0) == 0) throw error(errc::protocol, "a fence that is no number");
+    if (fence.value_or(0) == 0) throw error(errc::protocol, "the fencing token is not a positive integer");
     return fence;
 }
 
@@ -137,7 +138,7 @@ request permit_protocol::transfer(const holder_id& holder, const holder_id& succ
 
 request permit_protocol::adopt(const token& offered, const token& adopter) const {
     return scripts::semaphore_adopt.call({main_key(), state_key()},
-                                         owner_text(holder_id::of_offer(offered), rules_.role),
+                                         owner_text(holder_id::for_offer(offered), rules_.role),
                                          owner_text(adopter, rules_.role), rules_.grace_period, rules_.ttl);
 }
 

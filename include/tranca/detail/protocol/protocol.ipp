@@ -17,10 +17,10 @@ bool is_unfinished(const reply_view& received) {
     return received.type() == reply_view::kind::array && received.size() == 2 && is_unfinished_mark(received[1]);
 }
 
-refusal read_refusal(const reply_view& received) {
+busy_reply read_busy_reply(const reply_view& received) {
     const bool has_ticket = received.size() == 3;
-    if (!has_ticket && received.size() != 1) throw error(errc::protocol, "neither a grant nor a refusal");
-    refusal result;
+    if (!has_ticket && received.size() != 1) throw error(errc::protocol, "unexpected array reply to an acquire");
+    busy_reply result;
     result.is_unfinished = is_unfinished_mark(received[0]);
     if (!result.is_unfinished && received[0].integer() >= 0) result.retry_after = milliseconds{received[0].integer()};
     if (!has_ticket) return result;

@@ -21,12 +21,12 @@ namespace tranca::inline v2::detail {
 
 /// What is known about the last attempt on one master.
 struct quorum_vote {
-    enum class kind { not_asked, unknown, busy, granted };  ///< `unknown` means a failure or no reply so far.
+    enum class kind { not_sent, unknown, busy, granted };  ///< `unknown` means a failure or no reply so far.
 
-    kind type = kind::not_asked;
+    kind type = kind::not_sent;
     bool has_stored_fence = false;  ///< Also true for a grant without a fencing token.
     bool has_overtaken = false;     ///< The attempt ran before this client's own earlier release.
-    refusal reason{};
+    busy_reply reason{};
 
     [[nodiscard]] bool has_replied() const noexcept { return type == kind::busy || type == kind::granted; }
 };
@@ -69,10 +69,10 @@ public:
 
     quorum_acquisition(const settings& chosen, clock::time_point now) noexcept : settings_(chosen), begun_(now) {}
 
-    /// `was_contended`: the previous acquisition had to wait, so that an attempt would overtake the next waiter.
+    /// If the previous acquisition `was_contended`, the first attempt is skipped so as not to overtake the next waiter.
     [[nodiscard]] quorum_step start(bool was_contended) const;
 
-    /// A majority has decided, or the time is up. Throws `failure` if too few masters have replied.
+    /// Handles an attempt that a majority has decided or that timed out. Throws `failure` if too few masters replied.
     [[nodiscard]] quorum_step on_attempt(const std::optional<error>& failure, votes replies, clock::time_point now);
     [[nodiscard]] quorum_step on_all_votes(votes replies, clock::time_point now) const;
 
@@ -107,9 +107,9 @@ private:
     clock::time_point begun_;
     retry_policy retries_{settings_.deadline, settings_.masters};
     milliseconds widened_timeout_ = settings_.reply_timeout;
-    std::vector<std::size_t> order_;      // the masters that replied, by rank
-    clock::time_point handed_over_at_{};  // when it last got a master or a notification
-    unsigned overtakings_ = 0;
+    std::vector<std::size_t> order_;      // The masters that replied, sorted by rank.
+    clock::time_point handed_over_at_{};  // When this waiter last won a master or was notified.
+    unsigned reorder_retries_ = 0;
     bool is_first_in_line_ = false;
     bool is_in_doubt_ = false;
 };

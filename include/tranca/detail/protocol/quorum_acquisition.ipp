@@ -19,7 +19,7 @@ quorum_step quorum_acquisition::on_attempt(const std::optional<error>& failure, 
         return {has_fence ? quorum_step::kind::acquired : quorum_step::kind::raise_fence};
     }
     if (failure && !is_majority(std::ranges::count_if(replies, &quorum_vote::has_replied))) throw *failure;
-    if (std::ranges::any_of(replies, &quorum_vote::has_overtaken) && ++overtakings_ <= max_overtakings)
+    if (std::ranges::any_of(replies, &quorum_vote::has_overtaken) && ++reorder_retries_ <= max_overtakings)
         return {quorum_step::kind::try_all};
     if (now >= settings_.deadline) return {quorum_step::kind::busy};
     retries_.on_success();
@@ -32,7 +32,7 @@ quorum_step quorum_acquisition::on_all_votes(votes replies, clock::time_point no
     const auto keeps_until = keeps_minority_until(replies);
     for (std::size_t master = 0; master < replies.size(); ++master) {
         if (replies[master].type == quorum_vote::kind::busy) {
-            const auto interval = time_until_next_ask(replies[master].reason, settings_.ttl, now - begun_);
+            const auto interval = time_until_next_poll(replies[master].reason, settings_.ttl, now - begun_);
             next.until = std::min(next.until, now + interval);
         } else if (now < keeps_until) {
             next.until = std::min(next.until, keeps_until);
@@ -49,7 +49,7 @@ quorum_step quorum_acquisition::on_ranks(std::span<const std::string> ranks, vot
     std::erase_if(order_, [&](std::size_t master) { return ranks[master].empty(); });
     std::ranges::sort(order_, {}, [&](std::size_t master) { return std::string_view{ranks[master]}; });
     const auto first_busy = std::ranges::find_if(order_, [&](std::size_t master) {
-        return replies[master].type == quorum_vote::kind::busy || replies[master].type == quorum_vote::kind::not_asked;
+        return replies[master].type == quorum_vote::kind::busy || replies[master].type == quorum_vote::kind::not_sent;
     });
     if (first_busy == order_.end()) return {quorum_step::kind::pause, end_of_short_pause(now), all_masters()};
     quorum_step next{quorum_step::kind::wait_in_queue, next_attempt_at(now), all_masters(), *first_busy};

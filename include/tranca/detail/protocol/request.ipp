@@ -38,7 +38,7 @@ std::size_t take_number(std::string_view& bytes) {
     return number;
 }
 
-// The arguments of the first command in `bytes`, which is removed from it.
+// Removes the first command from `bytes` and returns its name and arguments.
 std::vector<std::string_view> take_command(std::string_view& bytes) {
     std::vector<std::string_view> arguments(take_number(bytes));
     for (auto& argument : arguments) {
@@ -49,14 +49,14 @@ std::vector<std::string_view> take_command(std::string_view& bytes) {
     return arguments;
 }
 
-// Redis takes a command's name in any case.
+// Redis command names are case-insensitive.
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> upper_case_names) {
     const auto same = [](char a, char b) { return a == b || (a >= 'a' && a <= 'z' && a - 'a' + 'A' == b); };
     return std::ranges::any_of(upper_case_names,
                                [&](std::string_view other) { return std::ranges::equal(name, other, same); });
 }
 
-// Empty: it has none.
+// Returns the first key of a command, or an empty string if it has none.
 std::string_view key_of(const std::vector<std::string_view>& arguments) {
     const auto name = arguments.front();
     if (is_one_of(name, {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "FCALL", "FCALL_RO"})) {

@@ -1,7 +1,6 @@
 #pragma once
 
-// The requests of the library: calls of Lua scripts, and what the transport must know about a command. All functions
-// are pure.
+// Builds calls of Lua scripts, and inspects and rewrites requests for the transport.
 
 #include <algorithm>
 #include <array>
@@ -18,16 +17,16 @@ public:
 
     [[nodiscard]] constexpr std::string_view sha1() const noexcept { return sha1_; }
 
-    /// Builds an EVALSHA request. A vector among the arguments stands for its elements.
+    /// Builds an EVALSHA request. A vector argument is expanded into its elements.
     template <class Keys = std::initializer_list<std::string_view>>
     [[nodiscard]] request call(const Keys& keys, const auto&... arguments) const {
         return build(as_strings("EVALSHA"), as_strings(sha1_), as_strings(keys.size()), keys, as_strings(arguments)...);
     }
 
-    /// Is the first command one that call() has made?
+    /// Returns whether the first command was built by call().
     [[nodiscard]] static bool starts_with_evalsha(const request& commands) { return commands.script_ != nullptr; }
 
-    /// The same request with EVAL first, for a server that has replied NOSCRIPT. Others are returned unchanged.
+    /// Returns a copy in which a leading call() uses EVAL instead of EVALSHA, for a server that has replied NOSCRIPT.
     [[nodiscard]] static request with_text(const request& commands);
 
     std::string_view text;
@@ -51,21 +50,21 @@ private:
     std::string_view sha1_;
 };
 
-/// Does it begin with MULTI?
+/// Returns whether the request begins with MULTI.
 [[nodiscard]] bool is_transaction(const request& commands);
 
-/// The commands between MULTI and EXEC.
+/// Wraps the commands in MULTI and EXEC.
 [[nodiscard]] inline request as_transaction(const request& commands) {
     return std::move(request{"MULTI"}.add_request(commands).add("EXEC"));
 }
 
-/// A copy for the Cluster node that an ASK has named. It has ASKING before each command, or once before a transaction.
+/// Returns a copy for following an ASK redirect, with ASKING before each command or once before a transaction.
 [[nodiscard]] request with_asking(const request& commands);
 
-/// The first key of the first command after any MULTI. It determines the Cluster node. Empty: it has none.
+/// Returns the first key of the first command after any MULTI, or an empty string. It determines the Cluster node.
 [[nodiscard]] std::string_view first_key(const request& commands);
 
-/// Does any command change the meaning of later ones on its connection, as SELECT, MULTI and SUBSCRIBE do?
+/// Returns whether any command changes the state of its connection, as SELECT, MULTI and SUBSCRIBE do.
 [[nodiscard]] bool changes_connection(const request& commands);
 
 }  // namespace tranca::inline v2::detail

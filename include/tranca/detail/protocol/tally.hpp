@@ -4,25 +4,25 @@
 
 namespace tranca::inline v2::detail {
 
-/// Counts the results on the keys of a lock; see result_of().
+/// Combines the per-key results of a release or extension, of which `needed` must succeed. See result_of().
 struct tally {
     std::size_t keys = 0;
     std::size_t needed = 0;
-    std::size_t done = 0, refused = 0, failed = 0;
-    std::int64_t refusal = 0;
+    std::size_t done = 0, not_held = 0, failed = 0;
+    std::int64_t lowest_result = 0;
     std::size_t failed_permanently = 0;  ///< How many of `failed` a retry cannot fix.
     /// A temporary failure if there was one, unless the permanent ones alone rule out a success.
     std::optional<error> failure{};
-    std::optional<clock::time_point> first_sent{};  ///< Of the calls that have succeeded.
+    std::optional<clock::time_point> first_sent{};  ///< The earliest send time of the successful calls.
 
     void add(std::int64_t result) noexcept;
     void add(const error& reason) noexcept;
-    [[nodiscard]] bool is_complete() const noexcept { return done + refused + failed == keys; }
+    [[nodiscard]] bool is_complete() const noexcept { return done + not_held + failed == keys; }
 
-    /// Too many have failed: the pending replies cannot produce a result().
-    [[nodiscard]] bool is_hopeless() const noexcept;
+    /// Returns whether so many calls have failed that the pending replies cannot produce a result().
+    [[nodiscard]] bool has_too_many_failures() const noexcept;
 
-    /// 1 if `needed` keys succeeded; 0 or -1 if refusals rule that out; otherwise empty.
+    /// Returns 1 if `needed` keys succeeded, 0 or -1 if too many are no longer held, and nothing if it is undecided.
     [[nodiscard]] std::optional<std::int64_t> result() const noexcept;
 };
 

@@ -6,23 +6,23 @@
 
 namespace tranca::inline v2::detail {
 
-/// Sends an idempotent request for one key. The transport repeats it until it is answered, or the ttl is over.
-/// Null: there is no memory for it.
+/// Sends an idempotent request for one key. The transport retries it until it is answered or one TTL has passed.
+/// Returns null if the request could not be queued, for example because memory is exhausted.
 std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t index,
                                          const std::function<request()>& make_request,
                                          bool is_release = false) noexcept;
 
-/// The same for the release of a token that has ended without a lease.
+/// Uses send_in_background() to release an owner token that no lease is responsible for.
 std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept;
 
-/// An acquire without a reply may still be in an old connection, and arrive after the release. So this sends the
-/// release up to four more times after `first` is done, with growing pauses until one reaches the ttl.
-/// Only for a token that is never used again.
+/// Sends the release up to four more times after `first` has completed, with growing delays until one reaches the TTL.
+/// This is needed because an unanswered acquire request may still be buffered in an old connection and reach the
+/// server after the first release. The owner token must never be used again.
 void repeat_release(const lock_context& lock, std::size_t index, const token& owner,
                     std::shared_ptr<call> first) noexcept;
 
-/// Waits for such releases, even if the requester is stopped: for a quarter of a second, and until `until` at most.
-/// True: all have succeeded, and none can be executed again.
+/// Waits for background releases for up to 250 ms but not beyond `until`, even if the requester is stopped.
+/// Returns true if all of them have succeeded and no delayed copy can still be executed.
 [[nodiscard]] task<bool> await_releases(wait_context& requester, client_list clients,
                                         std::span<const std::shared_ptr<call>> releases, clock::time_point until);
 

@@ -11,7 +11,7 @@ std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t i
     auto& client = lock.client(index);
     const call_options options{.slot = client.slot_of(lock.name(index).bytes()),
                                .is_idempotent = true,
-                               .repeat_until = lock.times.expired_by(clock::now()),
+                               .retry_until = lock.times.expired_by(clock::now()),
                                .is_release = is_release,
                                .allows_unconfirmed_route = true};
     auto outgoing = std::make_shared<call>(make_request(), options);
@@ -19,7 +19,7 @@ std::shared_ptr<call> send_in_background(const lock_context& lock, std::size_t i
     return outgoing;
 } catch (...) {
     lock.client().io().report_exception(lock.name(index).bytes());
-    return nullptr;  // The TTL ends the lock.
+    return nullptr;  // The lock still expires after its TTL.
 }
 
 std::shared_ptr<call> release_in_background(const lock_context& lock, std::size_t index, const token& owner) noexcept {

@@ -7,7 +7,7 @@
 
 namespace tranca::inline v2::detail {
 
-/// Reads a call that is done, as result_of() does. Throws error.
+/// Converts the replies of a completed call to a result code like that of result_of(), or throws its error.
 using call_reader = std::int64_t (*)(const lock_context& lock, call& answered);
 
 /// The call_reader for releases and extensions.
@@ -26,8 +26,8 @@ using broadcast = std::vector<std::shared_ptr<call>>;
     return calls;
 }
 
-/// Waits for all replies, or in a quorum until a majority has decided. Also ends at the limit, and on a stop request.
-/// It cancels nothing.
+/// Waits for all replies, or in a quorum until a majority has decided. The wait also ends on a timeout or a stop
+/// request. Calls that are still pending are not canceled.
 [[nodiscard]] task<lock_result> await_broadcast(wait_context& requester, const lock_context& lock,
                                                 const broadcast& calls, wait_limit limit,
                                                 call_reader read = read_result);

@@ -32,7 +32,7 @@ tally count_results(const lock_context& lock, const broadcast& calls, call_reade
 }
 
 bool is_decided(const lock_context& lock, const tally& votes) {
-    return votes.is_complete() || (lock.is_quorum() && (votes.result() || votes.is_hopeless()));
+    return votes.is_complete() || (lock.is_quorum() && (votes.result() || votes.has_too_many_failures()));
 }
 
 lock_result result_from(const lock_context& lock, const broadcast& calls, const tally& votes, clock::time_point begun) {
@@ -43,7 +43,7 @@ lock_result result_from(const lock_context& lock, const broadcast& calls, const 
     result.failure = in_doubt_if(*votes.failure, result.was_in_doubt);
     if (lock.is_quorum()) {
         const auto text =
-            fmt::format("{} of {} servers replied; {}", votes.done + votes.refused, votes.keys, votes.failure->text());
+            fmt::format("{} of {} servers replied; {}", votes.done + votes.not_held, votes.keys, votes.failure->text());
         result.failure = in_doubt_if(error{votes.failure->reason(), text}, result.was_in_doubt);
     }
     result.was_in_doubt = result.was_in_doubt || votes.done > 0;
@@ -57,29 +57,29 @@ task<lock_result> await_broadcast(wait_context& requester, const lock_context& l
     assert(calls.size() == lock.key_count());
     const auto begun = clock::now();
     const bool has_time = begun < limit.end();
-    // Looks at the calls first, since a shared one may have been done before the requester's waker was added.
+    // Count before waiting, because a shared call may have completed before the requester's waker was added.
     auto votes = count_results(lock, calls, read);
-    // Waits at least once for a pending call, so that it is written.
+    // Wait at least once if a call is pending, because waiting is what gets it written to the socket.
     for (bool is_over = votes.is_complete(); !is_over;) {
         const bool must_not_wait = requester.is_stopped() || is_decided(lock, votes);
         co_await requester.wait_until(must_not_wait ? clock::time_point::min() : limit.next_check(), lock.clients);
         votes = count_results(lock, calls, read);
         is_over = is_decided(lock, votes) || limit.is_over(clock::now()) || requester.is_stopped();
     }
-    // A caller that has not waited for its whole time has learnt nothing about silence.
+    // A wait that was cut short is no evidence that the server is unresponsive.
     const auto silent_since = has_time && !requester.is_stopped() ? begun : clock::time_point::min();
     if (!is_decided(lock, votes))
         for (std::size_t index = 0; index < calls.size(); ++index)
             if (calls[index] && !calls[index]->is_done())
                 votes.add(no_reply(lock.client(index), *calls[index], silent_since));
-    if (!votes.result() && !votes.failure) votes = count_results(lock, calls, read);  // the last reply has just come
+    if (!votes.result() && !votes.failure) votes = count_results(lock, calls, read);  // The last reply just arrived.
     co_return result_from(lock, calls, votes, begun);
 }
 
 lock_result send_and_wait(const lock_context& lock, request commands) {
     blocking_context this_thread;
     const call_options options{
-        .is_idempotent = true, .repeat_until = lock.times.expired_by(clock::now()), .allows_unconfirmed_route = true};
+        .is_idempotent = true, .retry_until = lock.times.expired_by(clock::now()), .allows_unconfirmed_route = true};
     const broadcast calls{start_call(this_thread, lock, 0, std::move(commands), options)};
     return await_broadcast(this_thread, lock, calls, wait_limit{lock.command_timeout()}).get();
 }

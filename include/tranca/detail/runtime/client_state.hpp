@@ -1,7 +1,7 @@
 #pragma once
 
-// What a tranca::client points to. Its primitives and guards share it, and may outlive the client.
-// After fork() the child starts with a new transport and a new I/O thread. Thread-safe.
+// The implementation of tranca::client. Primitives and guards share ownership of it, so they may outlive the client.
+// After fork(), the child gets a new transport and a new I/O thread. All members are thread-safe.
 
 #include <tranca/client.hpp>
 #include <tranca/detail/net/transport.hpp>
@@ -16,11 +16,11 @@ class thread_leases;
 
 class client_state : public std::enable_shared_from_this<client_state> {
 public:
-    /// Throws errc::invalid_argument for a bad endpoint or option. No I/O.
+    /// Does not connect. Throws errc::invalid_argument for an invalid endpoint or option.
     client_state(endpoint where, client_options options);
     ~client_state();
 
-    /// Starts the I/O thread at the first call. Throws errc::no_resources if no thread or descriptor is left.
+    /// Starts the I/O thread on first use. Throws errc::no_resources if no thread or file descriptor is available.
     [[nodiscard]] detail::transport& transport() const;
 
     [[nodiscard]] io_loop& io() const;
@@ -28,13 +28,13 @@ public:
     [[nodiscard]] server_checks& checks() const;
     [[nodiscard]] thread_leases& leases_by_thread() const;
 
-    /// How many leases are being renewed; see poller_role.hpp.
+    /// The number of leases that are being renewed. See net/poller_role.hpp for its use.
     [[nodiscard]] std::atomic<std::ptrdiff_t>& renewed_leases() const;
 
-    /// How many requests are in flight by which waiters only renew their tickets.
-    [[nodiscard]] std::atomic<int>& routine_asks() const;
+    /// The number of requests in flight that only refresh a waiter's ticket.
+    [[nodiscard]] std::atomic<int>& ticket_refreshes() const;
 
-    /// Requested when the client is destroyed: waits end.
+    /// A stop token that is triggered when the client is destroyed, which ends all waits.
     [[nodiscard]] const std::stop_token& closing() const;
 
     /// Ends waits, closes idle connections, drains, and posts all pending completions. Guards can still release.
@@ -45,8 +45,7 @@ public:
     [[nodiscard]] std::shared_ptr<void> open_event_scope();
     [[nodiscard]] std::shared_ptr<void> event_scope() const noexcept { return event_scope_.lock(); }
 
-    /// Waits until the releases in the background are answered and the callbacks have ended.
-    /// It takes command_timeout at most.
+    /// Waits for up to command_timeout until background releases have been answered and callbacks have returned.
     void drain() noexcept;
 
     [[nodiscard]] bool has_event_handler() const noexcept { return *on_event_ != nullptr; }
@@ -55,14 +54,14 @@ public:
     void report(event::kind what, const key& name, std::string_view detail = {}, std::chrono::nanoseconds elapsed = {},
                 clock::time_point since = {}) const noexcept;
 
-    /// See transport. Both are false before the first call.
+    /// Forward to the transport, or return false if it has not been started.
     [[nodiscard]] bool was_reached() const noexcept;
-    [[nodiscard]] bool is_silent() const noexcept;
+    [[nodiscard]] bool is_unresponsive() const noexcept;
 
-    /// The last known server of this key. Without a host: not known yet. No I/O.
+    /// Returns the last known server for a key without any I/O. The host is empty if the server is not known yet.
     [[nodiscard]] endpoint::address address_for(std::string_view slot_key) const;
 
-    /// For call_options::slot.
+    /// Returns the value of call_options::slot for a key.
     [[nodiscard]] unsigned slot_of(std::string_view slot_key) const noexcept {
         return is_cluster() ? hash_slot(slot_key) : 0;
     }
@@ -73,16 +72,16 @@ public:
     [[nodiscard]] const client_options& options() const noexcept { return options_; }
 
 private:
-    struct of_process;
+    struct process_state;
 
-    [[nodiscard]] of_process& current() const;
+    [[nodiscard]] process_state& current() const;
 
     endpoint where_;
     bool uses_discovery_ = needs_discovery(where_);
     client_options options_;
-    std::shared_ptr<const std::function<void(const event&)>> on_event_;  // moved out of options_
+    std::shared_ptr<const std::function<void(const event&)>> on_event_;  // Moved out of options_.
     std::weak_ptr<void> event_scope_;
-    per_process<of_process> state_;
+    per_process<process_state> state_;
 };
 
 }  // namespace tranca::inline v2::detail

@@ -7,17 +7,17 @@
 
 namespace tranca::inline v2::detail {
 
-struct client_state::of_process {
-    explicit of_process(std::shared_ptr<const event_handler> handler)
+struct client_state::process_state {
+    explicit process_state(std::shared_ptr<const event_handler> handler)
         : io(std::make_shared<io_loop>(std::move(handler))) {}
-    ~of_process() { io->stop(); }
+    ~process_state() { io->stop(); }
 
     std::stop_source closing{};
     const std::stop_token closing_token = closing.get_token();
     queue_registry queues{};
     server_checks checks{};
     thread_leases leases_by_thread{};
-    std::atomic<int> routine_asks{0};
+    std::atomic<int> ticket_refreshes{0};
     const std::shared_ptr<io_loop> io;
 };
 
@@ -27,25 +27,25 @@ client_state::client_state(endpoint where, client_options options)
       on_event_(std::make_shared<const event_handler>(std::move(options_.on_event))) {
     where_.validate();
     require_positive(options_.max_clock_setback, "max_clock_setback");
-    // Both allocate on their first call: now, while there is memory.
+    // Both allocate on first use, and are needed later in places that must work when memory is exhausted.
     static_cast<void>(current());
     static_cast<void>(no_memory());
 }
 
 client_state::~client_state() = default;
 
-client_state::of_process& client_state::current() const { return state_.get(on_event_); }
+client_state::process_state& client_state::current() const { return state_.get(on_event_); }
 transport& client_state::transport() const { return io().start(where_, options_); }
 io_loop& client_state::io() const { return *current().io; }
 queue_registry& client_state::queues() const { return current().queues; }
 server_checks& client_state::checks() const { return current().checks; }
 thread_leases& client_state::leases_by_thread() const { return current().leases_by_thread; }
 std::atomic<std::ptrdiff_t>& client_state::renewed_leases() const { return io().renewed_leases; }
-std::atomic<int>& client_state::routine_asks() const { return current().routine_asks; }
+std::atomic<int>& client_state::ticket_refreshes() const { return current().ticket_refreshes; }
 const std::stop_token& client_state::closing() const { return current().closing_token; }
 
 bool client_state::was_reached() const noexcept { return io().is_running() && transport().was_reached(); }
-bool client_state::is_silent() const noexcept { return io().is_running() && transport().is_silent(); }
+bool client_state::is_unresponsive() const noexcept { return io().is_running() && transport().is_unresponsive(); }
 
 endpoint::address client_state::address_for(std::string_view slot_key) const {
     if (where_.servers == endpoint::deployment::single) return address_of(where_);
@@ -77,7 +77,7 @@ void client_state::drain() noexcept {
     if (!io().is_running()) return;
     const auto begun = clock::now();
     const auto until = deadline_after(where_.command_timeout, begun);
-    // As a waiter, this thread makes the I/O thread read the replies at once.
+    // Registering as a waiter makes the I/O thread read the replies immediately.
     transport().begin_following();
     while ((io().has_work() || transport().has_calls_to_deliver(begun)) && clock::now() < until)
         std::this_thread::sleep_for(std::min<clock::duration>(milliseconds{1}, (clock::now() - begun) / 2));
@@ -87,9 +87,9 @@ void client_state::drain() noexcept {
 void client_state::report(event::kind what, const key& name, std::string_view detail, std::chrono::nanoseconds elapsed,
                           clock::time_point since) const noexcept {
     if (!has_event_handler()) return;
-    const event happening{what, name.bytes(), detail, elapsed, since};
-    if (io().is_this_thread()) io().report_later(happening);
-    else io().events().deliver(happening);
+    const event reported{what, name.bytes(), detail, elapsed, since};
+    if (io().is_this_thread()) io().report_later(reported);
+    else io().events().deliver(reported);
 }
 
 }  // namespace tranca::inline v2::detail

@@ -22,10 +22,10 @@ public:
     [[nodiscard]] bool has_handler() const noexcept { return *handler_ != nullptr; }
 
     /// Calls the handler on this thread.
-    void deliver(const event& happening) noexcept;
+    void deliver(const event& reported) noexcept;
 
     /// Calls the handler on the thread of `queue`. The event is dropped if no memory or thread is left.
-    void post(callback_queue& queue, const event& happening) noexcept;
+    void post(callback_queue& queue, const event& reported) noexcept;
 
     /// While this is set, posted events are dropped so that they do not delay the completions behind them.
     void set_drops_posted_events(bool drops) noexcept { drops_posted_events_ = drops; }
@@ -35,10 +35,10 @@ public:
 
 private:
     const std::shared_ptr<const event_handler> handler_;
-    const process_mark made_in_;
+    const process_mark owner_process_;
     std::atomic<bool> drops_posted_events_ = false;
 
-    std::mutex mutex_;  // guards all below
+    std::mutex mutex_;  // Guards the members below.
     std::condition_variable handler_returned_;
     std::vector<std::thread::id> running_on_;  // One entry per call, because calls can nest.
     bool is_closed_ = false;

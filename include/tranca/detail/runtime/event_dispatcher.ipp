@@ -6,27 +6,27 @@
 
 namespace tranca::inline v2::detail {
 
-void event_dispatcher::deliver(const event& happening) noexcept try {
+void event_dispatcher::deliver(const event& reported) noexcept try {
     const auto self = shared_from_this();  // The handler may destroy the client.
     std::unique_lock lock{mutex_};
     if (is_closed_) return;
     running_on_.push_back(std::this_thread::get_id());
     lock.unlock();
     const scope_exit leave{[&] {
-        if (made_in_.is_inherited()) return;  // The handler has forked.
+        if (owner_process_.is_inherited()) return;  // The handler has forked.
         lock.lock();
         running_on_.erase(std::ranges::find(running_on_, std::this_thread::get_id()));
         handler_returned_.notify_all();
     }};
-    (*handler_)(happening);
+    (*handler_)(reported);
 } catch (...) {
     // The handler is the only place where this could be reported.
 }
 
-void event_dispatcher::post(callback_queue& queue, const event& happening) noexcept try {
+void event_dispatcher::post(callback_queue& queue, const event& reported) noexcept try {
     if (!has_handler()) return;
-    queue.post([self = shared_from_this(), copy = happening, name = std::string{happening.key},
-                detail = std::string{happening.detail}]() mutable {
+    queue.post([self = shared_from_this(), copy = reported, name = std::string{reported.key},
+                detail = std::string{reported.detail}]() mutable {
         copy.key = name;
         copy.detail = detail;
         if (!self->drops_posted_events_) self->deliver(copy);

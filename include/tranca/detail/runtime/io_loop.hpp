@@ -6,7 +6,7 @@
 //     auto requester = std::make_shared<async_context>(client);
 //     requester->start(some_coroutine(requester));
 //
-// It runs no code of the user, which may be slow. Three callback queues do that.
+// The thread never runs application code, which may be slow. It posts such work to one of three callback queues.
 
 #include <tranca/detail/net/transport.hpp>
 #include <tranca/detail/protocol/lease_state.hpp>
@@ -21,7 +21,7 @@ namespace tranca::inline v2::detail {
 class lease;
 class io_loop;
 
-/// A coroutine on the I/O thread. It never blocks the thread, so many can wait at the same time.
+/// The wait_context of a coroutine on the I/O thread. Waiting suspends the coroutine instead of blocking the thread.
 class async_context final : public wait_context,
                             public waker,
                             public timer<clock::time_point>,
@@ -31,27 +31,29 @@ public:
     explicit async_context(const client_state& client, std::stop_token stop = {}, std::stop_token closing = {});
     ~async_context() override;
 
-    /// Schedules this caller's coroutine on the I/O thread. The coroutine must own the caller.
+    /// Schedules a coroutine on the I/O thread. The coroutine must keep this context alive.
     void start(detached coroutine) noexcept;
 
-    /// Like start(), but the coroutine is always resumed ahead of the others. For renewals.
+    /// Like start(), but the coroutine is always resumed ahead of the others, as renewals require.
     void start_urgently(detached coroutine) noexcept {
         is_urgent_ = true;
         start(coroutine);
     }
 
-    /// The same for a new acquisition. It waits while the transport has a backlog, since a request takes more memory.
+    /// Like start(), but deferred while the transport has a backlog. New acquisitions use this as backpressure, because
+    /// a queued request takes more memory than a coroutine that has not started.
     void start_when_uncongested(detached coroutine) noexcept;
 
-    /// The user's stop requests wake it between these two calls. Call the second before the last owner ends.
+    /// Between these two calls, the user's stop token wakes the coroutine. Call ignore_stop() before the last reference
+    /// to this context is dropped.
     void listen_for_stop();
     void ignore_stop() noexcept { listener_.reset(); }
 
-    bool is_thread() const noexcept override { return false; }
+    bool is_blocking() const noexcept override { return false; }
     std::shared_ptr<waker> get_waker() override { return shared_from_this(); }
     void wake() noexcept override;
 
-    std::shared_ptr<async_context> next_in_list{};  ///< For the list of woken callers.
+    std::shared_ptr<async_context> next_in_list{};  ///< The link for shared_list.
 
 private:
     friend class io_loop;
@@ -67,44 +69,45 @@ private:
     };
 
     std::shared_ptr<io_loop> loop_;
-    std::unique_ptr<stop_listener<stop_function>> listener_;  // of the user's token; for the client's see wake_all()
-    std::coroutine_handle<> waiting_{};                       // null: it runs, or has not begun
-    bool is_wakeable_ = false;  // it has started, and is in no list; guarded by the mutex of the loop
+    std::unique_ptr<stop_listener<stop_function>> listener_;  // For the user's token. The client uses wake_all().
+    std::coroutine_handle<> waiting_{};                       // Null unless the coroutine is suspended.
+    bool is_wakeable_ = false;  // Set if started and not in any list. Guarded by the loop's mutex.
     bool is_urgent_ = false;
-    client_list followed_{};  // while it is suspended
+    client_list followed_{};  // The clients that the suspended coroutine expects replies from.
 };
 
-/// Thread-safe. Its thread shares ownership, since it may drop the last reference to the client.
+/// The event loop, which is thread-safe. Its thread shares ownership of it, because that thread may drop the last
+/// reference to the client.
 class io_loop final : public std::enable_shared_from_this<io_loop>, public transport_owner {
 public:
     explicit io_loop(std::shared_ptr<const event_handler> handler)
         : events_(std::make_shared<event_dispatcher>(std::move(handler))) {}
 
-    /// Makes the transport and starts the thread, if that is not done yet. Throws errc::no_resources.
+    /// Creates the transport and starts the thread on the first call. Throws errc::no_resources.
     transport& start(const endpoint& where, const client_options& options) {
         if (!is_running_) start_thread_once(where, options);
         return *transport_;
     }
     [[nodiscard]] bool is_running() const noexcept { return is_running_; }
 
-    /// Ends the threads. Unfinished calls get up to a second, unless the server is silent.
+    /// Stops the threads. Pending calls get up to a second to complete, unless the server is unresponsive.
     void stop() noexcept;
 
     /// Wakes all suspended coroutines, so that they find their client closed.
     void wake_all() noexcept;
 
-    /// Has any coroutine or callback not ended? A callback does not count its own queue.
+    /// Returns whether any coroutine or callback is unfinished. When called from a callback, it ignores that queue.
     [[nodiscard]] bool has_work() const noexcept;
 
     [[nodiscard]] bool is_this_thread() const noexcept { return thread_id_.load() == std::this_thread::get_id(); }
 
-    /// Runs client_options::on_event and the executors for the I/O thread, in their order.
+    /// The queue that calls client_options::on_event and the executors, in order, on behalf of the I/O thread.
     [[nodiscard]] callback_queue& callbacks() const noexcept { return *callbacks_; }
 
     [[nodiscard]] event_dispatcher& events() const noexcept { return *events_; }
 
     /// Reports an event on another thread, for callers that must not wait for the application's code.
-    void report_later(const event& happening) const noexcept;
+    void report_later(const event& reported) const noexcept;
 
     /// Reports the exception that is being handled as event::kind::background_error.
     void report_exception(std::string_view key = {}) const noexcept;
@@ -112,10 +115,11 @@ public:
     /// Waits until every pending completion has been passed to its executor. It may be called from a callback.
     void await_completions() noexcept;
 
-    /// Runs the callbacks of lost().
+    /// The queue that triggers lost() stop tokens, and therefore runs their callbacks.
     [[nodiscard]] callback_queue& notifiers() const noexcept { return *notifiers_; }
 
-    /// Starts to watch a lease. The loop must be running. Throws errc::no_resources if no thread is left.
+    /// Schedules a lease's renewals and the detection of its expiry. The loop must be running.
+    /// Throws errc::no_resources if the notifier thread cannot be started.
     void watch(lease& held);
 
     /// Call this after the times of a watched lease have changed.
@@ -125,7 +129,7 @@ public:
 
     [[nodiscard]] lease_registry& leases() noexcept { return leases_; }
 
-    std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< How many with a key on this client's servers.
+    std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< Counts the renewed leases with a key on this client's servers.
 
     /// The asynchronous operations whose executor has not returned yet, and those among them where it is running.
     std::atomic<std::size_t> pending_completions = 0, running_completions = 0;
@@ -169,18 +173,19 @@ private:
     timer_queue<async_context, time_point> suspended_;
     bool is_uncongested_ = true;
 
-    std::mutex mutex_;  // guards all below
+    std::mutex mutex_;  // Guards the members below.
     std::optional<time_point> stopped_at_;
     shared_list<async_context> woken_;
-    // These two wait while the transport is congested. So a mass of new or stopped waits delays no other request.
+    // These two lists are deferred while the transport is congested, so that a burst of new or canceled acquisitions
+    // does not delay other requests.
     shared_list<async_context> stopped_;
     shared_list<async_context> not_started_;
     bool must_wake_all_ = false;
     timer_queue<lease, lease_time> watched_;
-    time_point sleeps_until_ = time_point::min();   // min(): awake, or already woken
-    time_point earliest_wake_ = time_point::max();  // forget() does not reset it
+    time_point sleeps_until_ = time_point::min();   // min() if the thread is awake or has been woken.
+    time_point earliest_wake_ = time_point::max();  // Deliberately not reset by forget().
 
-    std::optional<transport> transport_;  // Set once. Last, because its threads call request_poller().
+    std::optional<transport> transport_;  // Set once. Declared last because its threads call request_poller().
 };
 
 struct due_lease {
@@ -188,8 +193,8 @@ struct due_lease {
     bool is_verification = false;  ///< Only checks the owner token, without extending the lease.
 };
 
-/// Renews leases, many with one command, and reports the result to each. In a quorum the majority decides, and a server
-/// that lost its data gets the lock again. For the I/O thread.
+/// Renews leases in batches, and reports the result to each. In a quorum the majority decides, and the lock is restored
+/// on any master that has lost it. Must be called on the I/O thread.
 void renew(const std::vector<due_lease>& due, lease_time now);
 
 }  // namespace tranca::inline v2::detail

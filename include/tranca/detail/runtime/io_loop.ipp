@@ -8,8 +8,8 @@ namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
-constexpr milliseconds longest_sleep_with_leases{250};
-constexpr int max_resumed_in_a_row = 256;
+constexpr milliseconds max_sleep_with_leases{250};
+constexpr int max_resumes_per_pass = 256;
 
 async_context::async_context(const client_state& client, std::stop_token stop, std::stop_token closing)
     : wait_context(std::move(stop), std::move(closing)), loop_(client.io().shared_from_this()) {
@@ -20,7 +20,7 @@ async_context::async_context(const client_state& client, std::stop_token stop, s
 async_context::~async_context() { --loop_->coroutines_; }
 
 void async_context::start(detached coroutine) noexcept {
-    const auto self = shared_from_this();  // owns the loop, which is used after the unlock
+    const auto self = shared_from_this();  // Keeps the loop alive after the unlock.
     std::unique_lock lock{loop_->mutex_};
     waiting_ = coroutine.frame;
     if (is_urgent_) loop_->woken_.push_front(self);
@@ -40,7 +40,7 @@ void async_context::start_when_uncongested(detached coroutine) noexcept {
 void async_context::wake() noexcept { wake_in(loop_->woken_); }
 void async_context::stop_function::operator()() const noexcept { target->wake_in(target->loop_->stopped_); }
 
-// A call that was sent for the coroutine may be done before that is started.
+// Ignores a coroutine that has not started yet, which happens if a call that was sent for it completes early.
 void async_context::wake_in(shared_list<async_context>& list) noexcept {
     const auto self = shared_from_this();
     std::unique_lock lock{loop_->mutex_};
@@ -94,15 +94,15 @@ void io_loop::stop() noexcept {
     failure_reports_->stop();
 }
 
-// In this order, since each may cause work for the next.
+// The order matters, because each stage may create work for the next.
 bool io_loop::has_work() const noexcept {
     return coroutines_ > 0 || notifiers_->has_work() || callbacks_->has_work() || failure_reports_->has_work();
 }
 
 // `acquired` shares a queue with the completions, so that it is reported before the caller gets its guard.
 // Failures have a queue of their own, because their handler often writes to a log.
-void io_loop::report_later(const event& happening) const noexcept {
-    events_->post(is_failure(happening.type) ? *failure_reports_ : *callbacks_, happening);
+void io_loop::report_later(const event& reported) const noexcept {
+    events_->post(is_failure(reported.type) ? *failure_reports_ : *callbacks_, reported);
 }
 
 void io_loop::report_exception(std::string_view key) const noexcept {
@@ -111,7 +111,7 @@ void io_loop::report_exception(std::string_view key) const noexcept {
 
 // On the callback thread, the running completions are further up the stack, and no other thread can run the rest.
 void io_loop::await_completions() noexcept {
-    assert(!is_this_thread() && "the I/O thread runs no code of the application");
+    assert(!is_this_thread() && "the I/O thread must not run application code");
     const bool is_nested = callbacks_->is_this_thread();
     while (pending_completions > (is_nested ? running_completions.load() : 0)) {
         events_->set_drops_posted_events(true);
@@ -120,10 +120,11 @@ void io_loop::await_completions() noexcept {
     events_->set_drops_posted_events(false);
 }
 
-// The timers of the steady clock stand still while the machine is suspended, but leases run on.
+// Steady-clock timers stop while the machine is suspended, but leases keep expiring. Capping the sleep ensures that an
+// expiry is detected soon after the machine resumes.
 static clock::time_point wake_time_for(lease_time event) noexcept {
     const auto now = lease_now();
-    return clock::now() + (std::clamp(event, now, now + longest_sleep_with_leases) - now);
+    return clock::now() + (std::clamp(event, now, now + max_sleep_with_leases) - now);
 }
 
 void io_loop::watch(lease& held) {
@@ -162,14 +163,14 @@ void io_loop::on_discovery_outage(const error& failure) noexcept {
 }
 
 void io_loop::request_poller(time_point when) noexcept {
-    if (when == time_point::max() || is_this_thread()) return;  // the I/O thread checks the transport before it sleeps
+    if (when == time_point::max() || is_this_thread()) return;  // The I/O thread checks the transport before sleeping.
     std::unique_lock lock{mutex_};
     unlock_and_wake(lock, when);
 }
 
 // Unlocks first, since the woken thread locks the mutex at once.
 void io_loop::unlock_and_wake(std::unique_lock<std::mutex>& lock, time_point when) noexcept {
-    const bool must_wake = when < sleeps_until_;  // never if it is awake
+    const bool must_wake = when < sleeps_until_;  // Always false while the thread is awake.
     if (must_wake) sleeps_until_ = time_point::min();
     earliest_wake_ = std::min(earliest_wake_, when);
     lock.unlock();
@@ -190,7 +191,7 @@ void io_loop::run() {
     }
 }
 
-// Only so many at a time, so that renewals and replies do not wait for all of them.
+// Resumes a bounded number of coroutines, so that renewals and replies do not have to wait for all of them.
 void io_loop::resume_coroutines(time_point now) {
     std::unique_lock lock{mutex_};
     const bool must_wake_all = std::exchange(must_wake_all_, false);
@@ -202,7 +203,7 @@ void io_loop::resume_coroutines(time_point now) {
     is_uncongested_ = !transport_->is_congested(now);
     callbacks_->begin_batch();
     const scope_exit end_batch{[this] { callbacks_->end_batch(); }};
-    for (int count = 0; count < max_resumed_in_a_row; ++count) {
+    for (int count = 0; count < max_resumes_per_pass; ++count) {
         const auto requester = next_to_resume(now);
         if (!requester) return;
         requester->resume();
@@ -232,7 +233,7 @@ bool io_loop::may_end() noexcept {
     sleeps_until_ = time_point::min();
     const auto stopped_at = stopped_at_;
     lock.unlock();
-    return stopped_at && (clock::now() >= *stopped_at + 1s || transport_->is_silent() ||
+    return stopped_at && (clock::now() >= *stopped_at + 1s || transport_->is_unresponsive() ||
                           !transport_->has_calls_to_deliver(*stopped_at));
 }
 
@@ -243,13 +244,13 @@ void io_loop::check_leases() {
     while (!watched_.empty() && watched_.first_time() <= now) {
         auto held = watched_.first().weak_from_this().lock();
         watched_.remove(watched_.first());
-        if (!held) continue;  // its destructor is waiting for `mutex_` in forget()
+        if (!held) continue;  // The lease's destructor is waiting for mutex_ in forget().
         const auto work = held->on_timer(now);
         if (const auto next = held->next_event(); next != lease_time::max()) watched_.set(*held, next);
         lock.unlock();
         if (work == lease_state::work::report_loss) notifiers_->post(held);
         else if (work != lease_state::work::none) due.push_back({std::move(held), work == lease_state::work::verify});
-        held.reset();  // the last owner's destructor takes the lock
+        held.reset();  // Must precede the lock, because ~lease() locks mutex_.
         lock.lock();
     }
     lock.unlock();
@@ -259,7 +260,7 @@ void io_loop::check_leases() {
 void io_loop::wait_for_work() {
     const auto now = clock::now();
     std::unique_lock lock{mutex_};
-    if (earliest_wake_ <= now) earliest_wake_ = time_point::max();  // all that was asked for is looked at below
+    if (earliest_wake_ <= now) earliest_wake_ = time_point::max();  // This pass serves all wake-ups that are due.
     lock.unlock();
     if (transport_->poll_if_needed(now)) sleeper_.poll_once(*transport_, plan_wait(time_point::max()));
     else sleeper_.sleep_until(plan_wait(transport_->poller_needed_at()));
@@ -269,7 +270,7 @@ void io_loop::wait_for_work() {
 clock::time_point io_loop::plan_wait(time_point poller_needed_at) noexcept {
     const std::lock_guard lock{mutex_};
     if (!woken_.empty() || must_wake_all_ || (is_uncongested_ && has_deferred_coroutines())) return time_point::min();
-    // It also wakes at `earliest_wake_` for a lease that has ended since, so that the next lease need not wake it.
+    // earliest_wake_ applies even if its lease has ended, which saves the next lease from having to wake the thread.
     auto until = std::min(poller_needed_at, earliest_wake_);
     if (!suspended_.empty()) until = std::min(until, suspended_.first_time());
     if (!watched_.empty()) until = std::min(until, wake_time_for(watched_.first_time()));

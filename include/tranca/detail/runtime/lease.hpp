@@ -1,12 +1,12 @@
 #pragma once
 
-// What a guard points to: a held lock or permit. It does the I/O that protocol/lease_state.hpp asks for.
+// The held lock or permit behind a guard. It performs the I/O for the state machine in protocol/lease_state.hpp.
 //
 // - The I/O thread calls on_timer(), sends the renewal (renewal.ipp), and passes its result to on_renewal().
-// - A loss is announced once: by a notifier if the I/O thread finds it, otherwise by the call that finds it.
-// - Threads and coroutines release by the same three steps: begin_release(), send_release() and end_release().
+// - A loss is announced once: on a notifier thread if the I/O thread detects it, otherwise by the call that does.
+// - Blocking and asynchronous releases share three steps: begin_release(), send_release() and end_release().
 //
-// Thread-safe. In a child after fork() it holds nothing and sends nothing.
+// A lease is thread-safe. In a forked child, an inherited lease counts as not held and sends no requests.
 
 #include <cassert>
 
@@ -17,22 +17,23 @@
 
 namespace tranca::inline v2::detail {
 
-/// What an acquisition has got.
+/// The result of a successful acquisition, from which a lease is constructed.
 struct holding {
     struct held_key {
         token owner;
-        std::uint64_t fence = 0;  ///< 0: none.
+        std::uint64_t fence = 0;  ///< The fencing token, or 0 if there is none.
     };
 
     std::vector<held_key> keys;           ///< One for each key of the lock.
-    std::vector<std::int64_t> permits{};  ///< Their numbers, for a numbered semaphore.
-    lease_time lease_start{};             ///< The servers keep the lock for at least one ttl from this time.
+    std::vector<std::int64_t> permits{};  ///< The permit numbers of a numbered semaphore.
+    lease_time lease_start{};             ///< The servers keep the lock for at least one TTL from this time.
     std::int64_t replicas = 0;            ///< See guard::replicas().
 
-    /// An acquire without a reply may still be on its way; see repeat_release().
+    /// Set if an unanswered acquire request may still reach the server. See repeat_release().
     bool acquire_may_arrive_late = false;
 
-    /// To the slower masters of a quorum. They must not be sent again after the release.
+    /// Acquire requests still in flight to the slower masters of a quorum. They are canceled on release, because a
+    /// retry would take the lock again.
     std::vector<std::shared_ptr<call>> pending_acquires{};
 
     [[nodiscard]] std::vector<holder_id> holders() const {
@@ -43,7 +44,7 @@ struct holding {
     }
 };
 
-/// How the requests of a lease reach its servers. testing::fake_lock replaces it.
+/// Sends a lease's requests to Redis. testing::fake_lock overrides it to work without a server.
 class lease_backend {
 public:
     using request_maker = std::function<request(std::size_t index)>;
@@ -56,7 +57,7 @@ public:
     [[nodiscard]] virtual task<lock_result> await(wait_context& requester, const lock_context& lock,
                                                   const broadcast& calls, wait_limit limit) const;
 
-    /// Empty: ask the servers.
+    /// Returns the state of a fake lock, or nullopt if the state must be read from Redis.
     [[nodiscard]] virtual std::optional<lock_state> inspect() const { return std::nullopt; }
 };
 
@@ -66,7 +67,7 @@ public:
     virtual void on_release(release_result result) noexcept = 0;
 };
 
-/// It is a callback, so that posting its loss to a notifier needs no memory.
+/// Derives from callback so that a loss can be posted to a notifier thread without allocating.
 class lease final : public callback, public timer<lease_time>, public std::enable_shared_from_this<lease> {
 public:
     lease(std::shared_ptr<const lock_context> lock, holding&& acquired);
@@ -76,7 +77,7 @@ public:
     /// Throws errc::no_resources if no thread or descriptor is left.
     void activate();
 
-    /// Checks in the background that the new master has the lease, and loses it otherwise.
+    /// Checks in the background that the new master has the lease, and marks it as lost otherwise.
     void verify() noexcept;
 
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
@@ -86,7 +87,7 @@ public:
     [[nodiscard]] clock::time_point begun() const noexcept { return begun_; }
     [[nodiscard]] std::uint64_t fence() const noexcept { return fence_; }
 
-    [[nodiscard]] bool is_inherited() const noexcept { return made_in_.is_inherited(); }
+    [[nodiscard]] bool is_inherited() const noexcept { return owner_process_.is_inherited(); }
 
     // For a shared_mutex.
     void set_fence(std::uint64_t fence) noexcept { fence_ = fence; }
@@ -96,10 +97,10 @@ public:
     [[nodiscard]] bool may_upgrade() const noexcept { return may_upgrade_; }
     void forbid_upgrade() noexcept { may_upgrade_ = false; }
 
-    // For a recursive_mutex. False: its last guard has left.
+    /// Adds a guard to the lease of a recursive_mutex. Returns false if the last guard has already been removed.
     [[nodiscard]] bool add_guard() noexcept;
 
-    /// True: it was the last one.
+    /// Returns true if the removed guard was the last one.
     [[nodiscard]] bool remove_guard() noexcept {
         assert(guards_ > 0);
         return --guards_ == 0;
@@ -108,10 +109,10 @@ public:
     /// Returns when the lease expires. Unlike safe_until(), this does not move when another thread releases it.
     [[nodiscard]] clock::time_point valid_until() const noexcept { return steady_time_of(state().valid_until()); }
 
-    /// Records that a request may have set this TTL, so that the lease is released until it has certainly expired.
-    void may_have_ttl(milliseconds ttl) noexcept;
+    /// Records that a request may have set this TTL, so that a release is retried until the key has certainly expired.
+    void record_possible_ttl(milliseconds ttl) noexcept;
 
-    // See guard.
+    // These implement the corresponding members of guard.
     [[nodiscard]] bool held() const noexcept;
     [[nodiscard]] bool is_released() const noexcept { return has_ended_; }
     [[nodiscard]] clock::time_point safe_until() const noexcept;
@@ -122,28 +123,31 @@ public:
     [[nodiscard]] std::string hand_off(milliseconds wait);
     void abandon() noexcept;
 
-    /// For the guard's destructor. Like release(), but sends nothing once the key has expired, and does not wait for a
-    /// silent server.
-    release_result release_if_held() noexcept;
+    /// The release of the guard's destructor. Unlike release(), it sends nothing once the key has expired, and does not
+    /// wait for an unresponsive server.
+    release_result release_on_destruction() noexcept;
 
     /// Releases without waiting. `listener` gets the result, perhaps on the I/O thread. Only a call with a listener
     /// retries a release that has failed.
     void release_in_background(const std::shared_ptr<release_listener>& listener = {}) noexcept;
 
-    /// Ends it without a release and without an event. False: it had ended before.
+    /// Ends the lease locally without a release or an event. Returns false if it had already ended.
     bool end_silently() noexcept;
 
-    /// Marks it as lost, and announces that in this call.
-    void report_lost(const char* reason) noexcept;
+    /// Marks the lease as lost, and runs the lost() callbacks and the event handler on this thread.
+    void mark_lost(const char* reason) noexcept;
 
     // For the local queue.
 
-    /// Also true until its release is queued in the transport: the next request must go behind that.
+    /// Like held(), but stays true until the release is queued in the transport, because the next waiter's request must
+    /// be sent after it.
     [[nodiscard]] bool is_held_or_releasing() const noexcept { return held() || state().is_releasing(); }
 
-    /// The lease of the next holder in this process: the same token, a larger fence. That holder must start the
-    /// renewals, so a thread that does not wake keeps the lock for one ttl at most.
-    /// Null if no fence is left, if the lease is never renewed, or if the server granted it over 100 ms ago.
+    /// Creates the lease of the next holder in this process, with the same owner token and the next fencing token. That
+    /// holder must call activate(), so a thread that never wakes keeps the lock for at most one TTL.
+    ///
+    /// Returns null if the lock must go back to the server: the grant is over 100 ms old or has used up its fencing
+    /// tokens, the lease is not renewed or was extended beyond its TTL, or the master has changed.
     [[nodiscard]] std::shared_ptr<lease> create_successor();
 
     /// Detects the loss of a lease that is never renewed, even if nobody has called lost().
@@ -155,19 +159,19 @@ public:
 
     [[nodiscard]] milliseconds renewal_ttl(lease_time now) const noexcept { return state().renewal_ttl(now); }
 
-    /// `result`: see result_of().
+    /// `result` is a result code from result_of().
     void on_renewal(std::int64_t result, lease_time sent) noexcept;
     void on_verified(lease_time sent) noexcept;
     void on_renewal_failed(const error& failure) noexcept;
 
-    /// A master of a quorum does not have the lock. Asks for it there, and renews again soon.
+    /// Requests the lock from a quorum master that does not have it, and schedules an early renewal.
     void restore_key(std::size_t index);
 
 private:
     friend class io_loop;
 
-    // What release_after() asks for: a transfer to an owner token that nobody uses.
-    struct retirement {
+    // The parameters of release_after(), which transfers the lock to an unused owner token and lets it expire.
+    struct delayed_release {
         token successor;
         clock::time_point ends_at;
     };
@@ -185,13 +189,13 @@ private:
     void conclude_extension(std::int64_t result, lease_time sent);
     void prolong(milliseconds ttl, lease_time sent);
 
-    [[nodiscard]] bool lose_if_over() noexcept;
+    [[nodiscard]] bool lose_if_expired() noexcept;
     void report_loss() noexcept { report(event::kind::lease_lost, announce_loss()); }
-    void run() noexcept override;  // announces the loss, on a notifier
+    void run() noexcept override;  // Announces the loss on a notifier thread.
     [[nodiscard]] std::string announce_loss() noexcept;
 
-    release_result release_within(milliseconds time, const std::optional<retirement>& wanted = {}) noexcept;
-    [[nodiscard]] std::optional<lease_state> begin_release(const std::optional<retirement>& wanted = {}) noexcept;
+    release_result release_within(milliseconds time, const std::optional<delayed_release>& wanted = {}) noexcept;
+    [[nodiscard]] std::optional<lease_state> begin_release(const std::optional<delayed_release>& wanted = {}) noexcept;
     [[nodiscard]] bool pass_on(const lease_state& ended) noexcept;
     [[nodiscard]] broadcast send_release(wait_context& requester, clock::time_point expired_by,
                                          const lease_backend::request_maker& make_request);
@@ -205,35 +209,35 @@ private:
     void report_later(event::kind what, std::string_view detail) const noexcept;
 
     const std::shared_ptr<const lock_context> context_;
-    io_loop& io_;  // owned by the client
+    io_loop& io_;  // Owned by the client.
     const holding acquired_;
-    const process_mark made_in_;
+    const process_mark owner_process_;
     const clock::time_point begun_ = clock::now();
     std::atomic<std::uint64_t> fence_;
 
-    // Of the first thread that held this token. Set before another thread sees the lease.
+    // These describe the server's original grant and carry over to successors. They are set before the lease is shared.
     lease_time granted_at_ = lease_now();
     std::uint8_t times_passed_on_ = 0;
 
     std::atomic<std::uint32_t> guards_ = 1;
     std::atomic<bool> may_upgrade_ = true;
-    std::atomic<bool> is_watched_ = false;  // between io_loop::watch() and forget()
+    std::atomic<bool> is_watched_ = false;  // Set between io_loop::watch() and io_loop::forget().
 
     // Copies from state_, so that their readers need no mutex.
     std::atomic<bool> has_ended_ = false;
     std::atomic<lease_time> held_until_{};
-    std::atomic<clock::time_point> ended_at_{clock::time_point::max()};  // when it was lost or released
+    std::atomic<clock::time_point> ended_at_{clock::time_point::max()};  // When the lease was lost or released.
 
     // While the mutex is locked, the lease sends nothing, runs no callback, and locks no other mutex.
-    mutable std::mutex mutex_;  // guards all below
+    mutable std::mutex mutex_;  // Guards the members below.
     lease_state state_;
     std::stop_source loss_{std::nostopstate};
-    std::unique_ptr<error> last_failure_;  // of a renewal
+    std::unique_ptr<error> last_failure_;  // Why the last renewal failed.
     lease_time helper_keys_renewed_at_ = acquired_.lease_start;
-    bool is_counted_ = false;  // in client_state::renewed_leases()
+    bool is_counted_ = false;  // Whether client_state::renewed_leases() includes this lease.
 
     // Set by the first release, so that a retry ends the lease in the same way. The releasing thread reads it unlocked.
-    std::optional<retirement> retirement_;
+    std::optional<delayed_release> delayed_release_;
 };
 
 }  // namespace tranca::inline v2::detail

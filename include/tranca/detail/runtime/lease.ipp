@@ -10,22 +10,22 @@ namespace tranca::inline v2::detail {
 
 namespace {
 
-// The threads of a client pass a mutex on for this long. Then other processes get their turn.
-constexpr milliseconds longest_passing{100};
+// The threads of a client may pass a mutex among themselves for this long before other processes get their turn.
+constexpr milliseconds max_local_passing_time{100};
 
-// For a lease that cannot be watched: no memory is left, or it belongs to the parent process. To be safe, it counts as
-// lost. Created with the first lease, and never destroyed.
+// Returns a stop token that is already triggered. A lease that cannot be watched, because resources are exhausted or it
+// belongs to the parent process, is reported as lost to be safe. The source is leaked so that it is usable at exit.
 std::stop_token stopped_token() {
     static auto* const source = new std::stop_source;
     if (!source->stop_requested()) source->request_stop();
     return source->get_token();
 }
 
-// Why the server has refused an extension; null: it has not.
-const char* refusal_in(std::int64_t result, const lock_context& lock) {
+// Returns the reason for the loss that an extension's result code implies, or null if the extension succeeded.
+const char* loss_reason_for(std::int64_t result, const lock_context& lock) {
     if (result == 1) return nullptr;
     if (result != 0) return "another owner has the key";
-    return lock.commands_of().has_shared_key() ? "it is no longer held" : "the key was gone";
+    return lock.commands_of().has_shared_key() ? "the lock is no longer held" : "the key was gone";
 }
 
 event::kind event_for(release_result result) {
@@ -37,7 +37,7 @@ event::kind event_for(release_result result) {
     }
 }
 
-// The result of `work`, or the failure that it throws.
+// Calls `work`, and converts any exception to a failed result.
 lock_result result_or_failure(const auto& work) noexcept try { return work(); } catch (...) {
     return {.failure = current_error(), .was_in_doubt = true};
 }
@@ -58,32 +58,32 @@ lease::lease(std::shared_ptr<const lock_context> lock, holding&& acquired)
     : context_(std::move(lock)),
       io_(context_->client().io()),
       acquired_(std::move(acquired)),
-      fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // several names have no common one
+      fence_(context_->commands.size() == 1 ? acquired_.keys.front().fence : 0),  // A multi_mutex has one per key.
       state_(context_->times, acquired_.lease_start, granted_at_) {
     assert(acquired_.keys.size() == context_->key_count());
     if (context_->is_writer) state_.become_writer();
     held_until_.store(state_.held_until(), std::memory_order_relaxed);
-    // Both allocate on their first call. lost() and release() need them when no memory is left.
+    // Both allocate on first use, and lost() and release() need them even when memory is exhausted.
     stopped_token();
     static_cast<void>(backend());
 }
 
 lease::~lease() {
-    if (made_in_.is_inherited()) return;
+    if (owner_process_.is_inherited()) return;
     for (const auto& client : context_->clients)
         if (client->uses_discovery()) client->io().leases().remove(*this);
     io_.forget(*this);
     if (is_counted_ && state_.end(lease_now())) publish_state();
 }
 
-// In a child after fork() the mutex may be locked for ever, and no thread changes the state.
+// A forked child skips the mutex, which may be locked forever. That is safe because nothing changes the state there.
 lease_state lease::state() const noexcept {
-    if (made_in_.is_inherited()) return state_;
+    if (owner_process_.is_inherited()) return state_;
     const std::lock_guard lock{mutex_};
     return state_;
 }
 
-// `change` may take the current time.
+// Calls `change` under the mutex, with the current time if it takes an argument, and then publishes the new state.
 auto lease::change_state(const auto& change) noexcept {
     const std::lock_guard lock{mutex_};
     const scope_exit publish{[this] { publish_state(); }};
@@ -91,7 +91,7 @@ auto lease::change_state(const auto& change) noexcept {
     else return change(lease_now());
 }
 
-// Copies to atomics what others read without the mutex.
+// Updates the atomic copies of the state that other threads read without the mutex.
 void lease::publish_state() noexcept {
     assert(state_.valid_until() <= state_.expired_by());
     if (state_.held_until() == lease_time::min()) ended_at_ = std::min(ended_at_.load(), clock::now());
@@ -103,14 +103,15 @@ void lease::publish_state() noexcept {
 }
 
 const lease_backend& lease::backend() const {
-    static const auto* const redis = new lease_backend;  // never destroyed: static guards use it
+    static const auto* const redis = new lease_backend;  // Leaked, because static guards use it at exit.
     return context_->backend ? *context_->backend : *redis;
 }
 
-// If the atomic deadline has passed, it checks again under the mutex: a renewal may be in progress. So false is final.
+// A deadline that has passed is checked again under the mutex, because a renewal may be updating it. This ensures that
+// the result never changes from false back to true.
 bool lease::held() const noexcept {
     const auto now = lease_now();
-    return !made_in_.is_inherited() && (now < held_until_.load() || now < state().held_until());
+    return !owner_process_.is_inherited() && (now < held_until_.load() || now < state().held_until());
 }
 
 clock::time_point lease::safe_until() const noexcept {
@@ -178,26 +179,26 @@ void lease::on_renewal_failed(const error& failure) noexcept {
     const bool is_new = change_state([&](lease_time now) {
         state_.renew_soon(now);
         const bool differs = !last_failure_ || last_failure_->reason() != failure.reason();
-        // A timeout does not replace an earlier error, which explains more: the last retries have hardly any time.
+        // A timeout does not replace an earlier, more informative error, because the last retries have hardly any time.
         if (!last_failure_ || failure.reason() != errc::timeout) last_failure_.reset(new (std::nothrow) error{failure});
         return differs;
     });
     io_.reschedule(*this);
-    if (is_new && is_final(failure.reason())) report(event::kind::renewal_refused, failure.what());
+    if (is_new && is_permanent(failure.reason())) report(event::kind::renewal_refused, failure.what());
 }
 
-// True: this call has lost it.
+// Returns true if this call marked the lease as lost, in which case the caller must announce the loss.
 bool lease::apply_extension(std::int64_t result, lease_time sent) noexcept {
     const bool is_lost = change_state([&](lease_time now) {
         if (result == 1 && now < state_.held_until()) last_failure_.reset();
-        return state_.on_extension(refusal_in(result, *context_), sent, now);
+        return state_.on_extension(loss_reason_for(result, *context_), sent, now);
     });
     io_.reschedule(*this);
     if (result == 1 && !is_lost) renew_helper_keys_if_due(sent);
     return is_lost;
 }
 
-// By a request of its own: while a hash slot moves, a Cluster refuses a request for keys on both nodes.
+// This is separate from the renewal, because a Cluster rejects multi-key requests while a migration splits their keys.
 void lease::renew_helper_keys_if_due(lease_time now) noexcept {
     const auto interval = context_->commands_of().helper_renewal_interval();
     const bool is_due = interval && change_state([&] {
@@ -213,13 +214,14 @@ void lease::restore_key(std::size_t index) {
     assert(context_->is_quorum());
     if (!held()) return;
     const auto& commands = context_->commands_of(index);
-    // With a ticket, since waiters may pass that master on among themselves.
-    // By EVAL, since a resend after NOSCRIPT could follow the release.
+    // The request leaves a ticket, because otherwise waiters could keep handing that master to each other. It uses EVAL
+    // rather than EVALSHA, because a resend after NOSCRIPT could arrive after the release.
     auto restore = script::with_text(commands.acquire(owner(index), ticket{}));
     if (const auto ttl = renewal_ttl(lease_now()); ttl > context_->times.ttl())
         restore.add_request(script::with_text(commands.extend(owner(index), ttl)));
     context_->client(index).transport().send_in_background(std::make_shared<call>(std::move(restore), call_options{}));
-    if (!held()) detail::release_in_background(*context_, index, owner(index));  // its release may have gone first
+    // A concurrent release may have been queued ahead of the request above.
+    if (!held()) detail::release_in_background(*context_, index, owner(index));
     change_state([&](lease_time now) { state_.renew_soon(now); });
     io_.reschedule(*this);
 }
@@ -230,31 +232,31 @@ lock_result lease::send_while_valid(const lease_backend::request_maker& make_req
     return result_or_failure([&] {
         blocking_context this_thread;
         const call_options options{
-            .is_idempotent = true, .repeat_until = limit.end(), .allows_unconfirmed_route = true, .is_urgent = true};
+            .is_idempotent = true, .retry_until = limit.end(), .allows_unconfirmed_route = true, .is_urgent = true};
         const auto calls = backend().send(this_thread, *context_, options, make_request);
         auto outcome = backend().await(this_thread, *context_, calls, limit).get();
         if (outcome.failure)
-            std::ranges::for_each(calls, &call::cancel);  // not sent again after the caller has its error
+            std::ranges::for_each(calls, &call::cancel);  // Nothing may be resent once the caller has the error.
         return outcome;
     });
 }
 
-// Callbacks of lost() and event handlers may destroy the guard. So the functions below keep `self` while they report.
+// Callbacks of lost() and event handlers may destroy the guard, so the functions below hold `self` while they report.
 
 bool lease::extend(milliseconds ttl) {
-    if (made_in_.is_inherited()) return false;
+    if (owner_process_.is_inherited()) return false;
     const auto self = shared_from_this();
-    if (lose_if_over()) report_loss();
+    if (lose_if_expired()) report_loss();
     if (!held()) return false;
 
     const lease_clock_offset offset;
     const auto begun = lease_now();
     const auto ttl_to_send = std::max(ttl, renewal_ttl(begun));
-    may_have_ttl(ttl_to_send);
+    record_possible_ttl(ttl_to_send);
     const auto outcome = send_while_valid(
         [&](std::size_t index) { return context_->commands_of(index).extend(holder(index), ttl_to_send); });
-    may_have_ttl(ttl_to_send);  // again, since the server may have executed it only now
-    if (outcome.failure) throw context_->cannot("extend", *outcome.failure);
+    record_possible_ttl(ttl_to_send);  // Repeated because the server may have executed the request only now.
+    if (outcome.failure) throw context_->wrap_error("extend", *outcome.failure);
 
     const auto sent = outcome.value == 1 ? offset.lease_time_of(outcome.sent) : begun;
     conclude_extension(outcome.value, sent);
@@ -264,11 +266,12 @@ bool lease::extend(milliseconds ttl) {
 
 void lease::conclude_extension(std::int64_t result, lease_time sent) {
     if (apply_extension(result, sent)) report_loss();
-    if (result != 1 && held()) throw context_->cannot("extend", error{errc::try_again, "it was downgraded meanwhile"});
+    if (result != 1 && held())
+        throw context_->wrap_error("extend", error{errc::try_again, "the lock was downgraded concurrently"});
 }
 
-void lease::may_have_ttl(milliseconds ttl) noexcept {
-    change_state([&](lease_time now) { state_.may_have_ttl(ttl, now); });
+void lease::record_possible_ttl(milliseconds ttl) noexcept {
+    change_state([&](lease_time now) { state_.record_possible_ttl(ttl, now); });
 }
 
 // The server has accepted a longer TTL. The guard relies on it only once the replicas have it, too.
@@ -280,7 +283,7 @@ void lease::prolong(milliseconds ttl, lease_time sent) {
         if (is_wanted(context_->replicas))
             static_cast<void>(await_replicas(this_thread, *context_, holders, ttl, context_->replicas.within).get());
     } catch (const error& failure) {
-        if (failure.reason() != errc::lease_lost) throw context_->cannot("extend", failure);
+        if (failure.reason() != errc::lease_lost) throw context_->wrap_error("extend", failure);
         return conclude_extension(0, sent);
     }
     change_state([&](lease_time now) { state_.prolong(ttl, sent, now); });
@@ -293,19 +296,19 @@ void lease::prolong(milliseconds ttl, lease_time sent) {
 
 // Loss.
 
-// True: this call has lost it.
-bool lease::lose_if_over() noexcept {
-    return change_state([&](lease_time now) { return state_.lose_if_over(now); });
+// Returns true if this call marked the lease as lost, in which case the caller must announce the loss.
+bool lease::lose_if_expired() noexcept {
+    return change_state([&](lease_time now) { return state_.lose_if_expired(now); });
 }
 
 std::stop_token lease::lost() noexcept try {
-    if (made_in_.is_inherited()) return stopped_token();
+    if (owner_process_.is_inherited()) return stopped_token();
     const auto self = shared_from_this();
     std::unique_lock lock{mutex_};
     if (!loss_.stop_possible()) loss_ = std::stop_source{};
     auto source = loss_;
     lock.unlock();
-    if (lose_if_over()) report_loss();
+    if (lose_if_expired()) report_loss();
     if (state().loss_reason() != nullptr) source.request_stop();
     else watch();
     return source.get_token();
@@ -320,31 +323,31 @@ void lease::ensure_watched() noexcept try {
     io_.report_exception(context_->name().bytes());  // Waiters still check the lease when they wake.
 }
 
-void lease::report_lost(const char* reason) noexcept {
+void lease::mark_lost(const char* reason) noexcept {
     const auto self = shared_from_this();
     if (change_state([&] { return state_.lose(reason); })) report_loss();
 }
 
-// On a notifier. A slow event handler must not keep it from the next loss.
+// Runs on a notifier thread. The event is posted elsewhere so that a slow handler cannot delay the next loss.
 void lease::run() noexcept { report_later(event::kind::lease_lost, announce_loss()); }
 
-// Requests lost(). Returns the reason, for the event.
+// Triggers the lost() stop token, and returns the reason to report in the event.
 std::string lease::announce_loss() noexcept try {
-    leave_local_queue();  // first, since a callback may wait for a thread that queues for this lock
+    leave_local_queue();  // Comes first, because a callback may wait for a thread that is queued for this lock.
     std::unique_lock lock{mutex_};
     auto loss = loss_;
     lock.unlock();
     loss.request_stop();
     lock.lock();
     const std::string reason = state_.loss_reason();
-    return last_failure_ ? reason + "; renewing it had failed: " + last_failure_->what() : reason;
+    return last_failure_ ? reason + "; renewal had failed: " + last_failure_->what() : reason;
 } catch (const std::bad_alloc&) {
     return {};
 }
 
 // Release.
 
-release_result lease::release_within(milliseconds time, const std::optional<retirement>& wanted) noexcept {
+release_result lease::release_within(milliseconds time, const std::optional<delayed_release>& wanted) noexcept {
     const auto ended = begin_release(wanted);
     if (!ended) return release_result::not_held;
     const auto self = shared_from_this();
@@ -356,20 +359,20 @@ release_result lease::release_within(milliseconds time, const std::optional<reti
     }));
 }
 
-release_result lease::release_if_held() noexcept {
+release_result lease::release_on_destruction() noexcept {
     if (has_ended_) return release_result::not_held;
     const auto current = state();
     const auto now = lease_now();
     if (now >= current.expired_by()) {
-        release_in_background();  // sends nothing
+        release_in_background();  // Sends nothing, because the key has expired.
         return release_result::expired;
     }
-    // If the server is silent, release in the background: many guards must not wait one by one.
-    if (!made_in_.is_inherited() && context_->is_silent()) return release_within(milliseconds::zero());
+    // Do not wait for an unresponsive server, because destroying many guards would then take one timeout each.
+    if (!owner_process_.is_inherited() && context_->is_unresponsive()) return release_within(milliseconds::zero());
     return release_within(std::min(context_->command_timeout(), ceil_milliseconds(current.expired_by() - now)));
 }
 
-// Queues the release before it returns, so that a later request of this client goes behind it.
+// Queues the release before returning, so that later requests of this client are executed after it.
 void lease::release_in_background(const std::shared_ptr<release_listener>& listener) noexcept {
     const auto ended = is_released() && !listener ? std::nullopt : begin_release();
     if (!ended) {
@@ -403,29 +406,29 @@ detached lease::await_release([[maybe_unused]] std::shared_ptr<lease> self, std:
     end_release(outcome, listener.get());
 }
 
-// Ends the lease locally. Empty: there is nothing to release.
-std::optional<lease_state> lease::begin_release(const std::optional<retirement>& wanted) noexcept {
-    if (made_in_.is_inherited()) return std::nullopt;
+// Ends the lease locally and returns its final state, or nullopt if there is nothing to release.
+std::optional<lease_state> lease::begin_release(const std::optional<delayed_release>& wanted) noexcept {
+    if (owner_process_.is_inherited()) return std::nullopt;
     const auto ended = change_state([&](lease_time now) {
-        if (!state_.has_ended()) retirement_ = wanted;
+        if (!state_.has_ended()) delayed_release_ = wanted;
         return state_.begin_release(now) ? std::optional{state_} : std::nullopt;
     });
     if (ended) io_.forget(*this);
     return ended;
 }
 
-// True: a thread of this client has the lock now, so nothing is sent.
+// Returns true if another waiter of this client has taken the lock over, in which case no release is sent.
 bool lease::pass_on(const lease_state& ended) noexcept {
-    return context_->queues && !retirement_ && ended.has_ended_in_time() && context_->queue().pass_on(*this);
+    return context_->queues && !delayed_release_ && ended.has_ended_in_time() && context_->queue().pass_on(*this);
 }
 
-// The transport repeats it until it is answered, or the lease has expired.
+// The transport retries the release until it is answered or the lease has expired.
 broadcast lease::send_release(wait_context& requester, clock::time_point expired_by) {
     return send_release(requester, expired_by, [this](std::size_t index) {
         const auto& commands = context_->commands_of(index);
-        if (!retirement_) return commands.release(holder(index));
-        const auto ttl = std::max(ceil_milliseconds(retirement_->ends_at - clock::now()), milliseconds{1});
-        return commands.transfer(holder(index), {retirement_->successor, acquired_.permits}, ttl);
+        if (!delayed_release_) return commands.release(holder(index));
+        const auto ttl = std::max(ceil_milliseconds(delayed_release_->ends_at - clock::now()), milliseconds{1});
+        return commands.transfer(holder(index), {delayed_release_->successor, acquired_.permits}, ttl);
     });
 }
 
@@ -433,21 +436,21 @@ broadcast lease::send_release(wait_context& requester, clock::time_point expired
                               const lease_backend::request_maker& make_request) {
     std::ranges::for_each(acquired_.pending_acquires, &call::cancel);
     const call_options options{
-        .is_idempotent = true, .repeat_until = expired_by, .is_release = true, .allows_unconfirmed_route = true};
+        .is_idempotent = true, .retry_until = expired_by, .is_release = true, .allows_unconfirmed_route = true};
     auto calls = backend().send(requester, *context_, options, make_request);
     leave_local_queue();
-    for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late && !retirement_; ++index)
+    for (std::size_t index = 0; index < calls.size() && acquired_.acquire_may_arrive_late && !delayed_release_; ++index)
         repeat_release(*context_, index, owner(index), calls[index]);
     return calls;
 }
 
 release_result lease::end_release(const lock_result& outcome, release_listener* listener) noexcept {
     // Before a transfer is confirmed, a release of the old owner token could free the lock.
-    if (retirement_ && !outcome.failure && acquired_.acquire_may_arrive_late)
+    if (delayed_release_ && !outcome.failure && acquired_.acquire_may_arrive_late)
         for (std::size_t index = 0; index < context_->key_count(); ++index)
             repeat_release(*context_, index, owner(index), nullptr);
     const auto result = change_state([&] { return state_.end_release(outcome); });
-    if (result != release_result::released) leave_local_queue();  // the release may not have been sent
+    if (result != release_result::released) leave_local_queue();  // send_release() may not have been reached.
     std::string_view detail = outcome.failure ? outcome.failure->what() : "";
     if (result == release_result::expired && !state().has_ended_in_time())
         detail = "the lease had ended before its release";
@@ -464,11 +467,11 @@ release_result lease::end_release(const lock_result& outcome, release_listener* 
 std::shared_ptr<lease> lease::create_successor() {
     assert(has_ended_ && "two threads would hold the lock");
     if (context_->times.renew_every() == milliseconds::zero())
-        return nullptr;  // the next holder would get only the rest of the ttl
+        return nullptr;  // The next holder would get only the remainder of the TTL.
     const auto now = lease_now();
     const auto current = state();
-    const bool has_longer_ttl = current.expired_by() > context_->times.expired_by(now);  // see guard::extend(ttl)
-    if (now - granted_at_ > longest_passing || has_longer_ttl) return nullptr;
+    const bool has_longer_ttl = current.expired_by() > context_->times.expired_by(now);  // See guard::extend(ttl).
+    if (now - granted_at_ > max_local_passing_time || has_longer_ttl) return nullptr;
     if (io_.leases().has_master_changed_since(acquired_.lease_start)) return nullptr;
     const auto fence = fence_.load();
     const bool has_no_fence_left =
@@ -483,10 +486,10 @@ std::shared_ptr<lease> lease::create_successor() {
     return next;
 }
 
-// The ends without a release.
+// Ending a lease without releasing the lock.
 
 bool lease::end_silently() noexcept {
-    if (made_in_.is_inherited() || !change_state([&](lease_time now) { return state_.end(now); })) return false;
+    if (owner_process_.is_inherited() || !change_state([&](lease_time now) { return state_.end(now); })) return false;
     io_.forget(*this);
     leave_local_queue();
     return true;
@@ -497,25 +500,26 @@ void lease::abandon() noexcept {
     if (end_silently()) report(state().has_ended_in_time() ? event::kind::released : event::kind::release_expired);
 }
 
-// The two releases that leave the lock taken under a new token.
+// Transfers, which end the lease but leave the lock held under a new owner token.
 
 release_result lease::release_after(milliseconds time) {
     const auto ends_at = deadline_after(std::max(time, milliseconds::zero()), begun_);
     if (ends_at <= clock::now() || !held()) return release();
-    return release_within(context_->command_timeout(), retirement{token::generate(), ends_at});
+    return release_within(context_->command_timeout(), delayed_release{token::generate(), ends_at});
 }
 
 std::string lease::hand_off(milliseconds wait) {
     const auto name = context_->name().printable();
-    if (!context_->allows_hand_off) refuse_argument("cannot hand off \"{}\": it is no mutex or semaphore", name);
+    if (!context_->allows_hand_off)
+        reject_argument("cannot hand off \"{}\": only a mutex or semaphore can be handed off", name);
     const hand_off_offer offer{token::generate(), context_->commands_of().weight()};
     auto text = hand_off_text(context_->commands_of(), offer);
     const auto ended = held() ? begin_release() : std::nullopt;
     if (!ended) throw lease_lost("cannot hand off \"" + name + "\"");
     const auto self = shared_from_this();
-    const auto outcome = make_offer(holder_id::of_offer(offer.owner, acquired_.permits), wait, *ended);
+    const auto outcome = make_offer(holder_id::for_offer(offer.owner, acquired_.permits), wait, *ended);
     end_release(outcome);
-    if (outcome.failure) throw context_->cannot("hand off", *outcome.failure);
+    if (outcome.failure) throw context_->wrap_error("hand off", *outcome.failure);
     if (outcome.value != 1) throw lease_lost("cannot hand off \"" + name + "\"");
     return text;
 }

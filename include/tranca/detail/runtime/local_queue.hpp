@@ -1,11 +1,12 @@
 #pragma once
 
-// The threads and coroutines of a client queue here for a mutex. One at a time has the turn, and waits on the server.
-// A holder passes its lease on to the next in the queue, without a round trip.
+// The in-process FIFO queue for a mutex. Of all the threads and coroutines of a client that want the mutex, only one
+// waits on the server, which is called having the turn. A holder passes its lease directly to the next local waiter,
+// which saves a round trip. After 64 consecutive holders or 100 ms, it releases the lock so that other processes do not
+// starve.
 //
-// First come, first served. After 64 holders in a row, or 100 ms, the lock is released for other processes.
-// A caller gets `busy` only if this process holds the lock. Otherwise it asks the server once at its deadline.
-// A thread that is stalled loses its turn, or the lease that was passed to it, after a ttl at most.
+// A waiter that reaches its deadline is told that the lock is busy only if this process holds it. Otherwise it makes
+// one attempt on the server. A stalled thread loses its turn, or a lease that was passed to it, within about one TTL.
 
 #include <list>
 #include <map>
@@ -19,44 +20,45 @@ namespace tranca::inline v2::detail {
 class lease;
 class protocol;
 
-/// See the top of this file. Thread-safe.
+/// All members are thread-safe.
 class local_queue {
 public:
-    /// How a wait in the queue has ended.
+    /// The outcome of a wait in the queue.
     enum class entry {
-        turn,          ///< Ask the server, then call end_turn().
-        ask_directly,  ///< Ask the server without a turn: the deadline has passed, or there is no queue.
+        turn,    ///< The caller must request the lock from the server, and then call end_turn().
+        bypass,  ///< The caller requests the lock without the turn: the deadline has passed, or there is no queue.
         passed_lease,  ///< Another thread of this process has passed its lease on.
-        busy,          ///< Another thread of this process held it until the deadline, or the caller was stopped.
+        not_acquired,  ///< This process held the lock until the deadline, or the caller was stopped.
     };
 
     /// Takes the turn if it is free, no thread holds the lock, and the queue is empty.
     [[nodiscard]] bool try_take_turn() noexcept;
 
-    /// The thread with the turn has asked the server again, so it is not stalled.
+    /// Records that the waiter with the turn is still making progress.
     void keep_turn() noexcept { turn_kept_at_ = clock::now(); }
 
-    /// Waits in the queue. Throws the error of fail_endless_waits().
+    /// Waits in the queue. Throws the error that is passed to fail_untimed_waits().
     [[nodiscard]] task<entry> enter(wait_context& requester, clock::time_point deadline, milliseconds ttl,
                                     std::shared_ptr<lease>& passed_lease);
 
-    /// Ends a turn: with the lease that was acquired, or without.
+    /// Gives up the turn. `acquired` is the new lease, or null if the lock was not acquired.
     void end_turn(const std::shared_ptr<lease>& acquired) noexcept;
 
-    /// The thread with the turn cannot reach the server. All waiters without a deadline fail with its error, instead
-    /// of one after another.
-    void fail_endless_waits(const error& failure) noexcept;
+    /// Fails all waiters that have no deadline. The waiter with the turn calls this when the server is unreachable, so
+    /// that the others do not each have to discover that in sequence.
+    void fail_untimed_waits(const error& failure) noexcept;
 
-    /// Instead of a release: gives the lock to the first waiter. False: none waits, or create_successor() fails.
+    /// Passes the lock to the first waiter instead of releasing it. Returns false if nobody is waiting or
+    /// lease::create_successor() does not allow it.
     [[nodiscard]] bool pass_on(lease& holder) noexcept;
 
-    /// Call this when a lease is lost, or its release was sent: the next waiter may get the turn.
+    /// Gives the next waiter the turn. Must be called when a lease is lost or its release has been queued.
     void on_lease_ended(const lease& holder) noexcept;
 
-    /// The lease of the thread that holds the lock. Null: there is none.
+    /// Returns the lease of the local holder, or null if there is none.
     [[nodiscard]] std::shared_ptr<lease> holder();
 
-    /// Did the last acquisition have to wait on the server?
+    /// Returns whether the last acquisition had to wait on the server.
     [[nodiscard]] bool is_contended() const noexcept { return is_contended_; }
     void set_contended(bool is_contended) noexcept { is_contended_ = is_contended; }
 
@@ -70,8 +72,8 @@ private:
     };
 
     [[nodiscard]] bool is_held() const noexcept;
-    [[nodiscard]] task<entry> wait_in_queue(wait_context& requester, waiter& self, milliseconds turn_life);
-    [[nodiscard]] clock::time_point end_turn_if_stalled(milliseconds turn_life) noexcept;
+    [[nodiscard]] task<entry> wait_in_queue(wait_context& requester, waiter& self, milliseconds turn_timeout);
+    [[nodiscard]] clock::time_point end_turn_if_stalled(milliseconds turn_timeout) noexcept;
     void assign_turn(std::unique_lock<std::mutex> lock) noexcept;
     void serve_first(std::unique_lock<std::mutex> lock, entry result) noexcept;
     void set_holder(const std::shared_ptr<lease>& held) noexcept;
@@ -92,18 +94,18 @@ public:
     [[nodiscard]] std::shared_ptr<per_process<local_queue>> find(const std::shared_ptr<const protocol>& commands,
                                                                  std::size_t options);
 
-    /// The leases that threads of this process have on a name.
+    /// Returns the leases that the local queues for this key know of.
     [[nodiscard]] std::vector<std::shared_ptr<lease>> holders(std::string_view name);
 
 private:
     struct registration {
-        std::shared_ptr<const protocol> commands;  // the map's string_view points into it
+        std::shared_ptr<const protocol> commands;  // Owns the string that the map's key points to.
         std::weak_ptr<per_process<local_queue>> queue{};
     };
 
     std::mutex mutex_;
-    std::map<std::pair<std::string_view, std::size_t>, registration> queues_;  // by name and hash of the options
-    std::size_t created_since_cleanup_ = 0;                                    // since unused queues were last erased
+    std::map<std::pair<std::string_view, std::size_t>, registration> queues_;  // Keyed by name and options hash.
+    std::size_t created_since_cleanup_ = 0;
 };
 
 }  // namespace tranca::inline v2::detail

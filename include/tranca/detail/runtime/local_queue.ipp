@@ -48,43 +48,43 @@ bool local_queue::try_take_turn() noexcept {
 
 task<local_queue::entry> local_queue::enter(wait_context& requester, clock::time_point deadline, milliseconds ttl,
                                             std::shared_ptr<lease>& passed_lease) {
-    const auto turn_life = std::clamp(ttl, milliseconds{250}, longest_ticket);
+    const auto turn_timeout = std::clamp(ttl, milliseconds{250}, max_ticket_ttl);
     for (;;) {
         waiter self{requester.get_waker(), deadline};
-        const auto result = co_await wait_in_queue(requester, self, turn_life);
+        const auto result = co_await wait_in_queue(requester, self, turn_timeout);
         if (self.failure) throw not_in_doubt(*self.failure);
         passed_lease = std::move(self.passed_lease);
         if (result != entry::passed_lease) co_return result;
         passed_lease->activate();
         if (passed_lease->held()) co_return result;
-        std::exchange(passed_lease, nullptr)->end_silently();  // this thread woke up after the lease had ended
+        std::exchange(passed_lease, nullptr)->end_silently();  // The lease ended before this waiter woke up.
     }
 }
 
-task<local_queue::entry> local_queue::wait_in_queue(wait_context& requester, waiter& self, milliseconds turn_life) {
+task<local_queue::entry> local_queue::wait_in_queue(wait_context& requester, waiter& self, milliseconds turn_timeout) {
     std::unique_lock lock{mutex_};
-    const auto place = waiters_.insert(waiters_.end(), &self);
+    const auto position = waiters_.insert(waiters_.end(), &self);
     has_had_waiters_ = true;
     if (const auto holder = holder_.lock()) holder->ensure_watched();
     for (;; lock = std::unique_lock{mutex_}) {
         if (self.result) co_return *self.result;
         if (requester.is_stopped() || clock::now() >= self.deadline) {
-            waiters_.erase(place);
-            const auto result = requester.is_stopped() || is_held() ? entry::busy : entry::ask_directly;
+            waiters_.erase(position);
+            const auto result = requester.is_stopped() || is_held() ? entry::not_acquired : entry::bypass;
             assign_turn(std::move(lock));
             co_return result;
         }
-        const auto next_check = end_turn_if_stalled(turn_life);
-        assign_turn(std::move(lock));  // the lease may have expired before on_lease_ended() was called
+        const auto next_check = end_turn_if_stalled(turn_timeout);
+        assign_turn(std::move(lock));  // The lease may have expired without on_lease_ended() being called yet.
         co_await requester.wait_until(std::min(self.deadline, next_check));
     }
 }
 
-// Returns when to look again. If the stalled thread wakes, two threads wait on the server for a while.
-clock::time_point local_queue::end_turn_if_stalled(milliseconds turn_life) noexcept {
-    const auto now = clock::now(), turn_ends_at = turn_kept_at_.load() + turn_life;
+// Returns when to check again. If the stalled thread resumes, two threads wait on the server, which is harmless.
+clock::time_point local_queue::end_turn_if_stalled(milliseconds turn_timeout) noexcept {
+    const auto now = clock::now(), turn_ends_at = turn_kept_at_.load() + turn_timeout;
     if (now >= turn_ends_at) is_turn_taken_ = false;
-    return is_turn_taken_ ? turn_ends_at : now + turn_life;
+    return is_turn_taken_ ? turn_ends_at : now + turn_timeout;
 }
 
 void local_queue::assign_turn(std::unique_lock<std::mutex> lock) noexcept {
@@ -104,11 +104,11 @@ void local_queue::serve_first(std::unique_lock<std::mutex> lock, entry result) n
     to_wake->wake();
 }
 
-void local_queue::fail_endless_waits(const error& failure) noexcept {
+void local_queue::fail_untimed_waits(const error& failure) noexcept {
     const std::lock_guard lock{mutex_};
     waiters_.remove_if([&](waiter* queued) {
         if (queued->deadline != clock::time_point::max()) return false;
-        queued->result = entry::busy;
+        queued->result = entry::not_acquired;
         queued->failure = failure;
         queued->to_wake->wake();
         return true;
@@ -137,7 +137,7 @@ bool local_queue::pass_on(lease& holder) noexcept try {
     serve_first(std::move(lock), entry::passed_lease);
     return true;
 } catch (const std::bad_alloc&) {
-    return false;  // no memory: it is released instead
+    return false;  // The caller releases the lock instead.
 }
 
 void local_queue::on_lease_ended(const lease& holder) noexcept {

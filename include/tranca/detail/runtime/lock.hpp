@@ -1,31 +1,30 @@
 #pragma once
 
-// The implementation of every primitive. The path of an acquire:
-//
-//     acquirable::acquire()  ->  acquire() in lock.ipp: events, the local queue
-//                            ->  driver.ipp: the I/O that protocol/acquisition.ipp asks for  ->  lease  ->  guard
+// The base classes that implement every primitive, and the entry point of an acquisition. acquire() reports events and
+// waits in the local queue, and lock::acquire() then obtains a lease from the servers. docs/architecture.md walks
+// through the whole path.
 
 #include <tranca/detail/runtime/lease.hpp>
 
 namespace tranca::inline v2::detail {
 
-/// Null: taken until the deadline, or stopped. Throws error.
+/// Yields null if the lock was busy until the deadline or the requester was stopped, and throws error on failure.
 using acquired_lease = task<std::shared_ptr<lease>>;
 
-/// Immutable and thread-safe; shared by all copies of a primitive.
+/// The implementation that all copies of a primitive share. It is immutable and therefore thread-safe.
 class lock {
 public:
     /// Validates the `replicas` option.
     explicit lock(lock_context context);
     virtual ~lock() = default;
 
-    /// Acquires it on its servers. A deadline in the past: one attempt. `requester` must outlive the task.
+    /// Acquires the lock on its servers. A past deadline means a single attempt. `requester` must outlive the task.
     [[nodiscard]] virtual acquired_lease acquire(wait_context& requester, clock::time_point deadline) const = 0;
 
     [[nodiscard]] const lock_context& context() const noexcept { return *context_; }
 
 protected:
-    /// Starts the lease for what was acquired. If it cannot be renewed, releases it and throws.
+    /// Creates and activates the lease. If that fails, the keys are released before the exception propagates.
     [[nodiscard]] std::shared_ptr<lease> start_lease(holding&& acquired) const;
 
 private:
@@ -61,11 +60,11 @@ private:
 /// contain: a thread may pass its lease only to a waiter that wants the same kind of lease.
 void add_local_queue(lock_context& context, std::string_view label, std::size_t options);
 
-/// Acquires it, and reports by events how that went. An empty guard: taken, or stopped. Errors name the key.
-/// `primitive` must outlive the task.
+/// Acquires a lock and reports the outcome as an event. The guard is empty if the lock was busy until the deadline or
+/// the user stopped the wait. Error messages include the key. `primitive` must outlive the task.
 [[nodiscard]] task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_point deadline);
 
-/// The same for single_key_lock::adopt(), on this thread.
+/// Calls single_key_lock::adopt() on this thread, with the same events and error messages as acquire().
 [[nodiscard]] guard adopt(const lock& primitive, const token& offered);
 
 /// Throws errc::stopped if the client was destroyed.

@@ -33,24 +33,24 @@ void require_open(const lock_context& lock) {
     if (lock.client().closing().stop_requested()) throw error(errc::stopped, "its tranca::client was destroyed");
 }
 
-// The steps of acquire() that do not wait.
+// The bookkeeping around an acquisition. However it ends, the turn is given up and exactly one outcome is reported.
 class acquire_scope {
 public:
     explicit acquire_scope(const lock_context& lock) noexcept : lock_(lock) { report(event::kind::asked); }
     acquire_scope(const acquire_scope&) = delete;
 
-    // Cleans up after an exception of another type, such as std::bad_alloc.
+    // Cleans up after an exception other than tranca::error, such as std::bad_alloc.
     ~acquire_scope() {
         end_turn();
         if (!has_outcome_) report(event::kind::failed);
     }
 
-    local_queue::entry entry = local_queue::entry::ask_directly;
+    local_queue::entry entry = local_queue::entry::bypass;
     std::shared_ptr<lease> held{};
 
     [[nodiscard]] guard finish(const wait_context& requester) {
         end_turn();
-        if (!held && !requester.is_cancelled()) require_open(lock_);
+        if (!held && !requester.is_canceled()) require_open(lock_);
         auto result = internals::make_guard(std::move(held));
         if (result.empty()) {
             report(event::kind::busy);
@@ -61,19 +61,20 @@ public:
         return result;
     }
 
-    // Throws the failure again, with the key in its message.
+    // Reports the failure, and rethrows it with the key in its message.
     [[noreturn]] void fail(const error& failure, clock::time_point deadline) {
-        const bool is_out_of_reach = remedy_for(failure.reason()) == remedy::reconnect;
-        if (entry == local_queue::entry::turn && is_out_of_reach && deadline == clock::time_point::max())
-            lock_.queue().fail_endless_waits(failure);
+        const bool is_unreachable = remedy_for(failure.reason()) == remedy::reconnect;
+        if (entry == local_queue::entry::turn && is_unreachable && deadline == clock::time_point::max())
+            lock_.queue().fail_untimed_waits(failure);
         end_turn();
         report(failure.in_doubt() ? event::kind::in_doubt : event::kind::failed, failure.text());
-        throw lock_.cannot("acquire", failure);
+        throw lock_.wrap_error("acquire", failure);
     }
 
 private:
     void end_turn() noexcept {
-        if (std::exchange(entry, local_queue::entry::busy) == local_queue::entry::turn) lock_.queue().end_turn(held);
+        if (std::exchange(entry, local_queue::entry::not_acquired) == local_queue::entry::turn)
+            lock_.queue().end_turn(held);
     }
 
     void report(event::kind what, std::string_view reason = {}, clock::time_point since = {}) noexcept {
@@ -91,11 +92,11 @@ task<guard> acquire(wait_context& requester, const lock& primitive, clock::time_
     const auto& lock = primitive.context();
     acquire_scope scope{lock};
     try {
-        if (requester.is_stopped()) scope.entry = entry::busy;
-        else if (!lock.queues) scope.entry = entry::ask_directly;
+        if (requester.is_stopped()) scope.entry = entry::not_acquired;
+        else if (!lock.queues) scope.entry = entry::bypass;
         else if (lock.queue().try_take_turn()) scope.entry = entry::turn;
         else scope.entry = co_await lock.queue().enter(requester, deadline, lock.times.ttl(), scope.held);
-        if (scope.entry == entry::turn || scope.entry == entry::ask_directly)
+        if (scope.entry == entry::turn || scope.entry == entry::bypass)
             scope.held = co_await primitive.acquire(requester, deadline);
         co_return scope.finish(requester);
     } catch (const error& failure) {
@@ -117,13 +118,13 @@ guard adopt(const lock& primitive, const token& offered) {
 
 task<std::optional<holding>> single_key_lock::acquire_keys(wait_context& requester, clock::time_point deadline) const {
     auto limit = wait_limit::of_acquire(context(), deadline);
-    // Under contention a plain attempt would only fail. Without a local queue, fairness::strict forbids it.
-    const bool starts_plainly = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
-    driver one_key{requester, context(), 0, token::generate(), limit, {deadline, starts_plainly}};
+    // Skip the SET NX fast path under contention, where it would only waste a round trip. Locks without a local queue,
+    // such as a mutex with fairness::strict, never use it because it can overtake waiters.
+    const bool uses_fast_path = context().queues && (!context().queue().is_contended() || clock::now() >= deadline);
+    driver one_key{requester, context(), 0, token::generate(), limit, {deadline, uses_fast_path}};
     holding acquired{.keys{{one_key.owner()}}};  // Allocated first, so that nothing can fail after the grant.
     const bool is_granted = co_await one_key.run();
-    if (context().queues && deadline != clock::time_point::min())
-        context().queue().set_contended(one_key.was_refused());
+    if (context().queues && deadline != clock::time_point::min()) context().queue().set_contended(one_key.was_busy());
     if (!is_granted) co_return std::nullopt;
     acquired.keys.front() = {one_key.owner(), one_key.result().fence};
     acquired.permits = std::move(one_key.result().permits);

@@ -15,7 +15,8 @@ public:
     quorum_driver(wait_context& requester, const lock_context& lock, fence_proposer* fences,
                   clock::time_point deadline);
 
-    /// Call it once. The result is empty if the lock was busy until the deadline, or on a stop. Throws error.
+    /// Runs the acquisition, at most once. Returns nullopt if the lock was busy until the deadline or the
+    /// requester was stopped. Throws error.
     [[nodiscard]] task<std::optional<holding>> run();
 
 private:

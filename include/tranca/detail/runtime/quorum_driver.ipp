@@ -18,7 +18,7 @@ static std::int64_t read_stored(const lock_context&, call& answered) {
     return answered.replies().front().is_nil() ? 0 : 1;
 }
 
-// Returns the string that a master has replied so far, or an empty one.
+// Returns a master's string reply, or an empty string if the call is pending, has failed or returned nil.
 static std::string text_of(const std::shared_ptr<call>& sent) {
     if (!sent->is_done() || sent->failure() || sent->replies().front().is_nil()) return {};
     return std::string{sent->replies().front().text()};
@@ -145,7 +145,8 @@ quorum_step quorum_driver::on_failure(const error& failure) {
     if (machine_.failures() == 0) has_reported_outage_ = false;
     const auto now = clock::now();
     auto next = machine_.on_failure(failure, lock_.was_reached(), now);
-    for (const auto index : std::exchange(next.release, {}))  // before the event, whose handler may be slow
+    // Release before reporting the outage, because the event handler may be slow.
+    for (const auto index : std::exchange(next.release, {}))
         release(index);
     if (next.until > now && !requester_.is_stopped()) report_outage(lock_, failure, deadline_, has_reported_outage_);
     return next;
@@ -183,14 +184,15 @@ task<void> quorum_driver::check_permissions() {
     co_await await_connections(checks);
     // The check makes the masters compile the scripts, so it gets more time.
     const auto outcome =
-        co_await await_broadcast(requester_, lock_, checks, wait_limit{2 * reply_timeout()}, read_rights);
+        co_await await_broadcast(requester_, lock_, checks, wait_limit{2 * reply_timeout()}, read_server_check);
     if (outcome.failure) throw not_in_doubt(*outcome.failure);
 }
 
 static bool is_written(const std::shared_ptr<call>& sent) { return !sent || sent->was_written(); }
 static bool awaits_connection(const std::shared_ptr<call>& sent) { return !is_written(sent) && !sent->is_done(); }
 
-// The timeout is for replies. Returns when a majority of the calls is written, or none is left to connect.
+// Waits until a majority of the calls is written or none is waiting for a connection, so that connecting does not count
+// against the short reply timeout.
 task<void> quorum_driver::await_connections(const broadcast& calls) {
     const auto until =
         std::min(wait_limit::of_acquire(lock_, deadline_).connect_by(), deadline_after(lock_.command_timeout()));
@@ -199,14 +201,14 @@ task<void> quorum_driver::await_connections(const broadcast& calls) {
         co_await requester_.wait_until(std::min(until, deadline_after(20ms)), lock_.clients);
 }
 
-// Waits for the replies of all masters that are not known to be silent.
+// Waits for the replies of all masters that are not known to be unresponsive.
 task<void> quorum_driver::await_each(const broadcast& calls) {
     const auto begun = clock::now();
     wait_limit limit{reply_timeout()};
     for (std::size_t index = 0; index < calls.size(); ++index) {
         auto& client = lock_.client(index);
-        if (!client.is_silent()) co_await await_call(requester_, lock_.clients, *calls[index], limit);
-        if (!calls[index]->is_done()) client.transport().remember_silence(begun);
+        if (!client.is_unresponsive()) co_await await_call(requester_, lock_.clients, *calls[index], limit);
+        if (!calls[index]->is_done()) client.transport().record_timeout(begun);
     }
 }
 
@@ -217,7 +219,7 @@ task<broadcast> quorum_driver::store_on_majority(std::string id) {
     const auto outcome = co_await await_broadcast(requester_, lock_, calls, wait_limit{reply_timeout()}, read_stored);
     if (outcome.failure) throw *outcome.failure;
     if (outcome.value < 0) throw error(errc::wrong_type, "the key of its fencing tokens is not a stream");
-    if (outcome.value == 0) throw error(errc::try_again, "the lock was gone before its fence was stored");
+    if (outcome.value == 0) throw error(errc::try_again, "the lock was gone before its fencing token was stored");
     co_return calls;
 }
 

@@ -32,7 +32,7 @@ public:
     /// Subscribes to notifications if the attempt has left a ticket and there is no working subscription.
     void subscribe_if_busy();
     void test_subscription();
-    [[nodiscard]] bool is_notified() const noexcept { return listener_ && listener_->has_notice(); }
+    [[nodiscard]] bool is_notified() const noexcept { return listener_ && listener_->has_notification(); }
 
     /// Returns the release if one was needed. The owner token changes then, because a delayed copy of that release
     /// must not end a later grant.
@@ -42,7 +42,7 @@ public:
     void move_into(holding& acquired, std::uint64_t fence);
 
 private:
-    [[nodiscard]] notices& subscriptions() const { return lock_.client(index_).transport().subscriptions(); }
+    [[nodiscard]] subscriber& subscriptions() const { return lock_.client(index_).transport().subscriptions(); }
     [[nodiscard]] ticket listen();
     void end_attempt() noexcept;
     std::shared_ptr<call> release() noexcept;
@@ -52,10 +52,10 @@ private:
     const std::size_t index_;
     token owner_;
     std::shared_ptr<call> attempt_;
-    std::optional<notices::listener> listener_;
-    std::string channel_;                   // of the attempt's ticket
-    bool needs_release_ = false;            // for an earlier attempt, or for a ticket
-    bool acquire_may_arrive_late_ = false;  // see repeat_release()
+    std::optional<subscriber::listener> listener_;
+    std::string channel_;                   // The Pub/Sub channel in the attempt's ticket.
+    bool needs_release_ = false;            // The master may have a ticket, or a grant from an earlier attempt.
+    bool acquire_may_arrive_late_ = false;  // See repeat_release().
 };
 
 }  // namespace tranca::inline v2::detail

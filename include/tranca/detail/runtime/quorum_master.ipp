@@ -23,8 +23,7 @@ void quorum_master::send_attempt(bool is_plain, bool leaves_ticket, std::uint64_
     assert(!is_plain || (!attempt_ && !needs_release_ && "SET NX is not idempotent"));
     end_attempt();
     const auto waiting = leaves_ticket ? std::optional{listen()} : std::nullopt;
-    auto commands =
-        is_plain ? lock_.commands_of().acquire_plainly(owner_) : lock_.commands_of().acquire(owner_, waiting);
+    auto commands = is_plain ? lock_.commands_of().acquire_fast(owner_) : lock_.commands_of().acquire(owner_, waiting);
     if (fence != 0) commands.add_request(script::with_text(store_fence(id_of(fence))));
     attempt_ = start_call(requester_, lock_, index_, std::move(commands));
 }
@@ -39,10 +38,10 @@ ticket quorum_master::listen() {
 }
 
 quorum_vote quorum_master::vote() const try {
-    if (!attempt_) return {quorum_vote::kind::not_asked};
+    if (!attempt_) return {quorum_vote::kind::not_sent};
     if (!attempt_->is_done() || attempt_->replies().empty()) return {quorum_vote::kind::unknown};
     const auto result = read_attempt(lock_, *attempt_);
-    if (const auto* const reason = std::get_if<refusal>(&result))
+    if (const auto* const reason = std::get_if<busy_reply>(&result))
         return {.type = quorum_vote::kind::busy, .has_overtaken = attempt_->has_overtaken(), .reason = *reason};
     return {.type = quorum_vote::kind::granted,
             .has_stored_fence = !attempt_->failure() && !attempt_->replies().back().is_nil()};
@@ -66,7 +65,7 @@ task<queue_result> quorum_master::wait_in_queue(clock::time_point until, millise
     try {
         const bool is_granted = co_await one_key.run();
         if (!is_granted) co_return queue_result::still_busy;
-        co_return one_key.was_refused() ? queue_result::handed_over : queue_result::was_free;
+        co_return one_key.was_busy() ? queue_result::handed_over : queue_result::was_free;
     } catch (const error& failure) {
         if (failure.in_doubt()) acquire_may_arrive_late_ = true;
         co_return queue_result::failed;
@@ -75,10 +74,12 @@ task<queue_result> quorum_master::wait_in_queue(clock::time_point until, millise
 
 void quorum_master::subscribe_if_busy() {
     if (const auto last = vote(); last.type == quorum_vote::kind::busy)
-        subscriptions().on_lock_refused(attempt_->server(), channel_, last.reason.is_subscription_seen);
+        subscriptions().on_lock_busy(attempt_->server(), channel_, last.reason.is_subscription_seen);
 }
 
-void quorum_master::test_subscription() { subscriptions().on_notice_missed(address_of(lock_.client(index_).where())); }
+void quorum_master::test_subscription() {
+    subscriptions().on_notification_missed(address_of(lock_.client(index_).where()));
+}
 
 void quorum_master::end_attempt() noexcept {
     const auto ended = std::exchange(attempt_, nullptr);

@@ -1,4 +1,4 @@
-// Renews the leases that are due. Mutexes of one server share a command.
+// Renews the leases that are due. Mutexes with the same server and TTL are batched into one script call.
 
 #include <tranca/detail/runtime/io_loop.hpp>
 
@@ -11,20 +11,21 @@ namespace tranca::inline v2::detail {
 
 namespace {
 
-// Keys for each command. The server does nothing else while it renews them.
+// Limits the keys per script call, because the script blocks the server while it runs.
 constexpr std::size_t max_batch_size = 100;
 
-// A short lease replaces a silent connection before command_timeout, but not sooner than this: others use it, too.
-constexpr milliseconds shortest_time_limit{250};
+// A short lease cannot wait for command_timeout before an unresponsive connection is replaced. Its timeout has this
+// lower bound because other requests share the connection.
+constexpr milliseconds min_renewal_timeout{250};
 
-// The renewal of one lease, and the results on its keys.
+// The renewal of one lease, which collects the results for its keys.
 struct renewal {
     std::shared_ptr<lease> held;
     lease_time begun;
     bool is_verification;
     clock::duration time_left = held->valid_until() - steady_time_of(begun);
-    // A verification sends only the time that the guard still trusts, which a key never has less of unless the new
-    // master has missed an extension.
+    // A verification requests only the time that the guard still relies on, so it does not extend the key unless the
+    // new master has missed an extension.
     milliseconds ttl =
         is_verification ? std::max(ceil_milliseconds(time_left), milliseconds{1}) : held->renewal_ttl(begun);
     tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
@@ -51,17 +52,17 @@ struct renewal {
 
 // One key of a lease.
 struct key_renewal {
-    std::shared_ptr<renewal> whole;
+    std::shared_ptr<renewal> parent;
     std::size_t index;
 
-    [[nodiscard]] const lock_context& lock() const noexcept { return whole->held->context(); }
-    [[nodiscard]] holder_id holder() const noexcept { return whole->held->holder(index); }
-    [[nodiscard]] clock::duration time_left() const noexcept { return whole->time_left; }
+    [[nodiscard]] const lock_context& lock() const noexcept { return parent->held->context(); }
+    [[nodiscard]] holder_id holder() const noexcept { return parent->held->holder(index); }
+    [[nodiscard]] clock::duration time_left() const noexcept { return parent->time_left; }
 
     void add_result(const auto& result_or_error) const {
-        whole->votes.add(result_or_error);
-        whole->decide();
-        whole->restore_missing_keys();
+        parent->votes.add(result_or_error);
+        parent->decide();
+        parent->restore_missing_keys();
     }
 };
 
@@ -70,7 +71,7 @@ using batch = std::vector<key_renewal>;
 
 request request_for(const batch& keys) {
     const auto& first = keys.front();
-    const auto ttl = first.whole->ttl;
+    const auto ttl = first.parent->ttl;
     if (keys.size() == 1) return first.lock().commands_of(first.index).extend(first.holder(), ttl);
     std::vector<std::string_view> names;
     std::vector<std::string> values;
@@ -83,11 +84,11 @@ request request_for(const batch& keys) {
     return scripts::mutex_extend.call(names, ttl, values);
 }
 
-// Half of the remaining time, to leave room for a second attempt.
-milliseconds time_limit_for(const batch& keys) {
+// Allows half of the shortest remaining lease, to leave time for a second attempt.
+milliseconds renewal_timeout_for(const batch& keys) {
     const auto& soonest = *std::ranges::min_element(keys, {}, &key_renewal::time_left);
     const auto half = std::chrono::floor<milliseconds>(soonest.time_left() / 2);
-    return std::min<milliseconds>(std::max(half, shortest_time_limit),
+    return std::min<milliseconds>(std::max(half, min_renewal_timeout),
                                   soonest.lock().client(soonest.index).where().command_timeout);
 }
 
@@ -95,18 +96,19 @@ void start_renewal(batch keys);
 
 void apply_single_result(const key_renewal& renewed, call& answered) try {
     const auto result = read_result(renewed.lock(), answered);
-    if (result != 1) renewed.whole->missing_keys.push_back(renewed.index);
+    if (result != 1) renewed.parent->missing_keys.push_back(renewed.index);
     renewed.add_result(result);
 } catch (const error& failure) {
     renewed.add_result(failure);
 }
 
-// Only a success counts in a batch. Anything else may be due to another key, or to a proxy that has sent the script to
-// the server of the first key. So such a key is renewed again, alone.
+// Only successes are trusted in a batch. Any other result may be caused by another key, or by a proxy that routed the
+// script by its first key, so the affected key is retried on its own.
 void apply_batch_results(const batch& keys, call& answered) {
     const auto failure = answered.failure();
-    // A proxy may refuse keys of several servers in its own words.
-    const bool concerns_all_keys = failure && !is_final(failure->reason()) && failure->reason() != errc::unavailable;
+    // A proxy may reject keys that span servers with a nonstandard error, which is classified as errc::unavailable.
+    const bool concerns_all_keys =
+        failure && !is_permanent(failure->reason()) && failure->reason() != errc::unavailable;
     const auto has_succeeded = [&](std::size_t i) {
         const auto& results = answered.replies().front();
         const bool is_per_key = results.type() == reply_view::kind::array && results.size() == keys.size();
@@ -119,15 +121,15 @@ void apply_batch_results(const batch& keys, call& answered) {
     }
 }
 
-// If it fails for lack of memory, the renewal is due again before the lease ends.
+// An exception such as std::bad_alloc is only reported, because the renewal is due again before the lease ends.
 detached send_renewal(std::shared_ptr<async_context> requester, batch keys) {
     const auto& lock = keys.front().lock();
     const auto index = keys.front().index;
     try {
         const call_options options{
-            .time_limit = time_limit_for(keys), .allows_unconfirmed_route = true, .is_urgent = true};
+            .timeout = renewal_timeout_for(keys), .allows_unconfirmed_route = true, .is_urgent = true};
         const auto sent = start_call(*requester, lock, index, request_for(keys), options);
-        // The transport ends every call: by a reply, or when its connection fails or stays silent.
+        // No deadline is needed, because the transport completes every call with a reply, a failure or a timeout.
         while (!sent->is_done())
             co_await requester->wait_until(clock::time_point::max(), lock.clients_of(index));
         if (keys.size() == 1) apply_single_result(keys.front(), *sent);
@@ -151,18 +153,18 @@ bool can_batch(const key_renewal& renewed) {
 }  // namespace
 
 void renew(const std::vector<due_lease>& due, lease_time now) {
-    std::map<std::pair<const client_state*, milliseconds>, batch> batches;  // by server and ttl
+    std::map<std::pair<const client_state*, milliseconds>, batch> batches;  // Keyed by client and TTL.
     for (const auto& [held, is_verification] : due) {
-        const auto whole =
+        const auto parent =
             std::make_shared<renewal>(renewal{.held = held, .begun = now, .is_verification = is_verification});
         const auto& lock = held->context();
         for (std::size_t index = 0; index < lock.key_count(); ++index) {
-            const key_renewal renewed{whole, index};
+            const key_renewal renewed{parent, index};
             if (!can_batch(renewed)) {
                 start_renewal({renewed});
                 continue;
             }
-            auto& keys = batches[{&lock.client(index), whole->ttl}];
+            auto& keys = batches[{&lock.client(index), parent->ttl}];
             keys.push_back(renewed);
             if (keys.size() == max_batch_size) start_renewal(std::exchange(keys, {}));
         }

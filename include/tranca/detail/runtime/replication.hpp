@@ -14,7 +14,7 @@ namespace tranca::inline v2::detail {
 
 struct replicated_grant {
     std::int64_t replicas;
-    lease_time lease_start;  ///< Of the renewal that they have acknowledged.
+    lease_time lease_start;  ///< The start of the renewal that the replicas have acknowledged.
 };
 
 /// Waits for the replicas of a new grant. Retries until the deadline, where min() means a single

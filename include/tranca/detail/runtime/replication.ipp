@@ -8,10 +8,10 @@ namespace tranca::inline v2::detail {
 namespace {
 
 // The replicas get this long even for a grant that arrives at the deadline.
-constexpr milliseconds shortest_replica_wait{100};
+constexpr milliseconds min_replica_wait{100};
 
 // Returns how many replicas have acknowledged. Throws errc::too_few_replicas.
-std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
+std::int64_t read_acknowledgments(const replicas& wanted, call& answered) {
     const auto replies = answered.replies();
     for (const auto& renewal : replies.first(replies.size() - 1))
         if (result_of(renewal) != 1) throw lease_lost("the lock was gone before the replicas had acknowledged it");
@@ -24,28 +24,29 @@ std::int64_t read_acknowledgements(const replicas& wanted, call& answered) {
                                                     wanted.count, wanted.within.count()));
 }
 
-// WAIT blocks its connection, and counts only the writes of that connection. So `commands` renews the keys first.
+// WAIT blocks its connection, so it needs a dedicated one. Because it covers only the writes of that connection,
+// `commands` must renew the keys there first.
 task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& lock, std::size_t index,
                                   request commands, replicas wanted) {
     if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
     else commands.add("WAIT", wanted.count, wanted.within);
     const auto begun = clock::now();
-    const auto time_limit = wanted.within + lock.command_timeout();
-    wait_limit limit{time_limit};
+    const auto timeout = wanted.within + lock.command_timeout();
+    wait_limit limit{timeout};
     const call_options options{
-        .is_idempotent = true, .repeat_until = limit.end(), .time_limit = time_limit, .needs_own_connection = true};
+        .is_idempotent = true, .retry_until = limit.end(), .timeout = timeout, .needs_own_connection = true};
     const auto sent = start_call(requester, lock, index, std::move(commands), options);
     const bool is_done = co_await await_call(requester, lock.clients, *sent, limit);
     if (!is_done) sent->cancel();
     if (const auto failure = sent->failure())
-        throw with_cure_if_unsupported(*failure, "if the server has no WAIT, leave out the option `replicas`");
+        throw with_hint_if_unsupported(*failure, "if the server does not support WAIT, omit the option `replicas`");
     if (!is_done) throw give_up(lock.client(), *sent, begun);
-    co_return read_acknowledgements(wanted, *sent);
+    co_return read_acknowledgments(wanted, *sent);
 }
 
 milliseconds timeout_for_wait(clock::time_point deadline, milliseconds within) {
     if (deadline == clock::time_point::min()) return within;
-    return std::min(within, std::max(ceil_milliseconds(deadline - clock::now()), shortest_replica_wait));
+    return std::min(within, std::max(ceil_milliseconds(deadline - clock::now()), min_replica_wait));
 }
 
 }  // namespace

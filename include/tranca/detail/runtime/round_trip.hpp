@@ -10,42 +10,42 @@
 
 namespace tranca::inline v2::detail {
 
-/// For how long a caller waits for replies.
+/// A reply timeout that tolerates pauses of this process.
 ///
-/// The second half of that time starts when the caller has seen the first half end. So if this process is paused, the
-/// server still gets at least half of its time.
+/// The second half of the timeout starts only when the caller has observed the end of the first. Even if the process is
+/// paused, the server therefore gets at least half of the time to reply.
 class wait_limit {
 public:
-    /// Ends after `length`, and at `latest` even if the process was paused.
+    /// Expires after `length`. A pause never postpones that beyond `latest`.
     explicit wait_limit(milliseconds length, clock::time_point latest = clock::time_point::max()) noexcept
         : wait_limit(clock::now(), length, latest) {}
 
-    /// For a wait with this deadline, whose last reply may come `length` later.
+    /// Returns a timeout that expires `length` after the deadline, so that the last request can still be answered.
     [[nodiscard]] static wait_limit after(clock::time_point deadline, milliseconds length) noexcept;
 
-    /// For an acquire that starts now. Its last reply may come command_timeout after the deadline.
+    /// Returns the timeout for an acquisition, whose last reply may arrive command_timeout after the deadline.
     [[nodiscard]] static wait_limit of_acquire(const lock_context& lock, clock::time_point deadline) noexcept;
 
-    /// For a call that may need a new connection of its own.
+    /// Returns the timeout for a call that may first have to open a dedicated connection.
     [[nodiscard]] static wait_limit with_connecting(const endpoint& where) noexcept;
 
-    /// When to call is_over() next.
+    /// Returns when is_over() should be called next.
     [[nodiscard]] clock::time_point next_check() const noexcept { return std::min(half_ends_at_, latest_); }
     [[nodiscard]] bool is_over(clock::time_point now) noexcept;
 
-    /// Unless the process is paused from now on.
+    /// Returns when the timeout expires, assuming that the process is not paused from now on.
     [[nodiscard]] clock::time_point end() const noexcept {
         return std::min(deadline_after(second_half_, half_ends_at_), latest_);
     }
 
-    /// Until when a call that is made now may wait for its connection.
+    /// Returns the time until which a call that is made now may wait for its connection.
     [[nodiscard]] clock::time_point connect_by() const noexcept;
 
 private:
     wait_limit(clock::time_point start, milliseconds length, clock::time_point latest) noexcept
         : second_half_(length / 2), half_ends_at_(deadline_after(length - second_half_, start)), latest_(latest) {}
 
-    milliseconds second_half_;  // zero once it has started
+    milliseconds second_half_;  // Zero once the second half has started.
     clock::time_point half_ends_at_;
     clock::time_point latest_;
     clock::time_point connect_deadline_ = clock::time_point::max();
@@ -55,19 +55,19 @@ private:
 [[nodiscard]] std::shared_ptr<call> start_call(wait_context& requester, const lock_context& lock, std::size_t index,
                                                request&& commands, const call_options& options = {});
 
-/// False: it is not done in time, or the requester was stopped.
+/// Waits for a call to complete. Returns false on a timeout or if the requester was stopped.
 [[nodiscard]] task<bool> await_call(wait_context& requester, client_list clients, const call& sent, wait_limit& limit);
 
-/// The error for a call that is not done although its sender has waited since `begun`.
+/// Returns the error for a call that has timed out, and records that the server has not replied to it since `begun`.
 [[nodiscard]] error no_reply(const client_state& client, const call& sent, clock::time_point begun);
 
-/// Cancels a call that is not done, and returns the same error.
+/// Cancels a pending call, and returns the error from no_reply().
 [[nodiscard]] error give_up(const client_state& client, call& sent, clock::time_point begun);
 
-/// May the server have executed any part of this call, which is done or cancelled?
+/// Returns whether the server may have executed any part of a completed or canceled call.
 [[nodiscard]] bool may_have_run(call& sent) noexcept;
 
-/// Like may_have_run() for an attempt on a mutex, but false if the server has replied that it is busy.
+/// Like may_have_run() for an attempt on a mutex, but false if the server has replied that the lock is busy.
 [[nodiscard]] bool may_have_acquired(call& sent) noexcept;
 
 /// Sends a call and waits for it on this thread. Throws transport errors.
@@ -75,12 +75,12 @@ private:
 [[nodiscard]] std::shared_ptr<call> run_call(const std::shared_ptr<client_state>& client, request commands,
                                              call_options options, wait_limit limit);
 
-/// Runs commands that may be executed twice, on the server of their first key. Returns the last reply.
-/// Repeats them after temporary failures, for command_timeout and until `until` at most. Throws error replies.
+/// Runs idempotent commands on the server of their first key, and returns the last reply. Transient failures are
+/// retried for up to command_timeout, but not beyond `until`. An error reply is thrown as an error.
 reply run_idempotent(const std::shared_ptr<client_state>& client, request commands,
                      clock::time_point until = clock::time_point::max());
 
-/// The same on a connection of its own, for the user's values. They may be large, and must not delay the locks.
+/// Like run_idempotent(), but on a dedicated connection, so that large user values do not delay lock requests.
 reply run_on_own_connection(const std::shared_ptr<client_state>& client, request commands);
 
 }  // namespace tranca::inline v2::detail

@@ -4,11 +4,12 @@ namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
-// A caller waits a little longer than the transport, whose error says more and which then replaces the connection.
+// Callers wait slightly longer than the transport so that its timeout fires first. The transport has a more specific
+// error message, and it also replaces the connection.
 constexpr milliseconds transport_head_start{10};
 
-// A very short wait still gets this long to connect, as on a new client.
-constexpr milliseconds shortest_connect_time{250};
+// Even a very short wait gets this long to connect, because otherwise it could never succeed on a new client.
+constexpr milliseconds min_connect_time{250};
 
 wait_limit wait_limit::after(clock::time_point deadline, milliseconds length) noexcept {
     const auto now = clock::now();
@@ -33,7 +34,7 @@ bool wait_limit::is_over(clock::time_point now) noexcept {
 
 clock::time_point wait_limit::connect_by() const noexcept {
     if (connect_deadline_ == clock::time_point::max()) return connect_deadline_;
-    return std::max(connect_deadline_, deadline_after(shortest_connect_time));
+    return std::max(connect_deadline_, deadline_after(min_connect_time));
 }
 
 std::shared_ptr<call> start_call(wait_context& requester, const lock_context& lock, std::size_t index,
@@ -63,15 +64,15 @@ task<bool> await_call(wait_context& requester, client_list clients, const call& 
 
 error no_reply(const client_state& client, const call& sent, clock::time_point begun) {
     auto& network = client.transport();
-    network.remember_silence(begun);
+    network.record_timeout(begun);
     const bool is_in_doubt = sent.is_in_doubt() || (sent.was_written() && !sent.failure());
     // An unfinished call with a final error, such as NOSCRIPT, is being sent again with the text of its script.
-    if (const auto earlier = sent.failure(); earlier && (sent.is_done() || !is_final(earlier->reason())))
+    if (const auto earlier = sent.failure(); earlier && (sent.is_done() || !is_permanent(earlier->reason())))
         return in_doubt_if(*earlier, is_in_doubt);
     if (!sent.was_written() && client.uses_discovery())
         if (const auto cause = network.servers().last_failure()) return {errc::connect_failed, cause->text()};
     if (!is_in_doubt && network.is_connecting())
-        return {errc::connect_failed, fmt::format("connecting to {}: not done in time", client.where().printable())};
+        return {errc::connect_failed, fmt::format("connecting to {}: timed out", client.where().printable())};
     return in_doubt_if(error{errc::timeout, "waiting for a reply from " + client.where().printable()}, is_in_doubt);
 }
 
@@ -116,7 +117,7 @@ reply run_idempotent(const std::shared_ptr<client_state>& client, request comman
     const auto timeout = client->where().command_timeout;
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .is_idempotent = true,
-                               .repeat_until = std::min(until, deadline_after(timeout))};
+                               .retry_until = std::min(until, deadline_after(timeout))};
     const wait_limit limit{timeout + transport_head_start, deadline_after(transport_head_start, until)};
     return last_reply_of(*run_call(client, std::move(commands), options, limit));
 }
@@ -125,7 +126,7 @@ reply run_on_own_connection(const std::shared_ptr<client_state>& client, request
     const auto& where = client->where();
     const call_options options{.slot = client->slot_of(first_key(commands)),
                                .is_idempotent = true,
-                               .repeat_until = deadline_after(where.command_timeout),
+                               .retry_until = deadline_after(where.command_timeout),
                                .needs_own_connection = true};
     return last_reply_of(*run_call(client, std::move(commands), options, wait_limit::with_connecting(where)));
 }

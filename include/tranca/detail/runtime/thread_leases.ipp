@@ -31,10 +31,10 @@ std::vector<std::shared_ptr<lease>> thread_leases::acquired_by_this_thread(const
     return result;
 }
 
-std::shared_ptr<lease> thread_leases::enter_again(const lock_context& wanted) {
+std::shared_ptr<lease> thread_leases::reenter(const lock_context& wanted) {
     for (auto& held : acquired_by_this_thread(wanted.name())) {
         if (held->context().name() != wanted.name()) continue;
-        if (!held->held() && !held->is_released()) throw lease_lost("this thread's lease of it has ended");
+        if (!held->held() && !held->is_released()) throw lease_lost("this thread's lease on the lock has ended");
         if (held->add_guard()) return held;
     }
     return nullptr;

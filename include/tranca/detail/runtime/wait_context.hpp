@@ -21,31 +21,31 @@ using client_list = std::span<const std::shared_ptr<client_state>>;
 
 class wait_context {
 public:
-    /// Either token ends its waits: the user's, and the client's.
+    /// Waits end when either the user's token `stop` or the client's token `closing` is triggered.
     explicit wait_context(std::stop_token stop = {}, std::stop_token closing = {}) noexcept
         : stop_(std::move(stop)), closing_(std::move(closing)) {}
     virtual ~wait_context() = default;
 
-    /// Has the user given up?
-    [[nodiscard]] bool is_cancelled() const noexcept { return stop_.stop_requested(); }
+    /// Returns whether the user has requested a stop.
+    [[nodiscard]] bool is_canceled() const noexcept { return stop_.stop_requested(); }
 
-    /// Has the user given up, or was the client destroyed?
+    /// Returns whether the user has requested a stop or the client has been destroyed.
     [[nodiscard]] bool is_stopped() const noexcept { return stop_.stop_requested() || closing_.stop_requested(); }
 
-    [[nodiscard]] virtual bool is_thread() const noexcept = 0;
+    [[nodiscard]] virtual bool is_blocking() const noexcept = 0;
 
-    /// It may be used after the caller was destroyed.
+    /// Returns a waker for this context, which remains safe to use after the operation has ended.
     [[nodiscard]] virtual std::shared_ptr<waker> get_waker() = 0;
 
     struct wait {
         wait_context& requester;
-        bool await_ready() const noexcept { return requester.is_thread(); }
+        bool await_ready() const noexcept { return requester.is_blocking(); }
         void await_suspend(std::coroutine_handle<> coroutine) const noexcept { requester.suspend(coroutine); }
         void await_resume() const noexcept {}
     };
 
-    /// For co_await: returns at `when`, or earlier if it is woken or stopped, or without a reason.
-    /// A caller that expects replies or notices names their clients, so that somebody polls their transports.
+    /// Returns an awaitable that completes at `when`, or earlier if woken or stopped. Spurious wake-ups are possible.
+    /// A caller that expects replies or notifications must pass their clients, so that their transports are polled.
     [[nodiscard]] wait wait_until(clock::time_point when, client_list clients = {}) {
         begin_wait(when, clients);
         return {*this};
@@ -56,24 +56,24 @@ protected:
     std::stop_token closing_;
 
 private:
-    virtual void begin_wait(clock::time_point when, client_list clients) = 0;  // a thread waits in here
+    virtual void begin_wait(clock::time_point when, client_list clients) = 0;  // A blocking_context blocks here.
     virtual void suspend(std::coroutine_handle<>) noexcept {}
 };
 
-/// Returns earlier if the requester is stopped.
+/// Sleeps until `when`, or until the requester is stopped.
 [[nodiscard]] task<void> sleep_until(wait_context& requester, clock::time_point when);
 
-/// How a thread waits, and how it is woken: asleep, or in poll() as the poller of some transports.
+/// Blocks a thread until it is woken. The thread waits in poll() if it is a transport's poller, otherwise on a flag.
 class sleeper final : public waker {
 public:
     void wake() noexcept override;
 
     void sleep_until(clock::time_point when) noexcept { flag_.wait_until(when); }
 
-    /// For the I/O thread, which is the poller: writes, polls and reads once, and then ends the polling.
+    /// Writes, polls and reads once on the I/O thread, and then gives up the poller role.
     void poll_once(transport& polled, clock::time_point when);
 
-    /// For a waiter: polls the transports that let it, and follows the others.
+    /// Waits on an application thread, which polls the transports that allow it and leaves the rest to their pollers.
     void wait_until(clock::time_point when, client_list clients);
 
 private:
@@ -83,16 +83,16 @@ private:
     wake_flag flag_;
     std::vector<transport*> transports_;
     std::vector<os::poll_entry> entries_;
-    std::atomic<interrupt*> interrupt_ = nullptr;  // while it is in poll()
-    std::mutex mutex_;                             // poll() does not return while wake() uses the interrupt
+    std::atomic<interrupt*> interrupt_ = nullptr;  // Set while the thread is in poll().
+    std::mutex mutex_;                             // Keeps poll() from returning while wake() uses interrupt_.
 };
 
-/// A caller that blocks its thread while it waits.
+/// The wait_context of the blocking API.
 class blocking_context final : public wait_context {
 public:
     using wait_context::wait_context;
 
-    bool is_thread() const noexcept override { return true; }
+    bool is_blocking() const noexcept override { return true; }
     std::shared_ptr<waker> get_waker() override { return sleeper_; }
 
 private:

@@ -8,7 +8,7 @@ void sleeper::wake() noexcept {
     flag_.set();
     if (interrupt_ == nullptr) return;
     const std::lock_guard lock{mutex_};
-    if (auto* const of_poll = interrupt_.load()) of_poll->raise();
+    if (auto* const active = interrupt_.load()) active->raise();
 }
 
 void sleeper::poll(interrupt& on_wake, clock::time_point when) {
@@ -21,14 +21,14 @@ void sleeper::poll(interrupt& on_wake, clock::time_point when) {
 void sleeper::poll_once(transport& polled, clock::time_point when) {
     const scope_exit end_polling{[&] {
         polled.end_polling();
-        flag_.take();  // the thread now looks at all that it waits for
+        flag_.take();  // A pending wake-up is redundant, because the thread is about to check for work.
     }};
     entries_.clear();
     poll(polled.poll_interrupt(), std::min(when, polled.prepare(entries_)));
     polled.receive(entries_);
 }
 
-// It may lose the role of the poller while it sleeps.
+// The I/O thread may take over the poller role while this thread sleeps, in which case end_sleep() returns false.
 void sleeper::poll_once_as_waiter(std::span<transport* const> transports, clock::time_point when) noexcept {
     auto& on_wake = transports.front()->waiter_interrupt();
     try {
@@ -39,7 +39,7 @@ void sleeper::poll_once_as_waiter(std::span<transport* const> transports, clock:
     } catch (const std::bad_alloc&) {
         std::ranges::for_each(transports, &transport::end_wait);
         std::ranges::for_each(transports, &transport::end_polling);
-        return sleep_until(std::min(when, deadline_after(milliseconds{1})));  // no memory: try again soon
+        return sleep_until(std::min(when, deadline_after(milliseconds{1})));  // Memory may be available again soon.
     }
     std::ranges::for_each(transports, &transport::begin_sleep);
     poll(on_wake, when);

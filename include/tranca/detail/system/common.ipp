@@ -1,4 +1,4 @@
-// What Winsock and POSIX have in common, and the portable forms of what linux.ipp does better.
+// Code shared by Winsock and POSIX, and portable fallbacks for the optimizations in linux.ipp.
 
 #include <tranca/detail/system/native.hpp>
 
@@ -30,12 +30,12 @@ void set_option(int descriptor, int level, int option, std::int64_t number) noex
 
 }  // namespace
 
-std::size_t longest_socket_path() noexcept { return sizeof(sockaddr_un::sun_path) - 1; }
+std::size_t max_socket_path() noexcept { return sizeof(sockaddr_un::sun_path) - 1; }
 
 socket_address unix_address(const std::string& path) noexcept {
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
-    path.copy(address.sun_path, longest_socket_path());
+    path.copy(address.sun_path, max_socket_path());
     return address_of(AF_UNIX, &address, sizeof address);
 }
 
@@ -138,7 +138,7 @@ void wake_flag::wait_until(std::chrono::steady_clock::time_point when) noexcept 
     for (auto now = clock::now(); now < when; now = clock::now()) {
         int state = is_clear;
         if (!state_.compare_exchange_strong(state, has_sleeper) && state == is_set) break;
-        changed_.wait_until(lock, (std::min)(when, now + std::chrono::hours{24}));  // a later time may overflow
+        changed_.wait_until(lock, (std::min)(when, now + std::chrono::hours{24}));  // The cap avoids overflow.
     }
     take();
 }

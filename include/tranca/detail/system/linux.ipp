@@ -1,4 +1,4 @@
-// What Linux does better than POSIX: a futex, an eventfd, waits below a millisecond, and fewer system calls.
+// Linux optimizations: futex, eventfd, sub-millisecond timeouts with ppoll(), and atomic socket flags.
 
 #include <tranca/detail/system/native.hpp>
 
@@ -18,19 +18,20 @@ static timespec timespec_of(std::chrono::nanoseconds time) noexcept {
     return {static_cast<time_t>(time.count() / std::nano::den), static_cast<long>(time.count() % std::nano::den)};
 }
 
-// A thread inherits these from its creator, which may be any thread of the program. Failures leave them as they are.
+// A thread inherits its priority and CPU affinity from its creator, which may be a low-priority or pinned application
+// thread. That could starve lease renewal. This is a best effort, so failures are ignored.
 void use_scheduling_of_main_thread() noexcept {
     const pid_t main_thread = ::getpid();
     const sched_param no_priority{};
     if (::sched_getscheduler(0) == SCHED_IDLE && ::sched_getscheduler(main_thread) != SCHED_IDLE)
         ::sched_setscheduler(0, SCHED_OTHER, &no_priority);
-    const int nice_of_main = ::getpriority(PRIO_PROCESS, static_cast<id_t>(main_thread));
-    if (nice_of_main < ::getpriority(PRIO_PROCESS, 0)) ::setpriority(PRIO_PROCESS, 0, nice_of_main);
-    cpu_set_t processors, of_main;
-    if (::sched_getaffinity(0, sizeof processors, &processors) != 0) return;
-    if (::sched_getaffinity(main_thread, sizeof of_main, &of_main) != 0) return;
-    CPU_OR(&processors, &processors, &of_main);
-    ::sched_setaffinity(0, sizeof processors, &processors);
+    const int main_nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(main_thread));
+    if (main_nice < ::getpriority(PRIO_PROCESS, 0)) ::setpriority(PRIO_PROCESS, 0, main_nice);
+    cpu_set_t cpus, main_cpus;
+    if (::sched_getaffinity(0, sizeof cpus, &cpus) != 0) return;
+    if (::sched_getaffinity(main_thread, sizeof main_cpus, &main_cpus) != 0) return;
+    CPU_OR(&cpus, &cpus, &main_cpus);
+    ::sched_setaffinity(0, sizeof cpus, &cpus);
 }
 
 void wake_flag::set() noexcept {

@@ -1,12 +1,12 @@
 #pragma once
 
-// The system's headers for sockets, and what the sources of this folder share. Nothing else includes it.
+// The platform's socket headers and shared helpers. Only files in this directory may include this header.
 
 #include <tranca/detail/system/system.hpp>
 
 #ifdef _WIN32
 
-// It includes <windows.h>, and must come before the others.
+// <winsock2.h> includes <windows.h>, and must come before the other Windows headers.
 #include <winsock2.h>
 
 #include <afunix.h>
@@ -16,7 +16,7 @@ namespace tranca::inline v2::detail::os {
 
 [[nodiscard]] inline SOCKET native_socket(int descriptor) noexcept { return static_cast<SOCKET>(descriptor); }
 
-/// Call it before any function of Winsock.
+/// Initializes Winsock. This must precede any other Winsock call.
 void start_sockets() noexcept;
 
 }  // namespace tranca::inline v2::detail::os
@@ -47,8 +47,8 @@ inline void start_sockets() noexcept {}
     return reinterpret_cast<pollfd*>(entries.data());
 }
 
-/// A program may start with a standard stream closed. If a socket took that number, the program's output would go to
-/// the server. So this moves such a descriptor. It passes -1 on.
+/// Moves a descriptor out of the range 0 to 2, and returns any other value unchanged. A program may start with a
+/// standard stream closed, and if a socket took that number, the program's output would go to the server.
 [[nodiscard]] int above_standard_streams(int descriptor) noexcept;
 
 }  // namespace tranca::inline v2::detail::os

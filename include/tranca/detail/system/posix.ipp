@@ -1,4 +1,4 @@
-// Linux, macOS and FreeBSD. The second half is for systems without linux.ipp.
+// The implementation for Linux, macOS and FreeBSD. The last section has fallbacks for builds without linux.ipp.
 
 #include <tranca/detail/system/native.hpp>
 
@@ -54,7 +54,7 @@ void call_around_fork(void (*before)(), void (*in_parent)(), void (*in_child)())
 
 namespace {
 
-// Where the system cannot tell, the thread that loaded the library counts as the main thread.
+// On platforms other than Linux, the thread that loaded the library is assumed to be the main thread.
 #ifdef TRANCA_SYSTEM_LINUX
 bool is_main_thread() noexcept { return ::gettid() == ::getpid(); }
 #else
@@ -66,17 +66,17 @@ std::atomic<bool> is_exiting{false};
 
 // exit() destroys thread_local objects first. An atexit handler that one of their destructors registers
 // runs before static objects are destroyed.
-struct exit_notice {
-    ~exit_notice() {
+struct exit_watcher {
+    ~exit_watcher() {
         if (is_main_thread()) static_cast<void>(std::atexit([] { is_exiting = true; }));
     }
 };
 
-[[maybe_unused]] const bool is_loading_thread_watched = (watch_for_exit(), true);  // main() might make no lock
+[[maybe_unused]] const bool is_loading_thread_watched = (watch_for_exit(), true);  // main() may never create a lock.
 
 }  // namespace
 
-void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_notice of_this_thread; }
+void watch_for_exit() noexcept { [[maybe_unused]] thread_local const exit_watcher watcher; }
 
 bool may_be_destroyed_by_exit(const void*) noexcept { return is_exiting; }
 
@@ -86,7 +86,7 @@ std::thread start_thread(std::function<void()> work) {
     // Blocking these would bypass the application's crash handler, so they stay as in the calling thread.
     for (const int raised_by_fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT})
         sigdelset(&all, raised_by_fault);
-    pthread_sigmask(SIG_BLOCK, &all, &before);  // the new thread inherits the mask
+    pthread_sigmask(SIG_BLOCK, &all, &before);  // The new thread inherits the mask.
     const auto restore = [](sigset_t* mask) { pthread_sigmask(SIG_SETMASK, mask, nullptr); };
     const std::unique_ptr<sigset_t, decltype(restore)> at_scope_end{&before, restore};
     return std::thread{[work = std::move(work)] {
@@ -148,8 +148,8 @@ std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept {
 
 #ifndef TRANCA_SYSTEM_LINUX
 
-// macOS cannot set these flags when it makes a descriptor, so this does it afterwards.
-// A program that another thread starts in between inherits it.
+// macOS cannot set these flags atomically when it creates a descriptor. A program that another thread spawns before
+// they are set inherits the descriptor.
 static int with_flags(int descriptor) noexcept {
     if (descriptor < 0) return descriptor;
     ::fcntl(descriptor, F_SETFD, FD_CLOEXEC);
@@ -184,7 +184,7 @@ bool event::reset() const noexcept {
 
 int open_socket(int family) noexcept {
     const int descriptor = with_flags(::socket(family, SOCK_STREAM, 0));
-#ifdef __APPLE__  // older versions ignore MSG_NOSIGNAL
+#ifdef __APPLE__  // Older versions ignore MSG_NOSIGNAL.
     const int on = 1;
     if (descriptor >= 0) ::setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
 #endif

@@ -1,17 +1,16 @@
 #pragma once
 
-// All that the library needs from the operating system and does not get from the standard library.
+// The platform abstraction layer, which provides what the C++ standard library does not.
 //
-// This folder is the only place that includes a system header, or asks which system it runs on. This header includes
-// none. It is implemented by:
+// System headers and platform checks are confined to this directory. The functions below are implemented in:
 // - posix.ipp for Linux, macOS and FreeBSD, and windows.ipp for Windows;
-// - linux.ipp for what Linux does better; with TRANCA_PLAIN_POSIX defined, Linux does without it;
-// - common.ipp for what is the same on several of them.
+// - linux.ipp for Linux optimizations, which TRANCA_PLAIN_POSIX disables;
+// - common.ipp for code that several platforms share.
 //
 // host.hpp and blocking_socket.hpp are separate because the basic tier needs them as header-only C++17.
 //
-// A descriptor is an int, also on Windows, where a handle has 32 significant bits. No descriptor blocks, takes the
-// number of a standard stream, or is inherited by another program; but see with_flags() in posix.ipp.
+// A descriptor is an int even on Windows, where a handle has 32 significant bits. All descriptors are non-blocking and
+// close-on-exec (but see with_flags() in posix.ipp), and never take the number of a standard stream.
 // A function that returns -1 sets last_error().
 
 #include <array>
@@ -37,23 +36,23 @@ namespace tranca::inline v2::detail::os {
 
 // The machine and the process.
 
-/// Empty if it is not known.
+/// Returns the host name, or an empty string if it is unknown.
 [[nodiscard]] std::string host_name();
 
-/// A text that changes when the file is written or replaced.
+/// Returns a string that changes when the file is modified or replaced.
 [[nodiscard]] std::string file_version(const std::string& path);
 
-/// If this code is a part of a plug-in, keeps the plug-in mapped until the process ends.
+/// Prevents the shared library that contains this code from being unloaded, since detached threads may still run it.
 void pin_module() noexcept;
 
-/// As pthread_atfork(). Does nothing where there is no fork().
+/// Wraps pthread_atfork(). Does nothing on platforms without fork().
 void call_around_fork(void (*before)(), void (*in_parent)(), void (*in_child)()) noexcept;
 
-/// Call it in a constructor if the destructor calls may_be_destroyed_by_exit().
+/// Enables exit detection. A class whose destructor uses may_be_destroyed_by_exit() calls this in its constructor.
 void watch_for_exit() noexcept;
 
-/// True once the main thread has begun to exit. MinGW gives no notice before static destructors run, so on Windows it
-/// is true for every object with static storage.
+/// Returns whether the main thread has begun to exit. MinGW has no hook that runs before static destructors, so on
+/// Windows this returns whether the object has static storage duration.
 [[nodiscard]] bool may_be_destroyed_by_exit(const void* object) noexcept;
 
 // Threads.
@@ -61,7 +60,7 @@ void watch_for_exit() noexcept;
 /// Starts a thread that blocks all signals except those of a crash. Throws std::system_error.
 [[nodiscard]] std::thread start_thread(std::function<void()> work);
 
-/// On Linux, gives the calling thread at least the priority and the processors of the main thread, if that is allowed.
+/// On Linux, gives the calling thread at least the priority and CPU affinity of the main thread, if permitted.
 void use_scheduling_of_main_thread() noexcept;
 
 /// A flag that one thread waits for, and any thread may set.
@@ -69,54 +68,55 @@ class wake_flag {
 public:
     void set() noexcept;
 
-    /// Waits until it is set, and clears it. Returns at `when` at the latest.
+    /// Waits until the flag is set or `when` is reached, and then clears the flag.
     void wait_until(std::chrono::steady_clock::time_point when) noexcept;
 
-    /// Clears it. True: it was set.
+    /// Clears the flag and returns whether it was set.
     bool take() noexcept { return state_.exchange(is_clear) == is_set; }
 
 private:
     static constexpr int is_clear = 0, is_set = 1, has_sleeper = 2;
     std::atomic<int> state_{is_clear};
-#ifndef TRANCA_SYSTEM_LINUX  // Linux has a futex instead
+#ifndef TRANCA_SYSTEM_LINUX  // Linux uses a futex instead.
     std::mutex mutex_;
     std::condition_variable changed_;
 #endif
 };
 
-// Child processes, for testing::temporary_redis. Windows has none of these: each fails.
+// Child processes, for testing::temporary_redis. These functions are not supported on Windows.
 
-/// Makes a directory that only this user may enter, and appends random characters to `prefix`. Empty: it failed.
+/// Wraps mkdtemp(), which appends random characters to `prefix`. Returns the path, or an empty string on failure.
 [[nodiscard]] std::string make_private_directory(const std::string& prefix);
 
-/// Starts a program from PATH, without its output, and returns its process id or -1. On Linux it ends with the thread.
+/// Starts a program from PATH with its standard output discarded, and returns its process ID or -1. On Linux, the child
+/// is killed when the calling thread exits.
 [[nodiscard]] int start_child(const std::vector<std::string>& command);
 
-/// True: it has ended, and its id is no longer valid.
+/// Returns whether the child has exited, after which its process ID is no longer valid. Does not block.
 [[nodiscard]] bool reap_child(int child) noexcept;
 void kill_child(int child) noexcept;
 
-// Descriptors and waiting for them.
+// Descriptors and polling.
 
-/// Why the last function below has failed on this thread.
+/// Returns the error of the last failed descriptor or socket operation on this thread.
 [[nodiscard]] std::error_code last_error() noexcept;
 
-/// True if that function has only found nothing to do yet.
+/// Returns whether last_error() only means that the operation should be tried again later.
 [[nodiscard]] bool would_block() noexcept;
 
 void close(int descriptor) noexcept;
 
 inline constexpr short readable = 1, writable = 4;
 
-/// As pollfd. A negative descriptor is ignored. `revents` has further bits for a failure.
+/// A portable pollfd. A negative descriptor is ignored, and errors set additional bits in `revents`.
 struct poll_entry {
     int descriptor;
     short events;
     short revents;
 };
 
-/// Returns how many entries are ready, or -1. Zero: the time is over, or a signal came. Only Linux waits for a fraction
-/// of a millisecond; other systems round up. `limit`: from zero to 24 hours.
+/// Returns the number of ready entries, 0 after a timeout or signal, or -1 on failure. `limit` must be from zero to 24
+/// hours, and is rounded up to whole milliseconds except on Linux.
 [[nodiscard]] int poll(std::span<poll_entry> entries, std::chrono::nanoseconds limit) noexcept;
 
 /// A descriptor that any thread can make readable.
@@ -126,18 +126,18 @@ public:
     event(const event&) = delete;
     ~event();
 
-    /// Makes it readable. Call it again only after reset() has returned true.
+    /// Makes the descriptor readable. Must not be called again until reset() has returned true.
     void signal() const noexcept;
 
-    /// False: it was not readable.
+    /// Consumes the signal, or returns false if there was none.
     [[nodiscard]] bool reset() const noexcept;
 
-    /// -1: none was left.
+    /// Returns the descriptor to poll, or -1 if it could not be created.
     [[nodiscard]] int descriptor() const noexcept { return read_end_; }
 
 private:
     int read_end_ = -1;
-    int write_end_ = -1;  // the same, unless it is a pipe
+    int write_end_ = -1;  // Equal to read_end_ unless the event is a pipe.
 };
 
 // Sockets.
@@ -149,8 +149,8 @@ struct socket_address {
     alignas(std::uint64_t) std::array<std::byte, 128> bytes{};
 };
 
-/// The longest path of a Unix socket, in bytes.
-[[nodiscard]] std::size_t longest_socket_path() noexcept;
+/// Returns the maximum length of a Unix socket path, in bytes.
+[[nodiscard]] std::size_t max_socket_path() noexcept;
 [[nodiscard]] socket_address unix_address(const std::string& path) noexcept;
 
 [[nodiscard]] bool is_ipv4_address(const std::string& text) noexcept;
@@ -162,35 +162,35 @@ struct socket_address {
 /// Returns the numeric host and the port of an IPv4 or IPv6 socket address.
 [[nodiscard]] std::pair<std::string, std::uint16_t> host_and_port(const socket_address& address);
 
-/// Has addresses, or else a `failure` of the system, or else a `reason` of the name service.
+/// The result of DNS resolution: addresses, a system error in `failure`, or a resolver error in `reason`.
 struct lookup_result {
     std::vector<socket_address> addresses;
     std::error_code failure;
     const char* reason = "";
 };
 
-/// Blocks, without a time limit.
+/// Resolves a host name. Blocks without a timeout.
 [[nodiscard]] lookup_result look_up(const std::string& host, std::uint16_t port);
 
-/// Makes a stream socket, or returns -1.
+/// Creates a stream socket, or returns -1.
 [[nodiscard]] int open_socket(int family) noexcept;
 
-/// Returns no failure if the attempt has begun; the socket is writable when it ends. On Linux the failure is
+/// Starts a non-blocking connect. The socket becomes writable when the attempt completes. On Linux, the error is
 /// std::errc::resource_unavailable_try_again if the backlog of a Unix socket is full.
 [[nodiscard]] std::error_code begin_connect(int descriptor, const socket_address& address) noexcept;
 [[nodiscard]] std::error_code connect_result(int descriptor) noexcept;
 
-/// When a TCP connection counts as broken.
+/// The timeouts that detect a dead TCP connection.
 struct tcp_limits {
-    std::chrono::seconds idle;  // before the first probe
+    std::chrono::seconds idle;  // The time before the first keepalive probe.
     std::chrono::seconds between_probes;
-    std::chrono::milliseconds unacknowledged;  // only on Linux
+    std::chrono::milliseconds unacknowledged;  // TCP_USER_TIMEOUT, which only Linux supports.
 };
 
-/// Also sends small requests without delay. Ignores failures.
+/// Enables keepalive with these timeouts, and also sets TCP_NODELAY. Ignores failures.
 void set_tcp_limits(int descriptor, const tcp_limits& limits) noexcept;
 
-/// Each returns a count of bytes, or -1. send() raises no SIGPIPE. peek() looks at one byte, and leaves it.
+/// These return a byte count or -1. send() never raises SIGPIPE, and peek() checks for one byte without consuming it.
 [[nodiscard]] std::ptrdiff_t send(int descriptor, std::span<const char> bytes) noexcept;
 [[nodiscard]] std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept;
 [[nodiscard]] std::ptrdiff_t peek(int descriptor) noexcept;

@@ -1,6 +1,6 @@
 #pragma once
 
-// TRANCA_API marks what a shared library exports. All else is hidden. On Windows, CMake exports all symbols.
+// TRANCA_API marks the symbols that the shared library exports. On Windows, CMake exports all symbols instead.
 
 #if defined(__GNUC__) && !defined(_WIN32) && !defined(__CYGWIN__)
 #define TRANCA_API [[gnu::visibility("default")]]

@@ -1,4 +1,4 @@
-// Windows 10, version 2004, or later: before that, WSAPoll() does not report a refused connection.
+// The implementation for Windows 10 version 2004 or later. Before that, WSAPoll() did not report a refused connection.
 
 #include <tranca/detail/system/native.hpp>
 
@@ -8,7 +8,7 @@
 #include <memory>
 #include <new>
 
-#ifdef _MSC_VER  // for programs that use src.hpp
+#ifdef _MSC_VER  // Programs that use src.hpp get no link flags from CMake.
 #pragma comment(lib, "ws2_32")
 #endif
 
@@ -16,7 +16,7 @@ namespace tranca::inline v2::detail::os {
 
 namespace {
 
-// Winsock counts bytes by int.
+// Winsock takes buffer sizes as int.
 int size_for_winsock(std::size_t size) noexcept { return static_cast<int>((std::min)(size, std::size_t{1} << 30)); }
 
 int open_socket_of_type(int family, int type) noexcept {
@@ -74,7 +74,7 @@ int start_child(const std::vector<std::string>&) { return -1; }
 bool reap_child(int) noexcept { return true; }
 void kill_child(int) noexcept {}
 
-// Never undone: a static guard releases its lock after main() has returned.
+// WSACleanup() is never called, because a static guard releases its lock after main() has returned.
 void start_sockets() noexcept {
     [[maybe_unused]] static const int result = [] {
         WSADATA details{};
@@ -92,13 +92,14 @@ bool would_block() noexcept { return ::WSAGetLastError() == WSAEWOULDBLOCK; }
 
 void close(int descriptor) noexcept { ::closesocket(native_socket(descriptor)); }
 
-// WSAPoll() has other entries than poll(), reports a negative descriptor as invalid, and fails if there is no other.
+// The entries must be converted and filtered, because WSAPoll() uses a different layout than poll(), reports negative
+// descriptors as invalid, and fails if there is no valid one.
 int poll(std::span<poll_entry> entries, std::chrono::nanoseconds limit) noexcept {
     const auto time = std::chrono::ceil<std::chrono::milliseconds>(limit).count();
-    std::array<WSAPOLLFD, 32> few;
-    const std::unique_ptr<WSAPOLLFD[]> many{entries.size() > few.size() ? new (std::nothrow) WSAPOLLFD[entries.size()]
-                                                                        : nullptr};
-    auto* const native = entries.size() > few.size() ? many.get() : few.data();
+    std::array<WSAPOLLFD, 32> stack_entries;
+    const std::unique_ptr<WSAPOLLFD[]> heap_entries{
+        entries.size() > stack_entries.size() ? new (std::nothrow) WSAPOLLFD[entries.size()] : nullptr};
+    auto* const native = entries.size() > stack_entries.size() ? heap_entries.get() : stack_entries.data();
     if (native == nullptr) {
         ::WSASetLastError(WSAENOBUFS);
         return -1;
@@ -115,7 +116,7 @@ int poll(std::span<poll_entry> entries, std::chrono::nanoseconds limit) noexcept
     }
     const int ready = ::WSAPoll(native, count, static_cast<INT>(time));
     if (ready <= 0) return ready;
-    constexpr int failed = 8;  // any bit other than `readable` and `writable`
+    constexpr int failed = 8;  // Any bit other than `readable` and `writable` would do.
     const auto* result = native;
     for (auto& entry : entries) {
         const int events = entry.descriptor >= 0 ? (result++)->revents : 0;
@@ -125,7 +126,7 @@ int poll(std::span<poll_entry> entries, std::chrono::nanoseconds limit) noexcept
     return ready;
 }
 
-// WSAPoll() takes only sockets. This one is connected to itself on the loopback interface, so no other can send to it.
+// WSAPoll() accepts only sockets, so an event is a loopback UDP socket. Connecting it to itself excludes other senders.
 event::event() noexcept {
     const int descriptor = open_socket_of_type(AF_INET, SOCK_DGRAM);
     if (descriptor < 0) return;
@@ -141,11 +142,11 @@ event::event() noexcept {
         return;
     }
     read_end_ = write_end_ = descriptor;
-    while (reset()) {  // a datagram may have come before connect()
+    while (reset()) {  // Discard any datagrams that arrived before connect().
     }
 }
 
-// Nobody signals again before a reset, so it outlasts a brief lack of buffers.
+// A lost signal would never be repeated, so this retries through a brief shortage of buffers.
 void event::signal() const noexcept {
     for (int attempt = 0; attempt < 100; ++attempt) {
         if (::send(native_socket(write_end_), "", 1, 0) == 1) return;

@@ -11,7 +11,7 @@
 
 namespace tranca::inline v2::detail {
 
-/// A node names another one instead of running a command: MOVED for all later commands, ASK for this one only.
+/// A Cluster redirect. MOVED applies to all later commands for the slot, and ASK only to the current one.
 struct redirect {
     enum class kinds { moved, ask };
 
@@ -22,7 +22,7 @@ struct redirect {
 
 inline constexpr unsigned cluster_slots = 16'384;
 
-/// Parses an error reply. Empty: it is no redirect, or one that cannot be followed. No I/O.
+/// Parses a MOVED or ASK error. Returns nothing for other errors and for malformed redirects.
 [[nodiscard]] std::optional<redirect> parse_redirect(std::string_view error_text, const endpoint::address& sender);
 
 /// CRC-16/XMODEM, a byte at a time: the shifts are the terms of its polynomial x^16 + x^12 + x^5 + 1.
@@ -36,29 +36,29 @@ inline constexpr unsigned cluster_slots = 16'384;
     return static_cast<std::uint16_t>(sum);
 }
 
-/// The hash slot of a key, as CLUSTER KEYSLOT returns it. Pure.
+/// Returns the hash slot of a key, like CLUSTER KEYSLOT.
 ///
-///     hash_slot("account:7") == hash_slot("{account:7}:wake")
+///     hash_slot("order:7") == hash_slot("{order:7}:items")
 [[nodiscard]] inline unsigned hash_slot(std::string_view key_bytes) noexcept {
     return crc16(hash_tag(key_bytes)) % cluster_slots;
 }
 
-/// Which node serves which hash slot, as one node reported it. It may be out of date.
+/// Maps hash slots to nodes, as reported by one node. The map may be out of date.
 class slot_map {
 public:
     using address = endpoint::address;
 
     slot_map() = default;
 
-    /// One server for all slots.
+    /// Creates a map in which one server owns all slots.
     explicit slot_map(address server) : masters_{std::move(server)}, owners_(cluster_slots, 1) {}
 
-    /// Reads the reply of the node `asked` to CLUSTER SLOTS. Throws errc::protocol.
-    [[nodiscard]] static slot_map read(const reply_view& received, const address& asked);
+    /// Parses the CLUSTER SLOTS reply of the node `sender`. Throws errc::protocol.
+    [[nodiscard]] static slot_map read(const reply_view& received, const address& sender);
 
     [[nodiscard]] bool empty() const noexcept { return masters_.empty(); }
 
-    /// nullptr: nobody serves this slot.
+    /// Returns the master of a slot, or null if the slot is unassigned.
     [[nodiscard]] const address* master_of(unsigned slot) const noexcept;
 
     [[nodiscard]] const std::vector<address>& masters() const noexcept { return masters_; }
@@ -76,14 +76,14 @@ public:
 
     [[nodiscard]] bool has_same_routes(const slot_map& other) const noexcept;
 
-    /// Applies a MOVED. A slot that does not exist is ignored.
+    /// Applies a MOVED redirect. An out-of-range slot is ignored.
     void learn_moved(unsigned slot, const address& to);
 
 private:
-    using number = std::uint16_t;  // of a node in masters_, from 1 up; 0: none
+    using number = std::uint16_t;  // A one-based index into masters_, or 0 for an unassigned slot.
 
     [[nodiscard]] number number_of(const address& master);
-    void read_range(const reply_view& range, const address& asked);
+    void read_range(const reply_view& range, const address& sender);
 
     std::vector<address> masters_;
     std::vector<address> replicas_;

@@ -9,17 +9,17 @@ namespace tranca::inline v2::detail {
 
 namespace {
 
-[[noreturn]] void refuse_map(std::string_view reason) {
+[[noreturn]] void reject_slot_map(std::string_view reason) {
     throw error(errc::protocol, fmt::format("CLUSTER SLOTS: {}", reason));
 }
 
 // [host, port, id, ...]
-endpoint::address node_in(const reply_view& received, const endpoint::address& asked) {
+endpoint::address node_in(const reply_view& received, const endpoint::address& sender) {
     const auto host = received[0].is_nil() ? std::string_view{} : received[0].text();
     const auto port = received[1].integer();
-    if (port < 1 || port > std::numeric_limits<std::uint16_t>::max()) refuse_map("a node has no port");
+    if (port < 1 || port > std::numeric_limits<std::uint16_t>::max()) reject_slot_map("a node has no port");
     const bool unknown = host.empty() || host == "?";
-    return {unknown ? asked.host : std::string{host}, static_cast<std::uint16_t>(port)};
+    return {unknown ? sender.host : std::string{host}, static_cast<std::uint16_t>(port)};
 }
 
 // "10.0.0.7:6381", ":6381", "::1:6381", "[::1]:6381": the port follows the last colon.
@@ -40,34 +40,34 @@ void add_once(std::vector<endpoint::address>& all, endpoint::address one) {
 
 }  // namespace
 
-slot_map slot_map::read(const reply_view& received, const address& asked) {
-    slot_map made;
+slot_map slot_map::read(const reply_view& received, const address& sender) {
+    slot_map result;
     for (std::size_t i = 0; i < received.size(); ++i)
-        made.read_range(received[i], asked);
-    return made;
+        result.read_range(received[i], sender);
+    return result;
 }
 
 // [first slot, last slot, master, replica ...]
-void slot_map::read_range(const reply_view& range, const address& asked) {
-    if (range.size() < 3) refuse_map("a range without a node");
+void slot_map::read_range(const reply_view& range, const address& sender) {
+    if (range.size() < 3) reject_slot_map("a range without a node");
     const auto first = range[0].integer();
     const auto last = range[1].integer();
     if (first < 0 || last < first || last >= cluster_slots)
-        refuse_map(fmt::format("no such slots: {}-{}", first, last));
-    const auto owner = number_of(node_in(range[2], asked));
+        reject_slot_map(fmt::format("no such slots: {}-{}", first, last));
+    const auto owner = number_of(node_in(range[2], sender));
     std::fill(owners_.begin() + first, owners_.begin() + last + 1, owner);
     for (std::size_t i = 3; i < range.size(); ++i)
-        add_once(replicas_, node_in(range[i], asked));
+        add_once(replicas_, node_in(range[i], sender));
     for (std::size_t i = 2; i < range.size(); ++i) {
         const auto node = range[i];
-        if (node.size() > 2 && node[2].type() == reply_view::kind::text) ids_[node_in(node, asked)] = node[2].text();
+        if (node.size() > 2 && node[2].type() == reply_view::kind::text) ids_[node_in(node, sender)] = node[2].text();
     }
 }
 
 slot_map::number slot_map::number_of(const address& master) {
     const auto position = std::ranges::find(masters_, master);
     const auto index = static_cast<std::size_t>(position - masters_.begin());
-    if (index >= cluster_slots) refuse_map("more nodes than slots");
+    if (index >= cluster_slots) reject_slot_map("more nodes than slots");
     if (position == masters_.end()) masters_.push_back(master);
     return static_cast<number>(index + 1);
 }

@@ -1,12 +1,12 @@
 #pragma once
 
-// Runs the user's code for the I/O thread, which must never wait for it.
+// Runs application code on behalf of the I/O thread, which must never block on it.
 //
 //     queue.start();
 //     queue.post([] { may_be_slow(); });
 //
-// A queue that is `in_order` has one thread. An `independent` one adds threads while callbacks are slow, so that none
-// waits long for another. Those threads end when they are idle. Thread-safe.
+// An `in_order` queue has one thread. An `independent` queue adds threads while callbacks are slow, so that they do not
+// delay each other for long, and the extra threads exit when they are idle. Both kinds are thread-safe.
 
 #include <condition_variable>
 #include <list>
@@ -21,22 +21,22 @@ public:
     virtual ~callback() = default;
     virtual void run() noexcept = 0;
 
-    // For the queue.
+    // Only callback_queue uses these.
     std::shared_ptr<callback> next_in_list{};
     clock::time_point posted_at{};
 };
 
-/// Its threads share ownership, since a callback may destroy the client.
+/// The threads share ownership of the queue, because a callback may destroy the client.
 class callback_queue : public std::enable_shared_from_this<callback_queue> {
 public:
     enum class mode { in_order, independent };
 
     explicit callback_queue(mode chosen) noexcept : mode_(chosen) {}
 
-    /// Starts the first thread, if that is not done yet. Throws errc::no_resources.
+    /// Starts the first thread unless it is already running. Throws errc::no_resources.
     void start();
 
-    /// The queue must have been started, and must not have this callback yet.
+    /// Posts a callback without allocating. The queue must have been started, and must not already contain it.
     void post(std::shared_ptr<callback> work) noexcept;
 
     /// Starts the queue if necessary, and posts a function that must not throw. Throws as start() does.
@@ -54,10 +54,10 @@ public:
     void begin_batch() noexcept { is_in_batch_ = true; }
     void end_batch() noexcept;
 
-    /// Has any callback not ended? Always false inside a callback, which cannot wait for itself.
+    /// Returns whether a callback is queued or running. Always false inside a callback, which cannot wait for itself.
     [[nodiscard]] bool has_work() noexcept;
 
-    /// Runs what is left, and ends the threads.
+    /// Runs the remaining callbacks and joins the threads.
     void stop() noexcept;
 
 private:
@@ -79,14 +79,14 @@ private:
     std::atomic<bool> is_started_ = false;
     std::atomic<bool> is_in_batch_ = false;
 
-    std::mutex mutex_;  // guards all below
+    std::mutex mutex_;  // Guards the members below.
     std::condition_variable has_changed_;
     shared_list<callback> waiting_;
     std::list<std::thread> threads_;
-    std::thread ended_thread_;  // the next one that ends joins it
+    std::thread ended_thread_;  // Joined by the next thread that exits, or by stop().
     std::size_t idle_threads_ = 0;
     std::size_t running_ = 0;
-    clock::time_point last_ended_at_{};  // of any callback
+    clock::time_point last_ended_at_{};  // When a callback last returned.
     bool is_stopped_ = false;
 };
 

@@ -8,11 +8,11 @@ namespace tranca::inline v2::detail {
 
 using namespace std::chrono_literals;
 
-// Another thread runs a waiting callback if no callback has ended for this long.
-constexpr milliseconds longest_standstill{2};
+// Another thread takes over a queued callback if no callback has returned for this long.
+constexpr milliseconds max_callback_stall{2};
 
-// The same if the callback has waited for this long.
-constexpr milliseconds longest_callback_delay{50};
+// Another thread also takes over a callback that has been queued for this long.
+constexpr milliseconds max_callback_delay{50};
 
 void callback_queue::start() {
     if (is_started_) return;
@@ -22,7 +22,7 @@ void callback_queue::start() {
 }
 
 void callback_queue::post(std::shared_ptr<callback> work) noexcept {
-    const auto self = shared_from_this();  // the callback may destroy the client before this call has ended
+    const auto self = shared_from_this();  // The callback may destroy the client before this function returns.
     if (mode_ == mode::independent) work->posted_at = clock::now();
     std::unique_lock lock{mutex_};
     const bool must_wake = waiting_.empty() && !is_in_batch_;
@@ -71,10 +71,10 @@ void callback_queue::stop() noexcept {
     join_or_detach(ended_thread_);
 }
 
-// Call all below with `mutex_` locked, but for run_thread().
+// Except for run_thread(), the functions below must be called with mutex_ locked.
 
 void callback_queue::add_thread() {
-    std::list<std::thread> added(1);  // so that nothing can fail once the thread runs
+    std::list<std::thread> added(1);  // Allocated first, so that nothing can fail once the thread is running.
     added.front() = start_thread([self = shared_from_this()] { self->run_thread(); });
     threads_.splice(threads_.end(), added);
     ++idle_threads_;
@@ -92,7 +92,7 @@ void callback_queue::run_thread() {
     if (!is_stopped_) end_this_thread();
 }
 
-// False: this thread is no longer needed.
+// Waits until this thread should run a callback. Returns false if the thread should exit instead.
 bool callback_queue::await_callback(std::unique_lock<std::mutex>& lock) {
     const auto is_needed = [&] { return is_stopped_ || !waiting_.empty(); };
     for (;;) {
@@ -102,7 +102,7 @@ bool callback_queue::await_callback(std::unique_lock<std::mutex>& lock) {
         if (waiting_.empty()) continue;
         const auto posted_at = waiting_.front().posted_at;
         const auto due_at =
-            std::min(std::max(posted_at, last_ended_at_) + longest_standstill, posted_at + longest_callback_delay);
+            std::min(std::max(posted_at, last_ended_at_) + max_callback_stall, posted_at + max_callback_delay);
         if (running_ == 0 || clock::now() >= due_at) return true;
         has_changed_.wait_until(lock, due_at);
     }
@@ -118,7 +118,7 @@ void callback_queue::run_first(std::unique_lock<std::mutex>& lock) {
     } catch (const error&) {
         // Without another thread, the other callbacks wait for this one.
     } catch (const std::bad_alloc&) {
-        // Likewise without memory.
+        // The thread could not be allocated, which has the same effect.
     }
     ++running_;
     lock.unlock();

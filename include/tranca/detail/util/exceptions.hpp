@@ -8,15 +8,16 @@
 
 namespace tranca::inline v2::detail {
 
-/// Throws errc::invalid_argument with a formatted text.
+/// Throws errc::invalid_argument with a formatted message.
 template <class... Values>
-[[noreturn]] void refuse_argument(fmt::format_string<Values...> text, Values&&... values) {
+[[noreturn]] void reject_argument(fmt::format_string<Values...> text, Values&&... values) {
     throw error(errc::invalid_argument, fmt::format(text, std::forward<Values>(values)...));
 }
 
-/// A preallocated error, in doubt. Never destroyed: threads may still use it while the process exits.
+/// Returns a preallocated out-of-memory error, marked as in doubt. It is leaked because threads may still use it while
+/// the process exits.
 [[nodiscard]] inline const error& no_memory() {
-    static const auto* const failure = new error(errc::no_resources, "no memory is left", effect::in_doubt);
+    static const auto* const failure = new error(errc::no_resources, "out of memory", effect::in_doubt);
     return *failure;
 }
 
@@ -31,7 +32,7 @@ template <class... Values>
     } catch (const std::exception& failure) {
         return {errc::internal, failure.what(), effect::in_doubt};
     } catch (...) {
-        return {errc::internal, "its type is not derived from std::exception", effect::in_doubt};
+        return {errc::internal, "the exception is not derived from std::exception", effect::in_doubt};
     }
 } catch (const std::bad_alloc&) {
     return no_memory();

@@ -11,13 +11,13 @@
 
 namespace tranca::inline v2::detail {
 
-/// Remembers the process that made it. Each copy of the library in a process, as in a plug-in, counts the forks that it
-/// has seen. So a mark refers to the counter of the copy that made it.
+/// Records which process created an object. Each copy of the library in a process, as in a plugin, counts forks
+/// separately, so a mark points to the counter of the copy that created it.
 class process_mark {
 public:
     process_mark() noexcept;
 
-    /// True in a child after fork(). One atomic load.
+    /// Returns whether the mark was inherited through fork(). This costs only one atomic load.
     [[nodiscard]] bool is_inherited() const noexcept {
         return forks_->load(std::memory_order_relaxed) != forks_before_;
     }
@@ -30,8 +30,8 @@ private:
 /// Returns when this process was forked, or the epoch if it was not.
 [[nodiscard]] std::chrono::steady_clock::time_point forked_at() noexcept;
 
-/// A T for each process. A child after fork() makes a new one and leaks the old: a thread of the parent may have locked
-/// it.
+/// Holds a separate T for each process. A forked child creates a new one and leaks the inherited one, whose mutexes may
+/// have been locked by a thread that does not exist in the child.
 template <class T>
 class per_process {
 public:
@@ -39,7 +39,7 @@ public:
         if (is_current(slot_)) delete slot_.load();
     }
 
-    /// The first call in a process constructs it from `arguments`. Thread-safe.
+    /// Returns this process's T, constructing it from `arguments` on first use. Thread-safe.
     T& get(const auto&... arguments) const {
         auto* const known = slot_.load();
         return is_current(known) ? known->value : replace(known, arguments...);
@@ -70,7 +70,8 @@ private:
     std::lock_guard<std::mutex> no_fork_, lock_;
 };
 
-/// Makes a non-blocking stream socket that a child closes. On failure returns -1 and sets os::last_error().
+/// Creates a non-blocking stream socket that is closed in a forked child. On failure, returns -1 and sets
+/// os::last_error().
 [[nodiscard]] int open_socket(int family);
 void close_socket(int descriptor) noexcept;
 

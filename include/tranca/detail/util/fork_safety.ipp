@@ -12,7 +12,7 @@ namespace tranca::inline v2::detail {
 namespace {
 
 struct fork_registry {
-    // Never destroyed: threads may still use it while the process exits.
+    // The registry is leaked because threads may still use it while the process exits.
     static fork_registry& get() {
         static auto* const instance = new fork_registry;
         return *instance;
@@ -32,7 +32,7 @@ struct fork_registry {
 
     std::atomic<std::uint64_t> forks{0};
     std::chrono::steady_clock::time_point forked_at{};
-    std::mutex mutex;  // held during fork()
+    std::mutex mutex;  // Held during fork().
     std::set<int> sockets;
 };
 

@@ -8,7 +8,7 @@
 
 namespace tranca::inline v2::detail {
 
-/// One hash of several numbers.
+/// Combines several integers into one hash.
 [[nodiscard]] std::size_t hash_of(std::integral auto... numbers) noexcept {
     const std::array words{static_cast<std::uint64_t>(numbers)...};
     return std::hash<std::string_view>{}({reinterpret_cast<const char*>(words.data()), sizeof words});

@@ -1,6 +1,6 @@
 #pragma once
 
-// How the library reaches the private parts of its public classes.
+// Gives the implementation access to the private members of the public classes.
 
 #include <tranca/acquirable.hpp>
 #include <tranca/client.hpp>
@@ -15,10 +15,10 @@ struct internals {
     static guard make_guard(std::shared_ptr<lease> held) noexcept { return guard{std::move(held)}; }
     static std::shared_ptr<lease> take_lease(guard held) noexcept { return std::move(held.lease_); }
 
-    /// Takes over a reply that hiredis has made.
+    /// Takes ownership of a hiredis reply.
     static reply make_reply(redisReply* raw) noexcept { return reply{raw}; }
 
-    /// Gives up the guard's share of its lease. Only the last guard of a recursive_mutex must end that.
+    /// Gives up the guard's share of its lease. With a recursive_mutex, only the last guard has to end the lease.
     static guard::drop_result drop_share(guard& held) noexcept { return held.drop_share(); }
 };
 

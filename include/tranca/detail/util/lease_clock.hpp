@@ -10,8 +10,8 @@ using lease_time = std::chrono::time_point<struct lease_clock, clock::duration>;
 
 [[nodiscard]] lease_time lease_now() noexcept;
 
-/// Converts times of the steady clock. Make it before the request whose time it converts. Then a suspension during that
-/// request counts against the lease.
+/// Converts steady-clock times to lease times. Construct it before sending the request whose time it converts, so that
+/// a system suspend during the request counts against the lease.
 class lease_clock_offset {
 public:
     lease_clock_offset() noexcept;

@@ -8,8 +8,8 @@ namespace tranca::inline v2::detail {
 
 lease_time lease_now() noexcept { return lease_time{os::time_with_suspensions()}; }
 
-// The clock of leases minus the steady clock. Readings err low, so it keeps the largest. It ignores changes below 1 ms,
-// so that conversions agree with one another.
+// Returns the lease clock minus the steady clock. The delay between the two reads makes every sample too small, so the
+// largest is kept. Changes below 1 ms are ignored so that successive conversions agree.
 static clock::duration time_suspended() noexcept {
     static std::atomic<clock::duration> known{clock::duration::min()};
     const auto with_suspensions = lease_now().time_since_epoch();

@@ -9,21 +9,21 @@
 
 namespace tranca::inline v2::detail {
 
-/// Removes and returns the text before the first character that is in `ends`; all of it if there is none.
+/// Removes and returns the prefix before the first delimiter in `ends`, or the whole string if it has no delimiter.
 [[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
     const auto taken = text.substr(0, ends.size() == 1 ? text.find(ends.front()) : text.find_first_of(ends));
     text.remove_prefix(taken.size());
     return taken;
 }
 
-/// The same, and drops the character that ended it.
+/// Like take_until(), but also removes the delimiter.
 [[nodiscard]] inline std::string_view take_item(std::string_view& text, std::string_view ends) {
     const auto taken = take_until(text, ends);
     text.remove_prefix(std::min<std::size_t>(1, text.size()));
     return taken;
 }
 
-/// Parses an integer. Empty unless the whole text is one.
+/// Parses an integer. Returns nullopt unless the whole string is a valid Number.
 template <class Number>
 [[nodiscard]] std::optional<Number> parse_integer(std::string_view text) {
     Number value{};

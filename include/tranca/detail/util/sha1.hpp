@@ -9,7 +9,7 @@
 
 namespace tranca::inline v2::detail {
 
-/// SHA-1 as 40 hexadecimal digits. Source: RFC 3174.
+/// Returns the SHA-1 digest (RFC 3174) as 40 hexadecimal digits.
 [[nodiscard]] constexpr std::array<char, 40> sha1_of(std::string_view text) noexcept {
     std::array<std::uint32_t, 5> hash{0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0};
     const std::size_t blocks = (text.size() + 8) / 64 + 1;

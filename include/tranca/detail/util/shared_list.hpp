@@ -6,8 +6,8 @@
 
 namespace tranca::inline v2::detail {
 
-/// A queue of shared objects, linked through their member `next_in_list`, so that adding one cannot fail. Each can be
-/// in one list.
+/// An intrusive queue of shared objects. They are linked through their `next_in_list` member, so adding one never
+/// allocates, and an object can be in only one list at a time.
 template <class T>
 class shared_list {
 public:
@@ -26,7 +26,7 @@ public:
     shared_list() = default;
     shared_list(shared_list&& other) noexcept { append(other); }
 
-    /// One by one, since a long chain would overflow the stack.
+    /// Unlinks the items iteratively, because recursive destruction of a long list would overflow the stack.
     ~shared_list() {
         while (!empty())
             pop();
@@ -64,7 +64,7 @@ public:
         return item;
     }
 
-    // These two take all items of `other`.
+    // append() and prepend() leave `other` empty.
     void append(shared_list& other) noexcept {
         if (other.empty()) return;
         last_->swap(other.first_);

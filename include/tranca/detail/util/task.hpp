@@ -1,7 +1,7 @@
 #pragma once
 
-// Threads and coroutines run the same code. A function that may wait returns a task, and waits by
-// wait_context::wait_until().
+// The coroutine types that let the blocking and the asynchronous API share one implementation. A function that may
+// wait returns a task, and waits with wait_context::wait_until().
 
 #include <cassert>
 #include <coroutine>
@@ -12,7 +12,7 @@
 
 namespace tranca::inline v2::detail {
 
-/// Where a coroutine stores what it returns.
+/// The part of a task's promise that stores the return value.
 template <class T>
 struct task_result {
     void return_value(T returned) { value.emplace(std::move(returned)); }
@@ -27,12 +27,12 @@ struct task_result<void> {
     void take() const noexcept {}
 };
 
-/// The result of a function that may have to wait: on a thread it blocks, on the I/O thread it is suspended.
+/// The result of a function that may wait, which blocks in a blocking_context and suspends in an async_context.
 ///
 ///     task<int> answer(wait_context& requester) { co_await requester.wait_until(noon); co_return 42; }
 ///     int result = answer(this_thread).get();
 ///
-/// It starts when it is called. Await it once, or call get() once if its caller is a thread.
+/// A task starts eagerly. Take its result exactly once, with co_await or, in a blocking_context, with get().
 template <class T>
 class [[nodiscard]] task {
 public:
@@ -46,7 +46,7 @@ public:
 
     [[nodiscard]] T get() { return await_resume(); }
 
-    // For co_await.
+    // The awaitable interface.
     [[nodiscard]] bool await_ready() const noexcept { return frame_.done(); }
     void await_suspend(std::coroutine_handle<> continuation) noexcept { frame_.promise().continuation = continuation; }
     T await_resume() {
@@ -56,7 +56,7 @@ public:
     }
 
     struct promise_type : task_result<T> {
-        std::coroutine_handle<> continuation{};  // suspended until this one ends
+        std::coroutine_handle<> continuation{};  // The coroutine that awaits this one.
         std::exception_ptr failure{};
 
         struct end : std::suspend_always {

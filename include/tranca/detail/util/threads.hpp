@@ -18,25 +18,25 @@
 
 namespace tranca::inline v2::detail {
 
-/// Starts a thread as os::start_thread() does. If the calling thread has a lower priority or fewer processors than the
-/// main thread, the new one gets those of the main thread, where the system allows that.
-/// Throws errc::no_resources if the system has no thread left.
+/// Starts a thread with os::start_thread(). If the calling thread has a lower priority or a narrower CPU affinity than
+/// the main thread, the new thread gets the main thread's settings on platforms that allow it.
+/// Throws errc::no_resources if the thread cannot be created.
 [[nodiscard]] std::thread start_thread(std::function<void()> work);
 
-/// Detaches if it is the calling thread, as when a listener destroys the client.
+/// Joins the thread, or detaches it if it is the calling thread, as happens when a callback destroys the client.
 void join_or_detach(std::thread& thread);
 
-/// For the thread of a background_task: `stop` cancels its waits, and must outlive them.
+/// Makes `stop` cancel the waits of the calling thread, which runs a background_task. The token must outlive them.
 void set_cancellation(const std::stop_token& stop) noexcept;
 
-/// The latest time at which a blocking call must return: `deadline`, or sooner in a background_task.
-/// Throws errc::stopped if that task was cancelled.
+/// Returns when a blocking call must return: at `deadline`, or sooner in a background_task so that it can be canceled.
+/// Throws errc::stopped if that task has been canceled.
 [[nodiscard]] clock::time_point next_cancellation_check(clock::time_point deadline);
 
-/// poll(), restarted after a signal. False: the deadline has passed. Throws only as next_cancellation_check().
+/// Calls poll(), restarting it after signals. Returns false on a timeout. Throws only if a background_task is canceled.
 [[nodiscard]] bool wait_for_any(std::span<os::poll_entry> entries, clock::time_point deadline);
 
-/// The same for one descriptor. `event`: os::readable or os::writable.
+/// Like wait_for_any() for one file descriptor. `event` is os::readable or os::writable.
 [[nodiscard]] inline bool wait_for_event(int descriptor, short event, clock::time_point deadline) {
     os::poll_entry entry{descriptor, event, 0};
     return wait_for_any({&entry, 1}, deadline);
@@ -46,7 +46,8 @@ void set_cancellation(const std::stop_token& stop) noexcept;
 /// @throws error errc::stopped when the task is canceled.
 void sleep_until_readable(int descriptor);
 
-/// Calls a function when either token is requested. Not in a child: it must not wake its parent's threads.
+/// Calls a function when either stop token is triggered, except in a forked child, which must not wake the threads of
+/// its parent.
 template <class Function = std::function<void()>>
 class stop_listener {
 public:
@@ -69,41 +70,41 @@ class waker {
 public:
     virtual ~waker() = default;
 
-    /// Ends a wait, or the next one if there is none. Thread-safe; does not block.
+    /// Ends the current wait, or the next one if none is in progress. It is thread-safe and does not block.
     virtual void wake() noexcept = 0;
 };
 
 using os::wake_flag;
 
-/// A flag with a descriptor for poll(). Any thread may raise it; only the waiting thread may clear it. If no descriptor
-/// is left, a wait checks the flag every 20 ms.
+/// A flag that poll() can wait for. Any thread may raise it, but only the waiting thread may clear it. If no file
+/// descriptor is available, wait_until() falls back to checking the flag every 20 ms.
 class interrupt {
 public:
-    /// Either token raises it, too.
+    /// Triggering either stop token also raises the flag.
     explicit interrupt(const std::stop_token& stop = {}, const std::stop_token& closing = {});
 
     void raise() noexcept;
     void clear() noexcept;
     [[nodiscard]] bool raised() const noexcept { return raised_; }
 
-    /// Returns when it is raised, and at `when` at the latest. Throws only as next_cancellation_check().
+    /// Waits until the flag is raised or `when` is reached. Throws only if a background_task is canceled.
     void wait_until(clock::time_point when) const;
 
-    /// Readable while it is raised; -1: none was left.
+    /// Returns a file descriptor that is readable while the flag is raised, or -1 if none was available.
     [[nodiscard]] int descriptor() const noexcept { return event_.descriptor(); }
 
 private:
     os::event event_;
     std::atomic<bool> raised_{false};
-    stop_listener<> listener_;  // last: it may call raise() from its construction to its end
+    stop_listener<> listener_;  // Declared last, because it may call raise() at any point in its lifetime.
 };
 
-/// Runs a function that may block on a thread of its own, and raises an interrupt at its end.
-/// The destructor cancels the function, and waits for it. So it may block only until next_cancellation_check().
+/// Runs a blocking function on its own thread, and raises an interrupt when it returns. The destructor cancels the
+/// function and joins the thread, so the function must never block beyond next_cancellation_check().
 template <class T>
 class background_task {
 public:
-    /// If no thread is left, it is done at once, with errc::no_resources. `on_done` may be null.
+    /// If no thread can be started, the task completes immediately with errc::no_resources. `on_done` may be null.
     background_task(std::function<T()> work, const std::shared_ptr<interrupt>& on_done) {
         try {
             thread_ = start_thread([work = std::move(work), result = result_, on_done, stop = stop_.get_token()] {
@@ -125,7 +126,7 @@ public:
 
     [[nodiscard]] bool is_done() const noexcept { return result_->is_done; }
 
-    /// Once it is done: returns the function's result, or throws its error.
+    /// Returns the function's result or throws its error. Requires is_done().
     T take() {
         assert(is_done());
         if (result_->failure) throw *result_->failure;

@@ -9,9 +9,9 @@ namespace tranca::inline v2::detail {
 
 namespace {
 
-// If this code is a part of a plug-in, dlclose() must not unmap it. A name look-up may be left behind, and the threads
-// of a client that the plug-in has borrowed may run it.
-// This runs when the module is loaded: later, another thread may hold the lock of the dynamic linker.
+// If this code is in a plugin, dlclose() must not unmap it, because an abandoned DNS resolution or the threads of a
+// client that the plugin has borrowed may still be running it. The module is pinned at load time, because later another
+// thread may hold the dynamic linker's lock.
 [[maybe_unused]] const bool is_module_pinned = (os::pin_module(), true);
 
 thread_local const std::stop_token* cancellation = nullptr;
@@ -40,7 +40,7 @@ clock::time_point next_cancellation_check(clock::time_point deadline) {
 bool wait_for_any(std::span<os::poll_entry> entries, clock::time_point deadline) {
     for (auto now = clock::now();;) {
         const auto limit = std::clamp(next_cancellation_check(deadline), now, now + std::chrono::hours{24}) - now;
-        if (os::poll(entries, limit) != 0) return true;  // the next call on the descriptor reports a failure
+        if (os::poll(entries, limit) != 0) return true;  // If poll() failed, the caller's next I/O reports the error.
         now = clock::now();
         if (now >= deadline) return false;
     }
@@ -49,7 +49,7 @@ bool wait_for_any(std::span<os::poll_entry> entries, clock::time_point deadline)
 void sleep_until_readable(int descriptor) {
     assert(cancellation != nullptr);
     const interrupt canceled{*cancellation};
-    if (canceled.descriptor() < 0) throw error(errc::no_resources, "no descriptor is left");
+    if (canceled.descriptor() < 0) throw error(errc::no_resources, "no file descriptor is available");
     std::array<os::poll_entry, 2> entries{{{descriptor, os::readable, 0}, {canceled.descriptor(), os::readable, 0}}};
     while (os::poll(entries, std::chrono::hours{24}) == 0) {
     }
@@ -63,7 +63,8 @@ void interrupt::raise() noexcept {
     if (!raised_.exchange(true)) event_.signal();
 }
 
-// Keeps the flag if raise() has not yet signalled the event. Otherwise the descriptor would stay readable.
+// The flag stays set if a concurrent raise() has not signaled the event yet. Otherwise the descriptor would become
+// readable with the flag clear, and would never be reset.
 void interrupt::clear() noexcept {
     if (raised_ && (descriptor() < 0 || event_.reset())) raised_ = false;
 }

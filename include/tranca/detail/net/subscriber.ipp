@@ -1,4 +1,4 @@
-#include <tranca/detail/net/notices.hpp>
+#include <tranca/detail/net/subscriber.hpp>
 
 #include <utility>
 
@@ -10,10 +10,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr std::string_view test_notice = "test";
-constexpr unsigned max_subscribe_doublings = 9;  // of the pause between attempts: from 50 ms to 25 s
+constexpr std::string_view test_message = "test";
+constexpr unsigned max_subscribe_doublings = 9;  // The backoff grows from 50 ms to 25 s.
 
-// A server that refuses subscriptions is asked again after this time.
+// How long to wait before subscribing again on a server that rejects SUBSCRIBE.
 constexpr auto subscribe_retry_delay = 5min;
 
 connection subscribed(connection redis, const std::string& channel) {
@@ -21,7 +21,7 @@ connection subscribed(connection redis, const std::string& channel) {
     return redis;
 }
 
-// Without the right to CLUSTER MYID the channel has no node id. After a migration the new node then skips our tickets.
+// If an ACL denies CLUSTER MYID, the channel has no node ID, and the new node skips our tickets after a slot migration.
 std::string new_channel(connection& redis, endpoint::deployment servers) {
     auto channel = std::string{"tranca:"}.append(token::generate().text());
     if (servers != endpoint::deployment::cluster) return channel;
@@ -31,8 +31,8 @@ std::string new_channel(connection& redis, endpoint::deployment servers) {
 
 }  // namespace
 
-// twemproxy refuses a command by closing the connection. A restart of the server does that, too, but not twice.
-notices::subscribed_connection notices::open_subscription(connector& opener, const endpoint::address& server) {
+// twemproxy rejects a command by closing the connection. The second attempt distinguishes that from a server restart.
+subscriber::subscribed_connection subscriber::open_subscription(connector& opener, const endpoint::address& server) {
     for (int attempt = 0; attempt < 2; ++attempt) {
         auto redis = opener.open(server);
         try {
@@ -45,51 +45,51 @@ notices::subscribed_connection notices::open_subscription(connector& opener, con
     throw error(errc::server, "SUBSCRIBE closes the connection");
 }
 
-notices::listener::listener(notices& source, const token& owner, waker& to_wake)
+subscriber::listener::listener(subscriber& source, const token& owner, waker& to_wake)
     : source_(source), owner_(owner), to_wake_(to_wake) {
     const std::lock_guard lock{source_.mutex_};
     source_.listeners_.emplace(owner_.text(), this);
     source_.listener_count_ = source_.listeners_.size();
 }
 
-notices::listener::~listener() {
+subscriber::listener::~listener() {
     const std::lock_guard lock{source_.mutex_};
     source_.listeners_.erase(owner_.text());
     source_.listener_count_ = source_.listeners_.size();
 }
 
-std::unique_ptr<notice> notices::listener::take() noexcept {
+std::unique_ptr<notification> subscriber::listener::take() noexcept {
     const std::lock_guard lock{source_.mutex_};
-    has_notice_ = false;
+    has_notification_ = false;
     return std::move(latest_);
 }
 
-std::string notices::channel_of(const endpoint::address& server) const {
+std::string subscriber::channel_of(const endpoint::address& server) const {
     const std::lock_guard lock{mutex_};
     const auto entry = subscriptions_.find(server);
-    return entry != subscriptions_.end() && entry->second.works ? entry->second.channel : std::string{};
+    return entry != subscriptions_.end() && entry->second.is_verified ? entry->second.channel : std::string{};
 }
 
-void notices::on_lock_refused(const endpoint::address& server, std::string_view channel, bool is_seen) {
+void subscriber::on_lock_busy(const endpoint::address& server, std::string_view channel, bool is_seen) {
     const std::lock_guard lock{mutex_};
     auto& state = subscriptions_[server];
     if (is_seen) state.attempts = 0;
     const bool is_missing = !state.redis && !state.connecting;
-    const bool is_lost_silently = !is_seen && state.works && channel == state.channel;
+    const bool is_lost_silently = !is_seen && state.is_verified && channel == state.channel;
     if (state.is_wanted || !(is_missing || is_lost_silently) || clock::now() < state.next_attempt_at) return;
     has_been_used_ = state.is_wanted = true;
     wake_poller_->raise();
 }
 
-void notices::on_notice_missed(const endpoint::address& server) {
+void subscriber::on_notification_missed(const endpoint::address& server) {
     const std::lock_guard lock{mutex_};
     auto& state = subscriptions_[server];
-    if (!state.works || state.test_ends_at != clock::time_point::max()) return;
+    if (!state.is_verified || state.test_ends_at != clock::time_point::max()) return;
     state.needs_test = true;
     wake_poller_->raise();
 }
 
-clock::time_point notices::prepare(clock::time_point now, std::vector<os::poll_entry>& entries, call_list& to_send) {
+clock::time_point subscriber::prepare(clock::time_point now, std::vector<os::poll_entry>& entries, call_list& to_send) {
     auto next = clock::time_point::max();
     if (!has_been_used_) return next;
     const std::lock_guard lock{mutex_};
@@ -106,7 +106,7 @@ clock::time_point notices::prepare(clock::time_point now, std::vector<os::poll_e
     return next;
 }
 
-void notices::subscribe(const endpoint::address& server, subscription& state, clock::time_point now) {
+void subscriber::subscribe(const endpoint::address& server, subscription& state, clock::time_point now) {
     end(state);
     state.is_wanted = false;
     state.next_attempt_at = now + 50ms * (1U << std::min(state.attempts++, max_subscribe_doublings));
@@ -114,7 +114,7 @@ void notices::subscribe(const endpoint::address& server, subscription& state, cl
                              wake_poller_);
 }
 
-void notices::take_connection(subscription& state, clock::time_point now) try {
+void subscriber::take_connection(subscription& state, clock::time_point now) try {
     auto attempt = std::move(*state.connecting);
     state.connecting.reset();
     auto [redis, channel] = attempt.take();
@@ -122,20 +122,21 @@ void notices::take_connection(subscription& state, clock::time_point now) try {
     state.channel = std::move(channel);
     state.needs_test = true;
 } catch (const error& failure) {
-    if (is_final(failure.reason())) state.next_attempt_at = now + subscribe_retry_delay;
+    if (is_permanent(failure.reason())) state.next_attempt_at = now + subscribe_retry_delay;
 }
 
-// A script publishes it, as scripts will publish the real ones.
-void notices::start_test(const endpoint::address& server, subscription& state, clock::time_point now,
-                         call_list& to_send) {
-    request publish{"EVAL", scripts::probe_publish.text, 0, state.channel, test_notice};
+// The test message is published from a script, so that it takes the same path as real notifications.
+void subscriber::start_test(const endpoint::address& server, subscription& state, clock::time_point now,
+                            call_list& to_send) {
+    request publish{"EVAL", scripts::probe_publish.text, 0, state.channel, test_message};
     to_send.push(std::make_shared<call>(std::move(publish), call_options{.node = server, .is_urgent = true}));
     state.needs_test = false;
     state.test_ends_at = deadline_after(connector_->where().command_timeout, now);
 }
 
-// A subscribed connection accepts no AUTH. So its successor subscribes first, and no ticket is skipped in between.
-void notices::replace_if_due(const endpoint::address& server, subscription& state, clock::time_point now) try {
+// A subscribed connection does not accept AUTH, so it must be replaced. The new connection subscribes before the old
+// one closes, because a release would skip our tickets during a gap.
+void subscriber::replace_if_due(const endpoint::address& server, subscription& state, clock::time_point now) try {
     if (state.successor.is_due(*state.redis, now)) {
         const auto open = [opener = connector_, server, channel = state.channel] {
             return subscribed(opener->open_replacement(server), channel);
@@ -144,12 +145,12 @@ void notices::replace_if_due(const endpoint::address& server, subscription& stat
     }
     if (!state.successor.is_done()) return;
     state.successor.apply(*state.redis, now);
-    make_all_ask_again();  // a notice may have been left in the old connection
+    wake_all_listeners();  // The old connection may have had an unread notification.
 } catch (const error&) {
     end(state);
 }
 
-std::ptrdiff_t notices::receive(std::span<const os::poll_entry> entries) noexcept {
+std::ptrdiff_t subscriber::receive(std::span<const os::poll_entry> entries) noexcept {
     if (!has_been_used_) return 0;
     const std::lock_guard lock{mutex_};
     auto entry = entries.begin();
@@ -168,45 +169,45 @@ std::ptrdiff_t notices::receive(std::span<const os::poll_entry> entries) noexcep
     return entry - entries.begin();
 }
 
-void notices::read(subscription& state) {
+void subscriber::read(subscription& state) {
     state.redis->read_available();
     while (const auto received = state.redis->next_reply()) {
-        const auto message = (*received)[2].text();     // after "message" and the channel
-        state.test_ends_at = clock::time_point::max();  // any message proves that it works
-        if (message != test_notice) deliver(message);
-        else if (!std::exchange(state.works, true)) make_all_ask_again();  // their tickets have no channel yet
+        const auto message = (*received)[2].text();     // The reply is ["message", channel, payload].
+        state.test_ends_at = clock::time_point::max();  // Any message passes the test.
+        if (message != test_message) deliver(message);
+        else if (!std::exchange(state.is_verified, true)) wake_all_listeners();  // Their tickets lack the channel.
     }
-    state.redis->require_reply_below(longest_lock_reply);
+    state.redis->require_reply_below(max_lock_reply_size);
 }
 
-void notices::deliver(std::string_view message) {
-    auto received = parse_notice(message);
+void subscriber::deliver(std::string_view message) {
+    auto received = parse_notification(message);
     const auto entry = received ? listeners_.find(received->owner.text()) : listeners_.end();
-    if (entry != listeners_.end()) notify(*entry->second, std::make_unique<notice>(std::move(*received)));
+    if (entry != listeners_.end()) notify(*entry->second, std::make_unique<notification>(std::move(*received)));
 }
 
-void notices::notify(listener& target, std::unique_ptr<notice> received) noexcept {
+void subscriber::notify(listener& target, std::unique_ptr<notification> received) noexcept {
     target.latest_ = std::move(received);
-    target.has_notice_ = true;
+    target.has_notification_ = true;
     target.to_wake_.wake();
 }
 
 // A release skips the tickets of a client without a subscription, so its waiters may have lost them.
-void notices::end(subscription& state) noexcept {
+void subscriber::end(subscription& state) noexcept {
     state.redis.reset();
     state.successor.cancel();
     state.test_ends_at = clock::time_point::max();
-    if (std::exchange(state.works, false)) make_all_ask_again();
+    if (std::exchange(state.is_verified, false)) wake_all_listeners();
 }
 
-void notices::make_all_ask_again() noexcept {
+void subscriber::wake_all_listeners() noexcept {
     for (const auto& [owner, target] : listeners_)
         notify(*target, nullptr);
 }
 
 // A DNS name may have moved to another address of the same server. The old subscription therefore stays open, unread,
 // until the waiters have updated their tickets. Otherwise a release would skip them.
-void notices::on_masters_replaced(std::span<const endpoint::address> former, clock::time_point now) noexcept {
+void subscriber::on_masters_replaced(std::span<const endpoint::address> former, clock::time_point now) noexcept {
     const std::lock_guard lock{mutex_};
     const auto& where = connector_->where();
     for (const auto& master : former) {
@@ -215,10 +216,10 @@ void notices::on_masters_replaced(std::span<const endpoint::address> former, clo
         lingering_ = std::move(ended.mapped().redis);
         lingers_until_ = deadline_after(where.connect_timeout + where.command_timeout, now);
     }
-    make_all_ask_again();
+    wake_all_listeners();
 }
 
-void notices::unsubscribe_all() noexcept {
+void subscriber::unsubscribe_all() noexcept {
     const std::lock_guard lock{mutex_};
     subscriptions_.clear();
     lingering_.reset();

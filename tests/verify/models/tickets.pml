@@ -1,32 +1,23 @@
-/* M12: the queue of tickets of a mutex (src/lua/mutex_*.lua, detail/protocol/acquisition.ipp).
+/* Models the wait queue of a mutex (src/lua/mutex_*.lua and detail/protocol/acquisition.ipp). A ticket is a waiter's
+ * entry in that queue.
  *
- * Each of N clients is one token. An acquisition that replaces its token is two clients: one releases, the other begins.
- * The server may execute each request that was ever sent, also a release: at any time, in any order, many times or never.
- * A client may read a reply or a notice at any time, or never. Time may pass between any two steps, so a client may
- * freeze anywhere. The server may miss the subscription of a live client. A hand-over may stop at any dead ticket.
+ * Each of the N clients represents one owner token. The server may execute any request that was ever sent, at any time,
+ * in any order, repeatedly or never. Replies and Pub/Sub notifications may be delayed or lost, and a client may freeze
+ * between any two steps. The server may miss a live client's subscription, and a handover may stop at any dead ticket.
  *
- * Checks
- * - Two clients never both consider their lease valid.
- * - Each holder has a larger fence than all holders before it.
- * - A script never leaves the lock free while the queue has a ticket. So no plain SET NX overtakes a hand-over.
- * - A script leaves the lock reserved only if it has itself stopped at a dead ticket.
+ * Properties:
+ * - No two clients consider their leases valid at the same time.
+ * - Each holder has a larger fencing token than all earlier holders.
+ * - A script never leaves the lock free while the queue has a ticket, so a plain SET NX cannot overtake a handover.
+ * - A script leaves the lock reserved only if that script itself stopped at a dead ticket.
  * - A killed waiter never gets the lock.
- * - A frozen waiter blocks the lock only for the life of its ticket.
+ * - A frozen waiter blocks the lock only until its ticket expires.
  *
- * NO_FENCES      no fences: a smaller search, for three clients
- * NO_KILLS       no killed waiters, for the same reason. To other clients, a killed waiter looks like a frozen one
+ * These switches make the state space small enough for three clients:
+ * NO_FENCES          Omits fencing tokens.
+ * NO_KILLS           Omits killed waiters, which other clients cannot tell from frozen ones.
  *
- * Each of these switches leaves out a rule:
- * REUSE_TOKEN    rule 1: a client acquires again with a token that it has released
- * FROM_NOTICE    rule 4: a client counts its lease from the arrival of the notice
- * ANY_STAMP      rule 4: a client takes the notice of an older request for that of its last request
- * WHOLE_TTL      rule 4: a client counts on a whole ttl, although a ticket is shorter (needs TICKET < TTL)
- * NEW_EXPIRY     rule 4: the server gives the first ticket a new ttl
- * NO_NUMSUB      rule 7: the server does not look for the subscription
- * KEEP_EXPIRED   rule 7: the server does not skip expired tickets
- * PUBLISH_FIRST  rule 7: the server publishes, and skips the ticket if PUBLISH counts no receiver
- * NO_RESERVATION rule 9: an unfinished hand-over leaves the lock free
- * NO_CONTINUE    rule 9: a script takes a reserved lock for a held one */
+ * README.md describes the remaining switches, each of which introduces a bug into the protocol. */
 /* search: depth first */
 #ifndef N
 #define N 2
@@ -35,24 +26,25 @@
 #define TTL 2
 #endif
 #ifndef TICKET
-#define TICKET TTL              /* the life of a ticket: the ttl, but 10 s at most */
+#define TICKET TTL              /* the TTL of a ticket; the library caps it at 10 s */
 #endif
-#define POLLING_TICKET 1        /* the life of a ticket without a channel */
+#define POLLING_TICKET 1        /* the TTL of a ticket without a channel */
 #define NOBODY N
-#define RESERVED (N + 1)        /* the holder during an unfinished hand-over */
-#define RESERVATION 1           /* its life */
+#define RESERVED (N + 1)        /* the holder during an unfinished handover */
+#define RESERVATION 1           /* the TTL of that reservation */
 
 mtype = { IDLE, TRYING, WAITING, HOLDING, RELEASED, KILLED };  /* TRYING: the last request is the plain SET NX */
 
-/* The clients. A stamp is one bit here: is it that of the client's last request? */
+/* The clients. A stamp identifies a request, and is reduced here to one bit that is set for the latest request. */
 mtype state[N] = IDLE;
 byte age[N];                    /* the time since the last request was sent, or since the lease began; TTL at most */
 bit sent_release[N];
 
-/* The messages. Each holds a fence; 0: there is none. A refusal is no message, as a client may ask again at any time. */
-byte reply[N], notice[N];
-bit notice_has_last_stamp[N];
-bit awaits_xadd[N];             /* the plain SET NX has won; its XADD is a separate command */
+/* Messages in flight, each of which holds a fencing token, or 0 if there is no message. A "busy" reply is not modeled,
+ * because a client may retry at any time anyway. */
+byte reply[N], notification[N];
+bit notification_has_last_stamp[N];
+bit awaits_xadd[N];             /* the plain SET NX has succeeded; its XADD is a separate command */
 
 /* The server. */
 byte holder = NOBODY, lease_left;
@@ -60,16 +52,16 @@ byte queue[N] = NOBODY;
 byte ticket_left[N];
 bit has_ticket[N], ticket_has_channel[N], ticket_has_last_stamp[N];
 
-/* For the checks. */
+/* State that only the assertions use. */
 byte largest_fence;             /* of all holders so far */
 byte may_block_for[N];          /* for how long the client's executed requests entitle it to the lock */
 
-byte i, j, first;               /* 0 between steps */
+byte i, j, first;               /* scratch variables, reset between steps */
 bit is_live, is_used, is_unfinished;
 
 #define IS_VALID(c) (state[c] == HOLDING && age[c] < TTL)
 
-/* Only the order of fences matters. A new fence is above all others, and renumber_fences() closes the gaps. */
+/* Only the order of fencing tokens matters, so a new one exceeds all others and renumber_fences() closes the gaps. */
 #ifdef NO_FENCES
 #define NEW_FENCE(nth) 1
 #else
@@ -82,26 +74,26 @@ inline renumber_fences() {
 		if :: largest_fence == first -> largest_fence = j + 1; is_used = 1 :: else fi;
 		for (i : 0 .. N - 1) {
 			if :: reply[i] == first -> reply[i] = j + 1; is_used = 1 :: else fi;
-			if :: notice[i] == first -> notice[i] = j + 1; is_used = 1 :: else fi
+			if :: notification[i] == first -> notification[i] = j + 1; is_used = 1 :: else fi
 		};
 		j = j + is_used
 	}
 }
 
-/* Ends each step. It also clears what no later step reads, which keeps the search small. */
+/* Runs after each step, and clears the state that no later step reads in order to keep the state space small. */
 inline end_step() {
 	d_step {
 		for (i : 0 .. N - 1) {
 			if
 			:: state[i] != TRYING && state[i] != WAITING ->
-			   reply[i] = 0; notice[i] = 0; awaits_xadd[i] = 0; ticket_has_last_stamp[i] = 0
+			   reply[i] = 0; notification[i] = 0; awaits_xadd[i] = 0; ticket_has_last_stamp[i] = 0
 			:: else
 			fi;
-#if !defined(ANY_STAMP) && !defined(FROM_NOTICE)
-			if :: age[i] == TTL -> reply[i] = 0; notice[i] = 0; ticket_has_last_stamp[i] = 0 :: else fi;
-			if :: !notice_has_last_stamp[i] -> notice[i] = 0 :: else fi;
+#if !defined(ANY_STAMP) && !defined(FROM_NOTIFICATION)
+			if :: age[i] == TTL -> reply[i] = 0; notification[i] = 0; ticket_has_last_stamp[i] = 0 :: else fi;
+			if :: !notification_has_last_stamp[i] -> notification[i] = 0 :: else fi;
 #endif
-			if :: notice[i] == 0 -> notice_has_last_stamp[i] = 0 :: else fi;
+			if :: notification[i] == 0 -> notification_has_last_stamp[i] = 0 :: else fi;
 			if :: holder != i && !has_ticket[i] -> may_block_for[i] = 0 :: else fi
 		};
 #ifndef NO_FENCES
@@ -122,12 +114,12 @@ inline remove_ticket(c) {
 	}
 }
 
-inline set_lock(c, life) { holder = (life > 0 -> c : NOBODY); lease_left = life }
+inline set_lock(c, ttl) { holder = (ttl > 0 -> c : NOBODY); lease_left = ttl }
 
 inline publish(c) {
 	if
-	:: notice[c] = NEW_FENCE(1); notice_has_last_stamp[c] = ticket_has_last_stamp[c]
-	:: notice[c] != 0           /* an older notice arrives later, and replaces this one */
+	:: notification[c] = NEW_FENCE(1); notification_has_last_stamp[c] = ticket_has_last_stamp[c]
+	:: notification[c] != 0           /* an older notification arrives later, and replaces this one */
 	fi
 }
 
@@ -172,7 +164,7 @@ inline hand_over(caller) {
 #endif
 	         if :: ticket_has_channel[first] -> publish(first) :: else fi
 	      :: !is_live
-	      :: !is_live ->            /* the script has no steps left */
+	      :: !is_live ->            /* the script has reached its work limit */
 	         is_unfinished = 1;
 #ifndef NO_RESERVATION
 	         set_lock(RESERVED, RESERVATION);
@@ -224,7 +216,7 @@ inline run_release(c) {
 
 inline send_acquire(c) {
 	state[c] = WAITING; age[c] = 0;
-	reply[c] = 0; awaits_xadd[c] = 0; notice_has_last_stamp[c] = 0; ticket_has_last_stamp[c] = 0
+	reply[c] = 0; awaits_xadd[c] = 0; notification_has_last_stamp[c] = 0; ticket_has_last_stamp[c] = 0
 }
 
 inline hold(c, fence) {
@@ -236,16 +228,16 @@ inline hold(c, fence) {
 }
 
 #ifdef ANY_STAMP
-#define IS_STAMP_RIGHT(c) true
+#define HAS_LATEST_STAMP(c) true
 #else
-#define IS_STAMP_RIGHT(c) notice_has_last_stamp[c]
+#define HAS_LATEST_STAMP(c) notification_has_last_stamp[c]
 #endif
-#if defined(FROM_NOTICE)
-#define AGE_BY_NOTICE(c) 0
+#if defined(FROM_NOTIFICATION)
+#define AGE_BY_NOTIFICATION(c) 0
 #elif defined(WHOLE_TTL)
-#define AGE_BY_NOTICE(c) age[c]
+#define AGE_BY_NOTIFICATION(c) age[c]
 #else
-#define AGE_BY_NOTICE(c) (age[c] + TTL - TICKET)
+#define AGE_BY_NOTIFICATION(c) (age[c] + TTL - TICKET)
 #endif
 #define IS_ACQUIRING(c) (state[c] == TRYING || state[c] == WAITING)
 
@@ -258,8 +250,8 @@ end:	do
 	   :: state[me] == IDLE -> state[me] = TRYING
 	   :: state[me] == IDLE || IS_ACQUIRING(me) -> send_acquire(me)
 	   :: reply[me] != 0 && age[me] < TTL -> hold(me, reply[me])
-	   :: state[me] == WAITING && notice[me] != 0 && IS_STAMP_RIGHT(me) && AGE_BY_NOTICE(me) < TTL ->
-	      age[me] = AGE_BY_NOTICE(me); hold(me, notice[me])
+	   :: state[me] == WAITING && notification[me] != 0 && HAS_LATEST_STAMP(me) && AGE_BY_NOTIFICATION(me) < TTL ->
+	      age[me] = AGE_BY_NOTIFICATION(me); hold(me, notification[me])
 	   :: IS_ACQUIRING(me) || state[me] == HOLDING -> state[me] = RELEASED; sent_release[me] = 1; age[me] = 0
 #ifdef REUSE_TOKEN
 	   :: state[me] == RELEASED -> send_acquire(me)

@@ -1,13 +1,13 @@
-// Who is asked for the master, in which order, for how long, and what is reported when there is none.
+// Tests master discovery through Sentinel: which sentinels are queried, the timeouts, and the errors if it fails.
 #include "contract/primitives.hpp"
 #include "support/sentinel_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-using SentinelSearch = sentinel_fixture;
+using SentinelDiscovery = sentinel_fixture;
 
-TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
+TEST_F(SentinelDiscovery, RoutesEveryPrimitiveToTheMaster) {
     client redis{url + "&client_name=mine"};
     EXPECT_TRUE(redis.server().host.empty());
     for (const auto& primitive : all_primitives()) {
@@ -26,56 +26,56 @@ TEST_F(SentinelSearch, LeadsEveryPrimitiveToTheMaster) {
     EXPECT_EQ(set.master().must({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
 }
 
-TEST_F(SentinelSearch, FindsTheMasterWithAMinorityOfSentinels) {
-    fake_server working{always(naming(set.master_port()))};
+TEST_F(SentinelDiscovery, FindsTheMasterWithAMinorityOfSentinels) {
+    fake_server working{always(master_address_reply(set.master_port()))};
     fake_server silent{never_replying()};
-    auto where = asking({silent.where().port, free_port(), working.where().port});
+    auto where = endpoint_with_sentinels({silent.where().port, free_port(), working.where().port});
     where.sentinel_timeout = 200ms;
     where.command_timeout = 500ms;
     client redis{where};
     redis.command("PING");
-    EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // reason to ask again
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // triggers rediscovery
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     EXPECT_GE(working.commands(text_like("GET-MASTER-ADDR")), 2u);
 }
 
-// Each takes half of its time limit, as a TLS handshake with another continent may.
-TEST_F(SentinelSearch, WaitsForDistantSentinelsBehindASilentOne) {
+// Each sentinel takes half of the timeout to reply, as a TLS handshake with another continent might.
+TEST_F(SentinelDiscovery, WaitsForSlowSentinelsAfterAnUnresponsiveOne) {
     const auto late_reply = [master = set.master_port()](const seen_command&) {
-        return fake_reply{.bytes = naming(master), .after = 3s};
+        return fake_reply{.bytes = master_address_reply(master), .after = 3s};
     };
     fake_server silent{never_replying()}, distant{late_reply}, also_distant{late_reply};
-    auto where = asking({silent.where().port, distant.where().port, also_distant.where().port});
+    auto where = endpoint_with_sentinels({silent.where().port, distant.where().port, also_distant.where().port});
     where.sentinel_timeout = where.connect_timeout = where.command_timeout = 6s;
     const client redis{where};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire());
 }
 
-TEST_F(SentinelSearch, SkipsAnOutdatedSentinel) {
+TEST_F(SentinelDiscovery, SkipsAnOutdatedSentinel) {
     const auto master = set.master_port();
     const auto replica = set.server(set.server(0).port() == master ? 1 : 0).port();
-    fake_server behind{always(naming(replica))};
-    fake_server knows{always(naming(master))};
-    client redis{asking({behind.where().port, knows.where().port})};
+    fake_server outdated{always(master_address_reply(replica))};
+    fake_server up_to_date{always(master_address_reply(master))};
+    client redis{endpoint_with_sentinels({outdated.where().port, up_to_date.where().port})};
     EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
-    const auto failure = error_of([&] { client{asking({behind.where().port})}.command("PING"); });
+    const auto failure = error_of([&] { client{endpoint_with_sentinels({outdated.where().port})}.command("PING"); });
     EXPECT_EQ(failure.reason(), errc::connect_failed);
     EXPECT_THAT(failure.what(), AllOf(HasSubstr(std::to_string(replica)), HasSubstr("slave")));
 }
 
-TEST_F(SentinelSearch, SkipsASentinelWithAnInvalidReply) {
-    fake_server knows{always(naming(set.master_port()))};
-    for (const auto* nonsense :
+TEST_F(SentinelDiscovery, SkipsASentinelWithAnInvalidReply) {
+    fake_server up_to_date{always(master_address_reply(set.master_port()))};
+    for (const auto* invalid_reply :
          {"+OK\r\n", "*0\r\n", "*2\r\n$1\r\nh\r\n$1\r\nx\r\n", "*2\r\n$1\r\nh\r\n$5\r\n99999\r\n",
           "*2\r\n$0\r\n\r\n$1\r\n1\r\n", ":1\r\n", "-IDONTKNOW I have not enough information\r\n", "rubbish\r\n"}) {
-        fake_server confused{always(nonsense)};
-        client redis{asking({confused.where().port, knows.where().port})};
-        EXPECT_EQ(redis.command("PING").text(), "PONG") << nonsense;
+        fake_server broken{always(invalid_reply)};
+        client redis{endpoint_with_sentinels({broken.where().port, up_to_date.where().port})};
+        EXPECT_EQ(redis.command("PING").text(), "PONG") << invalid_reply;
     }
 }
 
-TEST_F(SentinelSearch, UnknownMasterNameIsAPermanentError) {
-    auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
+TEST_F(SentinelDiscovery, UnknownMasterNameIsAPermanentError) {
+    auto where = endpoint_with_sentinels({set.sentinel_port(0), set.sentinel_port(1)});
     where.master_name = "nobody";
     const client redis{where};
     const stopwatch since_start;
@@ -83,10 +83,10 @@ TEST_F(SentinelSearch, UnknownMasterNameIsAPermanentError) {
     EXPECT_LT(since_start.elapsed(), 20s);
 }
 
-TEST_F(SentinelSearch, ErrorNamesAllDeadSentinelsButNoPassword) {
+TEST_F(SentinelDiscovery, ErrorNamesAllDeadSentinelsButNoPassword) {
     const auto one = free_port();
     const auto two = free_port();
-    auto where = asking({one, two});
+    auto where = endpoint_with_sentinels({one, two});
     where.sentinel_password = "hunter2";
     where.password = "hunter3";
     const client redis{where};
@@ -97,12 +97,13 @@ TEST_F(SentinelSearch, ErrorNamesAllDeadSentinelsButNoPassword) {
                                       HasSubstr(std::string{sentinel_set::name}), Not(HasSubstr("hunter"))));
 }
 
-TEST_F(SentinelSearch, TimesOutOnUnresponsiveSentinelsAndMasters) {
+TEST_F(SentinelDiscovery, TimesOutOnUnresponsiveSentinelsAndMasters) {
     const full_listener unresponsive;
     fake_server frozen{never_replying()};
-    fake_server misled{always(naming(frozen.where().port))};
-    fake_server too{always(naming(frozen.where().port))};
-    auto where = asking({unresponsive.where().port, misled.where().port, too.where().port});
+    fake_server first_sentinel{always(master_address_reply(frozen.where().port))};
+    fake_server second_sentinel{always(master_address_reply(frozen.where().port))};
+    auto where =
+        endpoint_with_sentinels({unresponsive.where().port, first_sentinel.where().port, second_sentinel.where().port});
     where.sentinel_timeout = 100ms;
     where.connect_timeout = 200ms;
     const stopwatch since_start;
@@ -111,40 +112,40 @@ TEST_F(SentinelSearch, TimesOutOnUnresponsiveSentinelsAndMasters) {
     EXPECT_EQ(frozen.connections_seen(), 1u);  // the same address is not tried twice
 }
 
-TEST_F(SentinelSearch, IsSharedByThreadsAndRateLimited) {
-    fake_server sentinel{always(naming(set.master_port()))};
-    client redis{asking({sentinel.where().port})};
-    fake_server ignorant{always_error("IDONTKNOW yet")};
-    const client lost{asking({ignorant.where().port})};
+TEST_F(SentinelDiscovery, IsSharedByThreadsAndRateLimited) {
+    fake_server sentinel{always(master_address_reply(set.master_port()))};
+    client redis{endpoint_with_sentinels({sentinel.where().port})};
+    fake_server uninformed{always_error("IDONTKNOW yet")};
+    const client without_master{endpoint_with_sentinels({uninformed.where().port})};
     std::vector<std::jthread> threads;
     for (int i = 0; i < 16; ++i)
         threads.emplace_back([&, i] {
             redis.command("PING");
-            const mutex lock{lost, "thing" + std::to_string(i)};
+            const mutex lock{without_master, "thing" + std::to_string(i)};
             EXPECT_TRUE(fails_with(errc::unavailable, [&] { return lock.try_acquire_for(1s); }));
         });
     threads.clear();
-    EXPECT_LE(sentinel.connections_seen(), 3u);  // one, and a check every second
-    EXPECT_GE(ignorant.connections_seen(), 2u);
-    EXPECT_LE(ignorant.connections_seen(), 100u);  // one in 50 ms
+    EXPECT_LE(sentinel.connections_seen(), 3u);  // one for discovery, plus a check every second
+    EXPECT_GE(uninformed.connections_seen(), 2u);
+    EXPECT_LE(uninformed.connections_seen(), 100u);  // at most one every 50 ms
 }
 
-// The sentinel may begin to know only while somebody waits.
-TEST_F(SentinelSearch, IsRepeatedUntilTheDeadline) {
+// The sentinel learns the master's address only after the client has started to wait.
+TEST_F(SentinelDiscovery, IsRepeatedUntilTheDeadline) {
     fake_server sentinel{always_error("IDONTKNOW yet")};
-    const client redis{asking({sentinel.where().port})};
-    const std::jthread teacher{[&] {
+    const client redis{endpoint_with_sentinels({sentinel.where().port})};
+    const std::jthread updater{[&] {
         EXPECT_TRUE(eventually(30s, [&] { return sentinel.connections_seen() >= 3; }));
-        sentinel.reply_with(always(naming(set.master_port())));
+        sentinel.reply_with(always(master_address_reply(set.master_port())));
     }};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(60s));
 }
 
-// Whatever the threads of its parent were doing at that moment: one of them asks all the time, one waits for a silent
-// sentinel.
-TEST_F(SentinelSearch, IsDoneAnewByAChild) {
+// The process forks while one thread is constantly querying the sentinels and another is waiting for a sentinel that
+// never replies.
+TEST_F(SentinelDiscovery, IsRepeatedInAForkedChild) {
     SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
-    auto where = asking({set.sentinel_port(0), set.sentinel_port(1)});
+    auto where = endpoint_with_sentinels({set.sentinel_port(0), set.sentinel_port(1)});
     where.check_every = 1ms;
     client redis{where};
     const auto held = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.acquire();
@@ -153,12 +154,12 @@ TEST_F(SentinelSearch, IsDoneAnewByAChild) {
             redis.command("PING");
     }};
     auto sentinel = std::make_optional<fake_server>(never_replying());
-    auto patient = asking({sentinel->where().port});
-    patient.sentinel_timeout = 60s;
-    client searching{patient};
+    auto with_long_timeout = endpoint_with_sentinels({sentinel->where().port});
+    with_long_timeout.sentinel_timeout = 60s;
+    client searching{with_long_timeout};
     std::jthread waiting{[&] { EXPECT_TRUE(thrown_by([&] { searching.command("PING"); })); }};
     ASSERT_TRUE(eventually(10s, [&] { return !sentinel->commands().empty(); }));
-    sentinel->reply_with(always(naming(set.master_port())));
+    sentinel->reply_with(always(master_address_reply(set.master_port())));
     for (int i = 0; i < 10; ++i) {
         child_process child{[&] {
             EXPECT_TRUE(redis.server().host.empty());
@@ -172,7 +173,7 @@ TEST_F(SentinelSearch, IsDoneAnewByAChild) {
     EXPECT_TRUE(held);
 }
 
-TEST(SentinelPasswords, SentinelsAndServersGetTheirOwn) {
+TEST(SentinelPasswords, SentinelsAndServersUseSeparatePasswords) {
     sentinel_set guarded{{.server_password = "server-secret", .sentinel_password = "sentinel-secret"}};
     client redis{guarded.url(":server-secret@") + "?sentinel_password=sentinel-secret"};
     EXPECT_EQ(redis.command("ROLE")[0].text(), "master");
@@ -184,29 +185,29 @@ TEST(SentinelPasswords, SentinelsAndServersGetTheirOwn) {
     }
 }
 
-TEST(SentinelPasswords, ChangingCredentialsServeTheMasterButNotTheSentinels) {
+TEST(SentinelPasswords, RotatingCredentialsApplyOnlyToTheMaster) {
     sentinel_set guarded{{.server_password = "of-the-servers"}};
     const auto calls = std::make_shared<std::atomic<int>>();
-    const auto ask = [calls] {
+    const auto provider = [calls] {
         ++*calls;
         return credentials{.password = "of-the-servers", .expires_at = std::chrono::system_clock::now() + 300ms};
     };
-    const client redis{guarded.url(), {.credentials = ask}};
+    const client redis{guarded.url(), {.credentials = provider}};
     auto held = mutex(redis, "a").acquire();
     const int before = *calls;
     EXPECT_TRUE(eventually(generous_timeout, [&] { return *calls > before + 1; }));
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-// An account that may not ask for the role is taken at its sentinels' word.
-TEST_F(SentinelSearch, WorksForAnAccountThatMayNotAskForTheRole) {
+// If the ACL user may not run ROLE, the client trusts the sentinels without verifying the master.
+TEST_F(SentinelDiscovery, WorksWithoutPermissionToRunRole) {
     for (std::size_t i = 0; i < sentinel_set::size; ++i)
         set.server(i).must({"ACL", "SETUSER", "narrow", "on", ">pw", "~*", "+@all", "-role"});
     const client redis{set.url("narrow:pw@")};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire());
 }
 
-// A master that is not well, and not dead to the sentinels: what passes is waited out where it is.
+// A master that returns temporary errors does not cause a failover, so the client must keep retrying on it.
 using SentinelStates = sentinel_fixture;
 
 TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
@@ -218,17 +219,17 @@ TEST_F(SentinelStates, WaitSurvivesTemporaryErrorsOfTheMaster) {
         if (begin == loading && !can_prolong_loading(master)) GTEST_SKIP() << "this server cannot be kept loading";
         auto state = begin(master);
         EXPECT_TRUE(thrown_by([&] { return lock.try_acquire(); }).value().temporary());
-        const auto ending = call_after(100ms, [&] { state.end(); });  // how long it lasts
+        const auto ending = call_after(100ms, [&] { state.end(); });
         EXPECT_TRUE(lock.try_acquire_for(30s));
         EXPECT_EQ(redis.server().port, master.port());
     }
 }
 
-TEST_F(SentinelSearch, NeedsOnlyTheSentinelPermissionsOfVersion1) {
+TEST_F(SentinelDiscovery, NeedsOnlyTheSentinelPermissionsOfVersion1) {
     for (std::size_t i = 0; i < sentinel_set::size; ++i)
-        ASSERT_EQ(
-            set.ask(i, {"ACL", "SETUSER", "narrow", "on", ">pw", "resetchannels", "+sentinel|get-master-addr-by-name"}),
-            "OK");
+        ASSERT_EQ(set.sentinel_command(i, {"ACL", "SETUSER", "narrow", "on", ">pw", "resetchannels",
+                                           "+sentinel|get-master-addr-by-name"}),
+                  "OK");
     const client redis{url + "&sentinel_user=narrow&sentinel_password=pw"};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));
 }

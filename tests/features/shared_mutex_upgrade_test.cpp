@@ -1,4 +1,4 @@
-// Atomic downgrade and upgrade. An upgrade waits until the other readers have left.
+// Tests atomic downgrades and upgrades of a shared_mutex. An upgrade waits until the other readers have released.
 #include "features/shared_mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -11,13 +11,13 @@ protected:
 
 TEST_F(ModeChange, IsOneRoundTripAndKeepsTheLease) {
     auto held = readers.acquire();
-    ASSERT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);  // the account's rights are known
+    ASSERT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);  // Completes the one-time permission check.
     const auto lost = held.lost();
     const auto until = held.safe_until();
     raw.reset_stats();
     EXPECT_TRUE(lock.downgrade(held));
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);
-    EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);  // it is the writer already
+    EXPECT_EQ(lock.try_upgrade(held), upgrade_result::upgraded);
     EXPECT_EQ(raw.calls("evalsha"), 2) << "a writer needs no request to stay the writer";
     EXPECT_EQ(held.safe_until(), until);
     EXPECT_EQ(held.lost(), lost);
@@ -25,7 +25,7 @@ TEST_F(ModeChange, IsOneRoundTripAndKeepsTheLease) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(ModeChange, IsRefusedForTheGuardOfAnotherLock) {
+TEST_F(ModeChange, RejectsTheGuardOfAnotherLock) {
     const client second{server.url()};
     std::vector<guard> others;
     others.push_back(shared_mutex{redis, "other"}.shared().acquire());
@@ -48,7 +48,7 @@ TEST_F(ModeChange, DowngradeLetsNoReaderPassAWaitingWriter) {
     ASSERT_TRUE(lock.downgrade(held));
     EXPECT_TRUE(readers.try_acquire().empty());
     held.release();
-    EXPECT_TRUE(writer.is_done(soon));
+    EXPECT_TRUE(writer.is_done(shared_wake_timeout));
 }
 
 TEST_F(ModeChange, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
@@ -63,14 +63,14 @@ TEST_F(ModeChange, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
     EXPECT_TRUE(readers.try_acquire().empty());
     EXPECT_FALSE(upgrade.is_done());
     third.release();
-    ASSERT_TRUE(upgrade.is_done(soon));
+    ASSERT_TRUE(upgrade.is_done(shared_wake_timeout));
     EXPECT_EQ(upgrade.result(), upgrade_result::upgraded);
     EXPECT_FALSE(writer.is_done());
     held.release();
-    EXPECT_TRUE(writer.is_done(soon));
+    EXPECT_TRUE(writer.is_done(shared_wake_timeout));
 }
 
-// The ticket of an upgrade ends after 10 s, the reader's lease after a minute.
+// The upgrade's ticket expires after 10 s, whereas the reader's lease lasts a minute.
 TEST_F(ModeChange, UpgradeThatWaitedDoesNotShortenTheLease) {
     auto held = readers.acquire();
     const auto lease_end = raw.must({"ZSCORE", "lock:thing", holders().front()}).text;
@@ -83,15 +83,15 @@ TEST_F(ModeChange, UpgradeThatWaitedDoesNotShortenTheLease) {
     EXPECT_GT(raw.pttl("lock:thing"), 30'000);
 }
 
-// The server has granted the upgrade, but the notice has not arrived.
-TEST_F(ModeChange, UpgradeThatIsGivenUpLeavesAReader) {
+// The server has granted the upgrade, but the notification has not arrived.
+TEST_F(ModeChange, CanceledUpgradeKeepsTheReadLock) {
     tcp_proxy proxy{server.tcp()};
     const auto far = another(proxy.url());
     auto held = far.shared().acquire();
     auto other = readers.acquire();
     auto upgrade = wait_to_upgrade(far, held);
     ASSERT_TRUE(asleep(1));
-    proxy.black_hole(direction::to_client, 2);  // the subscription
+    proxy.black_hole(direction::to_client, 2);  // Connection 2 is the subscription.
     other.release();
     EXPECT_EQ(mode(), lock_mode::exclusive);
     upgrade.stop();
@@ -102,8 +102,8 @@ TEST_F(ModeChange, UpgradeThatIsGivenUpLeavesAReader) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-// Two that waited for each other to leave would wait for ever.
-TEST_F(ModeChange, SecondUpgradeIsRefusedAtOnce) {
+// Two upgrading readers would deadlock, because each waits for the other to release.
+TEST_F(ModeChange, SecondUpgradeIsRejectedImmediately) {
     auto first = readers.acquire();
     auto second = readers.acquire();
     auto upgrade = wait_to_upgrade(lock, first);
@@ -113,7 +113,7 @@ TEST_F(ModeChange, SecondUpgradeIsRefusedAtOnce) {
     EXPECT_TRUE(second);
     EXPECT_FALSE(upgrade.is_done());
     second.release();
-    ASSERT_TRUE(upgrade.is_done(soon));
+    ASSERT_TRUE(upgrade.is_done(shared_wake_timeout));
     EXPECT_EQ(upgrade.result(), upgrade_result::upgraded);
 }
 
@@ -121,25 +121,25 @@ TEST_F(ModeChange, UpgradeSucceedsOnceADeadReaderExpires) {
     auto held = readers.acquire();
     lock_for(1s).shared().acquire().abandon();
     EXPECT_EQ(lock.try_upgrade(held), upgrade_result::busy);
-    const stopwatch since_then;
+    const stopwatch since_start;
     EXPECT_EQ(lock.try_upgrade_for(held, long_wait), upgrade_result::upgraded);
-    EXPECT_LT(since_then.elapsed(), soon);
+    EXPECT_LT(since_start.elapsed(), shared_wake_timeout);
 }
 
-TEST_F(ModeChange, EndsWithItsClient) {
+TEST_F(ModeChange, DestroyingTheClientCancelsAnUpgrade) {
     const auto other = readers.acquire();
     auto own = std::make_unique<client>(server.url());
-    const shared_mutex its{*own, "thing", shared_lasting(60s)};
-    auto held = its.shared().acquire();
+    const shared_mutex own_lock{*own, "thing", shared_lasting(60s)};
+    auto held = own_lock.shared().acquire();
     const std::jthread end{[&] {
         EXPECT_TRUE(asleep(1));
         own.reset();
     }};
-    EXPECT_TRUE(fails_with(errc::stopped, [&] { return its.try_upgrade_for(held, long_wait); }));
+    EXPECT_TRUE(fails_with(errc::stopped, [&] { return own_lock.try_upgrade_for(held, long_wait); }));
     EXPECT_TRUE(held);
 }
 
-TEST_F(ModeChange, IsRenewedBeforeAndAfter) {
+TEST_F(ModeChange, LeaseIsRenewedDuringAndAfterAnUpgrade) {
     const shared_mutex renewed{redis, "thing", {.lease = {.ttl = 1500ms}}};
     auto held = renewed.shared().acquire();
     auto other = readers.acquire();
@@ -151,8 +151,8 @@ TEST_F(ModeChange, IsRenewedBeforeAndAfter) {
     EXPECT_EQ(mode(), lock_mode::exclusive);
 }
 
-// The call that finds the loss returns only after the listeners have run.
-TEST_F(ModeChange, OfALostLeaseReportsTheLossAndMayDestroyTheGuard) {
+// The call that detects the loss returns only after the lost() callbacks have run.
+TEST_F(ModeChange, ReportsALostLeaseToACallbackThatDestroysTheGuard) {
     for (const bool upgrades : {true, false}) {
         auto held = std::make_unique<guard>(upgrades ? readers.acquire() : lock.acquire());
         const auto lost = held->lost();
@@ -166,17 +166,17 @@ TEST_F(ModeChange, OfALostLeaseReportsTheLossAndMayDestroyTheGuard) {
     }
 }
 
-TEST_F(ModeChange, EndsWithTheReadersOwnLease) {
+TEST_F(ModeChange, UpgradeFailsWhenTheReadLeaseExpires) {
     const auto other = readers.acquire();
     const shared_mutex expiring{redis, "thing", {.lease = {.ttl = 1s, .renew_every = 0ms}}};
     auto held = expiring.shared().acquire();
-    const stopwatch since_then;
+    const stopwatch since_start;
     EXPECT_EQ(expiring.try_upgrade_for(held, long_wait), upgrade_result::lost);
-    EXPECT_LT(since_then.elapsed(), soon);
+    EXPECT_LT(since_start.elapsed(), shared_wake_timeout);
     EXPECT_FALSE(held);
 }
 
-// A full server refuses what needs memory; a writer must still be able to let readers in.
+// A server at maxmemory rejects commands that allocate, but a writer must still be able to admit readers.
 TEST_F(ModeChange, DowngradeWorksDuringOom) {
     auto held = lock.acquire();
     {
@@ -186,11 +186,11 @@ TEST_F(ModeChange, DowngradeWorksDuringOom) {
     EXPECT_TRUE(readers.try_acquire());
 }
 
-// Changes through a connection that loses replies, or delivers requests late.
+// Upgrades and downgrades through a connection that loses replies or delays requests.
 class UnconfirmedChange : public ModeChange {
 protected:
     void SetUp() override {
-        ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);  // the scripts and the rights are known
+        ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);  // Loads the scripts and checks permissions.
         ASSERT_TRUE(far.downgrade(held));
     }
 
@@ -200,7 +200,7 @@ protected:
     guard held{far.shared().acquire()};
 };
 
-TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
+TEST_F(UnconfirmedChange, IsRetriedDuringAWait) {
     for (const auto how : {ending::reset, ending::keep_open}) {
         proxy.swallow_reply("EVALSHA", how);
         EXPECT_EQ(far.try_upgrade_for(held, long_wait), upgrade_result::upgraded);
@@ -210,7 +210,7 @@ TEST_F(UnconfirmedChange, IsRepeatedByAWait) {
     }
 }
 
-TEST_F(UnconfirmedChange, IsRepeatedAfterSeveralLostReplies) {
+TEST_F(UnconfirmedChange, IsRetriedAfterSeveralLostReplies) {
     const auto read_fence = held.fence();
     proxy.hold_reply("EVALSHA");
     auto upgrading = std::async(std::launch::async, [&] { return far.try_upgrade_for(held, long_wait); });
@@ -223,7 +223,7 @@ TEST_F(UnconfirmedChange, IsRepeatedAfterSeveralLostReplies) {
     EXPECT_GT(held.fence(), read_fence);
 }
 
-TEST_F(UnconfirmedChange, LeavesAReader) {
+TEST_F(UnconfirmedChange, KeepsTheReadLock) {
     proxy.swallow_reply("EVALSHA", ending::keep_open);
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.try_upgrade(held); }));
     EXPECT_TRUE(held);
@@ -244,7 +244,7 @@ TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(UnconfirmedChange, RepeatedDowngradeForbidsAnUpgrade) {
+TEST_F(UnconfirmedChange, RetriedDowngradeForbidsAnUpgrade) {
     ASSERT_EQ(far.try_upgrade(held), upgrade_result::upgraded);
     proxy.swallow_reply("EVALSHA", ending::reset);
     EXPECT_TRUE(far.downgrade(held));
@@ -258,8 +258,8 @@ TEST_F(UnconfirmedChange, ShortReleaseAfterEndsTheLease) {
     proxy.pass();
 }
 
-// The upgrade could restart the lease with that shorter ttl.
-TEST_F(UnconfirmedChange, LockWithAnotherTtlRefusesTheGuard) {
+// The upgrade could otherwise restart the lease with the shorter TTL.
+TEST_F(UnconfirmedChange, LockWithAnotherTtlRejectsTheGuard) {
     EXPECT_TRUE(fails_with(errc::invalid_argument,
                            [&] { return shared_mutex(through, "thing", shared_lasting(1s)).try_upgrade(held); }));
 }

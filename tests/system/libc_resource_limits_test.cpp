@@ -1,4 +1,5 @@
-// A holder has what its renewal needs before acquire() returns: descriptors, threads and memory may run out afterwards.
+// Tests running out of file descriptors, threads and memory. acquire() must obtain the threads and descriptors for
+// renewal before it returns, because they may be unavailable later.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -9,26 +10,26 @@
 
 namespace {
 
-std::atomic<bool> refuses_threads{false};
-std::atomic<int> percent_refused_here{0};  // of the allocations of the thread that is starved
-std::atomic<int> percent_refused_elsewhere{0};
+std::atomic<bool> fail_thread_creation{false};
+std::atomic<int> test_thread_failure_rate{0};  // percentage of allocations that fail on the test's thread
+std::atomic<int> background_failure_rate{0};
 std::atomic<unsigned> allocations{0};
-thread_local bool is_starved = false;
+thread_local bool is_test_thread = false;
 
 }  // namespace
 
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*start)(void*),
                               void* argument) noexcept {
     static const auto real = reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
-    return refuses_threads ? EAGAIN : real(thread, attributes, start, argument);
+    return fail_thread_creation ? EAGAIN : real(thread, attributes, start, argument);
 }
 
 void* operator new(std::size_t size) {
-    const int percent = is_starved ? percent_refused_here.load() : percent_refused_elsewhere.load();
-    const bool is_refused = percent > 0 && static_cast<int>(allocations.fetch_add(1) * 37 % 100) < percent;
-    void* const made = is_refused ? nullptr : std::malloc(std::max<std::size_t>(size, 1));
-    if (made == nullptr) throw std::bad_alloc{};
-    return made;
+    const int percent = is_test_thread ? test_thread_failure_rate.load() : background_failure_rate.load();
+    const bool should_fail = percent > 0 && static_cast<int>(allocations.fetch_add(1) * 37 % 100) < percent;
+    void* const memory = should_fail ? nullptr : std::malloc(std::max<std::size_t>(size, 1));
+    if (memory == nullptr) throw std::bad_alloc{};
+    return memory;
 }
 
 void* operator new(std::size_t size, const std::nothrow_t&) noexcept {
@@ -48,26 +49,26 @@ void operator delete[](void* memory, std::size_t) noexcept { std::free(memory); 
 namespace tranca::testing {
 namespace {
 
-/// Sets one of the numbers above for a scope.
+/// Sets one of the fault switches above until the end of the scope.
 template <class Value>
-class scarce {
+class scoped_shortage {
 public:
-    scarce(std::atomic<Value>& what, Value value) : what_(what) {
-        is_starved = true;
+    scoped_shortage(std::atomic<Value>& what, Value value) : what_(what) {
+        is_test_thread = true;
         what_ = value;
     }
-    scarce(const scarce&) = delete;
-    scarce& operator=(const scarce&) = delete;
-    ~scarce() {
+    scoped_shortage(const scoped_shortage&) = delete;
+    scoped_shortage& operator=(const scoped_shortage&) = delete;
+    ~scoped_shortage() {
         what_ = Value{};
-        is_starved = false;
+        is_test_thread = false;
     }
 
 private:
     std::atomic<Value>& what_;
 };
 
-/// Takes every descriptor that the process may still open.
+/// Uses up all file descriptors until the end of the scope.
 class no_descriptors {
 public:
     no_descriptors() {
@@ -75,14 +76,14 @@ public:
         const rlimit few{std::min<rlim_t>(before_.rlim_cur, 512), before_.rlim_max};
         ::setrlimit(RLIMIT_NOFILE, &few);
         taken_.reserve(few.rlim_cur);
-        for (int one = ::dup(0); one >= 0; one = ::dup(0))
-            taken_.push_back(one);
+        for (int descriptor = ::dup(0); descriptor >= 0; descriptor = ::dup(0))
+            taken_.push_back(descriptor);
     }
     no_descriptors(const no_descriptors&) = delete;
     no_descriptors& operator=(const no_descriptors&) = delete;
     ~no_descriptors() {
-        for (const int one : taken_)
-            ::close(one);
+        for (const int descriptor : taken_)
+            ::close(descriptor);
         ::setrlimit(RLIMIT_NOFILE, &before_);
     }
 
@@ -93,7 +94,7 @@ private:
 
 class ResourceLimits : public mutex_fixture {
 protected:
-    /// For longer than its lease would last without a renewal.
+    /// Returns whether the guard stays valid for longer than its TTL.
     [[nodiscard]] static bool is_renewed(const guard& held) {
         return throughout(2500ms, [&] { return static_cast<bool>(held); });
     }
@@ -101,7 +102,7 @@ protected:
     [[nodiscard]] std::vector<guard> acquire_many(int count, const mutex_options& options) const {
         std::vector<guard> all;
         for (int i = 0; i < count; ++i)
-            all.push_back(mutex{redis, "of many " + std::to_string(i), options}.acquire());
+            all.push_back(mutex{redis, "thing" + std::to_string(i), options}.acquire());
         return all;
     }
 };
@@ -113,7 +114,7 @@ TEST_F(ResourceLimits, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
         EXPECT_TRUE(is_renewed(held));
         EXPECT_TRUE(mutex(redis, "other").try_acquire());
     }
-    const scarce no_threads{refuses_threads, true};
+    const scoped_shortage no_threads{fail_thread_creation, true};
     const auto full = too_many_clients(server);
     EXPECT_TRUE(is_renewed(held));
     EXPECT_TRUE(mutex(redis, "other").try_acquire());
@@ -128,7 +129,7 @@ TEST_F(ResourceLimits, AcquireReplacesABrokenConnection) {
 
 TEST_F(ResourceLimits, NothingIsAcquiredWithoutAThreadToRenewIt) {
     {
-        const scarce no_threads{refuses_threads, true};
+        const scoped_shortage no_threads{fail_thread_creation, true};
         EXPECT_TRUE(fails_with(errc::no_resources, lock_key, [&] { return lock_with().acquire(); }));
         EXPECT_FALSE(exists());
     }
@@ -143,7 +144,7 @@ TEST_F(ResourceLimits, NothingIsAcquiredWithoutADescriptorForTheThreadThatRenews
     EXPECT_EQ(raw.exists(lock_key), 0);
 }
 
-TEST_F(ResourceLimits, AnAsynchronousAcquireWithoutADescriptorFailsWithAReason) {
+TEST_F(ResourceLimits, AsyncAcquireWithoutADescriptorReportsNoResources) {
     const no_descriptors none;
     EXPECT_TRUE(fails_with(errc::no_resources,
                            [&] { async::acquire(lock_with(), 5s, async::executor{}, async::completion{}); }));
@@ -154,12 +155,12 @@ TEST_F(ResourceLimits, WithoutMemoryLostWorksAndReleaseCanBeRepeated) {
     const auto not_renewed = mutex{redis, "other", lasting(60s, 0ms)}.acquire();
     auto result = release_result::released;
     {
-        const scarce no_memory{percent_refused_here, 100};
+        const scoped_shortage no_memory{test_thread_failure_rate, 100};
         static_cast<void>(held.lost());
         static_cast<void>(not_renewed.lost());
         result = held.release();
     }
-    if (result == release_result::unknown) result = held.release();  // the memory that a thread keeps may be enough
+    if (result == release_result::unknown) result = held.release();  // the first call may succeed with cached memory
     EXPECT_EQ(result, release_result::released);
     EXPECT_FALSE(exists());
 }
@@ -167,43 +168,43 @@ TEST_F(ResourceLimits, WithoutMemoryLostWorksAndReleaseCanBeRepeated) {
 TEST_F(ResourceLimits, GuardDestructorNeedsNoMemory) {
     std::optional<guard> held{lock_with(lasting(1s, 0ms)).acquire()};
     std::this_thread::sleep_for(1100ms);  // the key has expired
-    const scarce no_memory{percent_refused_here, 100};
+    const scoped_shortage no_memory{test_thread_failure_rate, 100};
     held.reset();
 }
 
-TEST_F(ResourceLimits, AsynchronousAcquisitionsCompleteWhenAllocationsFailNowAndThen) {
+TEST_F(ResourceLimits, AsyncAcquiresCompleteDespiteIntermittentAllocationFailures) {
     constexpr int count = 500;
     std::atomic<int> completions{0};
-    const async::executor at_once = [](const std::function<void()>& what) { what(); };
-    const scarce little_memory{percent_refused_elsewhere, 5};
+    const async::executor inline_executor = [](const std::function<void()>& what) { what(); };
+    const scoped_shortage little_memory{background_failure_rate, 5};
     for (int i = 0; i < count; ++i)
-        async::acquire(mutex{redis, "of many " + std::to_string(i % 50), lasting(1s)}, 5s, at_once,
+        async::acquire(mutex{redis, "thing" + std::to_string(i % 50), lasting(1s)}, 5s, inline_executor,
                        [&](const std::exception_ptr&, const async::guard&) { ++completions; });
     EXPECT_TRUE(eventually(20s, [&] { return completions == count; })) << completions;
 }
 
-TEST_F(ResourceLimits, RenewalGoesOnAfterTheMemoryHadRunOut) {
+TEST_F(ResourceLimits, RenewalResumesAfterOutOfMemory) {
     const auto all = acquire_many(20, lasting(8s, 500ms));
     const auto brief = lock_with(lasting(1s)).acquire();
     const auto lost = brief.lost();
     auto renewed_until = clock::time_point::max();
     {
-        const scarce no_memory{percent_refused_elsewhere, 100};
-        EXPECT_TRUE(
-            eventually(generous_timeout, [&] { return lost.stop_requested(); }));  // the others' renewals have failed
+        const scoped_shortage no_memory{background_failure_rate, 100};
+        // By the time the short lease is lost, renewals of the others have failed too.
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
         renewed_until = clock::now() + 7'200ms;
     }
     const auto is_renewed_since = [&](const guard& held) { return held.safe_until() > renewed_until; };
     EXPECT_TRUE(eventually(generous_timeout, [&] { return std::ranges::all_of(all, is_renewed_since); }));
 }
 
-TEST_F(ResourceLimits, BackgroundThreadsSurviveAllocationsThatFailNowAndThen) {
+TEST_F(ResourceLimits, BackgroundThreadsSurviveIntermittentAllocationFailures) {
     const auto all = acquire_many(20, lasting(300ms));
     for (const auto& each : all)
         static_cast<void>(each.lost());
     {
-        const scarce little_memory{percent_refused_elsewhere, 5};
-        std::this_thread::sleep_for(2s);  // some leases may be lost; the process lives
+        const scoped_shortage little_memory{background_failure_rate, 5};
+        std::this_thread::sleep_for(2s);  // leases may be lost, but the process must not crash
     }
     EXPECT_TRUE(is_renewed(lock_with(lasting(1s)).acquire()));
 }
@@ -213,20 +214,20 @@ TEST_F(ResourceLimits, ManyLossesAtOnceStartFewThreads) {
     std::atomic<int> reported{0};
     const client own{server.url(), {.on_event = [&](const event& happening) {
                          if (!is_failure(happening.type)) return;
-                         std::this_thread::sleep_for(1ms);  // a slow listener
+                         std::this_thread::sleep_for(1ms);  // a slow event handler
                          ++reported;
                      }}};
     std::vector<guard> all;
     for (int i = 0; i < count; ++i)
-        all.push_back(mutex{own, "of many " + std::to_string(i), lasting(2s)}.acquire());
+        all.push_back(mutex{own, "thing" + std::to_string(i), lasting(2s)}.acquire());
     const auto before = thread_count();
-    std::size_t most = before;
+    std::size_t peak = before;
     raw.flush();
     EXPECT_TRUE(eventually(20s, [&] {
-        most = std::max(most, thread_count());
+        peak = std::max(peak, thread_count());
         return reported == count;
     }));
-    EXPECT_LE(most, before + 3);
+    EXPECT_LE(peak, before + 3);
     for (auto& each : all)
         each.abandon();
 }

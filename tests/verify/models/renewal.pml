@@ -1,13 +1,13 @@
-/* M13: rule 10, no renewal and no repeated acquire shortens a key (src/lua/mutex_*.lua).
+/* Shows why neither a renewal nor a repeated acquire may shorten the TTL of a lock (src/lua/mutex_*.lua).
  *
- * One client acquires, and then extends its lease by a short or a long ttl. The server may execute each request that was
- * ever sent: at any time, in any order, many times or never. A second client takes the lock whenever it is free.
+ * One client acquires the lock and extends its lease with a short or a long TTL. The server may execute any request
+ * that was ever sent, at any time, in any order, repeatedly or never. A second client takes the lock if it is free.
  *
- * Check: the second client never gets the lock while the first considers its lease valid.
+ * Property: the second client never gets the lock while the first considers its lease valid.
  *
- * Each of these switches leaves out a part of the rule:
- * RENEWAL_SHORTENS  a renewal always sets its ttl
- * ACQUIRE_SHORTENS  a repeated acquire always sets its ttl */
+ * Each of these switches introduces a bug:
+ * RENEWAL_SHORTENS  A renewal sets its TTL unconditionally.
+ * ACQUIRE_SHORTENS  A repeated acquire sets its TTL unconditionally. */
 #define SHORT 2
 #define LONG 4
 
@@ -17,11 +17,11 @@ mtype = { NOBODY, FIRST, SECOND };
 mtype holder = NOBODY;
 byte key_left;
 
-/* The first client. It reads only the reply to its last request. */
+/* The first client, which reads only the reply to its last request. */
 byte valid_for;
 byte last_ttl = SHORT, age;     /* of the last request; `age` is LONG at most */
 bit is_last_acquire = 1, has_reply;
-bit sent_extension[LONG + 1];   /* for each ttl */
+bit sent_extension[LONG + 1];   /* indexed by TTL */
 
 #define LARGER(a, b) (a > b -> a : b)
 #ifdef RENEWAL_SHORTENS
@@ -47,7 +47,7 @@ end:	do
 	:: atomic {
 	   if
 	   /* The first client. */
-	   :: is_last_acquire && valid_for == 0 -> age = 0; has_reply = 0   /* it asks again */
+	   :: is_last_acquire && valid_for == 0 -> age = 0; has_reply = 0   /* the client retries */
 	   :: valid_for > 0 -> send_extension(SHORT)
 	   :: valid_for > 0 -> send_extension(LONG)
 	   :: has_reply && (is_last_acquire || valid_for > 0) -> valid_for = LARGER(valid_for, last_ttl - age)

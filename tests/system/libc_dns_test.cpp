@@ -1,4 +1,4 @@
-// A name service that is slow, or returns several addresses of which some do not reply.
+// Interposes getaddrinfo() to test DNS resolution that hangs, changes its result or returns unreachable addresses.
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>
@@ -9,7 +9,7 @@
 
 namespace {
 
-// The ports of 127.0.0.1 that every name stands for, in this order.
+// Every host name resolves to these ports on 127.0.0.1, in this order.
 std::vector<std::uint16_t> ports;
 std::mutex ports_mutex;
 
@@ -18,7 +18,7 @@ void resolve_names_to(std::vector<std::uint16_t> new_ports) {
     ports = std::move(new_ports);
 }
 
-std::atomic<bool> is_name_service_silent{false};
+std::atomic<bool> is_dns_stalled{false};
 
 struct entry {
     addrinfo info{};
@@ -46,7 +46,7 @@ extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo
         *results = make_entry(static_cast<std::uint16_t>(std::stoi(service)), nullptr);
         return 0;
     }
-    is_name_service_silent.wait(true);
+    is_dns_stalled.wait(true);
     const std::lock_guard lock{ports_mutex};
     for (auto port = ports.rbegin(); port != ports.rend(); ++port)
         *results = make_entry(*port, *results);
@@ -66,75 +66,75 @@ namespace {
 
 using ConnectionAddresses = redis_fixture;
 
-TEST_F(ConnectionAddresses, AreTriedWhileTheFirstOneIsSilent) {
-    const full_listener nobody;
-    resolve_names_to({nobody.where().port, static_cast<std::uint16_t>(server.port())});
+TEST_F(ConnectionAddresses, AreTriedWhileTheFirstOneIsUnresponsive) {
+    const full_listener unresponsive;
+    resolve_names_to({unresponsive.where().port, static_cast<std::uint16_t>(server.port())});
     connection redis{endpoint::parse("redis://silent-first.example?connect_timeout=10s")};
     EXPECT_EQ(redis.command(request{"PING"}).text(), "PONG");
 }
 
 TEST_F(ConnectionAddresses, AreAllTriedWithinAShortTimeout) {
-    const full_listener nobody;
-    std::vector addresses(5, nobody.where().port);  // the usual 250 ms for each would exceed the timeout
+    const full_listener unresponsive;
+    std::vector addresses(5, unresponsive.where().port);  // the usual 250 ms for each would exceed the timeout
     addresses.push_back(server.port());
     resolve_names_to(addresses);
     const auto where = endpoint::parse("redis://short.example?connect_timeout=1s");
     EXPECT_FALSE(connection{where}.is_stale());
 }
 
-TEST_F(ConnectionAddresses, AreTriedAtOnceAfterARefusal) {
+TEST_F(ConnectionAddresses, AreTriedImmediatelyAfterConnectionRefused) {
     resolve_names_to({static_cast<std::uint16_t>(free_port()), static_cast<std::uint16_t>(server.port())});
     EXPECT_FALSE(connection{endpoint::parse("redis://refused-first.example")}.is_stale());
 }
 
-TEST_F(ConnectionAddresses, ThatAllFailEndInTime) {
-    const full_listener nobody;
-    resolve_names_to({nobody.where().port, static_cast<std::uint16_t>(free_port()), nobody.where().port});
+TEST_F(ConnectionAddresses, TimeOutIfAllAreUnreachable) {
+    const full_listener unresponsive;
+    resolve_names_to({unresponsive.where().port, static_cast<std::uint16_t>(free_port()), unresponsive.where().port});
     const auto where = endpoint::parse("redis://dead.example?connect_timeout=1s");
     EXPECT_TRUE(takes_between(
         1s, 2s, [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed); }));
 }
 
-class SilentNameService : public redis_fixture {
+class StalledDns : public redis_fixture {
 protected:
-    SilentNameService() { resolve_names_to({server.port()}); }
-    ~SilentNameService() override { set_silent(false); }
+    StalledDns() { resolve_names_to({server.port()}); }
+    ~StalledDns() override { set_stalled(false); }
 
-    static void set_silent(bool is_silent) {
-        is_name_service_silent = is_silent;
-        is_name_service_silent.notify_all();
+    static void set_stalled(bool is_stalled) {
+        is_dns_stalled = is_stalled;
+        is_dns_stalled.notify_all();
     }
 };
 
-TEST_F(SilentNameService, DoesNotHoldAWaiterBeyondItsDeadline) {
+TEST_F(StalledDns, DoesNotBlockAWaiterBeyondItsDeadline) {
     const client redis{"redis://silent.example?connect_timeout=60s"};
     const mutex lock{redis, "a"};
-    set_silent(true);
+    set_stalled(true);
     EXPECT_TRUE(takes_between(300ms, 2s, [&] {
         const auto failure = error_of([&] { return lock.try_acquire_for(300ms); });
         EXPECT_EQ(failure.reason(), errc::connect_failed);
         EXPECT_FALSE(failure.in_doubt());
     }));
-    set_silent(false);
+    set_stalled(false);
     EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
 }
 
-TEST_F(SilentNameService, DoesNotHoldAReleaseBeyondItsTimeLimits) {
+TEST_F(StalledDns, DoesNotBlockAReleaseBeyondItsTimeouts) {
     const client redis{"redis://silent.example?connect_timeout=500ms&command_timeout=500ms&check_every=0"};
     auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
-    set_silent(true);
+    set_stalled(true);
     kill_connections(server);
     const stopwatch since_start;
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_LT(since_start.elapsed(), 3s);
-    set_silent(false);
+    set_stalled(false);
     EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.exists("lock:a") == 0; }));
 }
 
-TEST_F(SilentNameService, DoesNotKeepAHolderFromReconnecting) {
+TEST_F(StalledDns, DoesNotKeepAHolderFromReconnecting) {
     const client redis{"redis://silent.example?command_timeout=20s"};
     auto held = mutex{redis, "a", {.lease = {.ttl = 60s}}}.try_acquire_for(generous_timeout);
-    set_silent(true);
+    set_stalled(true);
     kill_connections(server);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);
@@ -182,8 +182,9 @@ TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
     EXPECT_TRUE(second.get());
 }
 
-TEST(SeedName, StandsForAllOfItsAddresses) {
-    const fake_server hung{never_replying()}, blank{always("*-1\r\n")}, working{always(naming(fresh().port()))};
+TEST(SeedName, ExpandsToAllOfItsAddresses) {
+    const fake_server hung{never_replying()}, blank{always("*-1\r\n")},
+        working{always(master_address_reply(fresh().port()))};
     resolve_names_to({hung.where().port, blank.where().port, working.where().port});
     const client redis{"redis-sentinel://sentinels.example/main"};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));

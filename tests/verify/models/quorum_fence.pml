@@ -1,31 +1,26 @@
-/* M9: the fences of a lock on three independent masters (try_all and raise_fence in detail/runtime/quorum_driver.ipp).
+/* Models the fencing tokens of a lock on three independent masters (try_all() and raise_fence() in
+ * detail/runtime/quorum_driver.ipp).
  *
- * Each master keeps the largest number that it has seen, and stores only a larger one.
- * ATTEMPT  A client asks for the lock, and proposes a number. If a majority grants and stores, that is the fence.
- * READ     Otherwise a client with a majority of grants asks any majority for new numbers.
- * STORE    It proposes one more than the largest. That is the fence if a majority has granted the lock and stores it.
- *          Otherwise the client may go back to READ.
+ * Each master keeps the largest number that it has seen, and rejects any that is not larger. A client has three rounds:
+ * ATTEMPT  The client requests the lock and proposes a number, which becomes its fencing token if a majority grants
+ *          the lock and stores the number.
+ * READ     Otherwise, a client with a majority of grants requests new numbers from any majority.
+ * STORE    The client proposes the largest of them plus one, under the same condition as in ATTEMPT. If that fails, it
+ *          may return to READ.
  *
- * The two clients are any two acquisitions that succeed. All other requests can only raise a master's number: those of
- * failed attempts, and those whose replies are lost. The process `others` stands for them, and for the masters' clocks.
+ * The two clients represent any two successful acquisitions. Failed attempts, requests whose replies are lost and the
+ * masters' clocks can only raise a master's number, so the process `others` represents them all.
  *
- * Check: the second holder has a larger fence than the first.
+ * Property: the second holder has a larger fencing token than the first.
  *
- * EARLY_EXPIRY   A key may expire at any time, as if a master's clock jumps. So both clients may hold the lock.
- *                Checks: their fences differ. A client that begins after the other has its fence gets a larger one.
- *
- * Each of these switches leaves out a rule or adds a fault:
- * ANY_MASTER     STORE also counts a master that has not granted the lock
- * COUNT_REFUSAL  STORE also counts a master that replies "equal or smaller" (needs EARLY_EXPIRY)
- * NO_STORE       a client takes its fence from READ, and does not store it
- * FORGET         a master may lose its number */
+ * README.md describes the switches. */
 /* search: depth first */
 #ifndef MAX
 #define MAX 5                   /* the largest number */
 #endif
 #define NOBODY 2
 
-/* A set of masters has one bit for each. */
+/* A set of masters is a bit mask. */
 #define ALL 7
 #define HAS(set, master) ((set >> master) & 1)
 #define ADD(set, master) set = set | (1 << master)
@@ -67,7 +62,7 @@ inline begin() {
 #endif
 }
 
-/* The code checks last that the lease is still valid. So the client's keys last until here. */
+/* The library checks at the very end that the lease is still valid, so the client's keys last until this point. */
 inline hold_and_release() {
 	if
 	:: round[other] == DONE -> assert(fence[me] > fence[other] || (!must_be_larger[me] && fence[me] != fence[other]))
@@ -100,7 +95,7 @@ end:	do
 	      if :: largest[master] >= fence[me] -> fence[me] = largest[master] + 1 :: else fi
 	   :: round[me] == STORE && MAY_COUNT(master) && largest[master] < fence[me] ->
 	      largest[master] = fence[me]; ADD(counted[me], master)
-#ifdef COUNT_REFUSAL
+#ifdef COUNT_REJECTION
 	   :: round[me] == STORE && MAY_COUNT(master) && largest[master] >= fence[me] -> ADD(counted[me], master)
 #endif
 	   :: else

@@ -1,4 +1,4 @@
-// extend() resets the ttl. It never adds to the ttl or creates a key, and a refusal is final.
+// Tests that extend() resets the TTL, never adds to it or recreates a key, and keeps failing once the lock is lost.
 #include <tranca/detail/runtime/lease.hpp>
 
 #include "contract/contract.hpp"
@@ -29,7 +29,7 @@ TEST_P(Extending, FailsAndChangesNothingIfAnotherClientHolds) {
     EXPECT_LE(milliseconds_left(), left);
 }
 
-TEST_P(Extending, NeverBringsBackWhatIsGone) {
+TEST_P(Extending, DoesNotRecreateADeletedLock) {
     const auto other = connect();
     auto held = make().acquire();
     const auto lost = held.lost();
@@ -56,19 +56,19 @@ TEST_P(Extending, AfterAReleaseReturnsFalseAndReportsNoLoss) {
 
 TEST_P(Extending, FailsIfTheKeyHasAnotherType) {
     auto held = make().acquire();
-    give_key_another_type();
+    set_wrong_type();
     EXPECT_FALSE(held.extend());
     EXPECT_FALSE(held);
     EXPECT_TRUE(held.lost().stop_requested());
-    EXPECT_TRUE(key_has_another_type());
+    EXPECT_TRUE(has_wrong_type());
 }
 
 class ExtendingOnAFrozenServer : public contract {};
 OVER_SAMPLE(ExtendingOnAFrozenServer);
 
 TEST_P(ExtendingOnAFrozenServer, ThrowsAndChangesNothing) {
-    const auto hasty = connect(short_timeouts);
-    auto held = make_on(hasty, {.ttl = 30s}).acquire();
+    const auto impatient = connect(short_timeouts);
+    auto held = make_on(impatient, {.ttl = 30s}).acquire();
     const auto until = held.safe_until();
     {
         const auto freeze = inject(frozen);
@@ -84,7 +84,7 @@ TEST_P(ExtendingOnAFrozenServer, ThrowsAndChangesNothing) {
 class ExtendingTtl : public contract {};
 OVER_SAMPLE(ExtendingTtl);
 
-TEST_P(ExtendingTtl, SetsAndNeverAdds) {
+TEST_P(ExtendingTtl, ResetsTheTtlInsteadOfAddingToIt) {
     auto held = make({.ttl = 10s}).acquire();
     for (int i = 0; i < 10; ++i) {
         ASSERT_TRUE(held.extend());
@@ -97,18 +97,18 @@ TEST_P(ExtendingTtl, CountsTheLeaseFromTheRequestThatSucceeded) {
     const auto patient = connect("?command_timeout=5s");
     auto held = make_on(patient).acquire();
     auto state = inject(disk_error);
-    auto well_again = clock::time_point::max();
+    auto recovered_at = clock::time_point::max();
     auto other = call_after(1s, [&] {
-        well_again = clock::now();
+        recovered_at = clock::now();
         state.end();
     });
     EXPECT_TRUE(held.extend());
     other.join();
-    EXPECT_GE(held.safe_until(), well_again + 8'400ms);  // counted from the first request: less than 8 s
+    EXPECT_GE(held.safe_until(), recovered_at + 8'400ms);  // Counting from the first request would leave less than 8 s.
     EXPECT_LE(held.safe_until(), clock::now() + 9s);
 }
 
-TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
+TEST_P(ExtendingTtl, FailsAfterTheLeaseExpires) {
     auto held = make({.ttl = 3s, .margin = 2s, .renew_every = 0ms}).acquire();
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !held; }));
     EXPECT_FALSE(held.extend());
@@ -120,7 +120,7 @@ TEST_P(ExtendingTtl, IsRefusedWhenTheLeaseIsOver) {
 class ExtendingByALongerTtl : public contract {};
 OVER_ALL_PRIMITIVES(ExtendingByALongerTtl);
 
-TEST_P(ExtendingByALongerTtl, OutlastsLaterExtensionsByTheUsualOne) {
+TEST_P(ExtendingByALongerTtl, IsNotShortenedByLaterExtensions) {
     auto held = make().acquire();
     ASSERT_TRUE(held.extend(1h));
     ASSERT_TRUE(held.extend());
@@ -131,7 +131,7 @@ TEST_P(ExtendingByALongerTtl, OutlastsLaterExtensionsByTheUsualOne) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_P(ExtendingByALongerTtl, DoesNotProlongALeaseThatIsGone) {
+TEST_P(ExtendingByALongerTtl, DoesNotExtendALostLease) {
     auto held = make().acquire();
     occupy();
     EXPECT_FALSE(held.extend(1h));
@@ -142,7 +142,7 @@ TEST_P(ExtendingByALongerTtl, DoesNotProlongALeaseThatIsGone) {
 class LongerLease : public contract {};
 OVER_PRIMITIVES_WHERE(subject.key_count == 1 && subject.acquires_on_calling_thread, LongerLease);
 
-TEST_P(LongerLease, IsShortenedByNoRenewalAndNoRepeatedAcquire) {
+TEST_P(LongerLease, IsNotShortenedByARenewalOrARetriedAcquire) {
     const auto held = make().acquire();
     const auto& commands = dynamic_cast<const protocol&>(lease_of(held)->context().commands_of());
     const auto send = [&](const request& command) {

@@ -1,4 +1,4 @@
-// Readers beside each other, or one writer: who gets in, with which fence, and what the server keeps of them.
+// Tests that a shared_mutex admits many readers or one writer, which fencing tokens they get, and what Redis stores.
 #include <shared_mutex>
 
 #include "features/shared_mutex_fixture.hpp"
@@ -8,8 +8,8 @@ namespace {
 
 using ::testing::MatchesRegex;
 
-// What must be true whatever happens in whatever order.
-class SharedModel : public shared_fixture {
+// A reference model of a read-write lock, which the real one must match after any sequence of operations.
+class SharedPrimitive : public shared_fixture {
 protected:
     struct holder {
         guard held;
@@ -26,13 +26,13 @@ protected:
         inside.push_back({std::move(one), mode});
     }
 
-    /// It is larger than all before, unless a reader joins other readers.
+    /// Expects a larger fencing token than all earlier ones, except that a reader who joins others shares theirs.
     void check_fence(const guard& one, bool is_new) {
         EXPECT_TRUE(is_new ? *one.fence() > last_fence : *one.fence() == last_fence) << *one.fence();
         last_fence = *one.fence();
     }
 
-    void change_side(holder& one) {
+    void change_mode(holder& one) {
         if (one.mode == lock_mode::exclusive) {
             EXPECT_TRUE(lock.downgrade(one.held));
             one.mode = lock_mode::shared;
@@ -45,13 +45,14 @@ protected:
         check_fence(one.held, true);
     }
 
-    /// All leases end, or the server loses its memory.
-    void lose_all(bool forgets) {
-        if (forgets) {
+    /// Ends every lease, either by expiry or by flushing the server.
+    void lose_all(bool flushes) {
+        if (flushes) {
             raw.flush();
-            std::this_thread::sleep_for(2ms);  // the next fence is made of the server's clock in milliseconds
+            // The next fencing token is derived from the server time in milliseconds.
+            std::this_thread::sleep_for(2ms);
         } else {
-            let_all_lapse();
+            expire_all_leases();
         }
         for (auto& one : inside) {
             EXPECT_FALSE(one.held.extend());
@@ -60,7 +61,7 @@ protected:
         inside.clear();
     }
 
-    void do_something() {
+    void run_random_operation() {
         const auto what = random() % 24;
         if (what < 7) return acquire(lock_mode::shared);
         if (what < 10) return acquire(lock_mode::exclusive);
@@ -68,7 +69,7 @@ protected:
         if (inside.empty()) return;
         const auto which = inside.begin() + static_cast<std::ptrdiff_t>(random() % inside.size());
         if (what < 13) return static_cast<void>(which->held.extend());
-        if (what < 17) return change_side(*which);
+        if (what < 17) return change_mode(*which);
         EXPECT_EQ(which->held.release(), release_result::released);
         inside.erase(which);
     }
@@ -78,10 +79,10 @@ protected:
     std::mt19937_64 random{seed("sides of a shared_mutex")};
 };
 
-TEST_F(SharedModel, AgreesWithTheServerUnderRandomOperations) {
+TEST_F(SharedPrimitive, AgreesWithTheServerUnderRandomOperations) {
     for (int step = 0; step < 2'000 && !HasFailure(); ++step) {
         SCOPED_TRACE(step);
-        do_something();
+        run_random_operation();
         const auto listed = lock.inspect().holders;
         EXPECT_EQ(listed.size(), inside.size());
         for (const auto& one : listed)
@@ -93,12 +94,12 @@ TEST_F(SharedModel, AgreesWithTheServerUnderRandomOperations) {
 
 class SharedState : public shared_fixture {
 protected:
-    /// Roles of keys, and after how many seconds without use each is gone at the latest.
+    /// Expects exactly the given keys. `expected` maps the role of each key to its maximum TTL in seconds.
     void expect_keys(std::map<std::string, int> expected) {
         for (const auto& key : raw.keys()) {
             const auto role = key == "lock:thing" ? "holders" : key.substr(key.rfind(':') + 1);
-            const auto most = expected[role];
-            EXPECT_TRUE(raw.pttl(key) > 0 && raw.pttl(key) <= 1'000 * most) << key << ": " << raw.pttl(key);
+            const auto max_ttl = expected[role];
+            EXPECT_TRUE(raw.pttl(key) > 0 && raw.pttl(key) <= 1'000 * max_ttl) << key << ": " << raw.pttl(key);
             expected.erase(role);
         }
         EXPECT_TRUE(expected.empty()) << expected.begin()->first;
@@ -119,14 +120,14 @@ TEST_F(SharedState, KeysHaveTheDocumentedFormatAndTtl) {
         EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
         EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|w\\|me")));
     }
-    expect_keys({{"holders", 60}, {"state", 90}});  // both have given up
+    expect_keys({{"holders", 60}, {"state", 90}});  // Both waits have been canceled.
     reading.release();
     EXPECT_EQ(raw.exists("lock:thing"), 0);
 }
 
-TEST_F(SharedState, ShowsItsHolders) {
-    const shared_mutex labelled{redis, "thing", {.lease = {.ttl = 20s}, .label = "a|label"}};
-    const auto one = labelled.shared().acquire();
+TEST_F(SharedState, InspectListsTheHolders) {
+    const shared_mutex labeled{redis, "thing", {.lease = {.ttl = 20s}, .label = "a|label"}};
+    const auto one = labeled.shared().acquire();
     const auto two = readers.acquire();
     const auto all = lock.inspect().holders;
     ASSERT_EQ(all.size(), 2u);
@@ -134,7 +135,7 @@ TEST_F(SharedState, ShowsItsHolders) {
     EXPECT_EQ(all[0].mode, lock_mode::shared);
     EXPECT_GT(all[0].remaining, 10s);
     EXPECT_LE(all[0].remaining, 20s);
-    let_all_lapse();
+    expire_all_leases();
     EXPECT_TRUE(lock.inspect().holders.empty());
 }
 
@@ -144,7 +145,8 @@ TEST_F(SharedState, HasALeaseForEachReader) {
     lock_for(1s).shared().acquire().abandon();
     EXPECT_TRUE(lock_for(10ms).try_acquire_for(20ms).empty());
     EXPECT_EQ(lock.inspect().holders.size(), 2u);
-    EXPECT_TRUE(eventually(long_wait, [&] { return lock.inspect().holders.size() == 1; }));  // the one that died
+    // The abandoned reader expires.
+    EXPECT_TRUE(eventually(long_wait, [&] { return lock.inspect().holders.size() == 1; }));
     EXPECT_EQ(raw.must({"ZSCORE", "lock:thing", holders().back()}).text, lease_end);
     EXPECT_GT(raw.pttl("lock:thing"), 30'000);
     EXPECT_TRUE(lock.try_acquire().empty());
@@ -152,11 +154,11 @@ TEST_F(SharedState, HasALeaseForEachReader) {
     EXPECT_TRUE(lock.try_acquire());
 }
 
-// A resource that checks reads, too, refuses a writer that is late once a reader was there.
-TEST_F(SharedState, HasFencesThatRefuseALateWriter) {
+// A resource that also checks the fencing tokens of reads rejects a stale writer once a later reader has accessed it.
+TEST_F(SharedState, FencingTokensRejectAStaleWriter) {
     auto late = lock.acquire();
     ASSERT_TRUE(fenced_write(redis, "ledger", *late.fence(), "old"));
-    let_all_lapse();
+    expire_all_leases();
     const auto one = readers.acquire();
     const auto two = readers.acquire();
     EXPECT_FALSE(fenced_read(redis, "ledger", *two.fence()).refused);
@@ -165,11 +167,11 @@ TEST_F(SharedState, HasFencesThatRefuseALateWriter) {
     EXPECT_EQ(fenced_read(redis, "ledger", *one.fence()).value, "old");
 }
 
-// std::shared_lock.
+// Tests lockable with std::shared_lock.
 class SharedLockable : public shared_fixture {
 protected:
-    /// Each thread holds for itself.
-    static void elsewhere(const std::function<void()>& body) { std::thread{body}.join(); }
+    /// Runs `body` as a different holder, since a lockable tracks its guards per thread.
+    static void on_another_thread(const std::function<void()>& body) { std::thread{body}.join(); }
 
     lockable both{lock};
 };
@@ -177,8 +179,8 @@ protected:
 TEST_F(SharedLockable, IsSharedByThreadsAndKeepsWritersOut) {
     const std::shared_lock reading{both};
     const auto lost = both.lost();
-    elsewhere([&] {
-        EXPECT_THROW(both.require(), lease_lost);  // this one holds nothing
+    on_another_thread([&] {
+        EXPECT_THROW(both.require(), lease_lost);  // This thread holds nothing yet.
         EXPECT_FALSE(both.try_lock());
         const std::shared_lock beside{both};
         EXPECT_NO_THROW(both.require());
@@ -191,11 +193,11 @@ TEST_F(SharedLockable, IsSharedByThreadsAndKeepsWritersOut) {
 
 TEST_F(SharedLockable, IsKeptOutByAWriter) {
     const std::scoped_lock writing{both};
-    elsewhere([&] {
+    on_another_thread([&] {
         EXPECT_FALSE(both.try_lock_shared());
         EXPECT_FALSE(both.try_lock_shared_for(20ms));
         EXPECT_FALSE(both.try_lock_shared_until(std::chrono::system_clock::now() + 20ms));
-        both.unlock_shared();  // no reader has locked: nothing
+        both.unlock_shared();  // Has no effect, because there is no reader.
     });
     EXPECT_EQ(holders().size(), 1u);
 }

@@ -1,10 +1,10 @@
-// Requests and replies of any bytes and size, in pieces, several in one write, and in RESP3.
+// Tests requests and replies that are binary, large, fragmented, pipelined or in RESP3.
 #include <tranca/detail/net/connection.hpp>
 
 namespace tranca::testing {
 namespace {
 
-class ConnectionExchange : public redis_fixture {
+class ConnectionRoundTrip : public redis_fixture {
 protected:
     [[nodiscard]] static std::string bytes(std::size_t count) {
         std::string result(count, '\0');
@@ -17,60 +17,61 @@ protected:
     client user{server.url()};
 };
 
-// The server refuses while most of the argument is still in flight, and hangs up.
-TEST_F(ConnectionExchange, OversizedRequestIsAnError) {
-    redis_server narrow{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
+// The server rejects the request and closes the connection while most of the argument is still in flight.
+TEST_F(ConnectionRoundTrip, OversizedRequestIsAnError) {
+    redis_server limited{{.arguments = {"--proto-max-bulk-len", "1048576"}}};
     const request large{"SET", "large", bytes(std::size_t{32} << 20U)};
     for (int i = 0; i < 5; ++i) {
-        client sender{narrow.url() + "?command_timeout=20s"};
+        client sender{limited.url() + "?command_timeout=20s"};
         const auto failure = error_of([&] { return sender.run(large); });
         EXPECT_THAT(failure.reason(), AnyOf(errc::server, errc::connection_lost)) << failure.what();
         EXPECT_TRUE(eventually(generous_timeout, [&] { return !thrown_by([&] { sender.command("PING"); }); }));
     }
 }
 
-TEST_F(ConnectionExchange, WorksInPiecesOverEveryKindOfSocket) {
+TEST_F(ConnectionRoundTrip, HandlesPartialReadsAndWritesOverTcpAndUnixSockets) {
     const auto large = bytes(std::size_t{4} << 20U);
     for (const auto kind : {transport::tcp, transport::unix_socket}) {
         raw.flush();
         tcp_proxy proxy{server.tcp(), kind};
-        connection through{endpoint::parse(proxy.url() + "?command_timeout=20s")};
+        connection proxied{endpoint::parse(proxy.url() + "?command_timeout=20s")};
         proxy.throttle_requests(256U << 10U, 1ms);
-        EXPECT_TRUE(through.command(request{"SET", "large", large}).is_ok());
-        EXPECT_TRUE(through.command(request{"GET", "large"}).text() == large);
+        EXPECT_TRUE(proxied.command(request{"SET", "large", large}).is_ok());
+        EXPECT_TRUE(proxied.command(request{"GET", "large"}).text() == large);
         for (const std::size_t piece : {1U, 2U, 7U, 64U}) {
             proxy.fragment_replies(piece, 20us);
-            const auto nested = through.command(request{"EVAL", "return {1, {'two\\r\\n', {}}, false}", 0});
+            const auto nested = proxied.command(request{"EVAL", "return {1, {'two\\r\\n', {}}, false}", 0});
             EXPECT_EQ(nested[1][0].text(), "two\r\n");
             EXPECT_TRUE(nested[2].is_nil());
-            EXPECT_TRUE(through.round_trip(request{"LPUSH", "large", "x"}).at(0).is_error());
+            EXPECT_TRUE(proxied.round_trip(request{"LPUSH", "large", "x"}).at(0).is_error());
             request many;
             for (int i = 0; i < 50; ++i)
                 many.add("ECHO", i);
-            const auto replies = through.round_trip(many);
+            const auto replies = proxied.round_trip(many);
             for (std::size_t i = 0; i < 50; ++i)
                 ASSERT_EQ(replies.at(i).text(), std::to_string(i));
         }
     }
 }
 
-// Cut off at every byte: never half a reply, and in doubt, though the server cannot have run half a request.
-TEST_F(ConnectionExchange, ThatIsCutOffAnywhereIsAnError) {
+// A partial reply must never be returned. The outcome is in doubt even if the request was truncated, because the
+// client cannot know how much of it arrived.
+TEST_F(ConnectionRoundTrip, DisconnectAtAnyByteIsAnError) {
     tcp_proxy proxy{server.tcp()};
     for (const auto flow : {direction::to_client, direction::to_server})
         for (std::size_t count = 0; count < 11; ++count)
             for (const auto how : {ending::close, ending::reset}) {
-                connection through{endpoint::parse(proxy.url())};
-                static_cast<void>(through.command(request{"PING"}));
+                connection proxied{endpoint::parse(proxy.url())};
+                static_cast<void>(proxied.command(request{"PING"}));
                 proxy.cut_after(count, flow, how);
-                const auto failure = error_of([&] { return through.round_trip(request{"ECHO", "hello"}); });
+                const auto failure = error_of([&] { return proxied.round_trip(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());
-                EXPECT_TRUE(through.is_stale());
+                EXPECT_TRUE(proxied.is_stale());
             }
 }
 
-TEST_F(ConnectionExchange, PipelineReturnsErrorsAtTheirPositions) {
+TEST_F(ConnectionRoundTrip, PipelineReturnsErrorsAtTheirPositions) {
     raw.set("text", "x");
     const auto replies = redis.round_trip(request{"GET", "text"}.add("LPUSH", "text", "y").add("NONSENSE").add("PING"));
     ASSERT_EQ(replies.size(), 4U);
@@ -80,20 +81,20 @@ TEST_F(ConnectionExchange, PipelineReturnsErrorsAtTheirPositions) {
     EXPECT_TRUE(redis.round_trip(request{}).empty());
 }
 
-// The second reply would be taken for that of the next command.
-TEST_F(ConnectionExchange, RunRefusesAnythingButOneCommand) {
+// A second reply would be mistaken for the reply to the next command.
+TEST_F(ConnectionRoundTrip, RunRequiresExactlyOneCommand) {
     for (const auto& wrong : {request{"SET", "a", "1"}.add("GET", "a"), request{}})
         EXPECT_EQ(error_of([&] { return user.run(wrong); }).code(), errc::invalid_argument);
     EXPECT_EQ(raw.exists("a"), 0);
     EXPECT_EQ(user.command("PING").text(), "PONG");
 }
 
-TEST_F(ConnectionExchange, OfATransactionReturnsWhatExecReplies) {
+TEST_F(ConnectionRoundTrip, TransactionReturnsExecReply) {
     EXPECT_EQ(user.transaction(request{"SET", "a", "1"}.add("INCR", "a"))[1].integer(), 2);
     EXPECT_EQ(user.transaction(request{}).size(), 0U);
 }
 
-TEST_F(ConnectionExchange, OfATransactionNamesTheCommandThatFailed) {
+TEST_F(ConnectionRoundTrip, TransactionErrorNamesFailedCommand) {
     raw.set("text", "x");
     const auto queued = error_of([&] { return user.transaction(request{"SET", "a", "1"}.add("NONSENSE", "b")); });
     EXPECT_EQ(queued.code(), errc::server);
@@ -105,7 +106,7 @@ TEST_F(ConnectionExchange, OfATransactionNamesTheCommandThatFailed) {
     EXPECT_EQ(raw.get("a"), "1");
 }
 
-TEST_F(ConnectionExchange, CanQueueRequestsAndReadTheRepliesLater) {
+TEST_F(ConnectionRoundTrip, CanQueueRequestsAndReadTheRepliesLater) {
     redis.queue(request{"SET", "a", "1"});
     redis.queue(request{"BLPOP", "list", 0});
     EXPECT_TRUE(redis.flush());
@@ -125,17 +126,18 @@ TEST_F(ConnectionExchange, CanQueueRequestsAndReadTheRepliesLater) {
 }
 
 // Otherwise the next command would receive the late reply.
-TEST_F(ConnectionExchange, CommandThatTimesOutClosesItsConnection) {
-    client hasty{server.url() + "?command_timeout=500ms"};
-    EXPECT_TRUE(fails_with(errc::timeout, [&] { hasty.command("BLPOP", "list", 0); }));
-    EXPECT_TRUE(eventually(5s, [&] { return raw.info("blocked_clients") == "0"; })) << "it still waits for a list";
-    EXPECT_EQ(hasty.command("ECHO", "next").text(), "next");
+TEST_F(ConnectionRoundTrip, CommandThatTimesOutClosesItsConnection) {
+    client short_timeout_client{server.url() + "?command_timeout=500ms"};
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { short_timeout_client.command("BLPOP", "list", 0); }));
+    EXPECT_TRUE(eventually(5s, [&] { return raw.info("blocked_clients") == "0"; }))
+        << "BLPOP is still blocked on the server";
+    EXPECT_EQ(short_timeout_client.command("ECHO", "next").text(), "next");
 }
 
 #ifdef TRANCA_TEST_RESP3
 
-// Redis reports changed keys to a tracking client whenever they change, also between two replies.
-TEST_F(ConnectionExchange, Resp3WorksAndPushMessagesAreNotReplies) {
+// With client tracking, Redis can push an invalidation message at any time, including between two replies.
+TEST_F(ConnectionRoundTrip, Resp3WorksAndPushMessagesAreNotReplies) {
     redis.command(request{"HELLO", 3});
     redis.command(request{"CLIENT", "TRACKING", "ON", "BCAST"});
     for (int i = 0; i < 20; ++i) {
@@ -154,7 +156,7 @@ TEST_F(ConnectionExchange, Resp3WorksAndPushMessagesAreNotReplies) {
 
 #else
 
-TEST_F(ConnectionExchange, Resp3IsAProtocolErrorIfHiredisLacksIt) {
+TEST_F(ConnectionRoundTrip, Resp3IsAProtocolErrorIfHiredisLacksIt) {
     EXPECT_EQ(error_of([&] { return redis.command(request{"HELLO", 3}); }).code(), errc::protocol);
     EXPECT_TRUE(redis.is_stale());
 }
