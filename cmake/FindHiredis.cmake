@@ -2,14 +2,13 @@
 #
 #   find_package(Hiredis 0.14.1 MODULE REQUIRED)
 #
-# Takes the hiredis that the project brings itself, if it has the target hiredis::hiredis or hiredis by now, as after
-# FetchContent_MakeAvailable(hiredis): two of them in one program would get in each other's way. Otherwise looks in
-# HIREDIS_ROOT alone when that is set (variable or environment), or else where CMake looks (CMAKE_PREFIX_PATH, the system,
-# Homebrew). With the toolchain of vcpkg it takes the package of vcpkg.
+# If the parent project has already defined the target hiredis::hiredis or hiredis, that target is used, because two copies
+# of hiredis in one program would conflict. Otherwise the module searches only HIREDIS_ROOT (a CMake or environment variable)
+# if it is set, or else CMake's default locations. With the vcpkg toolchain, it uses the vcpkg package.
 #
 # Sets Hiredis_FOUND and Hiredis_VERSION. The target Hiredis::hiredis is included as <hiredis/...>.
 
-# The first of these targets that exists; empty: none.
+# Returns the first of these targets that exists, or an empty string.
 function(_hiredis_target result)
   set(${result} "" PARENT_SCOPE)
   foreach(name IN LISTS ARGN)
@@ -20,11 +19,11 @@ function(_hiredis_target result)
   endforeach()
 endfunction()
 
-# A folder from which <hiredis/hiredis.h> is that target's own. In its source tree the headers have no such folder: then a
-# link in the build tree stands for it.
+# Finds the include directory in which <hiredis/hiredis.h> is the target's header. The source tree of hiredis has no
+# hiredis/ subdirectory, so in that case a symbolic link is created in the build tree.
 function(_hiredis_include_dir result target)
   get_target_property(folders ${target} INTERFACE_INCLUDE_DIRECTORIES)
-  # Also those inside generator expressions.
+  # This includes the directories inside generator expressions.
   string(REGEX REPLACE "<[A-Z_]+:" ";" folders "${folders}")
   string(REGEX MATCHALL "([A-Za-z]:)?/[^;<>]+" folders "${folders}")
   foreach(folder IN LISTS folders)
@@ -54,14 +53,14 @@ if(CMAKE_LIBRARY_ARCHITECTURE)
   list(PREPEND _hiredis_lib_suffixes lib/${CMAKE_LIBRARY_ARCHITECTURE})
 endif()
 
-# Another root than last time: look again.
+# Cached results are stale once HIREDIS_ROOT has changed.
 if(NOT "${HIREDIS_ROOT}" STREQUAL "${_HIREDIS_LAST_ROOT}")
   unset(HIREDIS_INCLUDE_DIR CACHE)
   unset(HIREDIS_LIBRARY CACHE)
   set(_HIREDIS_LAST_ROOT "${HIREDIS_ROOT}" CACHE INTERNAL "")
 endif()
 
-# Only its package file knows both the debug and the release library.
+# Only vcpkg's package file knows both the debug and the release library.
 if(VCPKG_TOOLCHAIN AND NOT HIREDIS_ROOT AND NOT TARGET hiredis)
   find_package(hiredis CONFIG QUIET)
 endif()
@@ -73,7 +72,7 @@ if(_hiredis_own)
 else()
   find_library(HIREDIS_LIBRARY hiredis ${_hiredis_where} PATH_SUFFIXES ${_hiredis_lib_suffixes} DOC "hiredis")
 endif()
-# A target may leave its headers to the usual places.
+# A target need not list its include directory if that is on the default search path.
 if(NOT HIREDIS_INCLUDE_DIR)
   find_path(HIREDIS_INCLUDE_DIR hiredis/hiredis.h ${_hiredis_where} PATH_SUFFIXES include
             DOC "Folder that holds hiredis/hiredis.h")
@@ -101,7 +100,7 @@ find_package_handle_standard_args(
   REASON_FAILURE_MESSAGE
     "Debian, Ubuntu: install the package libhiredis-dev. macOS: brew install hiredis. Windows: vcpkg install hiredis. Elsewhere: set HIREDIS_ROOT to the prefix that holds include/hiredis/hiredis.h.")
 
-# From a file, or from a target of the project.
+# The library is either a file or a target of the parent project.
 if(Hiredis_FOUND AND NOT TARGET Hiredis::hiredis)
   if(TARGET ${HIREDIS_LIBRARY})
     add_library(Hiredis::hiredis INTERFACE IMPORTED)

@@ -1,4 +1,4 @@
-# Install rules: library, headers, find_package(tranca), pkg-config. Relocatable.
+# Installs the library, its headers, and relocatable package files for CMake and pkg-config.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
@@ -15,7 +15,7 @@ endif()
 install(TARGETS ${tranca_installed_targets} EXPORT tranca_targets INCLUDES DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
 # The .ipp files are for programs that compile the client tier through tranca/src.hpp.
 install(DIRECTORY include/tranca TYPE INCLUDE FILES_MATCHING PATTERN "*.hpp" PATTERN "*.ipp")
-install(DIRECTORY docs/ TYPE DOC)
+install(DIRECTORY docs/ TYPE DOC FILES_MATCHING PATTERN "*.md" PATTERN site EXCLUDE)
 install(
   EXPORT tranca_targets
   NAMESPACE tranca::
@@ -79,7 +79,7 @@ foreach(file IN LISTS tranca_pkg_config_files)
   install(FILES "${PROJECT_BINARY_DIR}/package/${file}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
 endforeach()
 
-# A Debian package: `cmake/build package --target package`, or cpack in any build folder. It has the library, the headers and the command.
+# `cmake/build package --target package` builds a Debian package with the library, the headers and the CLI.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "The authors of tranca")
 set(CPACK_DEBIAN_PACKAGE_NAME libtranca-dev)

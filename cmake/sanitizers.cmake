@@ -1,4 +1,4 @@
-# TRANCA_SANITIZE: instruments the library and, through it, whatever links to it in this build. Never installed.
+# TRANCA_SANITIZE instruments the library and everything that links to it in this build. The flags are not exported.
 if(TRANCA_SANITIZE STREQUAL "")
   set(tranca_sanitizers "")
 elseif(TRANCA_SANITIZE STREQUAL "address")
@@ -17,7 +17,7 @@ function(tranca_sanitize target)
   if(tranca_sanitizers)
     set(flags -fsanitize=${tranca_sanitizers} -fno-sanitize-recover=all -fno-omit-frame-pointer)
     if(TRANCA_SANITIZE STREQUAL "address")
-      # It opens a pipe to look at a type for the first time, and fails where a test leaves no descriptor.
+      # The vptr check opens a pipe when it first sees a type, so it fails in tests that exhaust the file descriptors.
       list(APPEND flags -fno-sanitize=vptr)
       if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
         # clang 14 cannot instrument calls of coroutines (LLVM issue 49689).
@@ -29,7 +29,7 @@ function(tranca_sanitize target)
   endif()
 endfunction()
 
-# For sources with Asio's coroutines. Asio 1.22 does not know that clang has them.
+# Sets the flags for sources that use Asio's coroutines, which Asio 1.22 does not detect in clang.
 function(tranca_asio_sources)
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS ASIO_HAS_CO_AWAIT=1)

@@ -1,4 +1,4 @@
-# What differs between operating systems and compilers.
+# Platform-specific and compiler-specific settings.
 
 if(TRANCA_BUILD_TOOL AND NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
   message(STATUS "tranca: the CLI is not built, because it needs Linux")
@@ -40,7 +40,7 @@ function(tranca_system_flags target)
   if(WIN32)
     target_compile_definitions(${target} PRIVATE NOMINMAX WIN32_LEAN_AND_MEAN)
   endif()
-  # The library is compiled as one source, which has more sections than an ordinary object file of Windows.
+  # The unity build has more sections than a default Windows object file allows.
   if(MSVC)
     target_compile_options(${target} PRIVATE /bigobj)
   elseif(MINGW AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -1,4 +1,4 @@
-# Conveniences of our own build; a guest project never sees them.
+# Defaults for a top-level build. They do not apply when tranca is a subproject.
 
 get_property(tranca_multi_config GLOBAL PROPERTY GENERATOR_IS_MULTI_CONFIG)
 if(NOT tranca_multi_config AND NOT CMAKE_BUILD_TYPE)
@@ -9,12 +9,10 @@ if(NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(TRANCA_CCACHE ccache)
   mark_as_advanced(TRANCA_CCACHE)
   if(TRANCA_CCACHE)
-    # As its manual says for precompiled headers.
+    # ccache needs these settings to cache sources that use precompiled headers.
     set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env CCACHE_SLOPPINESS=pch_defines,time_macros "${TRANCA_CCACHE}")
   endif()
 endif()
-
-include(cmake/docs.cmake)
 
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_CXX_EXTENSIONS OFF)

@@ -40,7 +40,7 @@ function(tranca_warnings target)
             -Wduplicated-cond
             -Wextra-semi
             -Wsuggest-override>)
-  # What gcc 12 says of the standard library's own code once a sanitizer is in it (its bug 105562).
+  # With a sanitizer, GCC 12 reports false positives in the standard library (GCC bug 105562).
   if(TRANCA_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE -Wno-maybe-uninitialized)
   endif()

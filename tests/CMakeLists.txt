@@ -1,6 +1,6 @@
 # README.md describes the directories. Each test is labeled with the names of the directories that contain it.
 
-option(TRANCA_EXTENDED_TESTS "Also build the system, timing, verification and benchmark tests" OFF)
+option(TRANCA_EXTENDED_TESTS "Also build the system, documentation, timing, verification and benchmark tests" OFF)
 include(CMakeDependentOption)
 cmake_dependent_option(TRANCA_VIRTUAL_TIME "Run the default tests on a virtual clock" ON
                        "CMAKE_SIZEOF_VOID_P EQUAL 8;NOT CMAKE_CROSSCOMPILING" OFF)
@@ -39,11 +39,11 @@ function(tranca_test_flags target)
     ${target}
     PRIVATE -O0
             -g1
-            # GCC 12 sees overlaps in `"literal" + string` that cannot be (its bug 105651).
+            # GCC 12 reports false overlaps in `"literal" + string` (GCC bug 105651).
             $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>)
 endfunction()
 
-# For a target whose sources are tests or fixtures: they begin with support/internals.hpp.
+# Configures a target of tests or fixtures, whose sources implicitly include support/internals.hpp.
 function(tranca_test_code target)
   target_link_libraries(${target} PRIVATE tranca::tranca fmt::fmt tranca_test_support)
   tranca_warnings(${target})
@@ -123,5 +123,5 @@ endif()
 add_subdirectory(support)
 tranca_add_test_directories(unit basic contract features net)
 if(TRANCA_EXTENDED_TESTS)
-  tranca_add_test_directories(system timing verify)
+  tranca_add_test_directories(system docs timing verify)
 endif()

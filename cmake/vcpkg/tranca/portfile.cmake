@@ -1,4 +1,4 @@
-# A port for vcpkg, of this checkout:
+# A vcpkg overlay port that builds this checkout:
 #
 #   vcpkg install tranca --overlay-ports=cmake/vcpkg          then find_package(tranca)
 set(SOURCE_PATH "${CURRENT_PORT_DIR}/../../..")

@@ -1,10 +1,10 @@
-# How a user's project meets the library. ../../features tests find_package.
+# Tests the ways in which a project can consume the library. The find_package test is registered in ../../features.
 include(consumer.cmake)
 
 file(READ "${PROJECT_SOURCE_DIR}/cmake/vcpkg/tranca/vcpkg.json" port)
 string(JSON port_version GET "${port}" version)
 if(NOT port_version STREQUAL PROJECT_VERSION)
-  message(FATAL_ERROR "cmake/vcpkg/tranca/vcpkg.json is of version ${port_version}, the project of ${PROJECT_VERSION}")
+  message(FATAL_ERROR "cmake/vcpkg/tranca/vcpkg.json has version ${port_version}, but the project has ${PROJECT_VERSION}")
 endif()
 
 add_custom_target(installed_targets ALL)
@@ -23,9 +23,3 @@ foreach(mode headers add_subdirectory shared own_hiredis conan basic_only oldest
   tranca_add_consumer(${mode} "${PROJECT_SOURCE_DIR}")
 endforeach()
 tranca_add_check(package_mistakes "${CMAKE_CURRENT_SOURCE_DIR}/check_mistakes" "${CMAKE_CXX_COMPILER}")
-
-if(TARGET docs)
-  tranca_add_check(docs "${CMAKE_COMMAND}" --build "${PROJECT_BINARY_DIR}" --target docs)
-else()
-  tranca_add_skipped(docs Doxygen)
-endif()

@@ -1,4 +1,4 @@
-// tranca/asio.hpp with Boost.Asio. features/asio_test.cpp has the details, with standalone Asio.
+// A smoke test of tranca/asio.hpp with Boost.Asio. The full tests in features/asio_test.cpp use standalone Asio.
 #define TRANCA_BOOST_ASIO
 #include <gtest/gtest.h>
 
@@ -29,7 +29,7 @@ TEST_F(BoostAsio, RunsABodyWhileTheLockIsHeld) {
     EXPECT_TRUE(has_run.get());
 }
 
-TEST_F(BoostAsio, CancelledWaitFailsWithOperationAborted) {
+TEST_F(BoostAsio, CanceledWaitFailsWithOperationAborted) {
     const auto held = lock.acquire();
     asio::cancellation_signal signal;
     std::exception_ptr failure;

@@ -1,4 +1,4 @@
-// Natural mistakes, none of which compiles. check_mistakes looks for what the errors say.
+// Common mistakes that must not compile. check_mistakes verifies the error messages.
 #include <mutex>
 
 #include <tranca/tranca.hpp>

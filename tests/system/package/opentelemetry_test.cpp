@@ -1,4 +1,4 @@
-// What OpenTelemetry's own SDK gets of the events.
+// Tests the spans and metrics that the OpenTelemetry SDK receives for the library's events.
 #include <gmock/gmock.h>
 #include <opentelemetry/exporters/memory/in_memory_metric_data.h>
 #include <opentelemetry/exporters/memory/in_memory_metric_exporter_factory.h>
@@ -28,10 +28,10 @@ protected:
         std::shared_ptr<opentelemetry::trace::TracerProvider> tracers = sdk::trace::TracerProviderFactory::Create(
             sdk::trace::SimpleSpanProcessorFactory::Create(memory::InMemorySpanExporterFactory::Create(spans)));
         Provider::SetTracerProvider(tracers);
-        sdk::metrics::PeriodicExportingMetricReaderOptions rarely;
-        rarely.export_interval_millis = 3'600s;
+        sdk::metrics::PeriodicExportingMetricReaderOptions reader_options;
+        reader_options.export_interval_millis = 3'600s;
         meters->AddMetricReader(sdk::metrics::PeriodicExportingMetricReaderFactory::Create(
-            memory::InMemoryMetricExporterFactory::Create(metrics), rarely));
+            memory::InMemoryMetricExporterFactory::Create(metrics), reader_options));
         opentelemetry::metrics::Provider::SetMeterProvider(
             std::shared_ptr<opentelemetry::metrics::MeterProvider>{meters});
     }
@@ -48,7 +48,7 @@ protected:
     std::shared_ptr<sdk::metrics::MeterProvider> meters = std::make_shared<sdk::metrics::MeterProvider>();
 };
 
-TEST_F(OpenTelemetry, GetsASpanForEachAcquireAndEachHold) {
+TEST_F(OpenTelemetry, ReceivesASpanForEachAcquireAndEachHold) {
     using enum event::kind;
     const auto report = report_to_opentelemetry();
     const auto request = Provider::GetTracerProvider()->GetTracer("test")->StartSpan("request");
@@ -69,7 +69,7 @@ TEST_F(OpenTelemetry, GetsASpanForEachAcquireAndEachHold) {
                 ElementsAre("tranca.acquire", "tranca.hold", "tranca.hold !", "tranca.acquire", "tranca.acquire !"));
 }
 
-TEST_F(OpenTelemetry, GetsCountsTimesAndGauges) {
+TEST_F(OpenTelemetry, ReceivesCountersHistogramsAndGauges) {
     using enum event::kind;
     auto report = report_to_opentelemetry();
     report({.type = asked, .key = "k"});
@@ -83,7 +83,7 @@ TEST_F(OpenTelemetry, GetsCountsTimesAndGauges) {
     EXPECT_EQ(opentelemetry::nostd::get<std::int64_t>(point<gauge>("tranca.held").value_), 1);
     EXPECT_GE(opentelemetry::nostd::get<double>(point<gauge>("tranca.longest_hold").value_), 3600);
     report = nullptr;
-    EXPECT_TRUE(meters->ForceFlush());  // nobody asks instruments that are gone
+    EXPECT_TRUE(meters->ForceFlush());  // must not call back into the destroyed instruments
 }
 
 }  // namespace

@@ -1,16 +1,16 @@
-# A user's project that compiles the library as a part of itself.
+# A consumer that builds the library as a subproject.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
 enable_testing()
 include(FetchContent)
 FetchContent_Declare(tranca SOURCE_DIR "${TRANCA_SOURCE_DIR}")
-FetchContent_MakeAvailable(tranca)  # this is what calls add_subdirectory()
+FetchContent_MakeAvailable(tranca)  # calls add_subdirectory()
 
-# What we set for ourselves stays with us.
+# The subproject's settings must not leak into the parent project.
 foreach(variable CMAKE_CXX_COMPILER_LAUNCHER CMAKE_BUILD_TYPE CMAKE_CXX_EXTENSIONS CMAKE_CXX_STANDARD CMAKE_MODULE_PATH)
   if(NOT "${${variable}}" STREQUAL "" AND NOT variable STREQUAL "CMAKE_CXX_COMPILER_LAUNCHER")
-    message(FATAL_ERROR "the guest's ${variable} was set to \"${${variable}}\"")
+    message(FATAL_ERROR "the parent project's ${variable} was set to \"${${variable}}\"")
   endif()
 endforeach()
 

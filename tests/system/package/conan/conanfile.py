@@ -1,4 +1,4 @@
-# Builds and runs the consumer in ../find_package with the package that was just made.
+# Builds and runs the consumer in ../find_package against the newly created package.
 import os
 
 from conan import ConanFile

@@ -1,4 +1,4 @@
-# A user's project that finds the installed library, for a program and for a plug-in.
+# A consumer that finds the installed library and links it into both a program and a plugin.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 

@@ -7,7 +7,7 @@ int main() {
     try {
         static_cast<void>(tranca::endpoint::parse("bad"));
     } catch (const tranca::error& failure) {
-        std::printf("refused: %s\n", failure.what());
+        std::printf("rejected: %s\n", failure.what());
         return 0;
     }
     return 1;

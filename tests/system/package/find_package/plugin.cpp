@@ -1,4 +1,4 @@
-// A shared object that contains the library, where that is a static one.
+// A shared object, which contains its own copy of the library if that is linked statically.
 #include <tranca/tranca.hpp>
 
 extern "C" void try_to_acquire(const tranca::client& redis, tranca::guard& held) {

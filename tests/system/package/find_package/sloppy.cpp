@@ -1,4 +1,4 @@
-// A user's file that fails with our warning flags: they must not leak into the user's project.
+// This file fails to compile if the library's warning flags leak into the consumer.
 int sloppy(int count, double unused) {
     unsigned char small = count;
     int shadow = small;

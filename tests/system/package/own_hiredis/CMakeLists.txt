@@ -1,5 +1,5 @@
-# A user's project that brings its own hiredis 1.x, as FetchContent does: as a target, and with headers that stand in no folder
-# named hiredis. It also brings its own fmt, and makes an error of a warning that almost any code triggers.
+# A consumer that provides hiredis 1.x as FetchContent would: as a target whose headers are not in a hiredis/ directory.
+# It also provides its own fmt, and turns a warning that almost any code triggers into an error.
 cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 

@@ -1,2 +1,2 @@
-# Stands for the one of Debian, which defines no target. CMAKE_FIND_PACKAGE_PREFER_CONFIG must not lead to it.
-message(FATAL_ERROR "This is not the library's own module FindHiredis.cmake.")
+# Stands in for Debian's file, which defines no target. It must not be used even with CMAKE_FIND_PACKAGE_PREFER_CONFIG.
+message(FATAL_ERROR "HiredisConfig.cmake was used instead of the library's FindHiredis.cmake.")
