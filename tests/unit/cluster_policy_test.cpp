@@ -95,5 +95,12 @@ TEST_F(ClusterPolicy, FollowsASeedNameOfWhichOneAddressHangs) {
     EXPECT_EQ(run({{name, shard("xy", "89")}, {seed_at("y")}, {b, shard("ab", "12")}}), "x");
 }
 
+TEST_F(ClusterPolicy, PausedNodeBehindTheSeedNameIsNotADnsChange) {
+    const auto behind_name = [](const char* host) {
+        return discovery_source{.name = {"nodes", 1}, .resolved = endpoint::address{host, 1}, .is_seed = true};
+    };
+    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {behind_name("a")}, {b, shard("ab", "12")}}), "a");
+}
+
 }  // namespace
 }  // namespace tranca::testing

@@ -145,5 +145,11 @@ TEST_F(SentinelPolicy, TieWithAForeignSeedDoesNotReplaceAPausedMaster) {
     EXPECT_THAT(tie(), HasSubstr("current is unreachable"));
 }
 
+TEST_F(SentinelPolicy, ForeignSeedWithoutAnEpochDoesNotReplaceAPausedMaster) {
+    start_at_epoch_5();
+    unreachable = "current";
+    EXPECT_THAT(run({{a, reports("foreign", {}, "x")}, {b}, {c}}), HasSubstr("may be out of date"));
+}
+
 }  // namespace
 }  // namespace tranca::testing

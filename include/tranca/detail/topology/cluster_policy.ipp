@@ -47,13 +47,17 @@ cluster_policy::trust cluster_policy::trust_in(const query<cluster_answer>& sent
 // operator has changed DNS, and new clients use that Cluster too. Returns one of those answers, or null.
 const query<cluster_answer>* cluster_policy::repointed_seed(const query_list& queries) const {
     std::size_t seeds = 0;
+    bool has_paused_node = false;
     std::vector<const query<cluster_answer>*> repointed;
     for (const auto& sent : queries) {
         if (!sent.source.is_seed) continue;
         ++seeds;
         if (trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
+        if (sent.hangs() && !map_.id_of(sent.source.address()).empty()) has_paused_node = true;
         if (sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster) repointed.push_back(&sent);
     }
+    // In a tie, a seed address that belongs to a known node suggests that only the other addresses were reused.
+    if (has_paused_node && 2 * repointed.size() == seeds) return nullptr;
     return !repointed.empty() && 2 * repointed.size() >= seeds ? repointed.front() : nullptr;
 }
 

@@ -70,6 +70,7 @@ private:
 
     const endpoint where_;
     std::optional<address> master_;
+    bool reports_epochs_ = false;  // False if the ACL of the current group denies SENTINEL MASTER.
     std::uint64_t epoch_ = 0;  // A lower epoch only calls for more care, because a recreated deployment starts at 0.
     std::vector<discovery_source> learned_;
     unsigned doubtful_rounds_ = 0;

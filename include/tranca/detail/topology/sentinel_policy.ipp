@@ -165,7 +165,8 @@ sentinel_policy::decision sentinel_policy::conclude(const query_list& queries, c
         if (master_ && named.master != master_ && !has_majority(named, queries)) {
             const bool is_master_working = !rejected.contains(*master_) && !check_role(*master_);
             doubtful_rounds_ = is_master_working ? 0 : doubtful_rounds_ + 1;
-            const auto rounds_needed = named.votes.front()->answer->epoch ? rounds_to_trust_minority : 1;
+            const auto rounds_needed =
+                reports_epochs_ || named.votes.front()->answer->epoch ? rounds_to_trust_minority : 1;
             if (doubtful_rounds_ < rounds_needed) throw failure(queries, rejected);
         }
         const auto problem = check_role(named.master);
@@ -201,6 +202,7 @@ sentinel_policy::decision sentinel_policy::accept(const candidate& winner) {
     doubtful_rounds_ = 0;
     master_ = winner.master;
     epoch_ = winner.epoch;
+    reports_epochs_ = winner.votes.front()->answer->epoch.has_value();
     learned_ = std::move(learned);
     return result;
 }
