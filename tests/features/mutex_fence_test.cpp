@@ -29,8 +29,10 @@ TEST_F(Fence, IncreasesAfterTheServerLosesAllData) {
 }
 
 TEST_F(Fence, IncreasesAfterTheClockIsSetBack) {
+    const auto before_setback = fence_of(fence_id(600s));
     set_ahead(600s);
     auto last = next(lock_with());
+    EXPECT_GT(last, before_setback);
     set_ahead(601s);
     for (int i = 0; i < 200; ++i) {  // This is more fencing tokens than fit into one millisecond.
         const auto number = next(lock_with());

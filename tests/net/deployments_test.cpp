@@ -26,14 +26,14 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
 TEST(Sentinel, HandsALockOverOnTheMaster) {
     sentinel_set set;
     set.set_down_after(1min);  // Prevents a spurious failover on a busy machine.
-    add_documented_user(set.master(), {"+role", "+@connection", "+wait"});
+    add_documented_user(set.master(), {"+role", "+wait"});
     expect_hand_over(set.master(), set.url("app:password@"), {.replicas = {.count = 1, .within = 5s}});
 }
 
 TEST(Cluster, HandsALockOverOnTheNodeOfItsHashSlot) {
     cluster_set set{60s};
     for (std::size_t node = 0; node < cluster_set::size; ++node)
-        add_documented_user(set.server(node), {"+@connection", "+asking", "+cluster|slots", "+cluster|myid"});
+        add_documented_user(set.server(node), {"+asking", "+cluster|slots", "+cluster|myid"});
     expect_hand_over(set.owner_of(hash_slot(lock_key)), set.url("app:password@"));
 }
 

@@ -45,7 +45,7 @@ TEST_F(DocumentedAcl, UpgradesAndDowngrades) {
 }
 
 TEST_F(DocumentedAcl, SelectsDatabaseWithAdditionalRules) {
-    const auto user = documented_user(server, {"+@connection", "+select"});
+    const auto user = documented_user(server, {"+client|setname", "+select"});
     const client redis{user.url() + "/5?client_name=billing"};
     EXPECT_TRUE(mutex(redis, "a").acquire());
 }

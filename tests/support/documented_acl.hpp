@@ -1,6 +1,6 @@
 // Creates ACL users from the rules in docs/acl.md, so that the tests verify what the documentation recommends.
 //
-//     const acl_user user = documented_user(server, {"+@connection"});
+//     const acl_user user = documented_user(server, {"+select"});
 #pragma once
 
 #include "support/faults.hpp"
