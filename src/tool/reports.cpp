@@ -150,20 +150,27 @@ int break_lock(client& redis, const report_options& options) {
         print_message(escape(lock.name) + (lock.held() ? " has no holder with this label" : " is not held"));
         return found_problems;
     }
-    if (count > 1) {
+    if (count > 1 && options.label.empty()) {
         print_message(escape(lock.name) + " has several holders; select one with --label:");
         for (const auto& holder : lock.holders)
             std::cerr << "    " << describe_holder(lock, holder) << '\n';
         return usage;
     }
-    const auto& holder = *std::ranges::find_if(lock.holders, matches);
-    if (options.skips_confirmation) return release_holder(redis, lock, holder);
-    if (::isatty(STDIN_FILENO) != 1) {
+    if (!options.skips_confirmation && ::isatty(STDIN_FILENO) != 1) {
         print_message("no terminal to confirm the release of " + escape(lock.name) + "; use --yes");
         return usage;
     }
-    if (!confirm_break(lock, holder)) return found_problems;
-    return release_holder(redis, lock, with_current_lease(redis, lock, holder));
+    // The threads of one process share its label, so several holders may match.
+    bool has_released = false;
+    for (auto holder : lock.holders) {
+        if (!matches(holder)) continue;
+        if (!options.skips_confirmation) {
+            if (!confirm_break(lock, holder)) continue;
+            holder = with_current_lease(redis, lock, holder);
+        }
+        if (release_holder(redis, lock, holder) == success) has_released = true;
+    }
+    return has_released ? success : found_problems;
 }
 
 int watch_locks(client& redis, const report_options& options) {

@@ -226,5 +226,21 @@ TEST_F(Tool, HidesThePasswordOfAUrlFromPs) {
     }
 }
 
+TEST_F(Tool, BreakReleasesEveryHolderWithTheGivenLabel) {
+    const client redis{server.url()};
+    const semaphore stuck{redis, "a", 3, {.label = "stuck"}};
+    auto first = stuck.acquire(), second = stuck.acquire();
+    auto other = semaphore{redis, "a", 3, {.label = "healthy"}}.acquire();
+    EXPECT_EQ(run({"break", "--yes", "a"}), ended_with(64));
+    EXPECT_EQ(run({"break", "--yes", "--label", "stuck", "a"}), ended_with(0));
+    EXPECT_FALSE(first.extend());
+    EXPECT_FALSE(second.extend());
+    EXPECT_TRUE(other.extend());
+}
+
+TEST_F(Tool, RejectsAnEmptyPrefixInsteadOfUsingTheDefault) {
+    EXPECT_EQ(run({"--prefix", "", "run", "a", "--", "true"}), ended_with(64));
+}
+
 }  // namespace
 }  // namespace tranca::testing
