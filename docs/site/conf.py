@@ -2,20 +2,26 @@
 
 import re
 from pathlib import Path
+from xml.etree import ElementTree
 
 DOCS = Path(__file__).resolve().parents[1]
 ROOT = DOCS.parent
+DOXYGEN_XML = ROOT / "build/doxygen/xml"
 
 project = "tranca"
 release = re.search(r"^ +VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M)[1]
 extensions = ["breathe", "myst_parser", "sphinxcontrib.mermaid"]
-html_theme = "furo"
+html_theme = "sphinx_rtd_theme"
+html_static_path = ["tables.css"]
+html_css_files = ["tables.css"]
 html_title = f"tranca {release}"
 html_show_copyright = False
-highlight_language = "text"
+highlight_language = "cpp"
+suppress_warnings = ["misc.highlighting_failure"]  # A @verbatim block is not C++.
+mermaid_version = "10.9.3"  # The browser loads Mermaid from a CDN. Offline, it shows the source of each diagram.
 myst_heading_anchors = 3
 
-breathe_projects = {project: str(ROOT / "build/doxygen/xml")}
+breathe_projects = {project: str(DOXYGEN_XML)}
 breathe_default_project = project
 
 
@@ -44,5 +50,19 @@ def adapt_markdown(_app, page, source):
     source[0] = text + navigation(text) if page == "index" else text
 
 
+def add_name_index(_app, _page, source):
+    """Begins the reference of a namespace with links to its classes, enumerations and functions."""
+
+    def with_index(match):
+        namespace = ElementTree.parse(DOXYGEN_XML / f"namespace{match[1].replace('::', '_1_1')}.xml")
+        entries = namespace.findall(".//innerclass") + namespace.findall(".//memberdef/name")
+        names = sorted({entry.text.split("::")[-1] for entry in entries})
+        links = "".join(f"   * :cpp:any:`~{match[1]}::{name}`\n" for name in names if name.isidentifier())
+        return f".. hlist::\n   :columns: 3\n\n{links}\n{match[0]}"
+
+    source[0] = re.sub(r"^\.\. doxygennamespace:: (.*)", with_index, source[0], flags=re.M)
+
+
 def setup(app):
+    app.connect("source-read", add_name_index)
     app.connect("source-read", adapt_markdown)
