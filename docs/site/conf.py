@@ -51,16 +51,16 @@ def adapt_markdown(_app, page, source):
 
 
 def add_name_index(_app, _page, source):
-    """Begins the reference of a namespace with links to its classes, enumerations and functions."""
+    """Replaces the comment ".. index of NAMESPACE" with links to its classes, enumerations and functions."""
 
-    def with_index(match):
+    def index_of(match):
         namespace = ElementTree.parse(DOXYGEN_XML / f"namespace{match[1].replace('::', '_1_1')}.xml")
         entries = namespace.findall(".//innerclass") + namespace.findall(".//memberdef/name")
         names = sorted({entry.text.split("::")[-1] for entry in entries})
         links = "".join(f"   * :cpp:any:`~{match[1]}::{name}`\n" for name in names if name.isidentifier())
-        return f".. hlist::\n   :columns: 3\n\n{links}\n{match[0]}"
+        return f".. hlist::\n   :columns: 3\n\n{links}"
 
-    source[0] = re.sub(r"^\.\. doxygennamespace:: (.*)", with_index, source[0], flags=re.M)
+    source[0] = re.sub(r"^\.\. index of (.*)", index_of, source[0], flags=re.M)
 
 
 def setup(app):
