@@ -42,6 +42,9 @@ std::string default_url() {
     return "redis://localhost:6379";
 }
 
+// A CLI11 validator. An empty value often comes from an unset shell variable, and must not select the default.
+std::string reject_empty(const std::string& value) { return value.empty() ? "the value cannot be empty" : ""; }
+
 // Duplicates the library's default label, which is not exposed, because detecting nested runs requires it.
 std::string default_label() {
     std::array<char, HOST_NAME_MAX + 1> host{};
@@ -60,7 +63,7 @@ struct program {
                        "Read the password from the first line of this file, for each new connection");
         app.add_option("--prefix", prefix, "Key prefix (default: 'lock:', or 'semaphore:' for semaphores)")
             ->envname("TRANCA_PREFIX")
-            ->check([](const std::string& value) { return value.empty() ? "the prefix cannot be empty" : ""; })
+            ->check(reject_empty)
             ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
         app.fallthrough();
         add_run();
@@ -140,7 +143,8 @@ struct program {
         add_report("list", "List held locks and their holders", list_locks, false);
         add_report("show", "Show the holders of one lock", show_lock, true);
         auto* const break_command = add_report("break", "Force-release a lock", break_lock, true, false);
-        break_command->add_option("--label", report.label, "Release only the holders with this label");
+        break_command->add_option("--label", report.label, "Release only the holders with this label")
+            ->check(reject_empty);
         break_command->add_flag("-y,--yes", report.skips_confirmation, "Skip the confirmation prompt");
         add_report("watch", "Print changes of lock holders", watch_locks, false, false);
         add_report("audit", "Check server capabilities, ACL permissions, eviction and locks without a TTL", audit,

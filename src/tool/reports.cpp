@@ -80,9 +80,15 @@ void print(const lock_state& lock) {
         std::cout << "    " << describe_holder(lock, holder) << '\n';
 }
 
-bool confirm_break(const lock_state& lock, const lock_holder& holder) {
-    std::cerr << escape(lock.name) << " is held by " << describe_holder(lock, holder)
-              << ".\nThe holder may still be working. Force-release the lock? [y/N] ";
+void print_holders(const lock_state& lock, const std::vector<lock_holder>& holders) {
+    for (const auto& holder : holders)
+        std::cerr << "    " << describe_holder(lock, holder) << '\n';
+}
+
+bool confirm_break(const lock_state& lock, const std::vector<lock_holder>& holders) {
+    std::cerr << escape(lock.name) << " is held by:\n";
+    print_holders(lock, holders);
+    std::cerr << "A holder may still be working. Force-release the lock? [y/N] ";
     std::string answer;
     std::getline(std::cin, answer);
     return answer == "y" || answer == "Y" || answer == "yes";
@@ -101,7 +107,7 @@ int release_holder(const client& redis, const lock_state& lock, const lock_holde
               << describe_holder(lock, holder) << '\n';
     if (!was_held) return found_problems;
     if (holder.since && holder.remaining)
-        std::cout << "The holder will detect the loss at its next renewal, and may keep running for up to "
+        std::cout << "The holder keeps running until it checks its lock, which shows the loss within "
                   << format_seconds(*holder.remaining) << ".\n";
     else std::cout << "The holder may never detect the loss, and may keep running.\n";
     return success;
@@ -142,34 +148,31 @@ int show_lock(client& redis, const report_options& options) {
 
 int break_lock(client& redis, const report_options& options) {
     const auto lock = named_lock(redis, options);
-    const auto matches = [label = unescape(options.label)](const lock_holder& holder) {
-        return label.empty() || holder.label == label;
-    };
-    const auto count = std::ranges::count_if(lock.holders, matches);
-    if (count == 0) {
+    auto selected = lock.holders;  // The threads of one process share its label, so several holders may remain.
+    std::erase_if(selected, [label = unescape(options.label)](const lock_holder& holder) {
+        return !label.empty() && holder.label != label;
+    });
+    if (selected.empty()) {
         print_message(escape(lock.name) + (lock.held() ? " has no holder with this label" : " is not held"));
+        print_holders(lock, lock.holders);
         return found_problems;
     }
-    if (count > 1 && options.label.empty()) {
+    if (selected.size() > 1 && options.label.empty()) {
         print_message(escape(lock.name) + " has several holders; select one with --label:");
-        for (const auto& holder : lock.holders)
-            std::cerr << "    " << describe_holder(lock, holder) << '\n';
+        print_holders(lock, selected);
         return usage;
     }
     if (!options.skips_confirmation && ::isatty(STDIN_FILENO) != 1) {
         print_message("no terminal to confirm the release of " + escape(lock.name) + "; use --yes");
         return usage;
     }
-    // The threads of one process share its label, so several holders may match.
-    bool has_released = false;
-    for (auto holder : lock.holders) {
-        if (!matches(holder)) continue;
-        if (!options.skips_confirmation) {
-            if (!confirm_break(lock, holder)) continue;
-            holder = with_current_lease(redis, lock, holder);
-        }
-        if (release_holder(redis, lock, holder) == success) has_released = true;
+    if (!options.skips_confirmation && !confirm_break(lock, selected)) {
+        print_message("nothing was released");
+        return found_problems;
     }
+    bool has_released = false;
+    for (const auto& holder : selected)
+        if (release_holder(redis, lock, with_current_lease(redis, lock, holder)) == success) has_released = true;
     return has_released ? success : found_problems;
 }
 

@@ -123,7 +123,7 @@ TEST_F(Tool, BreakReportsHowLongHolderMayKeepRunning) {
     const client redis{server.url()};
     const auto held = mutex{redis, "a"}.acquire();
     EXPECT_EQ(run({"break", "--yes", "a"}), ended_with(0));
-    EXPECT_THAT(output(), ::testing::ContainsRegex("may keep running for up to [0-9.]+ s"));
+    EXPECT_THAT(output(), ::testing::ContainsRegex("shows the loss within [0-9.]+ s"));
 }
 
 TEST_F(Tool, PatternMatchesNames) {
@@ -238,8 +238,9 @@ TEST_F(Tool, BreakReleasesEveryHolderWithTheGivenLabel) {
     EXPECT_TRUE(other.extend());
 }
 
-TEST_F(Tool, RejectsAnEmptyPrefixInsteadOfUsingTheDefault) {
+TEST_F(Tool, RejectsEmptyPrefixOrLabelInsteadOfUsingTheDefault) {
     EXPECT_EQ(run({"--prefix", "", "run", "a", "--", "true"}), ended_with(64));
+    EXPECT_EQ(run({"break", "--yes", "--label", "", "a"}), ended_with(64));
 }
 
 }  // namespace
