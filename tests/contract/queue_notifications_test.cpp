@@ -156,6 +156,10 @@ TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotification) {
     const auto old_channel = read_first_ticket().channel;
     for (const auto& command : proxy.commands())
         if (command.arguments.front() == "SUBSCRIBE") proxy.black_hole(direction::to_client, command.connection);
+    // The release must find the waiter asleep, as it is just after refreshing its ticket. A quorum_mutex that is in the
+    // middle of a periodic attempt gets the lock without needing the notification.
+    const auto old_stamp = read_first_ticket().stamp;
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return read_first_ticket().stamp != old_stamp; }));
     held.release();
     ASSERT_TRUE(next.is_granted_within(generous_timeout));
     next.held.release();
