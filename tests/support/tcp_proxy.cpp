@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "support/resp.hpp"
@@ -296,15 +297,16 @@ void tcp_proxy::receive(link& connection, direction flow) {
     stream& lane = connection.lane(flow);
     if (!connection.client || !may_read(lane, flow)) return;
     const bool slow = faults_.throttle && flow == direction::to_server;
-    std::string buffer(slow ? faults_.throttle->size : std::size_t{65'536}, '\0');
-    const ssize_t got = ::recv(connection.source(flow).get(), buffer.data(), buffer.size(), 0);
+    std::array<char, 65'536> buffer;  // Not initialized, because under TSan that would dominate the cost of a read.
+    const auto size = slow ? std::min(faults_.throttle->size, buffer.size()) : buffer.size();
+    const ssize_t got = ::recv(connection.source(flow).get(), buffer.data(), size, 0);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
     if (slow) lane.next_read = steady::now() + faults_.throttle->pause;
     if (got <= 0) {
         lane.ended = true;
         lane.broken = got < 0;
     } else if (!lane.shut) {
-        lane.unframed.append(buffer, 0, static_cast<std::size_t>(got));
+        lane.unframed.append(buffer.data(), static_cast<std::size_t>(got));
     }
     split_messages(connection, flow);
 }

@@ -63,6 +63,28 @@ TEST_F(SentinelPartition, IsolatedMasterPreservesMutualExclusion) {
     EXPECT_EQ(all.overlaps(), 0u) << "exclusion is broken";
 }
 
+// The handshake of every new connection times out, as on an overloaded master that the sentinels still consider up.
+TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
+    contenders all{[&](const client& own) {
+                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
+                   },
+                   {url_of(false), url_of(true)}};
+    EXPECT_TRUE(all.all_progress());
+    const stopwatch outage;
+    proxy().forget_commands();
+    proxy().delay_replies(700ms, named("ROLE"));
+    proxy().cut();
+    const auto handshakes_per_client = [&] { return proxy().commands(named("ROLE")) / contenders::size; };
+    EXPECT_TRUE(eventually(60s, [&] { return handshakes_per_client() >= 8; }));
+    // A client may be connecting for commands, Pub/Sub and discovery at once, and each attempt takes 500 ms.
+    const auto handshakes = handshakes_per_client();
+    EXPECT_LE(handshakes, 3 * (outage.elapsed() / 500ms + 1));
+    proxy().pass();
+    EXPECT_TRUE(all.all_progress());
+    all.finish();
+    EXPECT_EQ(all.overlaps(), 0u);
+}
+
 // The replicas and sentinels lose contact with the master, but the clients do not. Half of them never query the
 // sentinels again, so each side has its own holder. A client that requires replication gets no lock on the old master.
 TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
