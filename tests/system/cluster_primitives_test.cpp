@@ -104,10 +104,7 @@ TEST_F(ClusterPrimitives, WorkInTheChildOfABusyParent) {
                     what();
             });
         };
-        busy_with([&] {
-            auto& servers = state_of(redis)->transport().servers();
-            servers.on_server_failure(servers.known(0), clock::now());
-        });
+        busy_with([&] { state_of(redis)->transport().servers().refresh_by(clock::now()); });
         busy_with([&] { static_cast<void>(state_of(redis)->transport().servers().masters()); });
         busy_with([&] { static_cast<void>(mutex(redis, names[0] + "parent").try_acquire()); });
         for (int i = 0; i < 10; ++i) {

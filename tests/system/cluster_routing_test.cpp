@@ -50,6 +50,7 @@ TEST_F(ClusterRouting, StartsFromDistantSeeds) {
 }
 
 TEST_F(ClusterRouting, RefreshesTheWholeSlotMapAfterOneRedirect) {
+    redis = client{url + "&check_every=0ms"};  // A periodic refresh could find the moves before any redirect does.
     std::vector<std::string> names;
     for (int salt = 0; salt < 20; ++salt)
         names.push_back(name_at(0, salt));
