@@ -8,6 +8,8 @@ namespace {
 
 class SentinelPartition : public ::testing::Test {
 protected:
+    static constexpr milliseconds timeout{500};
+
     SentinelPartition() {
         set.wait_until_healthy();
         set.master().must({"FLUSHALL"});
@@ -17,8 +19,8 @@ protected:
 
     /// Returns a URL for a client that either polls the sentinels or queries them only after a failure.
     [[nodiscard]] std::string url_of(bool polls_sentinels) const {
-        return set.url() +
-               "?command_timeout=500ms&connect_timeout=500ms&check_every=" + (polls_sentinels ? "50ms" : "0ms");
+        return fmt::format("{0}?command_timeout={1}ms&connect_timeout={1}ms&check_every={2}ms", set.url(),
+                           timeout.count(), polls_sentinels ? 50 : 0);
     }
     [[nodiscard]] tcp_proxy& proxy() { return set.proxy_at(old); }
     void heal() {
@@ -72,13 +74,14 @@ TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
     EXPECT_TRUE(all.all_progress());
     const stopwatch outage;
     proxy().forget_commands();
-    proxy().delay_replies(700ms, named("ROLE"));
+    proxy().delay_replies(4 * timeout, named("ROLE"));
     proxy().cut();
-    const auto handshakes_per_client = [&] { return proxy().commands(named("ROLE")) / contenders::size; };
-    EXPECT_TRUE(eventually(60s, [&] { return handshakes_per_client() >= 8; }));
-    // A client may be connecting for commands, Pub/Sub and discovery at once, and each attempt takes 500 ms.
-    const auto handshakes = handshakes_per_client();
-    EXPECT_LE(handshakes, 3 * (outage.elapsed() / 500ms + 1));
+    const auto count_handshakes = [&] { return proxy().commands(named("ROLE")); };
+    EXPECT_TRUE(eventually(60s, [&] { return count_handshakes() >= 8 * contenders::size; }));
+    // A client may be connecting for commands, Pub/Sub and discovery at once, but has only one attempt for each.
+    const auto handshakes = count_handshakes();
+    const auto attempts_in_a_row = static_cast<std::size_t>(outage.elapsed() / timeout) + 1;
+    EXPECT_LE(handshakes, contenders::size * 3 * attempts_in_a_row);
     proxy().pass();
     EXPECT_TRUE(all.all_progress());
     all.finish();
