@@ -43,21 +43,43 @@ cluster_policy::trust cluster_policy::trust_in(const query<cluster_answer>& sent
     return is_down ? trust::cluster_is_down : trust::full;
 }
 
-// If at least half of the addresses behind the seed names lead to another Cluster and none to the known one, then an
-// operator has changed DNS, and new clients use that Cluster too. Returns one of those answers, or null.
+// The map alone is not enough: it omits failed nodes, and may list the others by host name or by untranslated address.
+bool cluster_policy::is_known_seed(const discovery_source& seed) const {
+    if (!map_.id_of(seed.address()).empty() || !map_.id_of(seed.name).empty()) return true;
+    const auto entry = known_seeds_.find(seed.name);
+    return entry != known_seeds_.end() && entry->second.contains(seed.address());
+}
+
+// If one seed leads to the chosen Cluster, the others are assumed to do so too, because they are rarely asked.
+// A round resolves only the names that it needs, so the remaining names keep their earlier addresses.
+void cluster_policy::remember_seeds(const query_list& queries, const query<cluster_answer>& chosen) {
+    std::map<address, std::set<address>> updated;
+    for (const auto& sent : queries) {
+        if (!sent.source.is_seed || sent.source.needs_resolving) continue;
+        auto& addresses = updated[sent.source.name];
+        const bool is_member = sent.answer ? chosen.answer->map.may_be_same_cluster(sent.answer->map)
+                                           : chosen.source.is_seed || is_known_seed(sent.source);
+        if (is_member) addresses.insert(sent.source.address());
+    }
+    updated.merge(known_seeds_);
+    known_seeds_ = std::move(updated);
+}
+
+// If most seed addresses come from DNS and lead to another Cluster, and none leads to the known one, then an operator
+// has changed DNS, and new clients use that Cluster too. Returns one of those answers, or null.
 const query<cluster_answer>* cluster_policy::repointed_seed(const query_list& queries) const {
     std::size_t seeds = 0;
-    bool has_paused_node = false;
+    bool has_unavailable_node = false;
     std::vector<const query<cluster_answer>*> repointed;
     for (const auto& sent : queries) {
         if (!sent.source.is_seed) continue;
         ++seeds;
         if (trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
-        if (sent.hangs() && !map_.id_of(sent.source.address()).empty()) has_paused_node = true;
+        if (!sent.answer && is_known_seed(sent.source)) has_unavailable_node = true;
         if (sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster) repointed.push_back(&sent);
     }
-    // In a tie, a seed address that belongs to a known node suggests that only the other addresses were reused.
-    if (has_paused_node && 2 * repointed.size() == seeds) return nullptr;
+    // Exactly half is enough, unless a known node among the rest suggests that those addresses were merely reused.
+    if (has_unavailable_node && 2 * repointed.size() == seeds) return nullptr;
     return !repointed.empty() && 2 * repointed.size() >= seeds ? repointed.front() : nullptr;
 }
 
@@ -101,6 +123,7 @@ const slot_map& cluster_policy::conclude(const query_list& queries) {
     doubtful_rounds_ = is_doubtful ? doubtful_rounds_ + 1 : 0;
     if (trust_in(best) != trust::none && (!is_doubtful || doubtful_rounds_ >= rounds_to_give_up)) {
         map_source_ = best.source.address();
+        remember_seeds(queries, best);
         return map_ = slot_map{best.answer->map};
     }
     std::vector<query_state> outcomes;
