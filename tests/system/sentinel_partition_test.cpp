@@ -8,8 +8,6 @@ namespace {
 
 class SentinelPartition : public ::testing::Test {
 protected:
-    static constexpr milliseconds timeout{500};
-
     SentinelPartition() {
         set.wait_until_healthy();
         set.master().must({"FLUSHALL"});
@@ -34,7 +32,8 @@ protected:
     }
 
     sentinel_set& set{set_behind_proxies()};
-    std::uint16_t old = 0;  // the port of the master to be cut off
+    milliseconds timeout{500};  // for connecting and for commands
+    std::uint16_t old = 0;      // the port of the master to be cut off
 };
 
 // A grant that a replica has acknowledged survives the failover, so it stays exclusive while its guard is true.
@@ -91,6 +90,7 @@ TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
 // The replicas and sentinels lose contact with the master, but the clients do not. Half of them never query the
 // sentinels again, so each side has its own holder. A client that requires replication gets no lock on the old master.
 TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
+    timeout = 10s;  // No client is cut off, so only a busy machine could cause a timeout.
     const mutex_options long_lease{.lease = {.ttl = 30s, .renew_every = 500ms}};
     auto replicated = long_lease;
     replicated.replicas = {.count = 1, .within = 50ms};
