@@ -154,5 +154,28 @@ TEST_F(Renewal, FailureInABatchIsConfirmedIndividually) {
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
 }
 
+TEST_F(Renewal, ManyLossesAtOnceStartFewThreads) {
+    constexpr int count = 500;
+    std::atomic<int> reported{0};
+    const client own{server.url(), {.on_event = [&](const event& happening) {
+                         if (!is_failure(happening.type)) return;
+                         std::this_thread::sleep_for(1ms);  // a slow event handler
+                         ++reported;
+                     }}};
+    std::vector<guard> all;
+    for (int i = 0; i < count; ++i)
+        all.push_back(mutex{own, "thing" + std::to_string(i), lasting(2s)}.acquire());
+    const auto before = thread_count();
+    std::size_t peak = before;
+    raw.flush();
+    EXPECT_TRUE(eventually(20s, [&] {
+        peak = std::max(peak, thread_count());
+        return reported == count;
+    }));
+    EXPECT_LE(peak, before + 3);
+    for (auto& each : all)
+        each.abandon();
+}
+
 }  // namespace
 }  // namespace tranca::testing
