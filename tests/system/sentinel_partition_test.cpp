@@ -73,7 +73,7 @@ TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
     EXPECT_TRUE(all.all_progress());
     const stopwatch outage;
     proxy().forget_commands();
-    proxy().delay_replies(4 * timeout, named("ROLE"));
+    proxy().delay_replies(milliseconds{1h}, named("ROLE"));
     proxy().cut();
     const auto count_handshakes = [&] { return proxy().commands(named("ROLE")); };
     EXPECT_TRUE(eventually(60s, [&] { return count_handshakes() >= 8 * contenders::size; }));
