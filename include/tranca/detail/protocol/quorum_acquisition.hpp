@@ -13,7 +13,7 @@
 // for long, because the holder may need a master that has restarted. If several such waiters split the votes,
 // all but the owner of the first master give up much sooner, which breaks the tie.
 //
-// Source of the majority rule: https://redis.io/docs/latest/develop/use/patterns/distributed-locks/
+// Source of the majority rule: https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/
 
 #include <tranca/detail/protocol/acquisition.hpp>
 
