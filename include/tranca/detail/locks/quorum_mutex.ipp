@@ -66,8 +66,8 @@ std::shared_ptr<const lock> make_quorum(const quorum_mutex::clients& masters, st
         identities.push_back(std::move(identity));
         context.clients.push_back(state_of(master));
     }
-    context.time_limit = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
-    require_positive(context.time_limit, "time_limit");
+    context.quorum_timeout = options.time_limit.value_or(std::clamp(options.lease.ttl / 20, 1ms, 50ms));
+    require_positive(context.quorum_timeout, "time_limit");
     // The mutex scripts issue no fencing tokens here, because the client proposes one token to all masters.
     context.commands.push_back(std::make_shared<mutex_protocol>(main_key_for(options.prefix, name), context.times.ttl(),
                                                                 checked_label(options.label), 0ms, true));

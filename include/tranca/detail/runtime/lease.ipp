@@ -228,7 +228,7 @@ void lease::restore_key(std::size_t index) {
 
 // Sends `make_request(index)` for each key, and repeats it after temporary failures while the lease lasts.
 lock_result lease::send_while_valid(const lease_backend::request_maker& make_request) {
-    const wait_limit limit{context_->reply_time_limit(), valid_until()};
+    const wait_limit limit{context_->reply_timeout(), valid_until()};
     return result_or_failure([&] {
         blocking_context this_thread;
         const call_options options{

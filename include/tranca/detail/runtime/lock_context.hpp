@@ -22,7 +22,7 @@ struct lock_context {
     std::size_t prefix_size = 0;                         ///< The length of the key prefix before the name.
     std::shared_ptr<per_process<local_queue>> queues{};  ///< Null if the lock has no local queue.
     std::shared_ptr<const lease_backend> backend{};      ///< Null except for testing::fake_lock.
-    milliseconds time_limit{};            ///< The reply timeout for the masters of a quorum, otherwise zero.
+    milliseconds quorum_timeout{};        ///< The reply timeout for the masters of a quorum, otherwise zero.
     bool uses_fast_path_fencing = false;  ///< Fencing tokens may be issued outside a script. See server_check.hpp.
     bool is_recursive = false;            ///< The guards of one thread share a lease.
     bool is_writer = false;               ///< Set for the exclusive side of a shared_mutex.
@@ -44,8 +44,8 @@ struct lock_context {
 
     [[nodiscard]] local_queue& queue() const { return queues->get(); }
     [[nodiscard]] milliseconds command_timeout() const noexcept { return client().where().command_timeout; }
-    [[nodiscard]] milliseconds reply_time_limit() const noexcept {
-        return time_limit > milliseconds::zero() ? time_limit : command_timeout();
+    [[nodiscard]] milliseconds reply_timeout() const noexcept {
+        return quorum_timeout > milliseconds::zero() ? quorum_timeout : command_timeout();
     }
 
     /// Returns whether any of the lock's servers has ever replied.

@@ -30,7 +30,7 @@ quorum_driver::quorum_driver(wait_context& requester, const lock_context& lock, 
       lock_(lock),
       fences_(fences),
       deadline_(deadline),
-      machine_({lock.key_count(), lock.times.ttl(), lock.time_limit, lock.command_timeout(), deadline,
+      machine_({lock.key_count(), lock.times.ttl(), lock.quorum_timeout, lock.command_timeout(), deadline,
                 first_owner_.jitter()},
                clock::now()) {
     for (std::size_t index = 0; index < lock.key_count(); ++index)
@@ -48,7 +48,7 @@ task<std::optional<holding>> quorum_driver::run() {
     lock_.queue().set_contended(false);  // The queue of the first master may not be the holder's.
     for (std::size_t index = 0; index < masters_.size(); ++index)
         release(index);
-    co_await await_releases(requester_, lock_.clients, releases_of_grants_, deadline_after(lock_.time_limit));
+    co_await await_releases(requester_, lock_.clients, releases_of_grants_, deadline_after(lock_.quorum_timeout));
     if (failure && !requester_.is_stopped()) throw *failure;
     co_return std::nullopt;
 }

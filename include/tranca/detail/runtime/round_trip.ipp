@@ -42,7 +42,7 @@ std::shared_ptr<call> start_call(wait_context& requester, const lock_context& lo
     auto& client = lock.client(index);
     auto outgoing = std::make_shared<call>(std::move(commands), options, requester.get_waker());
     outgoing->set_slot(client.slot_of(lock.name(index).bytes()));
-    if (lock.is_quorum()) outgoing->set_max_stale_wait(lock.reply_time_limit() / 2);
+    if (lock.is_quorum()) outgoing->set_max_stale_wait(lock.reply_timeout() / 2);
     client.transport().send(outgoing);
     return outgoing;
 }

@@ -12,7 +12,7 @@ constexpr std::chrono::seconds demotion_time{30};
 constexpr unsigned rounds_to_give_up = 5;
 
 // Learned nodes are not asked sooner while a seed is being resolved. They would hide a change of DNS.
-constexpr milliseconds dns_patience{500};
+constexpr milliseconds dns_grace_period{500};
 
 void cluster_policy::begin_round(const std::vector<address>& failed, clock::time_point now) {
     std::erase_if(demoted_until_, [now](const auto& entry) { return entry.second <= now; });
@@ -102,10 +102,10 @@ round_step cluster_policy::next_step(const query_list& queries, clock::time_poin
                           node.address() != map_source_};
     });
     if (!next->is_sent()) {
-        auto until = patience_ends_at(queries, hedge_delay);
+        auto until = answers_due_at(queries, hedge_delay);
         for (const auto& sent : queries)
             if (!next->source.is_seed && sent.expects_answer() && sent.source.needs_resolving)
-                until = std::max(until, sent.sent_at + dns_patience);
+                until = std::max(until, sent.sent_at + dns_grace_period);
         if (now < until) return await_answers{until};
         return send_query{static_cast<std::size_t>(next - queries.begin())};
     }

@@ -64,12 +64,12 @@ struct await_answers {
 struct end_round {};
 using round_step = std::variant<send_query, await_answers, end_round>;
 
-/// Returns when every source that is expected to answer has had `patience` to do so.
+/// Returns when every source that is expected to answer has had `grace_period` to do so.
 template <class Answer>
-[[nodiscard]] clock::time_point patience_ends_at(const std::vector<query<Answer>>& queries, milliseconds patience) {
+[[nodiscard]] clock::time_point answers_due_at(const std::vector<query<Answer>>& queries, milliseconds grace_period) {
     auto end = clock::time_point::min();
     for (const auto& sent : queries)
-        if (sent.expects_answer()) end = std::max(end, sent.sent_at + patience);
+        if (sent.expects_answer()) end = std::max(end, sent.sent_at + grace_period);
     return end;
 }
 

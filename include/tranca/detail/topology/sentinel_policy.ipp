@@ -9,7 +9,7 @@ namespace {
 using sentinel_query = query<sentinel_answer>;
 
 // The other healthy sentinels get this long despite a majority, because one of them may be ahead in a failover.
-constexpr milliseconds straggler_patience{50};
+constexpr milliseconds straggler_grace_period{50};
 
 // A failover always raises the epoch. A minority that names another master without one is stale, foreign or recreated,
 // and is followed only after the current master has failed for this many rounds.
@@ -88,7 +88,7 @@ round_step sentinel_policy::next_step(const query_list& queries, clock::time_poi
 
     const auto best = leaders(valid_votes(queries));
     if (best.size() != 1 || best.front().epoch < epoch_ || !has_majority(best.front(), queries)) return await_answers{};
-    const auto until = patience_ends_at(queries, straggler_patience);
+    const auto until = answers_due_at(queries, straggler_grace_period);
     return now < until ? round_step{await_answers{until}} : end_round{};
 }
 
