@@ -41,7 +41,7 @@ TEST_F(BasicConnection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
 
 TEST_F(BasicConnection, IsNotInDoubtBeforeAnyClaimWasSent) {
     redis.command({"PING"});
-    server.kill_hard();
+    server.sigkill();
     EXPECT_FALSE(error_of([&] { return basic::px_lock(redis, "a").acquire(); }).in_doubt());
 }
 
@@ -80,7 +80,7 @@ TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
 TEST_F(BasicConnection, ReconnectsAfterItsServerWasDemoted) {
     const auto replica = demoted(server);
     EXPECT_TRUE(fails_with(errc::read_only, [&] { return proxied.command({"SET", "a", "1"}); }));
-    proxy.redirect(fresh(1).tcp());
+    proxy.redirect(empty_server(1).tcp());
     EXPECT_TRUE(proxied.command({"SET", "a", "1"}).succeeded());
 }
 
@@ -187,7 +187,7 @@ TEST_F(BorrowedContext, HasASocketTimeoutOnlyDuringARequest) {
     auto pong = std::async(std::launch::async, [&] { return borrowed.command({"PING"}); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_EQ(os::receive_timeout(context->fd), basic::default_timeout);
-    proxy.let_go();
+    proxy.forward_held();
     pong.get();
     EXPECT_EQ(os::receive_timeout(context->fd), 0ms);
 }
@@ -208,7 +208,7 @@ TEST_F(BorrowedContext, RepeatsAFailedReleaseWhenTheGuardIsDestroyed) {
 
 TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
     auto held = lock.acquire();
-    proxy.cut();
+    proxy.reset_connections();
     EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return held.extend(); }));
     const auto replacement = plain_context(server.tcp());
     borrowed.reset(*replacement);

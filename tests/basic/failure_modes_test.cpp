@@ -42,7 +42,7 @@ TEST_F(FailureMode, TimeoutLockSetsItsTtlInASecondCommand) {
         auto attempt = begin_attempt(late);
         raw.del("lock:thing");  // A waiter gave the key a TTL, which has now expired.
         const auto second = next.try_acquire();
-        proxy.let_go();
+        proxy.forward_held();
         attempt.wait();
         let_expire(1s);
         const auto third = next.try_acquire();
@@ -88,7 +88,7 @@ protected:
         auto attempt = begin_attempt(overtaken);
         if (helper_lock_expires) raw.del("lock:thing");
         const auto second = other.try_acquire();
-        proxy.let_go();
+        proxy.forward_held();
         const auto first = attempt.get();
         return int{!!first} + int{!!second};
     }

@@ -8,25 +8,25 @@ using Interop = basic_fixture;
 
 // The raw commands are those of Redis in Action, listings 6.8 and 6.14, without the step that removes expired permits.
 TEST_F(Interop, BasicTierRespectsHoldersThatUseTheBooksCode) {
-    ASSERT_EQ(raw.must({"SETNX", "lock:market:", "theirs"}), 1);
+    ASSERT_EQ(raw.checked_command({"SETNX", "lock:market:", "theirs"}), 1);
     EXPECT_TRUE((basic::naive_lock{redis, "market:"}.try_acquire().empty()));
 
     const basic::fair_semaphore semaphore{redis, "market:", 2};
     const auto ours = semaphore.acquire();
-    const auto number = std::to_string(raw.must({"INCR", "market::counter"}).integer);
+    const auto number = std::to_string(raw.checked_command({"INCR", "market::counter"}).integer);
     const auto now = std::to_string(std::chrono::system_clock::to_time_t(std::chrono::system_clock::now()));
-    raw.must({"ZADD", "market:", now, "theirs"});
-    raw.must({"ZADD", "market::owner", number, "theirs"});
-    EXPECT_EQ(raw.must({"ZRANK", "market::owner", "theirs"}), 1);
+    raw.checked_command({"ZADD", "market:", now, "theirs"});
+    raw.checked_command({"ZADD", "market::owner", number, "theirs"});
+    EXPECT_EQ(raw.checked_command({"ZRANK", "market::owner", "theirs"}), 1);
     EXPECT_TRUE(semaphore.try_acquire().empty());
-    raw.must({"ZREM", "market:", "theirs"});
+    raw.checked_command({"ZREM", "market:", "theirs"});
     EXPECT_TRUE(semaphore.try_acquire());
 }
 
 TEST_F(Interop, PermitScoresAreSecondsSince1970) {
     wall = std::chrono::system_clock::time_point{1'700'000'000s + 250ms};
     const auto held = basic::clock_semaphore{redis, "thing", 1, {.now = clock_at(0ms)}}.acquire();
-    EXPECT_EQ(std::stod(raw.must({"ZRANGE", "thing", "0", "0", "WITHSCORES"})[1].text), 1'700'000'000.25);
+    EXPECT_EQ(std::stod(raw.checked_command({"ZRANGE", "thing", "0", "0", "WITHSCORES"})[1].text), 1'700'000'000.25);
 }
 
 TEST_F(Interop, OnlyTimeoutLockGivesAForeignKeyATtl) {
@@ -89,7 +89,7 @@ TEST_F(RedisPy, KeepsPxLockOutUntilItsLeaseEnds) {
         if (expires) let_expire();
         auto held = ours.try_acquire();
         EXPECT_EQ(bool{held}, expires);
-        raw.must({"RPUSH", "let go", "x"});
+        raw.checked_command({"RPUSH", "let go", "x"});
         EXPECT_EQ(holder.wait(30s), exited(expires ? 1 : 0));  // 1: LockNotOwnedError
         EXPECT_EQ(held.release(), expires ? release_result::released : release_result::not_held);
     }

@@ -70,7 +70,7 @@ TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
     auto held = this->lock.acquire();
     make_wrong_type(this->server, this->lock.main_key());
     EXPECT_EQ(held.release(), release_result::taken);
-    EXPECT_EQ(this->raw.must({"LLEN", this->lock.main_key()}), 1);
+    EXPECT_EQ(this->raw.checked_command({"LLEN", this->lock.main_key()}), 1);
 }
 
 TYPED_TEST(Primitive, AcceptsBinaryNames) {
@@ -89,7 +89,7 @@ TYPED_TEST(Primitive, RejectsBadInputBeforeConnecting) {
 
 TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
     auto held = this->rival.acquire();
-    this->server.kill_hard();
+    this->server.sigkill();
     EXPECT_TRUE(fails_with(errc::connect_failed, this->quoted_key, [&] { return held.extend(); }));
     EXPECT_TRUE(held);
     EXPECT_EQ(held.release(), release_result::unknown);
@@ -117,11 +117,11 @@ TYPED_TEST(Primitive, IsLostIfTheServerRestarts) {
 
 TYPED_TEST(Primitive, ReconnectsIfAnIdleConnectionWasClosed) {
     this->lock.acquire().release();
-    this->proxy.cut();
+    this->proxy.reset_connections();
     auto held = this->lock.try_acquire();
-    this->proxy.cut();
+    this->proxy.reset_connections();
     EXPECT_TRUE(held.extend());
-    this->proxy.cut();
+    this->proxy.reset_connections();
     EXPECT_EQ(held.release(), release_result::released);
 }
 

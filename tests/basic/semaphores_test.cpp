@@ -31,7 +31,7 @@ template <class Semaphore>
 class Permit : public basic_fixture {
 protected:
     [[nodiscard]] Semaphore of(std::int64_t limit) { return make<Semaphore>(redis, limit, clock_at(0ms)); }
-    [[nodiscard]] std::int64_t members() { return raw.must({"ZCARD", "thing"}).integer; }
+    [[nodiscard]] std::int64_t members() { return raw.checked_command({"ZCARD", "thing"}).integer; }
 };
 using semaphores = ::testing::Types<clock_semaphore, fair_semaphore, guarded_semaphore>;
 TYPED_TEST_SUITE(Permit, semaphores);
@@ -116,8 +116,8 @@ TYPED_TEST(Permit, IsNotLeakedByACrashAtAnyStep) {
             ::pause();
         }};
         EXPECT_TRUE(eventually(generous_timeout, [&] { return over->load() || link.wait_until_held(1ms); }));
-        doomed.kill_hard();
-        link.cut_held();
+        doomed.sigkill();
+        link.reset_held();
         link.pass();
         for (const auto& key : this->raw.keys("lock:*"))
             EXPECT_GE(this->raw.pttl(key), 0) << key << " has no TTL, after command " << step;
@@ -136,7 +136,7 @@ using HelperLock = basic_fixture;
 TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
     const guarded_semaphore permits{proxied, "thing", 1};
     const auto held = permits.acquire();
-    EXPECT_EQ(proxy.commands(text_like("^SET .* NX PX 10000$")), 1u);
+    EXPECT_EQ(proxy.commands(matching_regex("^SET .* NX PX 10000$")), 1u);
     EXPECT_EQ(raw.exists("lock:thing"), 0);
     EXPECT_TRUE(permits.try_acquire().empty());
     EXPECT_EQ(raw.exists("lock:thing"), 0);

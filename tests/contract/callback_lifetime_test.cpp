@@ -30,7 +30,7 @@ protected:
 
     const std::shared_ptr<call_counts> calls = std::make_shared<call_counts>();
 };
-OVER_SAMPLE_WHERE(subject.acquires_on_calling_thread, CallbackLifetime);
+INSTANTIATE_FOR_SAMPLE_WHERE(subject.acquires_on_calling_thread, CallbackLifetime);
 
 TEST_P(CallbackLifetime, LastGuardWaitsForTheRunningHandlerAndDropsQueuedEvents) {
     std::vector<guard> held;

@@ -36,12 +36,12 @@ void contract::kill_all_connections() {
 void contract::flush() {
     for (const auto& node : masters)
         for (auto* const shard : node.where.servers())
-            shard->must({"FLUSHALL"});
+            shard->checked_command({"FLUSHALL"});
 }
 
 void contract::reset_stats() {
     drain(redis);
-    on_each_server([](redis_server& server) { server.must({"CONFIG", "RESETSTAT"}); });
+    on_each_server([](redis_server& server) { server.checked_command({"CONFIG", "RESETSTAT"}); });
 }
 
 void contract::occupy(const std::string& other_name) {
@@ -107,9 +107,9 @@ bool contract::wait_for_busy_reply() const {
     return eventually(generous_timeout, [&] { return std::ranges::any_of(observers, has_replied_busy); });
 }
 
-bool contract::wait_for_a_sleeper() {
-    const auto has_sleeper = [](master& node) { return sleepers_on(node.raw) > 0; };
-    return eventually(generous_timeout, [&] { return std::ranges::any_of(masters, has_sleeper); });
+bool contract::wait_for_subscribed_waiter() {
+    const auto has_subscribed_waiter = [](master& node) { return subscribed_waiters(node.raw) > 0; };
+    return eventually(generous_timeout, [&] { return std::ranges::any_of(masters, has_subscribed_waiter); });
 }
 
 std::vector<std::string> contract::keys_left_now() {

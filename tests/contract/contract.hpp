@@ -1,7 +1,7 @@
 // The base fixture of all tests that are parameterized by the primitive under test.
 //
 //     class Exclusion : public contract {};
-//     OVER_ALL_PRIMITIVES(Exclusion);
+//     INSTANTIATE_FOR_ALL(Exclusion);
 //     TEST_P(Exclusion, ExcludesASecondClient) { auto held = make().try_acquire(); ... }
 //
 // The fixture provides empty masters, clients that record their events, and functions that inspect the lock "thing" on
@@ -21,7 +21,7 @@ using clients = std::vector<client>;
 class contract : public ::testing::Test, public ::testing::WithParamInterface<primitive_under_test> {
 protected:
     struct master {
-        master(std::size_t index, const std::string& key) : server{fresh(index)}, where{index, key} {}
+        master(std::size_t index, const std::string& key) : server{empty_server(index)}, where{index, key} {}
 
         redis_server& server;
         const deployment where;
@@ -73,7 +73,7 @@ protected:
     [[nodiscard]] bool wait_for_busy_reply() const;
 
     /// Waits until one of the masters has a waiter that expects a Pub/Sub notification.
-    [[nodiscard]] bool wait_for_a_sleeper();
+    [[nodiscard]] bool wait_for_subscribed_waiter();
 
     /// Returns the keys on all masters, including queue keys. Helper keys that are meant to outlive a lease, such as
     /// the last fencing token, are omitted.
@@ -124,21 +124,21 @@ private:
 };
 
 // Instantiates `suite` for each primitive that satisfies `condition`, with names like "Suite.Test/mutex".
-#define OVER_PRIMITIVES_WHERE(condition, suite)                                                                    \
+#define INSTANTIATE_FOR_ALL_WHERE(condition, suite)                                                                \
     INSTANTIATE_TEST_SUITE_P(, suite,                                                                              \
                              ::testing::ValuesIn(primitives_where(                                                 \
                                  []([[maybe_unused]] const primitive_under_test& subject) { return condition; })), \
                              [](const auto& shown) { return shown.param.title; })
-#define OVER_ALL_PRIMITIVES(suite) OVER_PRIMITIVES_WHERE(true, suite)
+#define INSTANTIATE_FOR_ALL(suite) INSTANTIATE_FOR_ALL_WHERE(true, suite)
 
 // Instantiates a suite for a representative sample of the primitives, or for all of them with --all-primitives.
-#define OVER_SAMPLE_WHERE(condition, suite) \
-    OVER_PRIMITIVES_WHERE((condition) && (subject.is_sample || wants_all_primitives()), suite)
-#define OVER_SAMPLE(suite) OVER_SAMPLE_WHERE(true, suite)
+#define INSTANTIATE_FOR_SAMPLE_WHERE(condition, suite) \
+    INSTANTIATE_FOR_ALL_WHERE((condition) && (subject.is_sample || wants_all_primitives()), suite)
+#define INSTANTIATE_FOR_SAMPLE(suite) INSTANTIATE_FOR_SAMPLE_WHERE(true, suite)
 
 // Instantiates a suite for the mutex only, or for the sample with --all-primitives. That is enough for code that treats
 // all primitives alike, such as `lockable`.
-#define OVER_ONE_PRIMITIVE(suite) \
-    OVER_PRIMITIVES_WHERE(wants_all_primitives() ? subject.is_sample : subject.title == "mutex", suite)
+#define INSTANTIATE_FOR_MUTEX(suite) \
+    INSTANTIATE_FOR_ALL_WHERE(wants_all_primitives() ? subject.is_sample : subject.title == "mutex", suite)
 
 }  // namespace tranca::testing

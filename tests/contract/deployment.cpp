@@ -17,7 +17,7 @@ deployment::deployment(std::size_t master, const std::string& key) : servers_{&s
     const auto name = chosen_deployment();
     if (name == "twemproxy") {
         skip_all_tests_without("nutcracker");
-        start_twemproxy(fresh(first_extra_shard + master), key);
+        start_twemproxy(empty_server(first_extra_shard + master), key);
     } else if (name == "haproxy") {
         skip_all_tests_without("haproxy");
         // HAProxy is stateless and slow to start, so the tests share its instances.
@@ -44,10 +44,10 @@ void deployment::start_twemproxy(redis_server& second, const std::string& key) {
     std::vector shards{server.tcp(), second.tcp()};
     for (int attempt = 0; attempt < 4; ++attempt) {
         std::ranges::reverse(shards);
-        server.must({"SET", key, ""});
+        server.checked_command({"SET", key, ""});
         proxy_.reset(new real_proxy{real_proxy::twemproxy(shards)});
         if (proxy_->raw().del(key) == 0) continue;
-        server.must({"CONFIG", "RESETSTAT"});
+        server.checked_command({"CONFIG", "RESETSTAT"});
         return;
     }
     throw std::logic_error{"twemproxy sends " + key + " to neither server"};

@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Exclusion : public contract {};
-OVER_ALL_PRIMITIVES(Exclusion);
+INSTANTIATE_FOR_ALL(Exclusion);
 
 TEST_P(Exclusion, ExcludesASecondClient) {
     const auto held = make().try_acquire();
@@ -53,7 +53,7 @@ TEST_P(Exclusion, UsesAUniqueOwnerTokenForEachAcquisition) {
 }
 
 class Limit : public contract {};
-OVER_PRIMITIVES_WHERE(subject.has_limit, Limit);
+INSTANTIATE_FOR_ALL_WHERE(subject.has_limit, Limit);
 
 TEST_P(Limit, AdmitsExactlyThatManyHolders) {
     for (const std::int64_t limit : {1, 2, 3, 7}) {
@@ -82,7 +82,7 @@ TEST_P(Limit, IsRejectedAboveTheMaximum) {
 }
 
 class Expiry : public contract {};
-OVER_SAMPLE(Expiry);
+INSTANTIATE_FOR_SAMPLE(Expiry);
 
 TEST_P(Expiry, LateReleaseDoesNotAffectTheNextHolder) {
     auto late = make().try_acquire();

@@ -7,7 +7,7 @@ namespace tranca::testing {
 namespace {
 
 class Extending : public contract {};
-OVER_ALL_PRIMITIVES(Extending);
+INSTANTIATE_FOR_ALL(Extending);
 
 TEST_P(Extending, ReturnsTrueWhileHeld) {
     auto held = make().acquire();
@@ -64,7 +64,7 @@ TEST_P(Extending, FailsIfTheKeyHasAnotherType) {
 }
 
 class ExtendingOnAFrozenServer : public contract {};
-OVER_SAMPLE(ExtendingOnAFrozenServer);
+INSTANTIATE_FOR_SAMPLE(ExtendingOnAFrozenServer);
 
 TEST_P(ExtendingOnAFrozenServer, ThrowsAndChangesNothing) {
     const auto impatient = connect(short_timeouts);
@@ -82,7 +82,7 @@ TEST_P(ExtendingOnAFrozenServer, ThrowsAndChangesNothing) {
 }
 
 class ExtendingTtl : public contract {};
-OVER_SAMPLE(ExtendingTtl);
+INSTANTIATE_FOR_SAMPLE(ExtendingTtl);
 
 TEST_P(ExtendingTtl, ResetsTheTtlInsteadOfAddingToIt) {
     auto held = make({.ttl = 10s}).acquire();
@@ -118,7 +118,7 @@ TEST_P(ExtendingTtl, FailsAfterTheLeaseExpires) {
 }
 
 class ExtendingByALongerTtl : public contract {};
-OVER_ALL_PRIMITIVES(ExtendingByALongerTtl);
+INSTANTIATE_FOR_ALL(ExtendingByALongerTtl);
 
 TEST_P(ExtendingByALongerTtl, IsNotShortenedByLaterExtensions) {
     auto held = make().acquire();
@@ -140,7 +140,7 @@ TEST_P(ExtendingByALongerTtl, DoesNotExtendALostLease) {
 
 // A renewal that arrives late must not undo a longer extension.
 class LongerLease : public contract {};
-OVER_PRIMITIVES_WHERE(subject.key_count == 1 && subject.acquires_on_calling_thread, LongerLease);
+INSTANTIATE_FOR_ALL_WHERE(subject.key_count == 1 && subject.acquires_on_calling_thread, LongerLease);
 
 TEST_P(LongerLease, IsNotShortenedByARenewalOrARetriedAcquire) {
     const auto held = make().acquire();
@@ -162,11 +162,11 @@ TEST_P(ExtendingByALongerTtl, IsRestoredByTheNextRenewalIfTheServersLoseIt) {
     const auto own_key = subject.key_of(name);
     std::vector<std::string> snapshots;
     for (auto& each : masters)
-        snapshots.push_back(each.raw.must({"DUMP", own_key}).text);
+        snapshots.push_back(each.raw.checked_command({"DUMP", own_key}).text);
     ASSERT_TRUE(held.extend(1h));
     drain(redis);
     for (std::size_t i = 0; i < masters.size(); ++i)
-        masters[i].raw.must({"RESTORE", own_key, "3000", snapshots[i], "REPLACE"});
+        masters[i].raw.checked_command({"RESTORE", own_key, "3000", snapshots[i], "REPLACE"});
     EXPECT_TRUE(eventually(2s, [&] { return milliseconds{milliseconds_left()} > 59min; }));
 }
 

@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Fork : public contract {};
-OVER_SAMPLE(Fork);
+INSTANTIATE_FOR_SAMPLE(Fork);
 
 TEST_P(Fork, LeavesTheChildAnEmptyGuardThatSendsNothing) {
     auto held = make().acquire();

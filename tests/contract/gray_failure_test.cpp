@@ -49,7 +49,7 @@ protected:
         return eventually(5s, [&] { return held.safe_until() > end; });
     }
 };
-OVER_SAMPLE(GrayFailure);
+INSTANTIATE_FOR_SAMPLE(GrayFailure);
 
 TEST_P(GrayFailure, StalledWaiterDoesNotDelayOtherThreads) {
     const auto others = connect();
@@ -57,7 +57,7 @@ TEST_P(GrayFailure, StalledWaiterDoesNotDelayOtherThreads) {
     std::stop_source stop;
     sleeping_thread waiter{[&] { EXPECT_TRUE(make().try_acquire_for(60s, stop.get_token()).empty()); }};
     const fault ends_the_wait{[&] { stop.request_stop(); }};
-    ASSERT_TRUE(wait_for_a_sleeper() && waiter.sleeps());
+    ASSERT_TRUE(wait_for_subscribed_waiter() && waiter.wait_until_blocked());
     const auto stall = waiter.stalled();
     const auto held = make(renewed_often).try_acquire();
     ASSERT_TRUE(held);
@@ -139,7 +139,7 @@ TEST_P(GrayFailure, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
     EXPECT_TRUE(make_on(slow, {.name = "other"}).try_acquire_for(generous_timeout));
     monitor_reader monitor{masters.front().server};
     for (auto& proxy : proxies)
-        proxy.let_go();
+        proxy.forward_held();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return !monitor.take().empty(); }));
     EXPECT_TRUE(eventually(30s, [&] { return holders() == 0; }));
 }

@@ -141,10 +141,10 @@ TEST_P(Guard, AbandonKeepsTheKeyAndSendsNothing) {
     EXPECT_EQ(events.size(), 0u) << events.text();
 }
 
-OVER_SAMPLE(Guard);
+INSTANTIATE_FOR_SAMPLE(Guard);
 
 class GuardExpiry : public contract {};
-OVER_SAMPLE(GuardExpiry);
+INSTANTIATE_FOR_SAMPLE(GuardExpiry);
 
 TEST_P(GuardExpiry, TurnsFalseWhenTheLeaseExpires) {
     auto held = make(expiring()).acquire();
@@ -166,7 +166,7 @@ TEST_P(GuardExpiry, DestructorAfterExpirySendsNothingAndReportsIt) {
 }
 
 class SafeUntil : public contract {};
-OVER_SAMPLE(SafeUntil);
+INSTANTIATE_FOR_SAMPLE(SafeUntil);
 
 TEST_P(SafeUntil, StopsAtTheMomentTheGuardTurnsFalse) {
     const std::vector<std::function<void(guard&)>> endings{&guard::release, &guard::abandon,

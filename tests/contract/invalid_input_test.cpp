@@ -41,7 +41,7 @@ TEST_P(InvalidInput, RejectsOutOfRangeNumbers) {
             expect_rejected({.limit = limit}, "limit");
 }
 
-OVER_ALL_PRIMITIVES(InvalidInput);
+INSTANTIATE_FOR_ALL(InvalidInput);
 
 }  // namespace
 }  // namespace tranca::testing

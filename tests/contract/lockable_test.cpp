@@ -162,10 +162,10 @@ TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
     disconnected.unlock();
 }
 
-OVER_ONE_PRIMITIVE(Lockable);
+INSTANTIATE_FOR_MUTEX(Lockable);
 
 class LockableTiming : public contract {};
-OVER_ONE_PRIMITIVE(LockableTiming);
+INSTANTIATE_FOR_MUTEX(LockableTiming);
 
 TEST_P(LockableTiming, RequireThrowsAfterTheLeaseExpires) {
     lockable lock{make(expiring())};

@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Loss : public contract {};
-OVER_SAMPLE(Loss);
+INSTANTIATE_FOR_SAMPLE(Loss);
 
 TEST_P(Loss, IsReportedBeforeTheKeyCanExpireEvenIfTheServerIsFrozen) {
     const milliseconds ttl = 2s;

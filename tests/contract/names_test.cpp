@@ -64,10 +64,10 @@ TEST_P(Names, AreShortenedAndEscapedInErrors) {
     EXPECT_THAT(text, HasSubstr("a\\x0d\\x0ab\\x00c\\x1b[31mzzz"));
 }
 
-OVER_SAMPLE(Names);
+INSTANTIATE_FOR_SAMPLE(Names);
 
 class LongNames : public contract {};
-OVER_PRIMITIVES_WHERE(subject.is_sample&& subject.master_count == 1, LongNames);
+INSTANTIATE_FOR_ALL_WHERE(subject.is_sample&& subject.master_count == 1, LongNames);
 
 TEST_P(LongNames, MayBeAMegabyteLong) {
     const std::string long_name(key::max_size - 16, 'x');

@@ -54,7 +54,7 @@ protected:
 private:
     std::deque<acl_user> users_;
 };
-OVER_ALL_PRIMITIVES(Permissions);
+INSTANTIATE_FOR_ALL(Permissions);
 
 TEST_P(Permissions, UserWithoutScriptsFailsAndAcquiresNothing) {
     const auto limited = connect_without("@scripting");
@@ -82,7 +82,7 @@ TEST_P(Permissions, UserWithRestrictedKeysWorksOrFailsImmediately) {
 TEST_P(Permissions, DocumentedRulesAreEnough) {
     const auto granted = documented_rules();
     const auto limited = connect_with(granted), holding = connect_with(granted);
-    on_each_server([](redis_server& server) { server.must({"ACL", "LOG", "RESET"}); });
+    on_each_server([](redis_server& server) { server.checked_command({"ACL", "LOG", "RESET"}); });
     make_on(limited).acquire().abandon();
     drain(limited);
     expire();
@@ -91,20 +91,20 @@ TEST_P(Permissions, DocumentedRulesAreEnough) {
     EXPECT_TRUE(rival_on(limited).try_acquire().empty());
     EXPECT_TRUE(rival_on(limited).try_acquire_for(20ms).empty());
     auto next = std::async(std::launch::async, [&] { return rival_on(limited).try_acquire_for(generous_timeout); });
-    EXPECT_TRUE(wait_for_a_sleeper());
+    EXPECT_TRUE(wait_for_subscribed_waiter());
     EXPECT_EQ(held.release(), release_result::released);
     held = next.get();
     EXPECT_TRUE(held);
     held.release_after(5s);
-    on_each_server([](redis_server& server) { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); });
+    on_each_server([](redis_server& server) { EXPECT_THAT(server.checked_command({"ACL", "LOG"}).items, IsEmpty()); });
 }
 
 class PermissionsOnABusyLock : public Permissions {};
-OVER_ALL_PRIMITIVES(PermissionsOnABusyLock);
+INSTANTIATE_FOR_ALL(PermissionsOnABusyLock);
 
 // A client checks its permissions once. A script that ends early, because the lock is busy, must not pass that check.
 TEST_P(PermissionsOnABusyLock, AreCheckedAsOnAFreeOne) {
-    if (masters.front().raw.must({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}) == 0)
+    if (masters.front().raw.checked_command({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"}) == 0)
         GTEST_SKIP() << "Redis 6.2 cannot check permissions in a script";
     for (const auto& command : commands_of_a_cycle()) {
         const auto limited = connect_without(command);
@@ -118,7 +118,7 @@ TEST_P(PermissionsOnABusyLock, AreCheckedAsOnAFreeOne) {
 }
 
 class ForeignKey : public contract {};
-OVER_ALL_PRIMITIVES(ForeignKey);
+INSTANTIATE_FOR_ALL(ForeignKey);
 
 TEST_P(ForeignKey, KeyOfAnotherTypeIsNeitherAcquiredNorModified) {
     const auto key = subject.key_of(name);

@@ -164,13 +164,13 @@ acquirable make_multi_mutex(client_span redis, const lock_settings& settings) {
 }
 
 std::int64_t server_milliseconds(raw_client& raw) {
-    const auto time = raw.must({"TIME"});
+    const auto time = raw.checked_command({"TIME"});
     return std::stoll(time[0].text) * 1'000 + std::stoll(time[1].text) / 1'000;
 }
 
 std::vector<std::string> members(raw_client& raw, const std::string& key) {
     std::vector<std::string> all;
-    for (const auto& member : raw.must({"ZRANGE", key, "0", "-1"}).items)
+    for (const auto& member : raw.checked_command({"ZRANGE", key, "0", "-1"}).items)
         all.push_back(member.text);
     return all;
 }
@@ -194,7 +194,7 @@ std::int64_t primitive_under_test::milliseconds_left(raw_client& raw, const std:
     if (format == holder_format::text) return raw.pttl(key);
     const auto all = members(raw, key);
     if (all.empty()) return 0;
-    const auto text = raw.must({"ZSCORE", key, all.front()}).text;
+    const auto text = raw.checked_command({"ZSCORE", key, all.front()}).text;
     if (text.empty()) return 0;  // The holder has expired since it was listed.
     const auto score = std::stod(text);
     return std::llround(score) - server_milliseconds(raw);
@@ -204,11 +204,11 @@ void primitive_under_test::expire(raw_client& raw, const std::string& name) cons
     const auto key = key_of(name);
     if (format == holder_format::text) {
         for (const auto& held_key : {key, key_of(second(name))})
-            raw.must({"PEXPIREAT", held_key, "1000"});
+            raw.checked_command({"PEXPIREAT", held_key, "1000"});
         return;
     }
     for (const auto& member : members(raw, key))
-        raw.must({"ZADD", key, "XX", "1", member});
+        raw.checked_command({"ZADD", key, "XX", "1", member});
 }
 
 void primitive_under_test::occupy(raw_client& raw, const std::string& name) const {
@@ -219,9 +219,10 @@ void primitive_under_test::occupy(raw_client& raw, const std::string& name) cons
     case holder_format::text: raw.set(key, "foreign", 60s); return;
     case holder_format::permits:
         raw.del(helper_key(key, "state"));
-        raw.must({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|1|it"});
+        raw.checked_command({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|1|it"});
         return;
-    case holder_format::sides: raw.must({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|w|it"});
+    case holder_format::sides:
+        raw.checked_command({"ZADD", key, std::to_string(wall_time() + 60'000), foreign + "|w|it"});
     }
 }
 

@@ -51,7 +51,7 @@ struct primitive_under_test {
     factory make_rival{make};        // Creates a lock that conflicts with this one.
     bool has_limit{false};           // Whether lock_settings::limit applies.
     bool has_bounded_holders{true};  // Whether the number of holders is bounded, which is false for readers.
-    bool is_sample{false};           // Whether OVER_SAMPLE includes this primitive.
+    bool is_sample{false};           // Whether INSTANTIATE_FOR_SAMPLE includes this primitive.
     bool is_adopted{false};          // Whether each acquire is followed by hand_off() and adopt().
     bool acquires_on_calling_thread{true};
     std::int64_t key_count{1};  // The number of names that it locks.

@@ -10,14 +10,14 @@ protected:
 
     /// Adds tickets with ascending scores from `first_score`. By default they have already expired.
     void add_dead_tickets(int first_score, const std::string& text = "1 1 0 ") {
-        command_text queue{"ZADD", primitive.queue_key()}, tickets{"HSET", primitive.tickets_key()};
+        command_args queue{"ZADD", primitive.queue_key()}, tickets{"HSET", primitive.tickets_key()};
         for (int i = 0; i < dead_count; ++i) {
             const auto owner = std::string{token::generate().text()} + "|1|dead";
             queue.insert(queue.end(), {std::to_string(first_score + i), owner});
             tickets.insert(tickets.end(), {owner, text});
         }
-        raw.must(queue);
-        raw.must(tickets);
+        raw.checked_command(queue);
+        raw.checked_command(tickets);
     }
 
     /// Returns the largest number of commands that a single script call ran.
@@ -34,7 +34,7 @@ INSTANTIATE_TEST_SUITE_P(, QueueBounds, ::testing::ValuesIn(queued_primitives())
 TEST_P(QueueBounds, ReleaseSkipsDeadTicketsInSeveralScripts) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     add_dead_tickets(-dead_count);
     monitor_reader monitor{server};
     EXPECT_EQ(held.release(), release_result::released);
@@ -51,10 +51,12 @@ TEST_P(QueueBounds, ReleaseSkipsDeadTicketsInSeveralScripts) {
 TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
     const auto held = hold();
     const waiting_client next{server.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     monitor_reader monitor{server};
     add_dead_tickets(1'000);
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.must({"ZCARD", primitive.queue_key()}) == 1; }));
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
+        return raw.checked_command({"ZCARD", primitive.queue_key()}) == 1;
+    }));
     EXPECT_EQ(tickets_on(raw).size(), 1U);
     EXPECT_LT(longest_script(monitor.take()), dead_count / 2);
 }
@@ -62,10 +64,12 @@ TEST_P(QueueBounds, WaiterRemovesTheDeadTicketsBehindIt) {
 TEST_P(QueueBounds, WaiterRemovesTheTicketsOfAKilledClientBeforeTheyExpire) {
     const auto held = hold();
     const waiting_client next{server.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto expiry = std::chrono::system_clock::now() + 5s;
     add_dead_tickets(1'000, std::to_string(expiry.time_since_epoch() / 1ms) + " 1 0 tranca:nobody");
-    EXPECT_TRUE(eventually(4'900ms, [&] { return raw.must({"ZCARD", primitive.queue_key()}).integer < dead_count; }));
+    EXPECT_TRUE(eventually(4'900ms, [&] {
+        return raw.checked_command({"ZCARD", primitive.queue_key()}).integer < dead_count;
+    }));
 }
 
 // The releasing client is disconnected after its first script call.
@@ -74,13 +78,13 @@ TEST_P(QueueBounds, UnfinishedHandOverIsNotOvertakenAndTheWaiterFinishesIt) {
     const client releaser{proxy.url()};
     auto held = async::guard{primitive.make(releaser, {.ttl = 60s}).acquire()};
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     add_dead_tickets(-dead_count);
     proxy.black_hole(direction::to_client);
     held.release();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return tickets_on(raw).size() < dead_count; }));
     proxy.refuse_connections();
-    proxy.cut();
+    proxy.reset_connections();
     EXPECT_TRUE(make().try_acquire().empty());
     EXPECT_TRUE(next.is_granted_within(generous_timeout));
 }

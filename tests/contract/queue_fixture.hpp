@@ -2,7 +2,7 @@
 //
 //     auto held = hold();
 //     waiting_client next{server.url(), GetParam()};
-//     ASSERT_TRUE(asleep(1));
+//     ASSERT_TRUE(wait_until_subscribed(1));
 //     held.release();
 //     EXPECT_TRUE(next.is_granted_within(wake_timeout));
 #pragma once
@@ -111,8 +111,8 @@ protected:
 
     /// Reads the ticket at the front of the queue, which must belong to a subscribed waiter.
     [[nodiscard]] first_ticket read_first_ticket() {
-        const auto owner = raw.must({"ZRANGE", primitive.queue_key(), "0", "0"})[0].text;
-        std::istringstream fields{raw.must({"HGET", primitive.tickets_key(), owner}).text};
+        const auto owner = raw.checked_command({"ZRANGE", primitive.queue_key(), "0", "0"})[0].text;
+        std::istringstream fields{raw.checked_command({"HGET", primitive.tickets_key(), owner}).text};
         first_ticket result{owner.substr(0, token::size), {}, {}};
         std::string expiry, fence_ttl;
         fields >> expiry >> result.stamp >> fence_ttl >> result.channel;
@@ -134,14 +134,16 @@ protected:
     }
 
     [[nodiscard]] bool has_subscribers(std::size_t count) {
-        return eventually(generous_timeout, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == count; });
+        return eventually(generous_timeout, [&] {
+            return raw.checked_command({"PUBSUB", "CHANNELS"}).size() == count;
+        });
     }
 
     const queued_primitive& primitive{GetParam()};
     client redis{server.url()};
 };
 
-#define OVER_QUEUED_PRIMITIVES(suite)                                           \
+#define INSTANTIATE_FOR_QUEUED(suite)                                           \
     class suite : public queue_fixture {};                                      \
     INSTANTIATE_TEST_SUITE_P(, suite, ::testing::ValuesIn(queued_primitives()), \
                              [](const auto& shown) { return shown.param.title; })

@@ -6,13 +6,13 @@
 namespace tranca::testing {
 namespace {
 
-OVER_QUEUED_PRIMITIVES(QueueKeys);
+INSTANTIATE_FOR_QUEUED(QueueKeys);
 
 TEST_P(QueueKeys, HaveATtl) {
     const auto held = hold();
     auto killed = waiting_process(1h);
-    ASSERT_TRUE(asleep(1));
-    killed.kill_hard();
+    ASSERT_TRUE(wait_until_subscribed(1));
+    killed.sigkill();
     for (const auto& key : {primitive.queue_key(), primitive.tickets_key()})
         EXPECT_THAT(raw.pttl(key), AllOf(::testing::Gt(0), ::testing::Le(10'000))) << key;
 }
@@ -30,10 +30,10 @@ TEST_P(QueueKeys, WaitersSurviveTheLossOfEitherKey) {
         SCOPED_TRACE(key);
         auto held = hold();
         waiting_client first{server.url(), primitive, brief_ttl}, second{server.url(), primitive, brief_ttl};
-        ASSERT_TRUE(asleep(2));
+        ASSERT_TRUE(wait_until_subscribed(2));
         raw.del(key);
         ASSERT_TRUE(eventually(generous_timeout, [&] {
-            return raw.must({"ZCARD", primitive.queue_key()}).integer >= 2 && sleepers_on(raw) == 2;
+            return raw.checked_command({"ZCARD", primitive.queue_key()}).integer >= 2 && subscribed_waiters(raw) == 2;
         }));
         held.release();
         ASSERT_TRUE(
@@ -48,7 +48,7 @@ TEST_P(QueueKeys, WaitersSurviveTheLossOfEitherKey) {
 TEST_P(QueueKeys, ShareThePrefixAndSlotOfTheLockAndAreReserved) {
     const auto held = hold();
     const waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     for (const auto& key : raw.keys()) {
         if (key == primitive.key || key.starts_with("lock:thing2")) continue;
         EXPECT_TRUE(key.starts_with(primitive.key)) << key;
@@ -62,7 +62,7 @@ TEST_P(QueueKeys, ShareThePrefixAndSlotOfTheLockAndAreReserved) {
 TEST_P(QueueKeys, ExpireWithinAMinuteOfTheLastUse) {
     auto held = make(10s).acquire();
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     held.release();
     ASSERT_TRUE(next.is_granted_within(wake_timeout));
     next.held.release();
@@ -78,7 +78,7 @@ TEST_P(QueueKeys, LateAcquireOrRenewalDoesNotChangeReleaseAfter) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     held.release();
     ASSERT_TRUE(next.is_granted_within(wake_timeout));
     EXPECT_TRUE(next.held.extend());

@@ -5,18 +5,18 @@
 namespace tranca::testing {
 namespace {
 
-OVER_QUEUED_PRIMITIVES(Notifications);
+INSTANTIATE_FOR_QUEUED(Notifications);
 
 // A polling waiter would retry every 4 ms. A quorum's waiter legitimately retries all masters after 0.25 s and 0.5 s.
 TEST_P(Notifications, WaiterDoesNotPollInLongOrShortWaits) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     raw.reset_stats();
     EXPECT_FALSE(next.is_granted_within(500ms));
     EXPECT_LE(raw.calls("evalsha"), primitive.title == "QuorumMutex" ? 9 : 1);
     next.give_up();
-    ASSERT_TRUE(queued(0));
+    ASSERT_TRUE(wait_until_queued(0));
     EXPECT_FALSE(next.is_granted_within(generous_timeout));
     raw.reset_stats();
     EXPECT_TRUE(next.lock().try_acquire_for(150ms).empty());
@@ -28,9 +28,9 @@ TEST_P(Notifications, WaiterWithoutChannelsPollsAndKeepsItsPlace) {
                              user_without(server, {"publish"})}) {
         auto held = hold();
         waiting_client polling{user.url(), primitive};
-        ASSERT_TRUE(queued(1));
+        ASSERT_TRUE(wait_until_queued(1));
         waiting_client sleeping{server.url(), primitive, brief_ttl};
-        ASSERT_TRUE(asleep(1));
+        ASSERT_TRUE(wait_until_subscribed(1));
         EXPECT_TRUE(first_waiter_retries());  // The ticket of a polling waiter lasts only a second.
         held.release();
         ASSERT_TRUE(polling.is_granted_within(wake_timeout)) << user.name();
@@ -45,7 +45,7 @@ TEST_P(Notifications, HolderWithoutPublishPermissionStillHandsOver) {
     const client silent{user.url()};
     auto held = primitive.make(silent, {}).acquire();
     waiting_client next{server.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(make().try_acquire().empty());
     EXPECT_TRUE(next.is_granted_within(1s + wake_timeout));
@@ -55,9 +55,9 @@ TEST_P(Notifications, LostSubscriptionIsReplaced) {
     for (const bool is_released_meanwhile : {true, false}) {
         auto held = hold();
         waiting_client next{server.url(), primitive};
-        ASSERT_TRUE(asleep(1));
-        EXPECT_EQ(raw.must({"CLIENT", "KILL", "TYPE", "pubsub"}), 1);
-        EXPECT_TRUE(is_released_meanwhile || (has_subscribers(1) && asleep(1)));
+        ASSERT_TRUE(wait_until_subscribed(1));
+        EXPECT_EQ(raw.checked_command({"CLIENT", "KILL", "TYPE", "pubsub"}), 1);
+        EXPECT_TRUE(is_released_meanwhile || (has_subscribers(1) && wait_until_subscribed(1)));
         held.release();
         EXPECT_TRUE(next.is_granted_within(wake_timeout));
     }
@@ -67,7 +67,7 @@ TEST_P(Notifications, LostNotificationOnlyDelaysTheGrant) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     proxy.black_hole(direction::to_client, 2);  // Connection 2 is the subscription.
     held.release();
     ASSERT_TRUE(next.is_granted_within(1s + wake_timeout));
@@ -79,44 +79,44 @@ TEST_P(Notifications, LostNotificationOnlyDelaysTheGrant) {
 TEST_P(Notifications, LateNotificationGrantsNothing) {
     const auto held = hold();
     waiting_client next{server.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto old = read_first_ticket();
     ASSERT_TRUE(first_waiter_retries());
     const auto fence = primitive.is_string() ? fence_id(0s) : "12345";
-    EXPECT_EQ(raw.must({"PUBLISH", old.channel, old.token + " " + old.stamp + " " + fence}), 1);
+    EXPECT_EQ(raw.checked_command({"PUBLISH", old.channel, old.token + " " + old.stamp + " " + fence}), 1);
     EXPECT_FALSE(next.is_granted_within(100ms));
 }
 
 TEST_P(Notifications, RepeatedNotificationGrantsNothing) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto channel = read_first_ticket().channel;
     auto eavesdropper = server.raw();
-    eavesdropper.must({"SUBSCRIBE", channel});
+    eavesdropper.checked_command({"SUBSCRIBE", channel});
     held.release();
     const auto notification = eavesdropper.receive()[2].text;
     ASSERT_TRUE(next.is_granted_within(wake_timeout));
-    raw.must({"PUBLISH", channel, notification});
+    raw.checked_command({"PUBLISH", channel, notification});
     EXPECT_EQ(next.held.release(), release_result::released);
     held = hold();
     next.wait_again();
-    ASSERT_TRUE(asleep(1));
-    raw.must({"PUBLISH", channel, notification});
+    ASSERT_TRUE(wait_until_subscribed(1));
+    raw.checked_command({"PUBLISH", channel, notification});
     EXPECT_FALSE(next.is_granted_within(100ms));
 }
 
 TEST_P(Notifications, ForgedAndGarbledNotificationsGrantNothing) {
     auto held = hold();
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto [owner, stamp, channel] = read_first_ticket();
     const auto fence = primitive.is_string() ? fence_id(0s) : "12345";
     for (const auto& message :
          {""s, " "s, "test"s, "\0\xff\r\n"s, owner, owner + " ", owner + " x " + fence, owner + " 0 " + fence,
           owner + " -1 " + fence, owner + " " + std::string(30, '9') + " " + fence,
           std::string(token::size, 'f') + " " + stamp + " " + fence, std::string(100'000, 'x')})
-        raw.must({"PUBLISH", channel, message});
+        raw.checked_command({"PUBLISH", channel, message});
     EXPECT_FALSE(next.is_granted_within(100ms));
     held.release();
     EXPECT_TRUE(next.is_granted_within(wake_timeout));
@@ -135,24 +135,24 @@ INSTANTIATE_TEST_SUITE_P(, ForeignLock, ::testing::ValuesIn(string_locks()),
 
 // Another program releases its lock with DEL, which publishes no notification.
 TEST_P(ForeignLock, MakesWaitersPoll) {
-    raw.must({"SET", primitive.key, "another program", "NX", "PX", "60000"});
+    raw.checked_command({"SET", primitive.key, "another program", "NX", "PX", "60000"});
     waiting_client next{server.url(), primitive};
     ASSERT_TRUE(has_subscribers(1));
     raw.reset_stats();
     EXPECT_TRUE(eventually(wake_timeout, [&] { return raw.calls("evalsha") > 10; }));
-    EXPECT_EQ(sleepers_on(raw), 0u);
+    EXPECT_EQ(subscribed_waiters(raw), 0u);
     raw.del(primitive.key);
     EXPECT_TRUE(next.is_granted_within(wake_timeout));
 }
 
-OVER_QUEUED_PRIMITIVES(HalfOpenSubscription);
+INSTANTIATE_FOR_QUEUED(HalfOpenSubscription);
 
 // The server still counts the subscriber, so only the client can detect the failure.
 TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotification) {
     tcp_proxy proxy{server.tcp()};
     auto held = hold();
     waiting_client next{proxy.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto old_channel = read_first_ticket().channel;
     for (const auto& command : proxy.commands())
         if (command.arguments.front() == "SUBSCRIBE") proxy.black_hole(direction::to_client, command.connection);
@@ -166,7 +166,7 @@ TEST_P(HalfOpenSubscription, IsReplacedAfterTheFirstMissedNotification) {
     held = hold();
     next.wait_again();
     EXPECT_TRUE(eventually(generous_timeout,
-                           [&] { return sleepers_on(raw) == 1 && read_first_ticket().channel != old_channel; }));
+                           [&] { return subscribed_waiters(raw) == 1 && read_first_ticket().channel != old_channel; }));
 }
 
 }  // namespace

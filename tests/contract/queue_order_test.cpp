@@ -6,14 +6,14 @@
 namespace tranca::testing {
 namespace {
 
-OVER_QUEUED_PRIMITIVES(Fairness);
+INSTANTIATE_FOR_QUEUED(Fairness);
 
 TEST_P(Fairness, GrantsInFifoOrder) {
     auto held = hold();
     std::list<waiting_client> waiters;
     while (waiters.size() < 5) {
         waiters.emplace_back(server.url(), primitive, waiters.empty() ? brief_ttl : 10s);
-        ASSERT_TRUE(asleep(waiters.size()));
+        ASSERT_TRUE(wait_until_subscribed(waiters.size()));
     }
     EXPECT_TRUE(first_waiter_retries());
     auto last_fence = held.fence("thing");
@@ -29,7 +29,7 @@ TEST_P(Fairness, GrantsInFifoOrder) {
 TEST_P(Fairness, NewcomerDoesNotOvertakeASlowWaiter) {
     auto held = hold();
     auto slow = waiting_process();
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     slow.freeze();
     held.release();
     EXPECT_TRUE(make().try_acquire().empty());
@@ -38,35 +38,35 @@ TEST_P(Fairness, NewcomerDoesNotOvertakeASlowWaiter) {
 TEST_P(Fairness, KilledWaitersCauseNoDelay) {
     auto held = hold();
     std::array killed{waiting_process(), waiting_process(), waiting_process()};
-    ASSERT_TRUE(asleep(3));
+    ASSERT_TRUE(wait_until_subscribed(3));
     waiting_client next{server.url(), primitive};
-    ASSERT_TRUE(asleep(4));
+    ASSERT_TRUE(wait_until_subscribed(4));
     for (auto& process : killed)
-        process.kill_hard();
+        process.sigkill();
     ASSERT_TRUE(has_subscribers(1));
     held.release();
     EXPECT_TRUE(next.is_granted_within(wake_timeout));
-    EXPECT_TRUE(queued(0));
+    EXPECT_TRUE(wait_until_queued(0));
 }
 
 TEST_P(Fairness, FrozenWaiterDelaysOthersOnlyUntilItsTicketExpires) {
     auto held = hold();
     auto frozen = waiting_process(1s);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     waiting_client next{server.url(), primitive, brief_ttl};
-    ASSERT_TRUE(asleep(2));
+    ASSERT_TRUE(wait_until_subscribed(2));
     frozen.freeze();
     held.release();
     ASSERT_TRUE(next.is_granted_within(1s + wake_timeout));
     frozen.resume();
-    EXPECT_TRUE(queued(1)) << "the resumed waiter must ignore its stale notification";
+    EXPECT_TRUE(wait_until_queued(1)) << "the resumed waiter must ignore its stale notification";
     EXPECT_TRUE(next.held.extend());
 }
 
 TEST_P(Fairness, TicketOfALongLeaseLastsTenSeconds) {
     auto held = hold();
     auto frozen = waiting_process(1h);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     frozen.freeze();
     held.release();
     const auto state = inspect(redis, primitive.key);
@@ -78,9 +78,9 @@ TEST_P(Fairness, CanceledWaiterForwardsItsGrant) {
     for (int round = 0; round < 10; ++round) {
         auto held = hold();
         waiting_client first{server.url(), primitive};
-        ASSERT_TRUE(asleep(1));
+        ASSERT_TRUE(wait_until_subscribed(1));
         waiting_client second{server.url(), primitive};
-        ASSERT_TRUE(asleep(2));
+        ASSERT_TRUE(wait_until_subscribed(2));
         const std::jthread stopper{[&] { first.give_up(); }};
         held.release();
         if (first.is_granted_within(generous_timeout)) first.held.release();
@@ -96,7 +96,7 @@ TEST_F(FairMutex, NewcomerDoesNotOvertakeAfterAnExpiry) {
     const mutex press{redis, "press", {.lease = {.ttl = 60s}, .fairness = fairness::strict}};
     const auto held = press.acquire();
     waiting_client next{server.url(), [](const client& own) { return mutex(own, "press"); }};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     raw.del("lock:press");
     EXPECT_TRUE(press.try_acquire().empty());
     EXPECT_TRUE(next.is_granted_within(wake_timeout));
@@ -109,7 +109,7 @@ TEST_F(FairMutex, EveryThreadHasATicket) {
     std::vector<std::jthread> threads;
     for (int i = 0; i < 3; ++i)
         threads.emplace_back([&] { EXPECT_TRUE(press.acquire()); });
-    EXPECT_TRUE(asleep(3));
+    EXPECT_TRUE(wait_until_subscribed(3));
     held.release();
 }
 
@@ -124,9 +124,9 @@ protected:
     [[nodiscard]] static acquirable reader(const client& own) { return shared_mutex(own, "prices").shared(); }
 
     waiting_client& enqueue(const factory& make) {
-        const auto before = sleepers_on(raw);
+        const auto before = subscribed_waiters(raw);
         auto& waiter = waiters_.emplace_back(server.url(), make);
-        EXPECT_TRUE(asleep(before + 1));
+        EXPECT_TRUE(wait_until_subscribed(before + 1));
         return waiter;
     }
 
@@ -158,11 +158,11 @@ TEST_F(MixedQueue, WeightedWaiterAcquiresInFifoOrder) {
     auto& heavy = enqueue(permits(3));
     auto& light = enqueue(permits(2));
     first_half.release();
-    EXPECT_EQ(sleepers_on(raw), 2u) << "two are free, but the first waiter wants three";
+    EXPECT_EQ(subscribed_waiters(raw), 2u) << "two are free, but the first waiter wants three";
     EXPECT_TRUE(permits(1)(redis).try_acquire().empty());
     second_half.release();
     ASSERT_TRUE(heavy.is_granted_within(wake_timeout));
-    EXPECT_EQ(sleepers_on(raw), 1u);
+    EXPECT_EQ(subscribed_waiters(raw), 1u);
     heavy.held.release();
     EXPECT_TRUE(light.is_granted_within(wake_timeout));
 }
@@ -174,7 +174,7 @@ TEST_F(MixedQueue, ReleaseAdmitsAsManyWaitersAsFit) {
     all.release();
     for (auto* const waiter : admitted)
         EXPECT_TRUE(waiter->is_granted_within(wake_timeout));
-    EXPECT_EQ(sleepers_on(raw), 1u);
+    EXPECT_EQ(subscribed_waiters(raw), 1u);
 }
 
 TEST_F(MixedQueue, CancelingAWeightedWaiterAdmitsTheNext) {
@@ -193,11 +193,11 @@ TEST_F(MixedQueue, ReadersAndWritersTakeTurns) {
     held.release();
     for (auto* const waiter : first_readers)
         ASSERT_TRUE(waiter->is_granted_within(wake_timeout));
-    EXPECT_EQ(sleepers_on(raw), 2u);
+    EXPECT_EQ(subscribed_waiters(raw), 2u);
     for (auto* const waiter : first_readers)
         waiter->held.release();
     ASSERT_TRUE(next_writer.is_granted_within(wake_timeout));
-    EXPECT_EQ(sleepers_on(raw), 1u);
+    EXPECT_EQ(subscribed_waiters(raw), 1u);
     next_writer.held.release();
     EXPECT_TRUE(last_reader.is_granted_within(wake_timeout));
 }

@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class Release : public contract {};
-OVER_ALL_PRIMITIVES(Release);
+INSTANTIATE_FOR_ALL(Release);
 
 TEST_P(Release, ReturnsReleasedExactlyOnce) {
     auto held = make().acquire();
@@ -106,7 +106,7 @@ TEST_P(Release, EventHandlerMayUseTheGuard) {
 }
 
 class ReleaseOnAFrozenServer : public contract {};
-OVER_SAMPLE(ReleaseOnAFrozenServer);
+INSTANTIATE_FOR_SAMPLE(ReleaseOnAFrozenServer);
 
 TEST_P(ReleaseOnAFrozenServer, ReturnsUnknownAndCanBeRetried) {
     const auto impatient = connect(short_timeouts, events.options());
@@ -155,8 +155,8 @@ protected:
     const clients patient = connect_through_proxies("?command_timeout=30s");
     const acquirable primitive = make_on(patient, {.ttl = 60s});
 };
-OVER_PRIMITIVES_WHERE(subject.is_sample || subject.title == "fair_mutex" || subject.title == "shared_mutex",
-                      TryAfterOwnRelease);
+INSTANTIATE_FOR_ALL_WHERE(subject.is_sample || subject.title == "fair_mutex" || subject.title == "shared_mutex",
+                          TryAfterOwnRelease);
 
 TEST_P(TryAfterOwnRelease, Succeeds) {
     for (int i = 0; i < 50; ++i) {
@@ -177,10 +177,10 @@ TEST_P(TryAfterOwnRelease, SucceedsDespiteNoscript) {
     }
     release_in_background(std::move(held));
     auto next = std::async(std::launch::async, [&] { return primitive.try_acquire(); });
-    const auto about_lock = text_like(subject.key_of(name) + "( |$)");
+    const auto about_lock = matching_regex(subject.key_of(name) + "( |$)");
     EXPECT_TRUE(eventually_on_majority([&](tcp_proxy& proxy) { return proxy.commands(about_lock) >= 2; }));
     for (auto& proxy : proxies)
-        proxy.let_go();
+        proxy.forward_held();
     EXPECT_EQ(next.get().release(), release_result::released);
 }
 
@@ -200,7 +200,7 @@ TEST_P(TryAfterOwnRelease, SucceedsWhileTheReleaseIsBackingOff) {
 }
 
 class ReleaseInBackground : public contract {};
-OVER_ALL_PRIMITIVES(ReleaseInBackground);
+INSTANTIATE_FOR_ALL(ReleaseInBackground);
 
 TEST_P(ReleaseInBackground, DoesNotBlockAndPrecedesTheNextAttempt) {
     const auto patient = connect("?command_timeout=60s");
@@ -220,15 +220,17 @@ protected:
     // Makes a release fail with an error after which the transport does not retry it in the background.
     void fail_once(const std::function<release_result()>& release) {
         drain(redis);
-        on_each_server([](redis_server& server) { server.must({"ACL", "SETUSER", "default", "resetkeys"}); });
+        on_each_server([](redis_server& server) {
+            server.checked_command({"ACL", "SETUSER", "default", "resetkeys"});
+        });
         EXPECT_EQ(release(), release_result::unknown);
         drain(redis);
-        on_each_server([](redis_server& server) { server.must({"ACL", "SETUSER", "default", "allkeys"}); });
+        on_each_server([](redis_server& server) { server.checked_command({"ACL", "SETUSER", "default", "allkeys"}); });
     }
 
     guard held = make().acquire();
 };
-OVER_SAMPLE(RetriedRelease);
+INSTANTIATE_FOR_SAMPLE(RetriedRelease);
 
 TEST_P(RetriedRelease, KeepsTheLockIfTheFirstCallWasReleaseAfter) {
     fail_once([&] { return held.release_after(1h); });

@@ -150,7 +150,7 @@ TEST_P(ServerState, ExtendDetectsAnEviction) {
     EXPECT_EQ(holders(), 0);
 }
 
-OVER_SAMPLE(ServerState);
+INSTANTIATE_FOR_SAMPLE(ServerState);
 
 /// Each of these tests takes about a second.
 class SlowServerState : public ServerState {};
@@ -158,11 +158,11 @@ class SlowServerState : public ServerState {};
 TEST_P(SlowServerState, HolderSurvivesBusy) { expect_holder_survives(busy_script); }
 TEST_P(SlowServerState, HolderSurvivesMisconf) { expect_holder_survives(disk_error); }
 
-OVER_PRIMITIVES_WHERE(subject.is_sample, SlowServerState);
+INSTANTIATE_FOR_ALL_WHERE(subject.is_sample, SlowServerState);
 
 // The masters of a quorum have no replicas.
 class Switchover : public contract {};
-OVER_PRIMITIVES_WHERE(subject.is_sample&& subject.master_count == 1, Switchover);
+INSTANTIATE_FOR_ALL_WHERE(subject.is_sample&& subject.master_count == 1, Switchover);
 
 TEST_P(Switchover, HolderFollowsTheNewMaster) {
     replica_pair pair;
@@ -179,7 +179,7 @@ TEST_P(Switchover, HolderFollowsTheNewMaster) {
 }
 
 class ServerCrash : public contract {};
-OVER_SAMPLE(ServerCrash);
+INSTANTIATE_FOR_SAMPLE(ServerCrash);
 
 TEST_P(ServerCrash, DestructorReturnsInTimeAndReportsOnce) {
     event_log log;
@@ -206,7 +206,7 @@ TEST_P(ServerCrash, IsAnErrorThatNamesTheServer) {
 }
 
 class CrashDuringLease : public contract {};
-OVER_SAMPLE(CrashDuringLease);
+INSTANTIATE_FOR_SAMPLE(CrashDuringLease);
 
 TEST_P(CrashDuringLease, DestructorWaitsNoLongerThanTheLease) {
     const auto patient = connect("?command_timeout=30s");

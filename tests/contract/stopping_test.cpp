@@ -77,10 +77,10 @@ TEST_P(Stopping, AfterTheAcquireDoesNotAffectTheGuard) {
     EXPECT_FALSE(held.lost().stop_requested());
 }
 
-OVER_SAMPLE(Stopping);
+INSTANTIATE_FOR_SAMPLE(Stopping);
 
 class ClosingClient : public contract {};
-OVER_SAMPLE(ClosingClient);
+INSTANTIATE_FOR_SAMPLE(ClosingClient);
 
 TEST_P(ClosingClient, CancelsEveryWait) {
     occupy();

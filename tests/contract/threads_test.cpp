@@ -14,7 +14,7 @@ void on_threads(const std::function<void(std::size_t)>& work, std::size_t count 
 }
 
 class SharedByThreads : public contract {};
-OVER_SAMPLE(SharedByThreads);
+INSTANTIATE_FOR_SAMPLE(SharedByThreads);
 
 TEST_P(SharedByThreads, ExactlyOneThreadReleasesAGuard) {
     for (int i = 0; i < 20; ++i) {
@@ -62,7 +62,7 @@ protected:
 private:
     const clients other_ = connect();
 };
-OVER_SAMPLE_WHERE(subject.has_bounded_holders, ManyThreads);
+INSTANTIATE_FOR_SAMPLE_WHERE(subject.has_bounded_holders, ManyThreads);
 
 TEST_P(ManyThreads, HoldALockableOneAtATime) {
     std::array locks{lockable{make_for(0)}, lockable{make_for(1)}};
@@ -124,7 +124,7 @@ TEST_F(LockablesOfTwoNames, AreLockedInAnyOrderWithoutADeadlock) {
 }
 
 class WatchedByThreads : public contract {};
-OVER_PRIMITIVES_WHERE(subject.is_sample, WatchedByThreads);
+INSTANTIATE_FOR_ALL_WHERE(subject.is_sample, WatchedByThreads);
 
 // Random delays make timers, loss callbacks, releases and the destruction of guards and clients race with each other.
 TEST_P(WatchedByThreads, GuardsMayBeDestroyedWhileTheirLeasesEnd) {

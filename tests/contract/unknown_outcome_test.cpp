@@ -79,7 +79,7 @@ TEST_P(UnknownOutcome, LateRetryDoesNotReleaseTheGrant) {
     for (auto& proxy : proxies)
         unconfirmed.push_back(proxy.commands());
     for (auto& proxy : proxies) {
-        proxy.cut();
+        proxy.reset_connections();
         proxy.pass();
     }
     const auto held = waiter.get();
@@ -115,7 +115,7 @@ TEST_P(UnknownOutcome, AnyLostRequestLeavesNothing) {
         const std::jthread cutter{[&] {
             EXPECT_TRUE(eventually_on_majority([](tcp_proxy& proxy) { return proxy.wait_until_held(0ms); }));
             for (auto& proxy : proxies)
-                proxy.cut_held();
+                proxy.reset_held();
         }};
         attempt("command " + std::to_string(i) + " of " + std::to_string(commands));
     }
@@ -124,7 +124,7 @@ TEST_P(UnknownOutcome, AnyLostRequestLeavesNothing) {
 TEST_P(UnknownOutcome, TruncatedRequestLeavesNothing) {
     for (std::size_t bytes = 1; bytes < 200; bytes += 23) {
         for (auto& proxy : proxies)
-            proxy.cut_after(bytes, direction::to_server);
+            proxy.disconnect_after(bytes, direction::to_server);
         attempt("after " + std::to_string(bytes) + " bytes");
     }
 }
@@ -220,10 +220,10 @@ TEST_P(UnknownOutcome, LateReplyIsNotMatchedToTheNextCommand) {
     EXPECT_EQ(owner_of("other"), "foreign");
 }
 
-OVER_SAMPLE(UnknownOutcome);
+INSTANTIATE_FOR_SAMPLE(UnknownOutcome);
 
 class ResentScript : public UnknownOutcome {};
-OVER_SAMPLE(ResentScript);
+INSTANTIATE_FOR_SAMPLE(ResentScript);
 
 TEST_P(ResentScript, TimeoutIsReportedAsATimeout) {
     auto held = primitive.try_acquire_for(generous_timeout);
@@ -244,13 +244,13 @@ protected:
     const clients through = connect_through_proxies("?command_timeout=5s");
     const acquirable primitive = make_on(through, {.ttl = 60s, .margin = 59'300ms});
 };
-OVER_SAMPLE(LateGrant);
+INSTANTIATE_FOR_SAMPLE(LateGrant);
 
 TEST_P(LateGrant, ThrowsAndReleasesTheLock) {
     for (auto& proxy : proxies) {
         proxy.delay_replies(700ms, subject.commands.next_grant());
         // A multi_mutex first tries to extend a late grant.
-        proxy.delay_replies(700ms, text_like("^EVALSHA " + std::string{scripts::mutex_confirm.sha1()}));
+        proxy.delay_replies(700ms, matching_regex("^EVALSHA " + std::string{scripts::mutex_confirm.sha1()}));
         proxy.delay_replies(700ms, "EVAL");  // The server may not have cached that script yet.
     }
     const auto failure = error_of([&] { return primitive.try_acquire(); });

@@ -108,10 +108,10 @@ TEST_P(Waiting, AcquiresWhenTheLockIsReleased) {
     EXPECT_EQ(holders(), 1);
 }
 
-OVER_SAMPLE(Waiting);
+INSTANTIATE_FOR_SAMPLE(Waiting);
 
 class WaitingWithTtl : public contract {};
-OVER_SAMPLE(WaitingWithTtl);
+INSTANTIATE_FOR_SAMPLE(WaitingWithTtl);
 
 TEST_P(WaitingWithTtl, LeaseCountsFromTheWinningAttempt) {
     constexpr auto ttl = 1s;

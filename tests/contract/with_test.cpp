@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class With : public contract {};
-OVER_ONE_PRIMITIVE(With);
+INSTANTIATE_FOR_MUTEX(With);
 
 TEST_P(With, RunsTheBodyWhileHeldAndReleases) {
     bool ran = false;
@@ -88,7 +88,7 @@ TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
 }
 
 class WithTtl : public contract {};
-OVER_ONE_PRIMITIVE(WithTtl);
+INSTANTIATE_FOR_MUTEX(WithTtl);
 
 TEST_P(WithTtl, ThrowsIfTheLeaseExpiresDuringTheBody) {
     bool ran = false;

@@ -99,7 +99,7 @@ TEST_F(Asio, RunsABodyWhileTheLockIsHeld) {
         EXPECT_TRUE(done);
     }());
     EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
-    raw.must({"SET", "lock:thing", "theirs"});
+    raw.checked_command({"SET", "lock:thing", "theirs"});
     run([&]() -> awaitable<void> {
         const bool done = co_await async_with(lock, 10ms, [](async::guard&) -> awaitable<void> {
             ADD_FAILURE() << "the body ran although the lock is busy";
@@ -152,12 +152,12 @@ TEST_F(Asio, AnOuterCancellationReachesTheBodyAndTheWait) {
     }());
     EXPECT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; }));
 
-    raw.must({"SET", "lock:thing", "theirs", "PX", "60000"});
+    raw.checked_command({"SET", "lock:thing", "theirs", "PX", "60000"});
     run([&]() -> awaitable<void> {
         for (int i = 0; i < 30; ++i)
             co_await (async_acquire(lock, 60s, use_awaitable) || pause(std::chrono::milliseconds{i % 7}));
     }());
-    EXPECT_TRUE(queued(0));
+    EXPECT_TRUE(wait_until_queued(0));
     raw.del("lock:thing");
     EXPECT_TRUE(lock.try_acquire_for(1s));
 }
@@ -234,7 +234,7 @@ TEST_F(Asio, BodyDoesNotStartAfterTheLeaseHasEnded) {
 }
 
 TEST_F(Asio, CanceledWaitFailsWithOperationAborted) {
-    raw.must({"SET", "lock:thing", "theirs"});
+    raw.checked_command({"SET", "lock:thing", "theirs"});
     asio::cancellation_signal signal;
     std::atomic<int> started = 0;
     std::exception_ptr failure;
@@ -310,7 +310,7 @@ TEST_P(AsioShutdown, LoopClientAndSignalMayBeDestroyedInAnyOrder) {
     std::array steps{cancel, run_loop, destroy_client, destroy_loop, destroy_signal};
     do {
         const auto name = std::to_string(++round);
-        if (reached == phase::waiting) raw.must({"SET", "lock:" + name, "theirs"});
+        if (reached == phase::waiting) raw.checked_command({"SET", "lock:" + name, "theirs"});
         std::atomic<int> started = 0;
         auto own_client = std::make_unique<client>(server.url());
         auto own_loop = std::make_unique<asio::io_context>();

@@ -143,7 +143,7 @@ TEST_F(Async, CancellationAtAnyTimeLeavesNothing) {
         ASSERT_TRUE(eventually(5s, [&] { return raw.exists("lock:thing") == 0; })) << round;
         ASSERT_EQ(one.completions, 1) << round;
     }
-    EXPECT_TRUE(queued(0));
+    EXPECT_TRUE(wait_until_queued(0));
     EXPECT_TRUE(lock.try_acquire_for(1s));
 }
 
@@ -154,13 +154,13 @@ TEST_F(Async, CancellationBeforeTheReplyLeavesNoTicket) {
         guard theirs = mutex{other, "thing"}.acquire();
         outcome one;
         std::stop_source stop;
-        raw.must({"CLIENT", "PAUSE", "30", "ALL"});
+        raw.checked_command({"CLIENT", "PAUSE", "30", "ALL"});
         acquire(lock, 60s, one, stop.get_token());
         ASSERT_TRUE(throughout(10ms, [&] { return events.run() == 0; }));
         stop.request_stop();
         ASSERT_TRUE(completes(one));
         EXPECT_TRUE(one.held.empty());
-        EXPECT_TRUE(queued(0));
+        EXPECT_TRUE(wait_until_queued(0));
         theirs.release();
         EXPECT_TRUE(lock.try_acquire());
     }
@@ -173,7 +173,7 @@ TEST_F(Async, CancellationBeforeTheServerReadsTheRequestLeavesNothing) {
     static_cast<void>(mutex{slow, "other"}.acquire());  // Completes the one-time permission check.
     guard theirs = lock.acquire();
     proxy.forget_commands();
-    const auto requests = proxy.hold(calling(scripts::mutex_acquire));
+    const auto requests = proxy.hold(script_call(scripts::mutex_acquire));
     outcome one;
     std::stop_source stop;
     acquire(mutex{slow, "thing"}, 60s, one, stop.get_token());
@@ -181,8 +181,8 @@ TEST_F(Async, CancellationBeforeTheServerReadsTheRequestLeavesNothing) {
     stop.request_stop();
     ASSERT_TRUE(completes(one));
     theirs.release();
-    proxy.let_go(requests);
-    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands(calling(scripts::mutex_release)) > 0; }));
+    proxy.forward_held(requests);
+    EXPECT_TRUE(eventually(5s, [&] { return proxy.commands(script_call(scripts::mutex_release)) > 0; }));
     EXPECT_TRUE(mutex(slow, "thing").try_acquire());
 }
 

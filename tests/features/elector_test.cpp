@@ -57,7 +57,7 @@ TEST_F(Elector, StoppedLeaderIsReplacedImmediately) {
     std::jthread two{[&](const std::stop_token& stop) {
         second.run(stop, [](const term&, const std::stop_token& term_ended) { wait_for(term_ended); });
     }};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto seen = second.leader();
     EXPECT_TRUE(seen && seen->address == "one:1");
     const stopwatch since_stop;

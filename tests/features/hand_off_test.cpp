@@ -119,7 +119,7 @@ TEST_P(HandOff, GuardIsFalseBeforeTheRequestIsSent) {
     const std::jthread handing{[&] { static_cast<void>(first.hand_off(1min)); }};
     ASSERT_TRUE(proxy.wait_until_held(20s));
     EXPECT_FALSE(first);
-    proxy.let_go();
+    proxy.forward_held();
 }
 
 TEST_P(HandOff, FreesTheLockIfUnconfirmed) {
@@ -145,7 +145,7 @@ TEST_P(HandOff, AdoptionWithADestroyedClientThrowsAndKeepsTheOffer) {
 
 TEST_P(HandOff, ThrowsIfTheLockIsLost) {
     auto first = lock_on(redis).acquire();
-    raw.must({"FLUSHALL"});
+    raw.checked_command({"FLUSHALL"});
     EXPECT_THROW(static_cast<void>(first.hand_off(1min)), lease_lost);
     EXPECT_THROW(static_cast<void>(first.hand_off(1min)), lease_lost);
 }
@@ -159,7 +159,7 @@ TEST_P(HandOff, LastsOnlyOneTtlIfDeliveredAfterItsClientIsDestroyed) {
         proxy.refuse_connections();
         EXPECT_TRUE(error_of([&] { return first.hand_off(1h); }).in_doubt());
     }
-    proxy.let_go();
+    proxy.forward_held();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return lock_on(worker).inspect().label() == "awaits adoption"; }));
     EXPECT_LE(lock_on(worker).inspect().remaining(), 10s);
 }
@@ -187,9 +187,9 @@ TEST_P(HandOff, FailedReleaseAfterDoesNotBecomeAReleaseAfterALostReply) {
     warm_up(through);
     proxy.swallow_reply();
     auto held = lock_on(through).acquire();
-    raw.must({"ACL", "SETUSER", "default", "resetkeys"});
+    raw.checked_command({"ACL", "SETUSER", "default", "resetkeys"});
     EXPECT_EQ(held.release_after(1h), release_result::unknown);
-    raw.must({"ACL", "SETUSER", "default", "allkeys"});
+    raw.checked_command({"ACL", "SETUSER", "default", "allkeys"});
     EXPECT_TRUE(lock_on(worker).try_acquire_for(2s).empty());
 }
 

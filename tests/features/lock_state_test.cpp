@@ -21,19 +21,19 @@ TEST_F(LockState, ReportsHolderRemainingTimeAndWaiters) {
     EXPECT_EQ(free.name, lock_key);
     EXPECT_FALSE(free.held() || free.waiters || free.never_expires());
 
-    auto options = lasting(60s);
+    auto options = with_ttl(60s);
     options.label = "billing|on|four";
     const auto held = lock_with(options).acquire();
-    const auto seen = another()->lock.inspect();
+    const auto seen = new_process()->lock.inspect();
     EXPECT_TRUE(seen.held());
     EXPECT_EQ(seen.label(), "billing|on|four");
     EXPECT_GT(seen.remaining().value_or(0ms), 40s);
     EXPECT_LE(seen.remaining().value_or(0ms), 60s);
     EXPECT_FALSE(seen.waiters);
 
-    const auto other = another();
+    const auto other = new_process();
     const waiter next{other->lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_TRUE(lock_with().inspect().waiters);
 }
 
@@ -61,14 +61,14 @@ TEST_F(LockState, FindLocksListsAllSorted) {
     const auto second = mutex{redis, "b"}.acquire();
     const auto first = mutex{redis, "a"}.acquire();
     raw.set("lock:c", "");
-    raw.must({"LPUSH", "lock:a list", "x"});
+    raw.checked_command({"LPUSH", "lock:a list", "x"});
     raw.set("unlock:d", "x");
     const auto all = find_locks(redis);
     EXPECT_THAT(names_of(all), ElementsAre("lock:a", "lock:b", "lock:c"));
     EXPECT_THAT(all.at(1).label(), ::testing::EndsWith(":" + std::to_string(::getpid()))) << "the default label";
     EXPECT_TRUE(all.at(2).never_expires());
     EXPECT_THAT(names_of(find_locks(redis, "lock:[bc]")), ElementsAre("lock:b", "lock:c"));
-    raw.must({"EVAL", "for i = 1, 2500 do redis.call('SET', 'many:' .. i, i, 'PX', 60000) end", "0"});
+    raw.checked_command({"EVAL", "for i = 1, 2500 do redis.call('SET', 'many:' .. i, i, 'PX', 60000) end", "0"});
     EXPECT_EQ(find_locks(redis, "many:*").size(), 2500u);
 }
 
@@ -80,15 +80,15 @@ TEST_F(LockState, LockThatExpiresDuringTheScanIsNotListed) {
     auto locks = std::async(std::launch::async, [&] { return find_locks(through); });
     EXPECT_TRUE(proxy.wait_until_held(generous_timeout));
     raw.del(lock_key);
-    proxy.let_go();
+    proxy.forward_held();
     EXPECT_THAT(locks.get(), IsEmpty());
 }
 
 TEST_F(LockState, ForceReleaseWakesAWaiter) {
-    auto held = lock_with(lasting(60s)).acquire();
-    const auto other = another();
+    auto held = lock_with(with_ttl(60s)).acquire();
+    const auto other = new_process();
     const waiter next{other->lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_TRUE(lock_with().force_release());
     EXPECT_TRUE(next.granted_within(wake_timeout));
     EXPECT_EQ(held.release(), release_result::taken);
@@ -96,10 +96,10 @@ TEST_F(LockState, ForceReleaseWakesAWaiter) {
 
 // The waiters of the holder's own process sleep in its local queue, not on the server.
 TEST_F(LockState, ForceReleaseWakesTheLocalQueue) {
-    const auto lock = lock_with(lasting(60s));
+    const auto lock = lock_with(with_ttl(60s));
     const std::vector<std::function<bool()>> cases{
         [&] { return lock.force_release(); },
-        [&] { return lock_with(lasting(5s)).force_release(); },
+        [&] { return lock_with(with_ttl(5s)).force_release(); },
         [&] {
             const auto state = inspect(redis, lock_key);
             return force_release(redis, state, state.holders.at(0));
@@ -133,7 +133,7 @@ TEST_F(LockState, OmitsHelperKeysAndNumbersOfUnnumberedPermits) {
 }
 
 TEST_F(LockState, LockThatCannotBeReadIsNotShownAsFree) {
-    raw.must({"ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-get"});
+    raw.checked_command({"ACL", "SETUSER", "blind", "on", ">secret", "~*", "+@all", "-get"});
     const client blind{server.url_as("blind", "secret")};
     const auto held = lock_with().acquire();
     EXPECT_TRUE(fails_with(errc::no_permission, lock_key, [&] { return inspect(blind, lock_key); }));
@@ -160,7 +160,7 @@ using FindLocks = redis_fixture;
 TEST_F(FindLocks, FindsSemaphoresByDefaultAndSkipsASortedSetWithoutHelperKeys) {
     const client redis{server.url()};
     const std::array guards{mutex{redis, "a"}.acquire(), semaphore{redis, "b", 2}.acquire()};
-    raw.must({"ZADD", "lock:}{", "1", "member"});
+    raw.checked_command({"ZADD", "lock:}{", "1", "member"});
     EXPECT_EQ(find_locks(redis).size(), guards.size());
 }
 

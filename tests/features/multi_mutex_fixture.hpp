@@ -16,7 +16,7 @@ using names = std::vector<std::string>;
 
 class multi_fixture : public redis_fixture {
 protected:
-    [[nodiscard]] multi_mutex both(const lease_options& lease = {}) const {
+    [[nodiscard]] multi_mutex lock_on_a_and_b(const lease_options& lease = {}) const {
         return {redis, {"a", "b"}, {.lease = lease, .label = "me"}};
     }
 

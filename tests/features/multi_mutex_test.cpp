@@ -12,18 +12,18 @@ using MultiMutex = multi_fixture;
 TEST_F(MultiMutex, TakesAllNamesOrNone) {
     for (const std::string busy : {"a", "b"}) {
         const auto held = others({busy}).acquire();
-        EXPECT_TRUE(both().try_acquire().empty());
-        EXPECT_TRUE(both().try_acquire_for(20ms).empty());
+        EXPECT_TRUE(lock_on_a_and_b().try_acquire().empty());
+        EXPECT_TRUE(lock_on_a_and_b().try_acquire_for(20ms).empty());
         EXPECT_THAT(locked_keys(), ElementsAre("lock:" + busy));
     }
-    const auto held = both().acquire();
+    const auto held = lock_on_a_and_b().acquire();
     for (const names& some : {names{"a"}, {"b"}, {"b", "c"}, {"c", "a"}})
         EXPECT_TRUE(others(some).try_acquire().empty());
     EXPECT_TRUE(others({"c", "d"}).try_acquire());
 }
 
 TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
-    const auto held = both().acquire();
+    const auto held = lock_on_a_and_b().acquire();
     for (const std::string name : {"a", "b"}) {
         const auto seen = mutex{other_client, name}.inspect();
         EXPECT_TRUE(seen.held());
@@ -36,13 +36,13 @@ TEST_F(MultiMutex, EachNameIsVisibleAsAMutex) {
 TEST_F(MultiMutex, InspectSortsHoldersByExpiry) {
     const auto lasting = lock_on(other_client, {"a"}, {.ttl = 1h}).acquire();
     const auto brief = others({"b"}).acquire();
-    const auto holders = both().inspect().holders;
+    const auto holders = lock_on_a_and_b().inspect().holders;
     ASSERT_EQ(holders.size(), 2U);
     EXPECT_EQ(holders.front().key, "lock:b");
 }
 
 TEST_F(MultiMutex, ReleaseAfterOfALostLeaseFreesTheOtherNames) {
-    auto held = both().acquire();
+    auto held = lock_on_a_and_b().acquire();
     raw.del("lock:a");
     EXPECT_FALSE(held.extend());
     EXPECT_EQ(held.release_after(1h), release_result::expired);
@@ -65,7 +65,7 @@ TEST_F(MultiMutex, IssuesAnIncreasingFencingTokenForEachName) {
             expect_next(some);
     // Puts the last fencing token of one name an hour ahead, as after a failover to a server with a slow clock.
     const auto id = fence_id(1h);
-    raw.must({"XADD", helper_key("lock:b", "fences"), id, "f", "1"});
+    raw.checked_command({"XADD", helper_key("lock:b", "fences"), id, "f", "1"});
     last["b"] = fence_of(id);
     expect_next({"a", "b"});
     expect_next({"a"});
@@ -118,7 +118,7 @@ TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
     for (const auto& [how, take, result, exists] : losses)
         for (const std::string gone : {"a", "b"}) {
             SCOPED_TRACE(gone + " was " + how);
-            auto held = both({.ttl = 30s}).acquire();
+            auto held = lock_on_a_and_b({.ttl = 30s}).acquire();
             const auto lost = held.lost();
             take(gone);
             EXPECT_FALSE(held.extend());
@@ -132,10 +132,10 @@ TEST_F(MultiMutex, IsLostWithAnyOfItsNamesAndFreesTheOthers) {
 }
 
 TEST_F(MultiMutex, RenewsAllNamesUntilOneIsLost) {
-    const auto held = both({.ttl = 30s, .renew_every = 50ms}).acquire();
+    const auto held = lock_on_a_and_b({.ttl = 30s, .renew_every = 50ms}).acquire();
     const auto lost = held.lost();
     for (const std::string key : {"lock:a", "lock:b"}) {
-        raw.must({"PEXPIRE", key, "15000"});
+        raw.checked_command({"PEXPIRE", key, "15000"});
         EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.pttl(key) > 20'000; })) << key;
     }
     raw.del("lock:b");
@@ -146,15 +146,16 @@ TEST_F(MultiMutex, RenewsAllNamesUntilOneIsLost) {
 TEST_F(MultiMutex, LeavesAForeignValueOfAnotherTypeAlone) {
     for (const auto& key : {"lock:b"s, helper_key("lock:b", "fences")}) {
         make_wrong_type(server, key);
-        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire_for(generous_timeout); })) << key;
+        EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return lock_on_a_and_b().try_acquire_for(generous_timeout); }))
+            << key;
         EXPECT_EQ(raw.exists("lock:a"), 0);
-        EXPECT_EQ(raw.must({"LLEN", key}).integer, 1);
+        EXPECT_EQ(raw.checked_command({"LLEN", key}).integer, 1);
         raw.del(key);
     }
 }
 
 TEST_F(MultiMutex, FencingTokensIncreaseAfterManyGrantsAndAFlush) {
-    const auto lock = both();
+    const auto lock = lock_on_a_and_b();
     std::optional<std::uint64_t> last;
     for (int i = 0; i < 1'000; ++i)
         last = lock.acquire().fence("b");
@@ -166,7 +167,7 @@ TEST_F(MultiMutex, KeepsOnlyEarlierNamesWhileItWaits) {
     auto blocker = others({"b"}).acquire();
     auto waiter = std::async(std::launch::async, [&] { return multi_mutex{redis, {"c", "b", "a"}}.acquire(); });
     EXPECT_TRUE(eventually(generous_timeout, [&] {
-        return sleepers_on(raw) == 1 && locked_keys() == names{"lock:a", "lock:b"};
+        return subscribed_waiters(raw) == 1 && locked_keys() == names{"lock:a", "lock:b"};
     }));
     blocker.release();
     const auto held = waiter.get();
@@ -176,8 +177,8 @@ TEST_F(MultiMutex, KeepsOnlyEarlierNamesWhileItWaits) {
 // The multi_mutex keeps "a" and waits for "b". The holder of "b" waits for "a".
 TEST_F(MultiMutex, DoesNotDeadlockWithAHolderOfSingleLocks) {
     auto second = others({"b"}).acquire();
-    auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
-    EXPECT_TRUE(asleep(1));
+    auto waiter = std::async(std::launch::async, [&] { return lock_on_a_and_b().try_acquire_for(60s); });
+    EXPECT_TRUE(wait_until_subscribed(1));
     EXPECT_TRUE(others({"a"}).try_acquire_for(generous_timeout));
     second.release();
     EXPECT_FALSE(waiter.get().empty());
@@ -185,8 +186,8 @@ TEST_F(MultiMutex, DoesNotDeadlockWithAHolderOfSingleLocks) {
 
 TEST_F(MultiMutex, RestartsIfAHeldNameIsLostDuringTheWait) {
     auto blocker = others({"b"}).acquire();
-    auto waiter = std::async(std::launch::async, [&] { return both().try_acquire_for(60s); });
-    EXPECT_TRUE(asleep(1));
+    auto waiter = std::async(std::launch::async, [&] { return lock_on_a_and_b().try_acquire_for(60s); });
+    EXPECT_TRUE(wait_until_subscribed(1));
     raw.set("lock:a", "foreign", 60s);
     blocker.release();
     EXPECT_EQ(waiter.wait_for(200ms), std::future_status::timeout);
@@ -197,8 +198,9 @@ TEST_F(MultiMutex, RestartsIfAHeldNameIsLostDuringTheWait) {
 
 TEST_F(MultiMutex, EveryKeyLastsAtLeastUntilSafeUntil) {
     auto blocker = others({"b"}).acquire();
-    auto waiter = std::async(std::launch::async, [&] { return both({.ttl = 60s, .margin = 0ms}).acquire(); });
-    EXPECT_TRUE(asleep(1));
+    auto waiter =
+        std::async(std::launch::async, [&] { return lock_on_a_and_b({.ttl = 60s, .margin = 0ms}).acquire(); });
+    EXPECT_TRUE(wait_until_subscribed(1));
     blocker.release();
     const auto held = waiter.get();
     for (const std::string key : {"lock:a", "lock:b"}) {
@@ -209,7 +211,7 @@ TEST_F(MultiMutex, EveryKeyLastsAtLeastUntilSafeUntil) {
 
 TEST_F(MultiMutex, TryAcquireThrowsForAKeyOfAnotherType) {
     make_wrong_type(server, "lock:b");
-    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return both().try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return lock_on_a_and_b().try_acquire(); }));
     EXPECT_EQ(raw.exists("lock:a"), 0);
 }
 
@@ -218,7 +220,7 @@ TEST_F(MultiMutex, RenewsHeldNamesWhileWaitingEvenIfRenewalIsDisabled) {
     const auto taken = others({"b"}).acquire();
     monitor_reader monitor{server};
     const std::jthread waiter{[&](const std::stop_token& stop) {
-        EXPECT_TRUE(both({.ttl = 900ms, .renew_every = 0ms}).try_acquire_for(60s, stop).empty());
+        EXPECT_TRUE(lock_on_a_and_b({.ttl = 900ms, .renew_every = 0ms}).try_acquire_for(60s, stop).empty());
     }};
     const auto is_renewal = [](const monitored_command& command) {
         return command.name() == "PEXPIRE" && command.arguments[1] == "lock:a";
@@ -233,7 +235,7 @@ TEST_F(MultiMutexFence, ExceedsThatOfAHolderDuringItsWait) {
     const mutex first{redis, "a"};
     auto second = mutex{redis, "b"}.acquire();
     auto waiter = std::async(std::launch::async, [&] { return multi_mutex{redis, {"a", "b"}}.acquire(); });
-    EXPECT_TRUE(queued(1));
+    EXPECT_TRUE(wait_until_queued(1));
     const auto kept = raw.get("lock:a").value_or("");
     first.force_release();
     const auto between = first.acquire().fence();

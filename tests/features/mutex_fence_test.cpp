@@ -12,7 +12,8 @@ protected:
 
     /// Simulates an earlier grant that was made while the server's clock was `by` ahead.
     void set_ahead(milliseconds by) {
-        raw.must({"XADD", fence_key, "MAXLEN", "0", std::to_string(wall_time() + by.count()) + "-5", "f", "1"});
+        raw.checked_command(
+            {"XADD", fence_key, "MAXLEN", "0", std::to_string(wall_time() + by.count()) + "-5", "f", "1"});
     }
 };
 
@@ -25,7 +26,7 @@ TEST_F(Fence, IncreasesAfterTheServerLosesAllData) {
     const auto second = next(lock_with());
     EXPECT_GT(second, first);
     server.restart();
-    EXPECT_GT(next(another()->lock), second);
+    EXPECT_GT(next(new_process()->lock), second);
 }
 
 TEST_F(Fence, IncreasesAfterTheClockIsSetBack) {
@@ -81,7 +82,7 @@ TEST_F(FencedResource, WriteIsInDoubtIfItCannotBeRetried) {
     proxy.swallow_reply("EVALSHA", ending::reset);
     proxy.refuse_connections();
     const auto failure = error_of([&] { return fenced_write(through, "ledger", 2, "two"); });
-    EXPECT_EQ(raw.must({"HGET", "ledger", "value"}), "two");
+    EXPECT_EQ(raw.checked_command({"HGET", "ledger", "value"}), "two");
     EXPECT_TRUE(failure.in_doubt()) << failure.what();
 }
 

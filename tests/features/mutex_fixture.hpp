@@ -1,9 +1,9 @@
 // The base fixture of the mutex tests provides an empty server, a client that counts events, and the mutex "thing".
 //
-//     auto held = lock_with(lasting(1s)).acquire();
-//     const auto other = another();  // Simulates another process.
+//     auto held = lock_with(with_ttl(1s)).acquire();
+//     const auto other = new_process();  // Simulates another process.
 //     waiter next{other->lock};
-//     ASSERT_TRUE(asleep(1));  // The waiter is now queued on the server.
+//     ASSERT_TRUE(wait_until_subscribed(1));  // The waiter is now queued on the server.
 //     held.release();
 //     EXPECT_TRUE(next.granted_within(1s));
 #pragma once
@@ -19,12 +19,12 @@ inline const std::string occupant = std::string(token::size, 'f') + "-another pr
 constexpr milliseconds wake_timeout = 1'500ms;
 
 /// Returns options with the given TTL. By default, the lease is renewed every third of it.
-[[nodiscard]] inline mutex_options lasting(milliseconds ttl, std::optional<milliseconds> renew_every = {}) {
+[[nodiscard]] inline mutex_options with_ttl(milliseconds ttl, std::optional<milliseconds> renew_every = {}) {
     return {.lease = {.ttl = ttl, .renew_every = renew_every}};
 }
 
-[[nodiscard]] inline command_match extension() { return calling(detail::scripts::mutex_extend); }
-[[nodiscard]] inline command_match release() { return calling(scripts::mutex_release); }
+[[nodiscard]] inline command_match extend_call() { return script_call(detail::scripts::mutex_extend); }
+[[nodiscard]] inline command_match release() { return script_call(scripts::mutex_release); }
 
 /// Runs one acquisition on its own thread. The destructor cancels it.
 class waiter {
@@ -36,7 +36,7 @@ public:
     ~waiter() { stop.request_stop(); }
 
     /// Waits until the thread blocks, which means that it has joined the queue. Returns false if it never does.
-    [[nodiscard]] bool is_queued() const { return thread_.sleeps(); }
+    [[nodiscard]] bool is_queued() const { return thread_.wait_until_blocked(); }
     [[nodiscard]] fault stalled() { return thread_.stalled(); }
     [[nodiscard]] bool is_done() const { return thread_.done(); }
     [[nodiscard]] bool done_within(milliseconds limit) const { return thread_.done_within(limit); }
@@ -67,12 +67,12 @@ protected:
         client redis;
         mutex lock;
     };
-    [[nodiscard]] std::unique_ptr<other_process> another(const mutex_options& options = {}) const {
+    [[nodiscard]] std::unique_ptr<other_process> new_process(const mutex_options& options = {}) const {
         return std::make_unique<other_process>(server.url(), options);
     }
 
     /// Releases `held` while another thread waits for `to`, and returns that thread's guard.
-    [[nodiscard]] static guard passed_on(guard held, const mutex& to) {
+    [[nodiscard]] static guard hand_over(guard held, const mutex& to) {
         waiter next{to};
         EXPECT_TRUE(next.is_queued());
         EXPECT_EQ(held.release(), release_result::released);
@@ -86,8 +86,8 @@ protected:
     /// occupy() and vacate() simulate an acquire and a release by another process.
     void occupy(milliseconds ttl = 60s) { raw.set(lock_key, occupant, ttl); }
     void vacate() {
-        raw.must({"EVAL", std::string{scripts::mutex_release.text}, "4", lock_key, helper_key(lock_key, "queue"),
-                  helper_key(lock_key, "tickets"), fence_key, occupant});
+        raw.checked_command({"EVAL", std::string{scripts::mutex_release.text}, "4", lock_key,
+                             helper_key(lock_key, "queue"), helper_key(lock_key, "tickets"), fence_key, occupant});
     }
 
     /// Waits for `more` further renewals, after which the next one is a full interval away.

@@ -14,7 +14,7 @@ protected:
     void queue(threads& all, std::size_t count, Body body) {
         for (std::size_t i = 0; i < count; ++i) {
             all.push_back(std::make_unique<sleeping_thread>([i, body] { body(i); }));
-            ASSERT_TRUE(all.back()->sleeps());
+            ASSERT_TRUE(all.back()->wait_until_blocked());
         }
     }
 
@@ -51,7 +51,7 @@ TEST_F(LocalQueue, HasOnlyOneWaiterOnTheServer) {
 }
 
 TEST_F(LocalQueue, GrantsInFifoOrder) {
-    const auto lock = lock_with(lasting(60s));
+    const auto lock = lock_with(with_ttl(60s));
     auto held = lock.acquire();
     std::vector<std::size_t> order;  // Protected by the lock under test.
     {
@@ -66,12 +66,12 @@ TEST_F(LocalQueue, GrantsInFifoOrder) {
 }
 
 TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
-    auto plain = lasting(5s);
+    auto plain = with_ttl(5s);
     plain.fencing = fencing::off;
-    auto wanted = lasting(60s);
+    auto wanted = with_ttl(60s);
     wanted.label = "the second";
     const auto second = lock_with(wanted);
-    const auto next = passed_on(lock_with(plain).acquire(), second);
+    const auto next = hand_over(lock_with(plain).acquire(), second);
     ASSERT_TRUE(next);
     EXPECT_TRUE(next.fence());
     EXPECT_GT(next.safe_until() - clock::now(), 20s);
@@ -83,7 +83,7 @@ TEST_F(LocalQueue, AttemptReturnsInTimeWhileAnotherThreadSleeps) {
     const auto lock = lock_with();
     occupy();
     const waiter sleeping{lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     for (const auto wait : {0ms, 100ms})
         EXPECT_TRUE(takes_between(0ms, wait + wake_timeout, [&] { EXPECT_TRUE(lock.try_acquire_for(wait).empty()); }));
 }
@@ -94,7 +94,7 @@ TEST_F(LocalQueue, AttemptFailsOnAFrozenServerWhileAnotherThreadSleeps) {
     const mutex lock{own, "thing"};
     occupy();
     const waiter sleeping{lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const auto freeze = frozen(server);
     for (const auto wait : {0ms, 100ms})
         EXPECT_EQ(count_failures(lock, wait), 8) << wait.count() << " ms";
@@ -104,7 +104,7 @@ class LocalQueueTurns : public LocalQueue, public ::testing::WithParamInterface<
 INSTANTIATE_TEST_SUITE_P(Mutex, LocalQueueTurns, ::testing::Values(fencing::on, fencing::off));
 
 TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
-    auto options = lasting(60s);
+    auto options = with_ttl(60s);
     options.fencing = GetParam();
     const auto lock = lock_with(options);
     std::atomic<std::uint64_t> turns{0};
@@ -117,7 +117,7 @@ TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
                 std::this_thread::sleep_for(200us);  // Simulates work.
             }
         });
-    const auto other = another();
+    const auto other = new_process();
     ASSERT_TRUE(eventually(10s, [&] { return turns > 0; }));
     for (int round = 0; round < 10; ++round) {
         std::atomic<std::uint64_t> at_grant{0};
@@ -136,7 +136,7 @@ TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
 // A lost() callback may itself be waiting for the next thread in the queue.
 TEST_F(LocalQueue, IsNotBlockedByALostLeaseOrItsCallback) {
     for (const bool is_renewed : {false, true}) {
-        const auto lock = lock_with(is_renewed ? lasting(60s, 200ms) : lasting(1500ms, 0ms));
+        const auto lock = lock_with(is_renewed ? with_ttl(60s, 200ms) : with_ttl(1500ms, 0ms));
         const auto lost = lock.acquire();
         const waiter next{lock};
         ASSERT_TRUE(next.is_queued());
@@ -152,18 +152,18 @@ TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
     const auto lock = lock_with();
     occupy();
     waiter first{lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const waiter second{lock};
     ASSERT_TRUE(second.is_queued());
     first.stop.request_stop();
     EXPECT_TRUE(first.done_within(10s));
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     vacate();
     EXPECT_TRUE(second.granted_within(wake_timeout));
 }
 
 TEST_F(LocalQueue, IsEmptyInAForkedChild) {
-    const auto lock = lock_with(lasting(60s));
+    const auto lock = lock_with(with_ttl(60s));
     auto held = lock.acquire();
     waiter next{lock};
     ASSERT_TRUE(next.is_queued());
@@ -172,7 +172,7 @@ TEST_F(LocalQueue, IsEmptyInAForkedChild) {
         EXPECT_TRUE((mutex{redis, "of the child"}.try_acquire()));
         EXPECT_TRUE(lock.try_acquire_for(20s));  // The child waits for its parent like any other process.
     }};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_FALSE(next.is_done());
     held.release();
     ASSERT_TRUE(next.granted_within(10s));
@@ -194,7 +194,7 @@ TEST_F(LocalQueue, EveryThreadFailsIfTheServerIsDownOrFrozen) {
 
 TEST_F(LocalQueue, IsNotBlockedByAReleaseWithoutAReply) {
     const client own{server.url() + short_timeouts};
-    const mutex lock{own, "thing", lasting(60s)};
+    const mutex lock{own, "thing", with_ttl(60s)};
     auto held = lock.acquire();
     auto freeze = frozen(server);
     EXPECT_EQ(held.release(), release_result::unknown);
@@ -203,7 +203,7 @@ TEST_F(LocalQueue, IsNotBlockedByAReleaseWithoutAReply) {
 }
 
 TEST_F(LocalQueue, DoesNotPassOnALockThatAnotherProcessTook) {
-    const auto lock = lock_with(lasting(60s));
+    const auto lock = lock_with(with_ttl(60s));
     auto first = lock.acquire();
     std::atomic<bool> is_granted{false};
     std::jthread second{[&](const std::stop_token& stop) { is_granted = !lock.try_acquire_for(60s, stop).empty(); }};
@@ -217,10 +217,10 @@ TEST_F(LocalQueue, DoesNotPassOnALockThatAnotherProcessTook) {
 }
 
 TEST_F(LocalQueue, SkipsAStalledThread) {
-    const auto lock = lock_with(lasting(1s));
+    const auto lock = lock_with(with_ttl(1s));
     occupy();
     waiter first{lock};
-    ASSERT_TRUE(asleep(1) && first.is_queued());
+    ASSERT_TRUE(wait_until_subscribed(1) && first.is_queued());
     const auto stall = first.stalled();
     const waiter second{lock};
     ASSERT_TRUE(second.is_queued());
@@ -231,17 +231,17 @@ TEST_F(LocalQueue, SkipsAStalledThread) {
 // On a busy machine, the 100 ms window for passing the lease on locally may have closed. The stalled thread then gets
 // the turn to wait on the server instead.
 TEST_F(LocalQueue, ReclaimsALeasePassedToAStalledThread) {
-    const auto lock = lock_with(lasting(1s));
+    const auto lock = lock_with(with_ttl(1s));
     occupy();
     waiter first{lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     waiter second{lock};
     ASSERT_TRUE(second.is_queued());
     const auto stall = second.stalled();
     vacate();
     ASSERT_TRUE(first.granted_within(generous_timeout));
     first.held.release();
-    EXPECT_TRUE(another()->lock.try_acquire_for(generous_timeout));
+    EXPECT_TRUE(new_process()->lock.try_acquire_for(generous_timeout));
 }
 
 TEST_F(LocalQueue, ExtensionDoesNotProlongTheLocalHandOverWindow) {

@@ -26,14 +26,14 @@ TEST_F(MutexLoss, IsDetectedByTheNextRenewalAndReportsTheReason) {
     for (const auto& [reason, take] : cases) {
         log = {};
         const client own{server.url(), log.options()};
-        auto held = mutex{own, "thing", lasting(60s, 200ms)}.acquire();
+        auto held = mutex{own, "thing", with_ttl(60s, 200ms)}.acquire();
         const loss_watch loss{held};
         take();
-        const auto seen = raw.must({"TYPE", lock_key}).text;
+        const auto seen = raw.checked_command({"TYPE", lock_key}).text;
         EXPECT_TRUE(loss.reported_within(5s)) << reason;
         EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(reason));
         EXPECT_EQ(held.release(), seen == "none" ? release_result::expired : release_result::taken);
-        EXPECT_EQ(raw.must({"TYPE", lock_key}), seen) << "the release modified the key";
+        EXPECT_EQ(raw.checked_command({"TYPE", lock_key}), seen) << "the release modified the key";
         raw.del(lock_key);
     }
 }
@@ -60,7 +60,7 @@ TEST_F(MutexLoss, LostPermitIsReportedAsNoLongerHeld) {
 
 TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
     const client own{server.url() + short_timeouts, log.options()};
-    const auto held = mutex{own, "thing", lasting(2s)}.acquire();
+    const auto held = mutex{own, "thing", with_ttl(2s)}.acquire();
     const auto freeze = frozen(server);
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr(std::to_string(server.port())));
 }
@@ -68,8 +68,8 @@ TEST_F(MutexLoss, NamesTheServerThatDidNotReply) {
 TEST_F(MutexLoss, RejectedRenewalIsReportedBeforeTheLoss) {
     const auto other = user_with(server, {"~*", "&*", "+@all"});
     const client own{other.url(), log.options()};
-    const auto held = mutex{own, "thing", lasting(3s, 200ms)}.acquire();
-    server.must({"ACL", "SETUSER", other.name(), "-evalsha", "-eval"});
+    const auto held = mutex{own, "thing", with_ttl(3s, 200ms)}.acquire();
+    server.checked_command({"ACL", "SETUSER", other.name(), "-evalsha", "-eval"});
     EXPECT_THAT(events_until(event::kind::renewal_refused, log), HasSubstr("NOPERM"));
     EXPECT_TRUE(held);
     EXPECT_THAT(events_until(event::kind::lease_lost, log), HasSubstr("NOPERM"));
@@ -79,13 +79,13 @@ TEST_F(MutexLoss, RejectedRenewalIsReportedBeforeTheLoss) {
 using Holder = mutex_fixture;
 
 TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
-    const auto lock = lock_with(lasting(1s));
+    const auto lock = lock_with(with_ttl(1s));
     auto held = lock.acquire();
     const loss_watch loss{held};
     held.release_after(2500ms);
     EXPECT_TRUE(held.is_released());
     EXPECT_TRUE(throughout(1500ms, [&] { return exists() && lock.try_acquire().empty(); })) << "must outlast the TTL";
-    EXPECT_TRUE(another()->lock.try_acquire_for(5s));
+    EXPECT_TRUE(new_process()->lock.try_acquire_for(5s));
     EXPECT_EQ(loss.calls, 0);
 
     auto late = lock.acquire();
@@ -95,7 +95,7 @@ TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
 }
 
 TEST_F(Holder, ReleaseAfterReportsADeletedKey) {
-    auto held = lock_with(lasting(60s)).acquire();
+    auto held = lock_with(with_ttl(60s)).acquire();
     raw.del(lock_key);
     EXPECT_EQ(held.release_after(60s), release_result::expired);
     EXPECT_FALSE(exists());
@@ -110,7 +110,7 @@ TEST_F(Holder, ReleaseAfterReportsAnExpiredLease) {
 TEST_F(Holder, UnconfirmedReleaseAfterIsRetriedInTheBackground) {
     tcp_proxy proxy{server.tcp()};
     const client own{proxy.url() + short_timeouts};
-    auto held = mutex{own, "thing", lasting(30s)}.acquire();
+    auto held = mutex{own, "thing", with_ttl(30s)}.acquire();
     proxy.black_hole(direction::to_server);
     EXPECT_EQ(held.release_after(1h), release_result::unknown);
     EXPECT_FALSE(held);
@@ -123,14 +123,14 @@ using ReleaseAfter = mutex_fixture;
 TEST_F(ReleaseAfter, IsNotOverwrittenByAResentRenewal) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url() + "?command_timeout=20s"};
-    auto held = mutex{through, "thing", lasting(60s, 200ms)}.acquire();
+    auto held = mutex{through, "thing", with_ttl(60s, 200ms)}.acquire();
     flush_scripts(server);
-    proxy.hold_reply(extension());
+    proxy.hold_reply(extend_call());
     ASSERT_TRUE(proxy.wait_until_held(10s));
-    raw.must({"SCRIPT", "LOAD", std::string{scripts::mutex_transfer.text}});
+    raw.checked_command({"SCRIPT", "LOAD", std::string{scripts::mutex_transfer.text}});
     std::jthread releasing{[&] { held.release_after(1h); }};
-    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(calling(scripts::mutex_transfer)) > 0; }));
-    proxy.let_go();
+    EXPECT_TRUE(eventually(10s, [&] { return proxy.commands(script_call(scripts::mutex_transfer)) > 0; }));
+    proxy.forward_held();
     releasing.join();
     state_of(through)->drain();
     EXPECT_GT(raw.pttl(lock_key), 60'000);

@@ -10,21 +10,21 @@ protected:
 
     tcp_proxy proxy{server.tcp()};
     client through{proxy.url() + short_timeouts};
-    mutex lock{through, "thing", lasting(60s)};
+    mutex lock{through, "thing", with_ttl(60s)};
 };
 
 // The notification is lost, and so are the replies to the next two requests.
 TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
     occupy();
     waiter next{lock};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     proxy.black_hole(direction::to_client);
     vacate();
     const auto owner = raw.get(lock_key);
     proxy.forget_commands();
-    proxy.cut();
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.commands(calling(scripts::mutex_acquire)) >= 2; }));
-    proxy.cut();
+    proxy.reset_connections();
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.commands(script_call(scripts::mutex_acquire)) >= 2; }));
+    proxy.reset_connections();
     proxy.pass();
     ASSERT_TRUE(next.granted_within(20s));
     EXPECT_EQ(raw.get(lock_key), owner);
@@ -35,7 +35,7 @@ TEST_F(LostReply, WaiterRecoversEvenIfTheNextConnectionBreaks) {
 // A release is retried however often its connection breaks, whether or not the server has already run it.
 TEST_F(LostReply, ReleaseIsRetried) {
     const client patient{proxy.url() + "?command_timeout=20s", {.on_event = *events}};
-    const mutex mine{patient, "thing", lasting(60s)};
+    const mutex mine{patient, "thing", with_ttl(60s)};
     for (const auto how : {ending::reset, ending::close}) {
         auto held = mine.acquire();
         proxy.swallow_reply(release(), how);
@@ -48,7 +48,7 @@ TEST_F(LostReply, ReleaseIsRetried) {
     const std::jthread cutter{[&] {
         for (int cut = 0; cut < 3; ++cut) {
             ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
-            proxy.cut_held();
+            proxy.reset_held();
         }
     }};
     EXPECT_EQ(held.release(), release_result::released);
@@ -63,7 +63,7 @@ TEST_F(LostReply, ReleaseIsUnknownIfAnotherOwnerHasTheLock) {
     const std::jthread other{[&] {
         ASSERT_TRUE(proxy.wait_until_held(5s));
         raw.set(lock_key, "foreign", 60s);
-        proxy.cut_held();
+        proxy.reset_held();
     }};
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_EQ(raw.get(lock_key), "foreign");

@@ -19,7 +19,7 @@ TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
     for (const auto& [ttl, renew_every, period] : {rule{1200ms, {}, 400ms}, rule{10s, 50ms, 50ms}}) {
         monitor_reader monitor{server};
         const auto start = std::chrono::system_clock::now().time_since_epoch();
-        const auto held = lock_with(lasting(ttl, renew_every)).acquire();
+        const auto held = lock_with(with_ttl(ttl, renew_every)).acquire();
         EXPECT_TRUE(renewed(4));
         EXPECT_LE(raw.pttl(lock_key), ttl.count()) << "a renewal must reset the TTL, not add to it";
         int count = 0;
@@ -34,8 +34,8 @@ TEST_F(Renewal, ResetsTheTtlAtTheDefaultOrGivenInterval) {
 }
 
 TEST_F(Renewal, SurvivesALostReply) {
-    const auto held = mutex{through, "thing", lasting(3s)}.acquire();
-    proxy.swallow_reply(extension(), ending::keep_open);
+    const auto held = mutex{through, "thing", with_ttl(3s)}.acquire();
+    proxy.swallow_reply(extend_call(), ending::keep_open);
     ASSERT_TRUE(proxy.wait_until_swallowed(5s));
     EXPECT_TRUE(throughout(2500ms, [&] { return exists() && !!held; }));
 }
@@ -51,7 +51,7 @@ TEST_F(Renewal, DoesNotDisturbAConcurrentRelease) {
     for (int worker = 0; worker < 8; ++worker)
         workers.emplace_back([&, worker] {
             std::mt19937_64 random{seed("cycles " + std::to_string(worker))};
-            const mutex lock{patient, "cycle " + std::to_string(worker), lasting(60s, 4ms)};
+            const mutex lock{patient, "cycle " + std::to_string(worker), with_ttl(60s, 4ms)};
             for (int i = 0; i < 40; ++i) {
                 auto held = lock.acquire();
                 std::this_thread::sleep_for(std::chrono::microseconds{random() % 12'000});
@@ -65,7 +65,7 @@ TEST_F(Renewal, DoesNotDisturbAConcurrentRelease) {
             ++releases[command.arguments.back()];  // The last argument identifies the owner.
     EXPECT_EQ(releases.size(), 8u * 40);
     EXPECT_TRUE(std::ranges::all_of(releases, [](const auto& each) { return each.second == 1; }));
-    EXPECT_GT(proxy.commands(extension()), 50u);
+    EXPECT_GT(proxy.commands(extend_call()), 50u);
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
     EXPECT_TRUE(throughout(50ms, [&] { return raw.keys("lock:*[0-9]").empty(); }));
 }
@@ -73,13 +73,13 @@ TEST_F(Renewal, DoesNotDisturbAConcurrentRelease) {
 // Renewals of short leases time out sooner, which must not close the connection that other leases share.
 TEST_F(Renewal, IsNotDisturbedByShortLeases) {
     const client slow{proxy.url()};
-    const auto held = mutex{slow, "thing", lasting(3s)}.acquire();
+    const auto held = mutex{slow, "thing", with_ttl(3s)}.acquire();
     std::atomic<bool> done{false};
     std::vector<std::jthread> neighbors;
     proxy.delay_replies(100ms);
     for (int i = 0; i < 5; ++i)
         neighbors.emplace_back([&, i] {
-            const mutex brief{slow, "brief " + std::to_string(i), lasting(400ms)};
+            const mutex brief{slow, "brief " + std::to_string(i), with_ttl(400ms)};
             while (!done)
                 static_cast<void>(thrown_by([&] {
                     const auto own = brief.acquire();
@@ -91,13 +91,13 @@ TEST_F(Renewal, IsNotDisturbedByShortLeases) {
 }
 
 TEST_F(Renewal, NeedsNoExtraThreadsForManyLocks) {
-    const auto first = lock_with(lasting(2s)).acquire();
+    const auto first = lock_with(with_ttl(2s)).acquire();
     ASSERT_TRUE(renewed());
     const auto threads = thread_count();
     const auto descriptors = open_descriptors();
     std::vector<guard> all;
     for (int i = 0; i < 500; ++i)
-        all.push_back(mutex{redis, "of many " + std::to_string(i), lasting(2s)}.acquire());
+        all.push_back(mutex{redis, "of many " + std::to_string(i), with_ttl(2s)}.acquire());
     EXPECT_TRUE(renewed(2 * all.size()));
     EXPECT_EQ(thread_count(), threads);
     EXPECT_LE(open_descriptors(), descriptors + 1);
@@ -125,12 +125,12 @@ TEST_F(Renewal, BatchRenewsOwnedLocksAndShortensNone) {
 TEST_F(Renewal, SuccessfulBatchIsNotRetriedIndividually) {
     std::vector<guard> held;
     for (int i = 0; i < 20; ++i)
-        held.push_back(mutex{through, std::to_string(i), lasting(60s, 1s)}.acquire());
+        held.push_back(mutex{through, std::to_string(i), with_ttl(60s, 1s)}.acquire());
     const auto has_been_renewed = [end = held.back().safe_until() + 500ms](const guard& lock) {
         return lock.safe_until() > end;
     };
     ASSERT_TRUE(eventually(generous_timeout, [&] { return std::ranges::all_of(held, has_been_renewed); }));
-    EXPECT_LT(proxy.commands(extension()), held.size());
+    EXPECT_LT(proxy.commands(extend_call()), held.size());
 }
 
 // A sharding proxy sends a script to the server of its first key, which does not have the other locks.
@@ -148,7 +148,7 @@ TEST_F(Renewal, FailureInABatchIsConfirmedIndividually) {
     std::vector<guard> held;
     for (int i = 0; i < 20; ++i)
         held.push_back(mutex{behind_proxy, std::to_string(i), options}.acquire());
-    const auto batch = text_like("^EVALSHA " + std::string{scripts::mutex_extend.sha1()} + " (?!1 )");
+    const auto batch = matching_regex("^EVALSHA " + std::string{scripts::mutex_extend.sha1()} + " (?!1 )");
     EXPECT_TRUE(eventually(generous_timeout, [&] { return sharded.commands(batch) >= 2; }));
     EXPECT_TRUE(renewed(2 * held.size()));
     EXPECT_EQ(events->count(event::kind::lease_lost), 0u);
@@ -164,7 +164,7 @@ TEST_F(Renewal, ManyLossesAtOnceStartFewThreads) {
                      }}};
     std::vector<guard> all;
     for (int i = 0; i < count; ++i)
-        all.push_back(mutex{own, "thing" + std::to_string(i), lasting(2s)}.acquire());
+        all.push_back(mutex{own, "thing" + std::to_string(i), with_ttl(2s)}.acquire());
     const auto before = thread_count();
     std::size_t peak = before;
     raw.flush();

@@ -7,13 +7,13 @@ namespace {
 using MutexWaiting = mutex_fixture;
 
 TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFencingTokenKey) {
-    const auto other = another();
+    const auto other = new_process();
     other->lock.acquire().release();  // Completes the one-time permission check.
     for (const bool never_expires : {false, true}) {
         occupy(60s);
         if (never_expires) raw.set(lock_key, occupant);
         waiter next{other->lock};
-        ASSERT_TRUE(asleep(1));
+        ASSERT_TRUE(wait_until_subscribed(1));
         monitor_reader monitor{server};
         ASSERT_TRUE(throughout(1s, [&] { return !next.is_done(); }));
         EXPECT_LE(monitor.take_names().size(), 1u);
@@ -29,12 +29,12 @@ TEST_F(MutexWaiting, ManyWaitersSurviveLostConnectionsAndARestart) {
     std::vector<std::unique_ptr<other_process>> others;
     std::vector<std::unique_ptr<waiter>> waiters;
     for (int i = 0; i < 8; ++i) {
-        others.push_back(another());
+        others.push_back(new_process());
         waiters.push_back(std::make_unique<waiter>(others.back()->lock));
     }
-    ASSERT_TRUE(asleep(8));
+    ASSERT_TRUE(wait_until_subscribed(8));
     EXPECT_GE(kill_connections(server), 8);
-    ASSERT_TRUE(asleep(8));
+    ASSERT_TRUE(wait_until_subscribed(8));
     server.restart();
     const auto is_served = [](const auto& each) { return each->is_done(); };
     while (!waiters.empty()) {
@@ -58,9 +58,9 @@ TEST_F(MutexWaiting, ContinuesOnAnotherServerAtTheSameAddress) {
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url()};
     const waiter next{mutex{through, "thing"}};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     proxy.redirect(next_server.tcp());
-    proxy.cut();
+    proxy.reset_connections();
     EXPECT_TRUE(next.granted_within(wake_timeout));
 }
 

@@ -9,24 +9,24 @@ protected:
     [[nodiscard]] std::vector<std::unique_ptr<other_process>> make_processes(std::size_t count) {
         std::vector<std::unique_ptr<other_process>> all;
         while (all.size() < count)
-            all.push_back(another());
+            all.push_back(new_process());
         return all;
     }
 };
 
 TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
     const auto others = make_processes(5);
-    auto held = lock_with(lasting(60s)).acquire();
+    auto held = lock_with(with_ttl(60s)).acquire();
     std::vector<std::unique_ptr<waiter>> waiters;
     for (const auto& each : others) {
         waiters.push_back(std::make_unique<waiter>(each->lock));
-        ASSERT_TRUE(asleep(waiters.size()));
+        ASSERT_TRUE(wait_until_subscribed(waiters.size()));
     }
     held.release();
     while (!waiters.empty()) {
         const auto is_awake = [](const auto& each) { return each->is_done(); };
         EXPECT_TRUE(eventually(wake_timeout, [&] { return std::ranges::any_of(waiters, is_awake); }));
-        EXPECT_TRUE(asleep(waiters.size() - 1));
+        EXPECT_TRUE(wait_until_subscribed(waiters.size() - 1));
         EXPECT_EQ(std::ranges::count_if(waiters, is_awake), 1);
         std::erase_if(waiters, is_awake);  // Destroying the waiter releases the lock.
     }
@@ -35,13 +35,13 @@ TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
 TEST_F(Waking, ClientsThatAcquireInALoopDoNotStarveAWaiter) {
     std::vector<std::jthread> greedy;
     for (int i = 0; i < 3; ++i)
-        greedy.emplace_back([own = another()](const std::stop_token& stop) {
+        greedy.emplace_back([own = new_process()](const std::stop_token& stop) {
             while (!stop.stop_requested()) {
                 const auto held = own->lock.acquire();
                 std::this_thread::sleep_for(2ms);  // Simulates work.
             }
         });
-    const auto polite = another();
+    const auto polite = new_process();
     for (int i = 0; i < 20; ++i)
         EXPECT_TRUE(polite->lock.try_acquire_for(10s)) << i;
 }

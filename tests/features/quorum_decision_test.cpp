@@ -10,7 +10,7 @@ class QuorumMutex : public quorum_fixture {
 protected:
     /// Stores a fencing token on one master, as a client with a fast clock would have done.
     static void store_fence(std::size_t number, std::chrono::seconds ahead) {
-        node(number).must({"XADD", fence_key, "MAXLEN", "0", fence_id(ahead), "f", "1"});
+        node(number).checked_command({"XADD", fence_key, "MAXLEN", "0", fence_id(ahead), "f", "1"});
     }
 };
 
@@ -22,7 +22,7 @@ TEST_F(QuorumMutex, IsAMutexOnEachMaster) {
     for (std::size_t i = 0; i < 3; ++i) {
         EXPECT_EQ(value(i).substr(32), "-me");
         EXPECT_EQ(value(i).substr(0, 32), value(0).substr(0, 32));
-        const auto left = node(i).must({"PTTL", lock_key}).integer;
+        const auto left = node(i).checked_command({"PTTL", lock_key}).integer;
         EXPECT_GT(left, 5'000);
         EXPECT_LE(left, 10'000);
     }
@@ -41,7 +41,7 @@ TEST_P(QuorumOf, GrantNeedsMoreThanHalfOfTheMasters) {
     // Only the foreign keys remain.
     EXPECT_TRUE(eventually(generous_timeout, [&] { return holding(nodes) == most_taken + 1; }));
     EXPECT_TRUE(throughout(50ms, [&] { return holding(nodes) == most_taken + 1; }));
-    node(0).must({"DEL", lock_key});
+    node(0).checked_command({"DEL", lock_key});
     const auto held = own.lock().try_acquire();
     ASSERT_TRUE(held);
     EXPECT_EQ(holding(nodes), nodes);
@@ -56,15 +56,15 @@ TEST_F(QuorumMutex, IsBusyWithoutWaitingForAFrozenMaster) {
     const auto silence = frozen(node(3));
     const stopwatch since_start;
     // Two busy masters out of four rule out a majority.
-    EXPECT_TRUE(own.lock(quorum_lasting(10s, 3s)).try_acquire().empty());
+    EXPECT_TRUE(own.lock(quorum_with_ttl(10s, 3s)).try_acquire().empty());
     EXPECT_LT(since_start.elapsed(), 1s);
 }
 
 TEST_F(QuorumMutex, CountsAKeyOfAnotherTypeAsBusy) {
-    node(0).must({"RPUSH", lock_key, "a list"});
+    node(0).checked_command({"RPUSH", lock_key, "a list"});
     EXPECT_FALSE(mine.lock().try_acquire().empty());
     ASSERT_TRUE(eventually(generous_timeout, [&] { return holding(3) == 1; }));
-    node(1).must({"RPUSH", lock_key, "a list"});
+    node(1).checked_command({"RPUSH", lock_key, "a list"});
     EXPECT_TRUE(mine.lock().try_acquire().empty());
 }
 
@@ -92,8 +92,8 @@ TEST_F(QuorumMutex, FencingTokensIncreaseDespiteDataLossOnAMinority) {
         EXPECT_GT(held.fence(), last);
         last = *held.fence();
         held.release();
-        node(i % 5).must({"FLUSHALL"});
-        node((i + 1) % 5).must({"FLUSHALL"});
+        node(i % 5).checked_command({"FLUSHALL"});
+        node((i + 1) % 5).checked_command({"FLUSHALL"});
     }
 }
 
@@ -105,7 +105,7 @@ TEST_F(QuorumMutex, FencingTokenAheadOfTheClockCostsFewExtraRequests) {
         static_cast<void>(held_on_all(lock, 3).release());
     for (std::size_t i = 0; i < 3; ++i)
         store_fence(i, 3'600s);
-    node(0).must({"CONFIG", "RESETSTAT"});
+    node(0).checked_command({"CONFIG", "RESETSTAT"});
     constexpr int grants = 60;
     for (int i = 0; i < grants; ++i)
         EXPECT_TRUE(locks[static_cast<std::size_t>(i % 2)].acquire());
@@ -114,10 +114,10 @@ TEST_F(QuorumMutex, FencingTokenAheadOfTheClockCostsFewExtraRequests) {
 }
 
 TEST_F(QuorumMutex, StoresNoFencingTokenIfFencingIsDisabled) {
-    auto options = quorum_lasting();
+    auto options = quorum_with_ttl();
     options.fencing = fencing::off;
     EXPECT_FALSE(held_on_all(mine.lock(options), 3).fence());
-    EXPECT_EQ(node(0).must({"EXISTS", fence_key}).integer, 0);
+    EXPECT_EQ(node(0).checked_command({"EXISTS", fence_key}).integer, 0);
 }
 
 TEST_F(QuorumMutex, RejectsBadMastersAndOptions) {
@@ -126,7 +126,7 @@ TEST_F(QuorumMutex, RejectsBadMastersAndOptions) {
     const client c{"redis://127.0.0.1:7002"};
     const client by_sentinel{"redis-sentinel://127.0.0.1:1/mymaster"};
     const client cluster{"redis-cluster://127.0.0.1:1"};
-    const auto rejection = [](const quorum_mutex::clients& masters, const quorum_options& options = quorum_lasting(),
+    const auto rejection = [](const quorum_mutex::clients& masters, const quorum_options& options = quorum_with_ttl(),
                               const std::string& name = "thing") {
         const auto failure = thrown_by([&] { quorum_mutex{masters, name, options}; });
         return failure && failure->reason() == errc::invalid_argument ? failure->text() : "";
@@ -136,10 +136,11 @@ TEST_F(QuorumMutex, RejectsBadMastersAndOptions) {
     EXPECT_THAT(rejection({cluster}), HasSubstr("Cluster"));
     EXPECT_THAT(rejection({by_sentinel}), HasSubstr("Sentinel"));
     EXPECT_NE(rejection({}), "");
-    EXPECT_NE(rejection({a}, quorum_lasting(), "we}ird{"), "");
-    EXPECT_NE(rejection({a}, quorum_lasting(1s, 0ms)), "");
-    EXPECT_THAT(rejection({a}, quorum_lasting(3ms, 1ms)), HasSubstr("ttl"));  // Drift and margin use up this whole TTL.
-    auto options = quorum_lasting();
+    EXPECT_NE(rejection({a}, quorum_with_ttl(), "we}ird{"), "");
+    EXPECT_NE(rejection({a}, quorum_with_ttl(1s, 0ms)), "");
+    EXPECT_THAT(rejection({a}, quorum_with_ttl(3ms, 1ms)),
+                HasSubstr("ttl"));  // Drift and margin use up this whole TTL.
+    auto options = quorum_with_ttl();
     options.drift = 9'500ms;
     EXPECT_THAT(rejection({a}, options), HasSubstr("9500"));
     options.drift = -1ms;

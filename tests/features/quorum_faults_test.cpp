@@ -8,7 +8,7 @@ namespace {
 /// Acquires and releases five times with a 2 s quorum timeout, and returns the duration of the slowest cycle.
 milliseconds longest_cycle(const quorum_clients& mine) {
     milliseconds longest{0};
-    const auto lock = mine.lock(quorum_lasting(4s, 2s));
+    const auto lock = mine.lock(quorum_with_ttl(4s, 2s));
     for (int i = 0; i < 5; ++i) {
         const stopwatch since_start;
         auto held = lock.try_acquire();
@@ -23,8 +23,8 @@ constexpr milliseconds short_time = 1s;
 
 /// Revokes the permission to run scripts, as if this one server's ACL were misconfigured.
 fault without_scripts(redis_server& server) {
-    server.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
-    return fault{[&server] { server.must({"ACL", "SETUSER", "default", "+eval", "+evalsha"}); }};
+    server.checked_command({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+    return fault{[&server] { server.checked_command({"ACL", "SETUSER", "default", "+eval", "+evalsha"}); }};
 }
 
 struct master_state {
@@ -42,7 +42,7 @@ TEST_P(MinorityOfAQuorum, FaultyMasterIsToleratedAndVotesAgainAfterRecovery) {
         EXPECT_LT(longest_cycle(quorum_clients{urls(3)}), short_time);
     }
     EXPECT_TRUE(eventually(generous_timeout, [&] { return !exists(0); }));
-    node(1).kill_hard();  // A majority now requires the recovered master.
+    node(1).sigkill();  // A majority now requires the recovered master.
     EXPECT_TRUE(mine.lock().try_acquire_for(generous_timeout));
 }
 
@@ -88,17 +88,17 @@ TEST_F(QuorumFaults, ReconnectsToEachMasterWithinOneTry) {
     held_on_all(lock, 3).release();
     std::this_thread::sleep_for(100ms);  // The last reply arrives in the background.
 
-    node(0).kill_hard();
+    node(0).sigkill();
     near.swallow_reply();
     distant.hold(any_command());
-    const auto late_reset = call_after(200ms, [&] { distant.cut_held(); });
+    const auto late_reset = call_after(200ms, [&] { distant.reset_held(); });
     EXPECT_TRUE(lock.try_acquire());
 }
 
 // An unreachable majority must be reported as an error with its cause, not as a busy lock.
 TEST_F(QuorumFaults, ErrorNamesTheDeadMajority) {
-    node(0).kill_hard();
-    node(1).kill_hard();
+    node(0).sigkill();
+    node(1).sigkill();
     const auto failure = error_of([&] { return mine.lock().try_acquire_for(500ms); });
     EXPECT_EQ(failure.reason(), errc::connect_failed);
     EXPECT_FALSE(failure.in_doubt());
@@ -113,7 +113,7 @@ TEST_F(QuorumFaults, FrozenMajorityIsAnErrorInDoubt) {
     {
         const std::array silence{frozen(node(0)), frozen(node(1))};
         const stopwatch since_start;
-        const auto failure = error_of([&] { return mine.lock(quorum_lasting(30s, 200ms)).try_acquire(); });
+        const auto failure = error_of([&] { return mine.lock(quorum_with_ttl(30s, 200ms)).try_acquire(); });
         EXPECT_LT(since_start.elapsed(), 2s);
         EXPECT_EQ(failure.reason(), errc::timeout);
         EXPECT_TRUE(failure.in_doubt());
@@ -130,7 +130,7 @@ TEST_F(QuorumFaults, WaitSurvivesABrieflyFrozenMajority) {
         for (auto& each : silence)
             each.end();
     }};
-    EXPECT_TRUE(mine.lock(quorum_lasting(30s, 50ms)).acquire());
+    EXPECT_TRUE(mine.lock(quorum_with_ttl(30s, 50ms)).acquire());
 }
 
 // The ACL user most likely lacks the permission on all masters, so retrying would not help.
@@ -147,7 +147,7 @@ TEST_F(QuorumFaults, TryAcquireAndExtendRespectTheTimeoutWithAFrozenMajority) {
     for (auto& url : all)
         url += "?command_timeout=30s";
     const quorum_clients holder{all}, newcomer{all};
-    const auto options = quorum_lasting(60s, 500ms);
+    const auto options = quorum_with_ttl(60s, 500ms);
     auto held = holder.lock(options).try_acquire_for(generous_timeout);
     const std::array silence{frozen(node(0)), frozen(node(1))};
     const stopwatch since_start;
@@ -162,7 +162,7 @@ TEST_F(QuorumFaults, BusyAttemptStoresNoFencingToken) {
         occupy(i);
     EXPECT_TRUE(mine.lock().try_acquire().empty());
     for (std::size_t i = 0; i < 3; ++i)
-        EXPECT_EQ(node(i).must({"EXISTS", fence_key}), 0);
+        EXPECT_EQ(node(i).checked_command({"EXISTS", fence_key}), 0);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // The base fixture of the quorum_mutex tests provides five masters, of which each test uses as many as it needs.
 //
 //     using QuorumMutex = quorum_fixture;
-//     TEST_F(QuorumMutex, NeedsAMajority) { node(1).kill_hard(); EXPECT_TRUE(mine.lock().try_acquire()); }
+//     TEST_F(QuorumMutex, NeedsAMajority) { node(1).sigkill(); EXPECT_TRUE(mine.lock().try_acquire()); }
 //
 // The servers are started once for the test binary and emptied before each test.
 #pragma once
@@ -9,7 +9,7 @@
 namespace tranca::testing {
 
 /// Returns options with a long timeout, because a busy machine can exceed the default of at most 50 ms.
-[[nodiscard]] inline quorum_options quorum_lasting(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
+[[nodiscard]] inline quorum_options quorum_with_ttl(milliseconds ttl = 10s, milliseconds time_limit = 1s) {
     return {.lease = {.ttl = ttl}, .time_limit = time_limit, .label = "me"};
 }
 
@@ -21,7 +21,7 @@ public:
             clients_.emplace_back(url);
     }
 
-    [[nodiscard]] quorum_mutex lock(const quorum_options& options = quorum_lasting(),
+    [[nodiscard]] quorum_mutex lock(const quorum_options& options = quorum_with_ttl(),
                                     std::string_view name = "thing") const {
         return {std::span<const client>{clients_}, name, options};
     }
@@ -50,7 +50,7 @@ protected:
 
     [[nodiscard]] static std::string value(std::size_t number) { return node(number).command({"GET", lock_key}).text; }
     [[nodiscard]] static bool exists(std::size_t number) {
-        return node(number).must({"EXISTS", lock_key}).integer == 1;
+        return node(number).checked_command({"EXISTS", lock_key}).integer == 1;
     }
     /// Returns how many of the first `count` masters have the lock key.
     [[nodiscard]] static std::size_t holding(std::size_t count) {
@@ -69,7 +69,7 @@ protected:
         return held;
     }
     static void occupy(std::size_t number, milliseconds ttl = 60s) {
-        node(number).must({"SET", lock_key, "foreign", "PX", std::to_string(ttl.count())});
+        node(number).checked_command({"SET", lock_key, "foreign", "PX", std::to_string(ttl.count())});
     }
 
     const quorum_clients mine{urls(3)};  // The clients connect on first use.

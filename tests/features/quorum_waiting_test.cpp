@@ -9,15 +9,15 @@ namespace {
 
 class QuorumWait : public quorum_fixture {
 protected:
-    static std::size_t sleepers_at(std::size_t number) {
+    static std::size_t subscribed_waiters_at(std::size_t number) {
         auto raw = node(number).raw();
-        return sleepers_on(raw);
+        return subscribed_waiters(raw);
     }
 
     /// Waits until one of the three masters has `count` subscribed waiters, and returns its index.
-    static std::size_t master_with_sleepers(std::size_t count) {
+    static std::size_t master_with_waiters(std::size_t count) {
         std::size_t number = 0;
-        EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_at(++number %= 3) == count; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return subscribed_waiters_at(++number %= 3) == count; }));
         return number;
     }
 };
@@ -25,14 +25,14 @@ protected:
 // Two threads and a coroutine all wait on the only master, so each holder must wake the next.
 TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
     const quorum_clients holder{urls(1)}, third{urls(1)};
-    auto held = holder.lock(quorum_lasting(60s)).acquire();
+    auto held = holder.lock(quorum_with_ttl(60s)).acquire();
     std::atomic<int> served = 0;
     const auto wait = [&] { served += quorum_clients{urls(1)}.lock().try_acquire_for(30s).empty() ? 0 : 1; };
     const std::jthread first{wait}, second{wait};
     event_loop events;
     async::acquire(third.lock(), 30s, events.executor(), [&](auto, async::guard got) { served += got ? 1 : 0; });
     auto raw = node(0).raw();
-    ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 3; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return subscribed_waiters(raw) == 3; }));
     raw.reset_stats();
     EXPECT_TRUE(throughout(2s, [&] { return served == 0; }));
     EXPECT_LT(raw.calls("evalsha"), 3 * 15);  // Each waiter retries all masters after 0.25, 0.5, 1 and 2 s.
@@ -42,9 +42,9 @@ TEST_F(QuorumWait, SleepsUntilAReleaseWakesIt) {
 
 TEST_F(QuorumWait, ContinuesIfTheMasterItWaitsOnFreezes) {
     const quorum_clients others{urls(3)};
-    auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
+    auto held = held_on_all(others.lock(quorum_with_ttl(60s)), 3);
     std::jthread waiter{[&] { EXPECT_TRUE(mine.lock().try_acquire_for(60s)); }};
-    const auto silence = frozen(node(master_with_sleepers(1)));
+    const auto silence = frozen(node(master_with_waiters(1)));
     const stopwatch since_release;
     held.release();
     waiter.join();
@@ -54,7 +54,7 @@ TEST_F(QuorumWait, ContinuesIfTheMasterItWaitsOnFreezes) {
 // Cancellation must not wait for the 20 s quorum timeout.
 TEST_F(QuorumWait, EndsImmediatelyOnAStopRequestOrClientDestruction) {
     auto own = std::make_unique<quorum_clients>(urls(3));
-    const auto lock = own->lock(quorum_lasting(30s, 20s));
+    const auto lock = own->lock(quorum_with_ttl(30s, 20s));
     static_cast<void>(held_on_all(lock, 3).release());
     const std::array silence{frozen(node(0)), frozen(node(1))};
     std::stop_source stop;
@@ -78,7 +78,7 @@ TEST_F(QuorumWait, ResolvesSplitVotes) {
         threads.emplace_back([&] {
             const quorum_clients own{urls(4)};  // An even number of masters splits more often.
             for (int round = 0; round < rounds; ++round) {
-                const auto held = own.lock(quorum_lasting(30s)).try_acquire_for(60s);
+                const auto held = own.lock(quorum_with_ttl(30s)).try_acquire_for(60s);
                 if (!held) return;
                 section.enter_and_leave();
             }
@@ -112,7 +112,7 @@ TEST_F(QuorumWait, FirstWaitOfAClientSurvivesABriefFreeze) {
     const quorum_clients own{all};
     std::optional silence{std::array{frozen(node(0)), frozen(node(1))}};
     const auto thawing = call_after(400ms, [&] { silence.reset(); });
-    EXPECT_TRUE(own.lock(quorum_lasting(30s, 50ms)).acquire());
+    EXPECT_TRUE(own.lock(quorum_with_ttl(30s, 50ms)).acquire());
 }
 
 // The test checks the queue instead of the grants, because a waiter that retries all masters during a handover may
@@ -122,17 +122,17 @@ TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
         quorum_clients{urls(3)}, quorum_clients{{node(2).url(), node(1).url(), node(0).url()}},
         quorum_clients{{node(1).unix_url(), node(2).unix_url(), node(0).unix_url()}},
         quorum_clients{{node(2).unix_url(), node(0).url(), node(1).unix_url()}}};
-    auto held = held_on_all(mine.lock(quorum_lasting(60s)), 3);
+    auto held = held_on_all(mine.lock(quorum_with_ttl(60s)), 3);
     std::vector<std::jthread> waiters;
     std::size_t master = 0;
     for (const auto& process : processes) {
-        auto options = quorum_lasting();
+        auto options = quorum_with_ttl();
         options.label = std::to_string(waiters.size());
         waiters.emplace_back([lock = process.lock(options)] { EXPECT_TRUE(lock.try_acquire_for(60s)); });
-        master = master_with_sleepers(waiters.size());
+        master = master_with_waiters(waiters.size());
     }
     std::string labels;
-    for (const auto& ticket : node(master).must({"ZRANGE", helper_key(lock_key, "queue"), "0", "-1"}).items)
+    for (const auto& ticket : node(master).checked_command({"ZRANGE", helper_key(lock_key, "queue"), "0", "-1"}).items)
         labels += ticket.text.back();
     EXPECT_EQ(labels, "0123");
     held.release();
@@ -140,10 +140,10 @@ TEST_F(QuorumWait, WaitersQueueOnOneMasterInOrderHoweverTheyListTheMasters) {
 
 TEST_F(QuorumWait, StaleKeyOnTheFirstMasterDoesNotBlockWaiters) {
     const quorum_clients others{urls(3)};
-    auto held = held_on_all(others.lock(quorum_lasting(60s)), 3);
+    auto held = held_on_all(others.lock(quorum_with_ttl(60s)), 3);
     auto waiter = std::async(std::launch::async, [&] { return mine.lock().try_acquire_for(generous_timeout); });
-    const auto first = master_with_sleepers(1);
-    node(first).must({"SET", lock_key, std::string(token::size, 'f') + "-crashed", "PX", "60000"});
+    const auto first = master_with_waiters(1);
+    node(first).checked_command({"SET", lock_key, std::string(token::size, 'f') + "-crashed", "PX", "60000"});
     const stopwatch since_release;
     held.release();
     EXPECT_FALSE(waiter.get().empty());
@@ -153,15 +153,15 @@ TEST_F(QuorumWait, StaleKeyOnTheFirstMasterDoesNotBlockWaiters) {
 
 TEST_F(QuorumWait, DoesNotKeepARestartedMasterFromTheHolder) {
     const quorum_clients others{urls(3)};
-    auto options = quorum_lasting(60s);
+    auto options = quorum_with_ttl(60s);
     options.lease.renew_every = 2s;
     const auto held = held_on_all(others.lock(options), 3);
     const auto holder_value = value(0);
     const std::jthread waiter{[&](const std::stop_token& stop) {
-        EXPECT_TRUE(mine.lock(quorum_lasting(3s, 200ms)).try_acquire_for(60s, stop).empty());
+        EXPECT_TRUE(mine.lock(quorum_with_ttl(3s, 200ms)).try_acquire_for(60s, stop).empty());
     }};
-    const auto first = master_with_sleepers(1);
-    node(first).must({"DEL", lock_key});
+    const auto first = master_with_waiters(1);
+    node(first).checked_command({"DEL", lock_key});
     EXPECT_TRUE(eventually(generous_timeout, [&] { return value(first) == holder_value; }));
     EXPECT_TRUE(held);
 }
@@ -174,7 +174,7 @@ TEST_F(QuorumWait, IncreasesItsTimeoutForDistantMasters) {
         distant_urls.push_back(links.back().url());
     }
     const quorum_clients distant{distant_urls};
-    const auto lock = distant.lock(quorum_lasting(10s, 50ms));
+    const auto lock = distant.lock(quorum_with_ttl(10s, 50ms));
     EXPECT_TRUE(lock.try_acquire_for(generous_timeout));
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return lock.try_acquire(); }));
 }
@@ -188,12 +188,12 @@ TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
         distant_urls.push_back(links.back().url());
     }
     const quorum_clients distant{distant_urls};
-    const auto options = quorum_lasting(5s);  // With this TTL, a waiter keeps a master's grant for 500 ms.
+    const auto options = quorum_with_ttl(5s);  // With this TTL, a waiter keeps a master's grant for 500 ms.
     auto held = held_on_all(mine.lock(options), 3);
     std::atomic<bool> is_served = false;
     const std::jthread waiter{
         [&](const std::stop_token& stop) { is_served = !distant.lock(options).try_acquire_for(60s, stop).empty(); }};
-    master_with_sleepers(1);
+    master_with_waiters(1);
     int overtakings = 0;
     for (; !is_served && overtakings < 6; ++overtakings) {
         held.release();
@@ -206,20 +206,20 @@ TEST_F(QuorumWait, DistantWaiterIsNotStarvedByANearClient) {
 // The holder has lost the first master, so every waiter is granted that master in turn and considers itself next. After
 // another master dies they need both remaining ones, where they are queued in different orders.
 TEST_F(QuorumWait, WaitersQueuedInDifferentOrdersAcquireDespiteADeadMaster) {
-    const auto options = quorum_lasting(3s, 200ms);
-    auto held = held_on_all(mine.lock(quorum_lasting(60s)), 3);
+    const auto options = quorum_with_ttl(3s, 200ms);
+    auto held = held_on_all(mine.lock(quorum_with_ttl(60s)), 3);
     std::vector<std::jthread> waiters;
     for (int i = 0; i < 5; ++i)
         waiters.emplace_back([&] { EXPECT_TRUE(quorum_clients{urls(3)}.lock(options).try_acquire_for(30s)); });
-    const auto first = master_with_sleepers(5);
+    const auto first = master_with_waiters(5);
     client first_client{node(first).url()};
     run_idempotent(state_of(first_client),
                    lease_of(held)->context().commands_of().release(lease_of(held)->owner(first)));
     const auto queue = helper_key(lock_key, "queue");
     EXPECT_TRUE(eventually(generous_timeout, [&] {
-        return node((first + 1) % 3).must({"ZCARD", queue}).integer >= 3;
+        return node((first + 1) % 3).checked_command({"ZCARD", queue}).integer >= 3;
     }));
-    node((first + 2) % 3).kill_hard();
+    node((first + 2) % 3).sigkill();
     held.release();
 }
 
@@ -229,12 +229,13 @@ TEST_F(QuorumWait, ReleaseAfterWithdrawsTheTicketOnTheThirdMaster) {
     const quorum_clients others{urls(3)};
     std::vector<guard> rivals;
     for (std::size_t i = 0; i < 3; ++i) {
-        node(i).must({"SET", helper_key(lock_key, "rank"), std::to_string(i)});
+        node(i).checked_command({"SET", helper_key(lock_key, "rank"), std::to_string(i)});
         rivals.push_back(mutex{others[i], "thing"}.acquire());
     }
     const auto has_waiter = [](std::size_t number) {
-        return node(number).must({"EXISTS", helper_key(lock_key, "queue"), helper_key(lock_key, "tickets")}).integer >
-               0;
+        return node(number)
+                   .checked_command({"EXISTS", helper_key(lock_key, "queue"), helper_key(lock_key, "tickets")})
+                   .integer > 0;
     };
     auto waiter = std::async(std::launch::async, [&] { return mine.lock({}).try_acquire_for(3 * generous_timeout); });
     EXPECT_TRUE(eventually(generous_timeout, [&] { return has_waiter(0); }));
@@ -253,7 +254,7 @@ TEST_F(QuorumWait, TriesAllMastersFirstAfterAFailedWait) {
     const auto lock = mine.lock();
     auto held = held_on_all(others.lock(), 3);
     auto handed_over = std::async(std::launch::async, [&] { return !lock.try_acquire_for(generous_timeout).empty(); });
-    master_with_sleepers(1);
+    master_with_waiters(1);
     held.release();
     ASSERT_TRUE(handed_over.get());
     held = held_on_all(others.lock(), 3);
@@ -268,7 +269,7 @@ TEST_F(QuorumWait, RespectsItsDeadlineIfTheMasterItWaitsOnFreezes) {
     const quorum_clients patient{all};
     const auto held = held_on_all(mine.lock(), 3);
     auto wait = std::async(std::launch::async, [&] { return patient.lock().try_acquire_for(5s).empty(); });
-    const auto silence = frozen(node(master_with_sleepers(1)));
+    const auto silence = frozen(node(master_with_waiters(1)));
     EXPECT_EQ(wait.wait_for(30s), std::future_status::ready);
 }
 

@@ -14,11 +14,11 @@ public:
     random_sequence(std::string primitive, std::uint64_t number) : primitive_{std::move(primitive)}, random_{number} {
         if (!is("quorum") && pick(2) == 0) servers_.push_back(&pair_.emplace().master());
         if (pair_) {  // A new replica acknowledges nothing for up to a second.
-            pair_->master().must({"SET", "first write", "1"});
+            pair_->master().checked_command({"SET", "first write", "1"});
             pair_->wait_in_sync();
         }
         while (servers_.size() < (is("quorum") ? 3U : 1U))
-            servers_.push_back(&fresh(servers_.size()));
+            servers_.push_back(&empty_server(servers_.size()));
         for (auto* const server : servers_) {
             observers_.emplace_back(server->url());
             for (auto& each : actors_)
@@ -144,7 +144,7 @@ private:
             if (chosen == 0) link.swallow_reply();
             if (chosen == 1) link.black_hole(direction::to_client);
             if (chosen == 2) link.refuse_connections();
-            if (chosen == 2) link.cut();
+            if (chosen == 2) link.reset_connections();
         }
         if (chosen == 3 && pair_) replica_lag_ = frozen(pair_->replica());
         if (chosen == 4) flush_scripts(*servers_.front());
@@ -251,11 +251,13 @@ private:
         note("and the servers lose it");
         heal(self);
         for (auto* const server : servers_) {
-            if (server->must({"TYPE", key()}) != "zset") server->must({"PEXPIRE", key(), std::to_string(ttl.count())});
+            if (server->checked_command({"TYPE", key()}) != "zset")
+                server->checked_command({"PEXPIRE", key(), std::to_string(ttl.count())});
             else
                 for (const auto& holder : inspect(observers_.front(), key()).holders)
                     if (holder.label == self.label && holder.remaining > 30min)
-                        server->must({"ZADD", key(), std::to_string(wall_time() + ttl.count()), holder.entry});
+                        server->checked_command(
+                            {"ZADD", key(), std::to_string(wall_time() + ttl.count()), holder.entry});
         }
         std::this_thread::sleep_for(1500ms);
     }

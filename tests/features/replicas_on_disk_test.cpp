@@ -31,7 +31,7 @@ TEST(OnDisk, GrantDependsOnTheReplyToWaitaof) {
         const client redis{server.url()};
         guard held;
         const auto failure = thrown_by([&, wanted = wanted] { held = on_disk(redis, wanted).try_acquire(); });
-        EXPECT_EQ(server.commands(text_like("^WAITAOF 1 " + std::to_string(wanted) + " 10000$")), 1u);
+        EXPECT_EQ(server.commands(matching_regex("^WAITAOF 1 " + std::to_string(wanted) + " 10000$")), 1u);
         EXPECT_EQ(failure.has_value(), !text.empty());
         EXPECT_EQ(held.replicas(), failure ? 0 : replicas);
         if (!failure) continue;
@@ -57,14 +57,14 @@ TEST(OnDisk, FailsWithoutAnAppendOnlyFile) {
 
 TEST(OnDisk, SurvivesAReplicaCrash) {
     replica_pair pair;
-    if (pair.master().must({"COMMAND", "INFO", "WAITAOF"})[0].items.empty())
+    if (pair.master().checked_command({"COMMAND", "INFO", "WAITAOF"})[0].items.empty())
         GTEST_SKIP() << "the server has no WAITAOF";
     for (auto* const server : {&pair.master(), &pair.replica()})
-        server->must({"CONFIG", "SET", "appendonly", "yes"});
+        server->checked_command({"CONFIG", "SET", "appendonly", "yes"});
     const client redis{pair.url()};
     const auto held = on_disk(redis, 1).try_acquire();
     EXPECT_EQ(held.replicas(), 1);
-    pair.replica().kill_hard();
+    pair.replica().sigkill();
     pair.replica().start_again({"--appendonly", "yes"});
     EXPECT_EQ(pair.replica().raw().exists("lock:thing"), 1);
 }

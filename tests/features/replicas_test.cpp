@@ -101,7 +101,8 @@ TEST_F(Replicas, MustAlsoAcknowledgeAContendedGrant) {
                 failure = thrown_by(
                     [&] { next = lock_with(is_replicated ? one_replica : one_within_50ms).try_acquire_for(30s); });
             }};
-            EXPECT_TRUE(eventually(10s, [raw = pair.master().raw()]() mutable { return sleepers_on(raw) == 1; }));
+            EXPECT_TRUE(
+                eventually(10s, [raw = pair.master().raw()]() mutable { return subscribed_waiters(raw) == 1; }));
             if (!is_replicated) pair.stop_replication();
             first.release();
         }
@@ -267,8 +268,8 @@ TEST_F(Replicas, MustHaveEveryNameOfAMultiMutex) {
     pair.proxy().hold("EVAL");  // Holds back the renewal that precedes WAIT.
     auto attempt = std::async(std::launch::async, [&] { return both.try_acquire(); });
     EXPECT_TRUE(pair.proxy().wait_until_held(generous_timeout));
-    pair.master().must({"DEL", "lock:b"});  // Simulates data loss in a failover.
-    pair.proxy().let_go();
+    pair.master().checked_command({"DEL", "lock:b"});  // Simulates data loss in a failover.
+    pair.proxy().forward_held();
     EXPECT_TRUE(fails_with(errc::too_few_replicas, [&] { return attempt.get(); }));
 }
 
@@ -279,7 +280,8 @@ TEST_F(Replicas, CompetingAdoptersThatFailLeaveTheOffer) {
     auto first = std::async(std::launch::async, [&] { return thrown_by([&] { return lock.adopt(text); }); });
     EXPECT_TRUE(is_one_blocked());
     tcp_proxy slow{pair.master().tcp()};
-    slow.delay_replies(500ms, text_like("permit-queue"));  // The offer is back by the time this adopter has looked.
+    slow.delay_replies(500ms,
+                       matching_regex("permit-queue"));  // The offer is back by the time this adopter has looked.
     const client other{slow.url()};
     EXPECT_TRUE(mutex(other, "thing", {.replicas = one_within_50ms}).adopt(text).empty());
     EXPECT_TRUE(first.get());

@@ -6,26 +6,28 @@ namespace {
 
 class script_fixture : public redis_fixture {
 protected:
-    redis_value eval(const script& which, const command_text& keys, const command_text& arguments) {
-        command_text command{"EVAL", std::string{which.text}, std::to_string(keys.size())};
+    redis_value eval(const script& which, const command_args& keys, const command_args& arguments) {
+        command_args command{"EVAL", std::string{which.text}, std::to_string(keys.size())};
         command.insert(command.end(), keys.begin(), keys.end());
         command.insert(command.end(), arguments.begin(), arguments.end());
         return raw.command(command);
     }
 
-    redis_value eval(const script& which, const command_text& arguments) {
+    redis_value eval(const script& which, const command_args& arguments) {
         return eval(which, {"lock", "queue", "tickets", "state"}, arguments);
     }
 
     [[nodiscard]] std::vector<std::string> members(const std::string& name) {
         std::vector<std::string> result;
-        for (const auto& item : raw.must({"ZRANGE", name, "0", "-1"}).items)
+        for (const auto& item : raw.checked_command({"ZRANGE", name, "0", "-1"}).items)
             result.push_back(item.text);
         return result;
     }
 
     [[nodiscard]] static bool is_busy(const redis_value& value) { return value.kind == redis_value::type::array; }
-    [[nodiscard]] static auto about(std::int64_t time) { return AllOf(::testing::Gt(time - 900), ::testing::Le(time)); }
+    [[nodiscard]] static auto shortly_before(std::int64_t time) {
+        return AllOf(::testing::Gt(time - 900), ::testing::Le(time));
+    }
 
     const std::string a = std::string(32, 'a'), b = std::string(32, 'b'), c = std::string(32, 'c');  // owner tokens
     const std::string ttl = "20000", grace = "30000", stamp = "7", no_channel{};
@@ -41,7 +43,7 @@ TEST_F(MutexScripts, GrantQueueAndHandOverInOrder) {
         EXPECT_EQ(eval(scripts::mutex_acquire, {owner + "-x", ttl, "0", stamp, no_channel})[2], position);
     EXPECT_EQ(eval(scripts::mutex_release, {a + "-x"}), 1);
     EXPECT_EQ(raw.get("lock"), c + "-x");
-    EXPECT_THAT(raw.pttl("lock"), about(1'000)) << "the ticket keeps its expiry";
+    EXPECT_THAT(raw.pttl("lock"), shortly_before(1'000)) << "the ticket keeps its expiry";
     EXPECT_EQ(eval(scripts::mutex_release, {b + "-x"}), -1);
     EXPECT_EQ(eval(scripts::mutex_release, {c + "-x"}), 1);
     EXPECT_EQ(eval(scripts::mutex_release, {c + "-x"}), 0);
@@ -50,7 +52,7 @@ TEST_F(MutexScripts, GrantQueueAndHandOverInOrder) {
 
 TEST_F(MutexScripts, NotifyASubscriberEvenIfTheFencingTokenFails) {
     auto subscriber = server.raw();
-    subscriber.must({"SUBSCRIBE", "channel"});
+    subscriber.checked_command({"SUBSCRIBE", "channel"});
     raw.set("lock", "foreign");
     EXPECT_THAT(eval(scripts::mutex_acquire, {b + "-x", ttl, grace, stamp, "channel"}).items, ElementsAre(-1, 1, 0));
     raw.set("lock", a + "-x");
@@ -62,7 +64,7 @@ TEST_F(MutexScripts, NotifyASubscriberEvenIfTheFencingTokenFails) {
 
 TEST_F(MutexScripts, ReserveTheLockWhileAHandOverIsUnfinished) {
     for (int i = 0; i < 150; ++i)
-        raw.must({"ZADD", "queue", std::to_string(i), "dead " + std::to_string(i)});
+        raw.checked_command({"ZADD", "queue", std::to_string(i), "dead " + std::to_string(i)});
     EXPECT_THAT(eval(scripts::mutex_release, {a}).items, ElementsAre(0, "unfinished"));
     EXPECT_EQ(raw.get("lock"), "reserved");
     EXPECT_EQ(eval(scripts::mutex_acquire, {b, ttl, "0"}), "OK");
@@ -75,9 +77,9 @@ TEST_F(MutexScripts, ExtendOnlyForTheOwnerAndNeverShorten) {
     EXPECT_THAT(eval(scripts::mutex_extend, {"missing", "short", "other", "long"}, {ttl, a, a, a, a}).items,
                 ElementsAre(0, 1, -1, 1));
     EXPECT_EQ(eval(scripts::mutex_confirm, {"other", "fences"}, {a, ttl, grace}), 0);
-    EXPECT_TRUE(eval(scripts::mutex_confirm, {"long", "fences"}, {a, ttl, grace}).is_text());
+    EXPECT_TRUE(eval(scripts::mutex_confirm, {"long", "fences"}, {a, ttl, grace}).is_string());
     EXPECT_THAT((std::array{raw.pttl("short"), raw.pttl("other"), raw.pttl("long")}),
-                ElementsAre(about(20'000), about(5'000), about(60'000)));
+                ElementsAre(shortly_before(20'000), shortly_before(5'000), shortly_before(60'000)));
 }
 
 TEST_F(MutexScripts, TransferAndAdoptIdempotentlyDuringOom) {
@@ -87,23 +89,23 @@ TEST_F(MutexScripts, TransferAndAdoptIdempotentlyDuringOom) {
     for (const std::string time : {"60000", "1"})
         EXPECT_EQ(eval(scripts::mutex_transfer, {"lock"}, {a, b, time}), 1);
     EXPECT_TRUE(eval(scripts::mutex_adopt, {"lock", "broken"}, {b, a, ttl, grace}).is_error());
-    EXPECT_THAT(raw.pttl("lock"), about(60'000));
+    EXPECT_THAT(raw.pttl("lock"), shortly_before(60'000));
     for (const std::string time : {"20000", "1"})
-        EXPECT_TRUE(eval(scripts::mutex_adopt, {"lock", "fences"}, {b, c, time, grace}).is_text());
+        EXPECT_TRUE(eval(scripts::mutex_adopt, {"lock", "fences"}, {b, c, time, grace}).is_string());
     EXPECT_EQ(eval(scripts::mutex_adopt, {"lock", "fences"}, {b, a, ttl, grace}), 0);
-    EXPECT_THAT(raw.pttl("lock"), about(20'000));
+    EXPECT_THAT(raw.pttl("lock"), shortly_before(20'000));
 }
 
 class SemaphoreScripts : public script_fixture {
 protected:
     // Returns the permit numbers of a grant, without its fencing token.
-    std::string numbers_for(const std::string& owner) {
+    std::string permit_numbers_for(const std::string& owner) {
         const auto text = eval(scripts::semaphore_acquire_numbered, {owner, grace, "4", ttl}).text;
         return text.substr(text.find(' ') + 1);
     }
 
     void add_member(const std::string& member) {
-        raw.must({"ZADD", "lock", std::to_string(wall_time() + 9'000), member});
+        raw.checked_command({"ZADD", "lock", std::to_string(wall_time() + 9'000), member});
     }
 };
 
@@ -118,18 +120,18 @@ TEST_F(SemaphoreScripts, CountWeightsAndServeWaitersInOrder) {
     EXPECT_THAT(members("queue"), ElementsAre(c + "|1|x"));
     EXPECT_EQ(eval(scripts::semaphore_set_limit, {"4", grace}), 1);
     EXPECT_THAT(members("lock"), ::testing::SizeIs(4));
-    EXPECT_EQ(raw.must({"HGET", "state", "limit"}), "4*");
+    EXPECT_EQ(raw.checked_command({"HGET", "state", "limit"}), "4*");
 }
 
 TEST_F(SemaphoreScripts, KeepTheStateForAGracePeriodAfterTheLastHolder) {
     eval(scripts::semaphore_acquire, {a + "|1|x", grace, "3", ttl});
-    EXPECT_THAT(raw.pttl("state"), about(50'000));
+    EXPECT_THAT(raw.pttl("state"), shortly_before(50'000));
     EXPECT_EQ(eval(scripts::permits_extend, {"lock"}, {"90000", a + "|1|x"}), 1);
     raw.del("state");
     eval(scripts::permits_renew_state, {"lock", "state"}, {grace, "3"});
-    EXPECT_THAT(raw.pttl("state"), about(120'000));
+    EXPECT_THAT(raw.pttl("state"), shortly_before(120'000));
     eval(scripts::semaphore_release, {a + "|1|x", grace, "3"});
-    EXPECT_THAT(raw.pttl("state"), about(30'000));
+    EXPECT_THAT(raw.pttl("state"), shortly_before(30'000));
 }
 
 TEST_F(SemaphoreScripts, DoNotRenewAHolderThatLacksAPermit) {
@@ -138,9 +140,9 @@ TEST_F(SemaphoreScripts, DoNotRenewAHolderThatLacksAPermit) {
 }
 
 TEST_F(SemaphoreScripts, StoreNumbersInTheMemberAndFindThemByToken) {
-    EXPECT_EQ(numbers_for(a + "|1p|x"), "0");
-    EXPECT_EQ(numbers_for(b + "|2p|x"), "1 2");
-    EXPECT_EQ(numbers_for(b + "|2p|x"), "1 2");
+    EXPECT_EQ(permit_numbers_for(a + "|1p|x"), "0");
+    EXPECT_EQ(permit_numbers_for(b + "|2p|x"), "1 2");
+    EXPECT_EQ(permit_numbers_for(b + "|2p|x"), "1 2");
     const auto full = out_of_memory(server);
     EXPECT_TRUE(eval(scripts::semaphore_acquire_numbered, {c + "|1p|x", grace, "4", ttl}).is_error());
     EXPECT_EQ(eval(scripts::semaphore_release, {a + "|1p|x", grace, "4"}), 1);
@@ -155,9 +157,9 @@ TEST_F(SemaphoreScripts, StoreNumbersInTheMemberAndFindThemByToken) {
 
 TEST_F(SemaphoreScripts, AvoidTheNumbersOfVersion1AndInvalidateItsBitmap) {
     add_member(a + "|1n|old");
-    raw.must({"HSET", "state", a, " 0", "in-use", "101"});
-    EXPECT_EQ(numbers_for(b + "|1p|x"), "1");
-    EXPECT_TRUE(raw.must({"HGET", "state", "in-use"}).is_nil());
+    raw.checked_command({"HSET", "state", a, " 0", "in-use", "101"});
+    EXPECT_EQ(permit_numbers_for(b + "|1p|x"), "1");
+    EXPECT_TRUE(raw.checked_command({"HGET", "state", "in-use"}).is_nil());
     raw.del("state");
     EXPECT_EQ(eval(scripts::semaphore_acquire_numbered, {c + "|1p|x", grace, "4", ttl}), 0);
 }
@@ -165,21 +167,21 @@ TEST_F(SemaphoreScripts, AvoidTheNumbersOfVersion1AndInvalidateItsBitmap) {
 TEST_F(SemaphoreScripts, NumberThePermitsThatAReleaseOfVersion1HasReserved) {
     for (const auto* const suffix : {"|4p|x", "#2", "#3", "#4"})
         add_member(a + suffix);
-    EXPECT_EQ(numbers_for(a + "|4p|x"), "0 1 2 3");
+    EXPECT_EQ(permit_numbers_for(a + "|4p|x"), "0 1 2 3");
     EXPECT_THAT(members("lock"), ::testing::SizeIs(4));
 }
 
 TEST_F(SemaphoreScripts, LeaveANumberedWaiterOfVersion1InTheQueue) {
-    raw.must({"ZADD", "queue", "1", a + "|1n|old"});
-    raw.must({"HSET", "tickets", a + "|1n|old", std::to_string(wall_time() + 9'000) + " 7 40000 "});
+    raw.checked_command({"ZADD", "queue", "1", a + "|1n|old"});
+    raw.checked_command({"HSET", "tickets", a + "|1n|old", std::to_string(wall_time() + 9'000) + " 7 40000 "});
     EXPECT_TRUE(is_busy(eval(scripts::semaphore_acquire_numbered, {b + "|1p|x", grace, "4", ttl})));
     EXPECT_THAT(members("lock"), IsEmpty());
 }
 
 TEST_F(SemaphoreScripts, RepeatTheSameNumberDespiteALeftoverTicket) {
-    raw.must({"HSET", "tickets", a + "|1p|x", "of a queue that was lost"});
-    EXPECT_EQ(numbers_for(a + "|1p|x"), "0");
-    EXPECT_EQ(numbers_for(a + "|1p|x"), "0");
+    raw.checked_command({"HSET", "tickets", a + "|1p|x", "of a queue that was lost"});
+    EXPECT_EQ(permit_numbers_for(a + "|1p|x"), "0");
+    EXPECT_EQ(permit_numbers_for(a + "|1p|x"), "0");
 }
 
 TEST_F(SemaphoreScripts, RecordALostLimitEvenIfTheyAreBusy) {
@@ -191,15 +193,15 @@ TEST_F(SemaphoreScripts, RecordALostLimitEvenIfTheyAreBusy) {
 // A migrating hash slot aborts a script in the same way as the missing permission does here.
 TEST_F(SemaphoreScripts, KeepAnAdmittedWaiterIfTheyFailAfterward) {
     eval(scripts::semaphore_acquire, {a + "|1|x", grace, "2", "2000"});
-    raw.must({"ZADD", "queue", "1", b + "|1|x"});
-    raw.must({"HSET", "tickets", b + "|1|x", std::to_string(wall_time() + 9'000) + " 7 40000 "});
+    raw.checked_command({"ZADD", "queue", "1", b + "|1|x"});
+    raw.checked_command({"HSET", "tickets", b + "|1|x", std::to_string(wall_time() + 9'000) + " 7 40000 "});
     const auto user = user_without(server, {"zrank"});
     client limited{user.url()};
     EXPECT_TRUE(fails_with(errc::no_permission, [&] {
         return limited.run(scripts::semaphore_acquire.call({"lock", "queue", "tickets", "state"}, c + "|1|x", grace, 2,
                                                            ttl, stamp, no_channel));
     }));
-    EXPECT_THAT(raw.pttl("lock"), about(9'001));
+    EXPECT_THAT(raw.pttl("lock"), shortly_before(9'001));
 }
 
 using SharedScripts = script_fixture;
@@ -251,7 +253,7 @@ TEST_F(OtherScripts, FormerLeaderCannotOverwriteItsSuccessor) {
 TEST_F(OtherScripts, InspectDescribesEachTypeOfKey) {
     EXPECT_EQ(eval(scripts::inspect, {})[0], "none");
     raw.set("lock", "owner");
-    raw.must({"ZADD", "queue", "1", a});
+    raw.checked_command({"ZADD", "queue", "1", a});
     EXPECT_THAT(eval(scripts::inspect, {}).items, ElementsAre("string", 1, "owner", -1));
     make_wrong_type(server, "lock");
     EXPECT_THAT(eval(scripts::inspect, {}).items, ElementsAre("list"));

@@ -15,8 +15,8 @@ protected:
 
     /// Expires the lease of every holder.
     void expire_all_leases() {
-        for (const auto& permit : raw.must({"ZRANGE", "semaphore:thing", "0", "-1"}).items)
-            raw.must({"ZADD", "semaphore:thing", "XX", "1", permit.text});
+        for (const auto& permit : raw.checked_command({"ZRANGE", "semaphore:thing", "0", "-1"}).items)
+            raw.checked_command({"ZADD", "semaphore:thing", "XX", "1", permit.text});
     }
 
     const std::string state_key = helper_key("semaphore:thing", "state");
@@ -47,12 +47,12 @@ TEST_F(Permits, ContendedAcquireIsOneRequest) {
     const semaphore calls{redis, "thing", 1};
     auto held = limited_to(1, 60s).acquire();
     auto first = std::async(std::launch::async, [&] { return calls.acquire(); });
-    ASSERT_TRUE(asleep(1));  // This first wait makes the client subscribe.
+    ASSERT_TRUE(wait_until_subscribed(1));  // This first wait makes the client subscribe.
     held.release();
     held = first.get();
     raw.reset_stats();
     auto second = std::async(std::launch::async, [&] { return calls.acquire(); });
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     held.release();
     held = second.get();
     EXPECT_EQ(raw.calls("evalsha"), 2) << "one acquire and one release";
@@ -62,7 +62,7 @@ TEST_F(Permits, AnyRequestGrantsExpiredPermitsToWaiters) {
     const auto calls = limited_to(2, 60s);
     const auto held = calls.weighted(2).acquire();
     auto first = std::async(std::launch::async, [&] { return calls.try_acquire_for(60s); });
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     expire_all_leases();  // Expiry publishes no notification.
     const stopwatch waited;
     EXPECT_FALSE(calls.try_acquire().empty());
@@ -107,15 +107,15 @@ TEST_F(Permits, AreAllOrNothing) {
 
 TEST_F(Permits, BadInputIsRejectedBeforeAnythingIsSent) {
     raw.reset_stats();
-    const auto is_bad = [](const std::function<void()>& body) { return fails_with(errc::invalid_argument, body); };
+    const auto is_rejected = [](const std::function<void()>& body) { return fails_with(errc::invalid_argument, body); };
     for (const std::int64_t limit : {std::int64_t{0}, std::int64_t{-1}, (std::int64_t{1} << 31) + 1})
-        EXPECT_TRUE(is_bad([&] { static_cast<void>(limited_to(limit)); })) << limit;
+        EXPECT_TRUE(is_rejected([&] { static_cast<void>(limited_to(limit)); })) << limit;
     const auto calls = limited_to(3);
     for (const std::int64_t count : {0, -1, 4})
-        EXPECT_TRUE(is_bad([&] { static_cast<void>(calls.weighted(count)); })) << count;
-    EXPECT_TRUE(is_bad([&] { static_cast<void>(limited_to(5'000).weighted(1'001)); }));
-    EXPECT_TRUE(is_bad([&] { calls.set_limit(0); }));
-    EXPECT_TRUE(is_bad([&] { static_cast<void>(semaphore{redis, "a", 1, {.label = std::string(201, 'x')}}); }));
+        EXPECT_TRUE(is_rejected([&] { static_cast<void>(calls.weighted(count)); })) << count;
+    EXPECT_TRUE(is_rejected([&] { static_cast<void>(limited_to(5'000).weighted(1'001)); }));
+    EXPECT_TRUE(is_rejected([&] { calls.set_limit(0); }));
+    EXPECT_TRUE(is_rejected([&] { static_cast<void>(semaphore{redis, "a", 1, {.label = std::string(201, 'x')}}); }));
     EXPECT_EQ(raw.calls("evalsha") + raw.calls("eval"), 0);
 }
 
@@ -123,15 +123,15 @@ using PermitHolder = Permits;
 
 TEST_F(PermitHolder, LeaseIsNotChangedByAContendersTtl) {
     const auto held = limited_to(2, 60s).acquire();
-    const auto permit = raw.must({"ZRANGE", "semaphore:thing", "0", "0"})[0].text;
-    const auto end = raw.must({"ZSCORE", "semaphore:thing", permit}).text;
+    const auto permit = raw.checked_command({"ZRANGE", "semaphore:thing", "0", "0"})[0].text;
+    const auto end = raw.checked_command({"ZSCORE", "semaphore:thing", permit}).text;
     {
         const auto brief = limited_to(2, 2s).acquire();  // Keeps the semaphore full during both attempts.
         EXPECT_TRUE(limited_to(2, 10ms).try_acquire().empty());
         EXPECT_TRUE(limited_to(2, 10ms).try_acquire_for(30ms).empty());
     }
     EXPECT_TRUE(limited_to(2, 1s).try_acquire_for(generous_timeout));
-    EXPECT_EQ(raw.must({"ZSCORE", "semaphore:thing", permit}).text, end);
+    EXPECT_EQ(raw.checked_command({"ZSCORE", "semaphore:thing", permit}).text, end);
     EXPECT_GT(raw.pttl("semaphore:thing"), 50'000);
     EXPECT_TRUE(held);
 }
@@ -233,7 +233,7 @@ TEST_F(Limit, SetLimitOverridesDeclaredLimits) {
     EXPECT_TRUE(held.back());
     EXPECT_TRUE(limited_to(7).try_acquire().empty());
     EXPECT_EQ(limited_to(2).available(), 0);
-    raw.must({"PEXPIRE", state_key, "5000"});
+    raw.checked_command({"PEXPIRE", state_key, "5000"});
     EXPECT_TRUE(limited_to(7).try_acquire().empty());
     EXPECT_GT(raw.pttl(state_key), 23 * 3'600'000) << "the limit should be kept for a day after its last use";
 }
@@ -242,7 +242,7 @@ TEST_F(Limit, RaisingWakesWaiters) {
     const auto calls = limited_to(1);
     const auto held = calls.acquire();
     std::jthread waiter{[&] { EXPECT_TRUE(calls.try_acquire_for(generous_timeout)); }};
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     const stopwatch since_start;
     calls.set_limit(2);
     waiter.join();
@@ -274,7 +274,7 @@ TEST_F(Limit, WaiterForTooManyPermitsDoesNotBlockOthers) {
         auto heavy =
             std::async(std::launch::async, [&] { return calls.weighted(3).try_acquire_for(generous_timeout); });
         EXPECT_TRUE(is_lowered_first ? eventually(generous_timeout, [&] { return raw.calls("evalsha") > 0; })
-                                     : asleep(1));
+                                     : wait_until_subscribed(1));
         if (!is_lowered_first) calls.set_limit(2);
         EXPECT_TRUE(calls.try_acquire());
         held.release();
@@ -289,12 +289,13 @@ TEST_F(Limit, StaysRecordedUnderContention) {
     const client short_retention{server.url(), {.max_clock_setback = 1ms}};
     const semaphore calls{short_retention, "thing", 1, {.lease = {.ttl = 3s}}};
     auto held = calls.acquire();
-    raw.must({"PEXPIRE", state_key, "1500"});
+    raw.checked_command({"PEXPIRE", state_key, "1500"});
     auto next = std::async(std::launch::async, [&] { return calls.acquire(); });
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     held.release();
     held = next.get();
-    const auto lease_end = std::stoll(raw.must({"ZRANGE", "semaphore:thing", "0", "0", "WITHSCORES"})[1].text);
+    const auto lease_end =
+        std::stoll(raw.checked_command({"ZRANGE", "semaphore:thing", "0", "0", "WITHSCORES"})[1].text);
     EXPECT_GE(raw.expires_at(state_key), lease_end - 1);
     EXPECT_TRUE(fails_with(errc::limit_differs, [&] { return limited_to(2).try_acquire(); }));
 }
@@ -306,7 +307,7 @@ TEST_F(Limit, HoldsAfterTheLossOfAnyHelperKey) {
         auto two = calls.weighted(2).acquire();
         auto waiter =
             std::async(std::launch::async, [&] { return calls.weighted(2).try_acquire_for(generous_timeout); });
-        EXPECT_TRUE(asleep(1));
+        EXPECT_TRUE(wait_until_subscribed(1));
         EXPECT_EQ(raw.del(helper_key("semaphore:thing", role)), 1);
         EXPECT_TRUE(calls.weighted(2).try_acquire().empty());
         EXPECT_EQ(calls.available(), 1);
@@ -330,11 +331,11 @@ TEST_F(Waiters, ThreadsShareTwoConnectionsAndAreAllServed) {
                 const auto held = calls.acquire();
                 const auto entry = section.enter();
                 EXPECT_TRUE(eventually(generous_timeout, [&] { return section.max_holders() >= 4; }));
-                server.must({"PING"});
+                server.checked_command({"PING"});
                 section.leave(entry);
                 ++served;
             });
-        ASSERT_TRUE(asleep(64));
+        ASSERT_TRUE(wait_until_subscribed(64));
         EXPECT_EQ(server.foreign_connections(), 2);
         const stopwatch since_the_release;
         all.release();
@@ -362,7 +363,7 @@ TEST_F(PermitNumbers, StayTakenDuringReleaseAfter) {
     permits.acquire().release_after(1h);
     auto crashed = permits.acquire();
     crashed.abandon();
-    raw.must({"ZPOPMIN", "semaphore:thing"});  // Simulates the expiry of the abandoned lease.
+    raw.checked_command({"ZPOPMIN", "semaphore:thing"});  // Simulates the expiry of the abandoned lease.
     EXPECT_THAT(permits_of(permits.acquire()), ElementsAre(1));
 }
 

@@ -12,7 +12,7 @@ inline constexpr milliseconds long_wait = 20s;  // Elapses only if something is 
 inline constexpr milliseconds shared_wake_timeout =
     2500ms;  // Shorter than the 3 s after which a waiter retries unprompted.
 
-[[nodiscard]] inline shared_options shared_lasting(milliseconds ttl) { return {.lease = {.ttl = ttl}, .label = "me"}; }
+[[nodiscard]] inline shared_options shared_with_ttl(milliseconds ttl) { return {.lease = {.ttl = ttl}, .label = "me"}; }
 
 /// Runs a blocking operation on its own thread. The destructor cancels it.
 template <class Result>
@@ -35,11 +35,11 @@ private:
 
 class shared_fixture : public redis_fixture {
 protected:
-    [[nodiscard]] shared_mutex lock_for(milliseconds ttl) const { return {redis, "thing", shared_lasting(ttl)}; }
+    [[nodiscard]] shared_mutex lock_for(milliseconds ttl) const { return {redis, "thing", shared_with_ttl(ttl)}; }
 
     /// Returns the lock "thing" on a new client, which simulates another process.
-    [[nodiscard]] shared_mutex another(const std::string& url = {}) {
-        return {others_.emplace_back(url.empty() ? server.url() : url), "thing", shared_lasting(60s)};
+    [[nodiscard]] shared_mutex lock_on_new_client(const std::string& url = {}) {
+        return {others_.emplace_back(url.empty() ? server.url() : url), "thing", shared_with_ttl(60s)};
     }
 
     /// wait_for() and wait_to_upgrade() start an acquire or an upgrade on another thread.
@@ -53,12 +53,12 @@ protected:
 
     [[nodiscard]] std::vector<std::string> holders() {
         std::vector<std::string> all;
-        for (const auto& one : raw.must({"ZRANGE", "lock:thing", "0", "-1"}).items)
+        for (const auto& one : raw.checked_command({"ZRANGE", "lock:thing", "0", "-1"}).items)
             all.push_back(one.text);
         return all;
     }
     /// Makes the server treat the lease of `holder` as expired.
-    void expire_lease(const std::string& holder) { raw.must({"ZADD", "lock:thing", "XX", "1", holder}); }
+    void expire_lease(const std::string& holder) { raw.checked_command({"ZADD", "lock:thing", "XX", "1", holder}); }
     void expire_all_leases() {
         for (const auto& holder : holders())
             expire_lease(holder);

@@ -111,11 +111,11 @@ TEST_F(SharedState, KeysHaveTheDocumentedFormatAndTtl) {
     EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|r\\|me")));
     expect_keys({{"holders", 60}, {"state", 90}});
     {
-        const auto writer = wait_for(another());
-        ASSERT_TRUE(asleep(1));
+        const auto writer = wait_for(lock_on_new_client());
+        ASSERT_TRUE(wait_until_subscribed(1));
         expect_keys({{"holders", 60}, {"state", 90}, {"permit-queue", 10}, {"permit-tickets", 10}});
-        const auto reader = wait_for(another().shared());
-        ASSERT_TRUE(asleep(2));
+        const auto reader = wait_for(lock_on_new_client().shared());
+        ASSERT_TRUE(wait_until_subscribed(2));
         expect_keys({{"holders", 60}, {"state", 90}, {"permit-queue", 10}, {"permit-tickets", 10}});
         EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
         EXPECT_THAT(holders(), ElementsAre(MatchesRegex("[0-9a-f]{32}\\|w\\|me")));
@@ -141,13 +141,13 @@ TEST_F(SharedState, InspectListsTheHolders) {
 
 TEST_F(SharedState, HasALeaseForEachReader) {
     auto lasting_reader = readers.acquire();
-    const auto lease_end = raw.must({"ZSCORE", "lock:thing", holders().front()}).text;
+    const auto lease_end = raw.checked_command({"ZSCORE", "lock:thing", holders().front()}).text;
     lock_for(1s).shared().acquire().abandon();
     EXPECT_TRUE(lock_for(10ms).try_acquire_for(20ms).empty());
     EXPECT_EQ(lock.inspect().holders.size(), 2u);
     // The abandoned reader expires.
     EXPECT_TRUE(eventually(long_wait, [&] { return lock.inspect().holders.size() == 1; }));
-    EXPECT_EQ(raw.must({"ZSCORE", "lock:thing", holders().back()}).text, lease_end);
+    EXPECT_EQ(raw.checked_command({"ZSCORE", "lock:thing", holders().back()}).text, lease_end);
     EXPECT_GT(raw.pttl("lock:thing"), 30'000);
     EXPECT_TRUE(lock.try_acquire().empty());
     EXPECT_EQ(lasting_reader.release(), release_result::released);

@@ -43,8 +43,8 @@ TEST_F(ModeChange, RejectsTheGuardOfAnotherLock) {
 
 TEST_F(ModeChange, DowngradeLetsNoReaderPassAWaitingWriter) {
     auto held = lock.acquire();
-    auto writer = wait_for(another());
-    ASSERT_TRUE(asleep(1));
+    auto writer = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(1));
     ASSERT_TRUE(lock.downgrade(held));
     EXPECT_TRUE(readers.try_acquire().empty());
     held.release();
@@ -55,10 +55,10 @@ TEST_F(ModeChange, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
     auto held = readers.acquire();
     auto second = readers.acquire();
     auto third = readers.acquire();
-    auto writer = wait_for(another());
-    ASSERT_TRUE(asleep(1));
+    auto writer = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(1));
     auto upgrade = wait_to_upgrade(lock, held);
-    ASSERT_TRUE(asleep(2));
+    ASSERT_TRUE(wait_until_subscribed(2));
     second.release();
     EXPECT_TRUE(readers.try_acquire().empty());
     EXPECT_FALSE(upgrade.is_done());
@@ -73,24 +73,24 @@ TEST_F(ModeChange, UpgradeWaitsForOtherReadersAndPassesAWaitingWriter) {
 // The upgrade's ticket expires after 10 s, whereas the reader's lease lasts a minute.
 TEST_F(ModeChange, UpgradeThatWaitedDoesNotShortenTheLease) {
     auto held = readers.acquire();
-    const auto lease_end = raw.must({"ZSCORE", "lock:thing", holders().front()}).text;
+    const auto lease_end = raw.checked_command({"ZSCORE", "lock:thing", holders().front()}).text;
     auto other = readers.acquire();
     auto upgrade = wait_to_upgrade(lock, held);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     other.release();
     ASSERT_EQ(upgrade.result(), upgrade_result::upgraded);
-    EXPECT_EQ(raw.must({"ZSCORE", "lock:thing", holders().front()}).text, lease_end);
+    EXPECT_EQ(raw.checked_command({"ZSCORE", "lock:thing", holders().front()}).text, lease_end);
     EXPECT_GT(raw.pttl("lock:thing"), 30'000);
 }
 
 // The server has granted the upgrade, but the notification has not arrived.
 TEST_F(ModeChange, CanceledUpgradeKeepsTheReadLock) {
     tcp_proxy proxy{server.tcp()};
-    const auto far = another(proxy.url());
+    const auto far = lock_on_new_client(proxy.url());
     auto held = far.shared().acquire();
     auto other = readers.acquire();
     auto upgrade = wait_to_upgrade(far, held);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     proxy.black_hole(direction::to_client, 2);  // Connection 2 is the subscription.
     other.release();
     EXPECT_EQ(mode(), lock_mode::exclusive);
@@ -107,7 +107,7 @@ TEST_F(ModeChange, SecondUpgradeIsRejectedImmediately) {
     auto first = readers.acquire();
     auto second = readers.acquire();
     auto upgrade = wait_to_upgrade(lock, first);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_EQ(lock.try_upgrade(second), upgrade_result::refused);
     EXPECT_EQ(lock.try_upgrade_for(second, long_wait), upgrade_result::refused);
     EXPECT_TRUE(second);
@@ -129,10 +129,10 @@ TEST_F(ModeChange, UpgradeSucceedsOnceADeadReaderExpires) {
 TEST_F(ModeChange, DestroyingTheClientCancelsAnUpgrade) {
     const auto other = readers.acquire();
     auto own = std::make_unique<client>(server.url());
-    const shared_mutex own_lock{*own, "thing", shared_lasting(60s)};
+    const shared_mutex own_lock{*own, "thing", shared_with_ttl(60s)};
     auto held = own_lock.shared().acquire();
     const std::jthread end{[&] {
-        EXPECT_TRUE(asleep(1));
+        EXPECT_TRUE(wait_until_subscribed(1));
         own.reset();
     }};
     EXPECT_TRUE(fails_with(errc::stopped, [&] { return own_lock.try_upgrade_for(held, long_wait); }));
@@ -196,7 +196,7 @@ protected:
 
     tcp_proxy proxy{server.tcp()};
     const client through{proxy.url() + "?command_timeout=1s"};
-    const shared_mutex far{through, "thing", shared_lasting(60s)};
+    const shared_mutex far{through, "thing", shared_with_ttl(60s)};
     guard held{far.shared().acquire()};
 };
 
@@ -216,7 +216,7 @@ TEST_F(UnconfirmedChange, IsRetriedAfterSeveralLostReplies) {
     auto upgrading = std::async(std::launch::async, [&] { return far.try_upgrade_for(held, long_wait); });
     ASSERT_TRUE(proxy.wait_until_held(long_wait));
     proxy.swallow_reply("EVALSHA", ending::reset);
-    proxy.cut_held();
+    proxy.reset_held();
     EXPECT_EQ(upgrading.get(), upgrade_result::upgraded);
     EXPECT_TRUE(proxy.wait_until_swallowed(long_wait));
     EXPECT_EQ(mode(), lock_mode::exclusive);
@@ -238,7 +238,7 @@ TEST_F(UnconfirmedChange, CannotUndoALaterUpgrade) {
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return far.downgrade(held); }));
     EXPECT_EQ(far.try_upgrade(held), upgrade_result::refused);
     EXPECT_EQ(mode(), lock_mode::exclusive);
-    proxy.let_go();
+    proxy.forward_held();
     EXPECT_TRUE(eventually(long_wait, [&] { return mode() == lock_mode::shared; }));
     EXPECT_TRUE(far.downgrade(held));
     EXPECT_EQ(held.release(), release_result::released);
@@ -261,7 +261,7 @@ TEST_F(UnconfirmedChange, ShortReleaseAfterEndsTheLease) {
 // The upgrade could otherwise restart the lease with the shorter TTL.
 TEST_F(UnconfirmedChange, LockWithAnotherTtlRejectsTheGuard) {
     EXPECT_TRUE(fails_with(errc::invalid_argument,
-                           [&] { return shared_mutex(through, "thing", shared_lasting(1s)).try_upgrade(held); }));
+                           [&] { return shared_mutex(through, "thing", shared_with_ttl(1s)).try_upgrade(held); }));
 }
 
 }  // namespace

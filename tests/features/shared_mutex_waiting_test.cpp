@@ -8,19 +8,20 @@ namespace {
 // Puts a ticket at the front of the queue.
 void add_dead_writer(raw_client& raw, std::int64_t expiry) {
     const auto owner = std::string(token::size, 'f') + "|w|dead";
-    raw.must({"HSET", helper_key("lock:thing", "permit-tickets"), owner, std::to_string(expiry) + " 1 1000 "});
-    raw.must({"ZADD", helper_key("lock:thing", "permit-queue"), "-100", owner});
+    raw.checked_command(
+        {"HSET", helper_key("lock:thing", "permit-tickets"), owner, std::to_string(expiry) + " 1 1000 "});
+    raw.checked_command({"ZADD", helper_key("lock:thing", "permit-queue"), "-100", owner});
 }
 
 class WaitingWriter : public shared_fixture {};
 
 TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
     auto held = readers.acquire();
-    auto writer = wait_for(another());
-    ASSERT_TRUE(asleep(1));
+    auto writer = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_TRUE(readers.try_acquire().empty());
-    auto reader = wait_for(another().shared());
-    ASSERT_TRUE(asleep(2));
+    auto reader = wait_for(lock_on_new_client().shared());
+    ASSERT_TRUE(wait_until_subscribed(2));
     held.release();
     ASSERT_TRUE(writer.is_done(shared_wake_timeout));
     EXPECT_FALSE(reader.is_done());
@@ -31,10 +32,10 @@ TEST_F(WaitingWriter, KeepsNewReadersOutAndGoesFirst) {
 
 TEST_F(WaitingWriter, CancellationKeepsTheTicketOfAnotherWriter) {
     auto held = readers.acquire();
-    auto first = wait_for(another());
-    ASSERT_TRUE(asleep(1));
-    auto second = wait_for(another());
-    ASSERT_TRUE(asleep(2));
+    auto first = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(1));
+    auto second = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(2));
     first.stop();
     EXPECT_TRUE(first.result().empty());
     EXPECT_TRUE(readers.try_acquire().empty());
@@ -46,7 +47,7 @@ TEST_F(WaitingWriter, CancellationKeepsTheTicketOfAnotherWriter) {
 class WritersTicket : public shared_fixture {
 protected:
     tcp_proxy proxy{server.tcp()};
-    const shared_mutex far{another(proxy.url() + "?command_timeout=10s")};
+    const shared_mutex far{lock_on_new_client(proxy.url() + "?command_timeout=10s")};
 };
 
 TEST_F(WritersTicket, IsWithdrawnIfTheWaitEndsDuringItsFirstRequests) {
@@ -73,9 +74,9 @@ TEST_F(WritersTicket, IsWithdrawnAfterLostConnections) {
             else EXPECT_TRUE(far.try_acquire_for(long_wait, stop.get_token()).empty());
         }};
         for (int i = 0; i < 3; ++i) {
-            ASSERT_TRUE(asleep(1));
+            ASSERT_TRUE(wait_until_subscribed(1));
             const auto seen = proxy.connections_seen();
-            proxy.cut();
+            proxy.reset_connections();
             ASSERT_TRUE(eventually(long_wait, [&] { return proxy.connections_seen() > seen; }));
         }
         // A ticket whose subscription was lost is ignored until its waiter has retried.
@@ -90,17 +91,17 @@ TEST_F(WritersTicket, IsIgnoredAfterItsProcessDies) {
     const auto held = readers.acquire();
     const auto upgrading = shared_mutex{redis, "upgrading"};
     const auto beside = upgrading.shared().acquire();
-    child_process writer{[&] { static_cast<void>(another().acquire()); }};
+    child_process writer{[&] { static_cast<void>(lock_on_new_client().acquire()); }};
     child_process upgrader{[&] {
         const client own{server.url()};
-        const shared_mutex own_lock{own, "upgrading", shared_lasting(60s)};
+        const shared_mutex own_lock{own, "upgrading", shared_with_ttl(60s)};
         auto reading = own_lock.shared().acquire();
         static_cast<void>(own_lock.try_upgrade_for(reading, 60s));
     }};
-    ASSERT_TRUE(asleep(2));
-    writer.kill_hard();
-    upgrader.kill_hard();
-    ASSERT_TRUE(eventually(long_wait, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+    ASSERT_TRUE(wait_until_subscribed(2));
+    writer.sigkill();
+    upgrader.sigkill();
+    ASSERT_TRUE(eventually(long_wait, [&] { return raw.checked_command({"PUBSUB", "CHANNELS"}).size() == 0; }));
     EXPECT_TRUE(readers.try_acquire());
     EXPECT_TRUE(upgrading.shared().try_acquire());
 }
@@ -112,12 +113,12 @@ TEST_F(WritersTicket, IsIgnoredAfterTheClockIsSetBack) {
     ASSERT_TRUE(reading);
     EXPECT_EQ(lock.try_upgrade(reading), upgrade_result::upgraded);
     EXPECT_TRUE(lock.downgrade(reading));
-    auto writer = wait_for(another());
-    ASSERT_TRUE(asleep(1));
+    auto writer = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(1));
     reading.release();
     EXPECT_TRUE(writer.is_done(shared_wake_timeout));
-    auto reader = wait_for(another().shared());
-    ASSERT_TRUE(asleep(1));
+    auto reader = wait_for(lock_on_new_client().shared());
+    ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_EQ(writer.result().release(), release_result::released);
     EXPECT_TRUE(reader.is_done(shared_wake_timeout));
 }
@@ -135,7 +136,7 @@ TEST_F(SharedWaiting, OneReleaseWakesAllReaders) {
             ++inside;
             EXPECT_TRUE(eventually(long_wait, [&] { return inside == count; }));
         });
-    ASSERT_TRUE(asleep(count));
+    ASSERT_TRUE(wait_until_subscribed(count));
     const stopwatch since_start;
     held.release();
     all.clear();
@@ -147,15 +148,15 @@ TEST_F(SharedWaiting, IgnoresExpiredHoldersAndTickets) {
     readers.acquire().abandon();
     const auto dead = holders().front();
     auto held = readers.acquire();
-    auto writer = wait_for(another());
-    ASSERT_TRUE(asleep(1));
+    auto writer = wait_for(lock_on_new_client());
+    ASSERT_TRUE(wait_until_subscribed(1));
     expire_lease(dead);
     held.release();
     ASSERT_TRUE(writer.is_done(shared_wake_timeout));
     held = writer.result();
 
-    auto reader = wait_for(another().shared());
-    ASSERT_TRUE(asleep(1));
+    auto reader = wait_for(lock_on_new_client().shared());
+    ASSERT_TRUE(wait_until_subscribed(1));
     add_dead_writer(raw, 1);
     held.release();
     EXPECT_TRUE(reader.is_done(shared_wake_timeout));
@@ -166,11 +167,11 @@ TEST_F(SharedWaiting, DowngradeAdmitsManyReadersOverSeveralScriptCalls) {
     auto writing = lock.acquire();
     std::vector<async::guard> reading;
     event_loop loop;
-    const auto others = another().shared();
+    const auto others = lock_on_new_client().shared();
     for (std::size_t i = 0; i < count; ++i)
         async::acquire(others, 3 * long_wait, loop.executor(),
                        [&](auto, auto held) { reading.push_back(std::move(held)); });
-    ASSERT_TRUE(asleep(count));
+    ASSERT_TRUE(wait_until_subscribed(count));
     monitor_reader monitor{server};
     EXPECT_TRUE(lock.downgrade(writing));
     ASSERT_TRUE(loop.run_until(long_wait, [&] { return reading.size() == count; }));
@@ -185,11 +186,11 @@ TEST_F(SharedWaiting, DowngradeAdmitsManyReadersOverSeveralScriptCalls) {
 TEST_F(SharedWaiting, FirstReaderGetsALargerFencingTokenThanAnUnreplicatedWriter) {
     const auto state = helper_key("lock:thing", "state");
     static_cast<void>(lock.acquire());
-    const auto older = raw.must({"HGET", state, "fence"}).text;
+    const auto older = raw.checked_command({"HGET", state, "fence"}).text;
     const auto written_at = wall_time();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return wall_time() > written_at; }));
     const auto writer_fence = lock.acquire().fence();
-    raw.must({"HSET", state, "fence", older});
+    raw.checked_command({"HSET", state, "fence", older});
     const auto forgotten_at = wall_time();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return wall_time() > forgotten_at; }));
     EXPECT_GT(readers.acquire().fence(), writer_fence);
@@ -197,7 +198,7 @@ TEST_F(SharedWaiting, FirstReaderGetsALargerFencingTokenThanAnUnreplicatedWriter
 
 TEST_F(SharedWaiting, ReadersShareAFencingTokenHoweverLongTheyHold) {
     const client short_retention{server.url(), {.max_clock_setback = 100ms}};
-    const auto own = shared_mutex{short_retention, "thing", shared_lasting(3s)}.shared();
+    const auto own = shared_mutex{short_retention, "thing", shared_with_ttl(3s)}.shared();
     const auto first = own.acquire();
     EXPECT_TRUE(throughout(3500ms, [&] { return raw.exists(helper_key("lock:thing", "state")) == 1; }));
     EXPECT_EQ(own.acquire().fence(), first.fence());

@@ -7,12 +7,12 @@ namespace tranca::testing {
 namespace {
 
 TEST_F(Tool, RunsCommandUnderLockAndPropagatesExitStatus) {
-    EXPECT_EQ(run_script("tranca run job -- tranca show job"), ended_with(0));
+    EXPECT_EQ(run_script("tranca run job -- tranca show job"), exited_with(0));
     EXPECT_THAT(output(), HasSubstr("lock:job  (mutex)"));
-    EXPECT_EQ(run({"run", "job", "--", "sh", "-c", "exit 7"}), ended_with(7));
+    EXPECT_EQ(run({"run", "job", "--", "sh", "-c", "exit 7"}), exited_with(7));
     EXPECT_EQ(run({"run", "job", "--", "sh", "-c", "kill -9 $$"}), killed_by(SIGKILL));
-    EXPECT_EQ(run({"run", "job", "--", "no-such-command"}), ended_with(127));
-    EXPECT_EQ(run({"run", "job", "--", "/etc/passwd"}), ended_with(126));
+    EXPECT_EQ(run({"run", "job", "--", "no-such-command"}), exited_with(127));
+    EXPECT_EQ(run({"run", "job", "--", "/etc/passwd"}), exited_with(126));
     EXPECT_EQ(raw.exists("lock:job"), 0);
 }
 

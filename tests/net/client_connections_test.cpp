@@ -21,7 +21,7 @@ protected:
         EXPECT_TRUE(
             eventually(generous_timeout, [&] { return admin.info("blocked_clients") == std::to_string(count); }));
         for (int i = 0; i < count; ++i)
-            admin.must({"LPUSH", "gate", "open"});
+            admin.checked_command({"LPUSH", "gate", "open"});
     }
     void open_connections(client& redis, int count) { open_connections(redis, count, raw); }
 
@@ -236,7 +236,7 @@ TEST_F(ClientConnections, LeaksNoDescriptorOverManyFailures) {
         EXPECT_EQ(error_of([&] { return redis.command("PING"); }).code(), errc::timeout);
         proxy.pass();
         EXPECT_TRUE(gets_reply());
-        proxy.cut();
+        proxy.reset_connections();
         EXPECT_TRUE(is_open(0) && gets_reply() && is_open(1));
     }
     EXPECT_TRUE(eventually(generous_timeout, [&] { return open_sockets() == before; }));

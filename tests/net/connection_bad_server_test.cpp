@@ -43,7 +43,7 @@ TEST(BadServer, InvalidRespIsAProtocolError) {
 
 TEST(BadServer, TruncatedReplyIsAnError) {
     for (const auto how : {ending::close, ending::reset}) {
-        expect_error(closing(how), errc::connection_lost);
+        expect_error(always_closing(how), errc::connection_lost);
         expect_error(always("$10\r\nhalf", how), errc::connection_lost);
         expect_error(always("*3\r\n:1\r\n:2\r\n", how), errc::connection_lost);
     }
@@ -130,7 +130,7 @@ TEST(BadServer, ExtraReplyIsNotDeliveredToNextCommand) {
 TEST(ErrorMessage, OmitsSecretsEchoedByServer) {
     const auto owner = token::generate();
     const std::string password = "pass-that-nobody-may-see";
-    client redis{fresh().url()};
+    client redis{empty_server().url()};
     for (const auto& command : {request{"NONSENSE", "lock:a", owner, password},
                                 request{"CLIENT", "NONSENSE", password, owner}, request{"EVAL", "no Lua", 0, owner}}) {
         const std::string message = error_of([&] { return redis.run(command); }).what();

@@ -38,7 +38,7 @@ TEST_F(ConnectionHandshake, IsRepeatedOnEveryNewConnection) {
         EXPECT_EQ(kill_connections(server, "worker-1"), 1);
     }
     EXPECT_EQ(raw.dbsize(), 0);
-    raw.must({"SELECT", "5"});
+    raw.checked_command({"SELECT", "5"});
     EXPECT_EQ(raw.get("counter"), "5");
 }
 
@@ -64,7 +64,7 @@ TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
     EXPECT_TRUE(proxy.wait_until_held(5s));
     EXPECT_TRUE(eventually(5s, [&] { return proxy.commands("SELECT") >= 1; }));
     EXPECT_TRUE(eventually(5s, [&] { return proxy.commands("CLIENT") >= 1; }));
-    proxy.let_go();
+    proxy.forward_held();
     EXPECT_EQ(connecting.get().command(request{"PING"}).text(), "PONG");
 }
 

@@ -63,7 +63,7 @@ TEST_F(ConnectionRoundTrip, DisconnectAtAnyByteIsAnError) {
             for (const auto how : {ending::close, ending::reset}) {
                 connection proxied{endpoint::parse(proxy.url())};
                 static_cast<void>(proxied.command(request{"PING"}));
-                proxy.cut_after(count, flow, how);
+                proxy.disconnect_after(count, flow, how);
                 const auto failure = error_of([&] { return proxied.round_trip(request{"ECHO", "hello"}); });
                 EXPECT_EQ(failure.code(), errc::connection_lost) << count;
                 EXPECT_TRUE(failure.in_doubt());
@@ -118,7 +118,7 @@ TEST_F(ConnectionRoundTrip, CanQueueRequestsAndReadTheRepliesLater) {
         return replies.size() == count;
     };
     ASSERT_TRUE(eventually(generous_timeout, [&] { return has_replies(1); }));
-    raw.must({"LPUSH", "list", "x"});
+    raw.checked_command({"LPUSH", "list", "x"});
     ASSERT_TRUE(eventually(generous_timeout, [&] { return has_replies(2); }));
     EXPECT_TRUE(replies[0].is_ok());
     EXPECT_EQ(replies[1][1].text(), "x");

@@ -61,7 +61,7 @@ protected:
         const auto belongs_to_user = [&](const std::string& line) {
             return line.find(" user=" + user + " ") != line.npos;
         };
-        return std::ranges::count_if(where.must({"CLIENT", "LIST"}).lines(), belongs_to_user);
+        return std::ranges::count_if(where.checked_command({"CLIENT", "LIST"}).lines(), belongs_to_user);
     }
     [[nodiscard]] std::int64_t connections_of(const acl_user& user) { return connections_of(user.name(), server); }
 
@@ -89,7 +89,7 @@ TEST_F(Credentials, CallbackRunsOncePerConnection) {
     EXPECT_EQ(service->calls, 1);
     EXPECT_EQ(connections_of(first), 1);
     issue(second);
-    server.must({"ACL", "DELUSER", first.name()});
+    server.checked_command({"ACL", "DELUSER", first.name()});
     EXPECT_TRUE(lock.acquire());
     EXPECT_EQ(service->calls, 2);
     EXPECT_EQ(connections_of(second), 1);
@@ -117,12 +117,13 @@ TEST_F(Credentials, RotationDoesNotInterruptHolderOrWaiter) {
     const client other{server.url(), options()};
     const mutex rival{other, "a"};
     auto waiter = wait_for(rival);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     for (const auto& [outdated, current] : {std::pair{&first, &second}, {&second, &first}, {&first, &second}}) {
         issue(*current, 300ms);
         bool had_gap = false;
         EXPECT_TRUE(eventually(generous_timeout, [&, user = outdated] {
-            had_gap |= raw.must({"PUBSUB", "CHANNELS", "tranca:*"}).size() != 1 || sleepers_on(raw) != 1;
+            had_gap |=
+                raw.checked_command({"PUBSUB", "CHANNELS", "tranca:*"}).size() != 1 || subscribed_waiters(raw) != 1;
             return connections_of(*user) == 0;
         }));
         EXPECT_FALSE(had_gap);
@@ -191,12 +192,12 @@ TEST_F(Credentials, HolderAndWaiterSurviveBrieflyInvalidPassword) {
     const client other{server.url(), options()};
     const mutex rival{other, "a"};
     auto waiter = wait_for(rival);
-    ASSERT_TRUE(asleep(1));
+    ASSERT_TRUE(wait_until_subscribed(1));
     service->issue({.user = first.name(), .password = "not-yet-valid"});
     const int calls = service->calls;
     kill_connections(server);
     ASSERT_TRUE(eventually(generous_timeout, [&] { return service->calls > calls + 6; }));
-    server.must({"ACL", "SETUSER", first.name(), ">not-yet-valid"});
+    server.checked_command({"ACL", "SETUSER", first.name(), ">not-yet-valid"});
     EXPECT_TRUE(is_renewed());
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_TRUE(waiter.get());
@@ -215,7 +216,7 @@ TEST_F(PasswordFile, IsReadAgainForEachNewConnection) {
     auto held = reading_lock.acquire();
     for (const auto& [password, rest] : {std::pair{"two"s, "\n"}, {"with blanks "s, "\r\nanother line\n"}}) {
         std::ofstream{file} << password << rest;
-        server.must({"ACL", "SETUSER", first.name(), "resetpass", ">" + password});
+        server.checked_command({"ACL", "SETUSER", first.name(), "resetpass", ">" + password});
         kill_connections(server);
         EXPECT_TRUE(is_renewed()) << password;
     }

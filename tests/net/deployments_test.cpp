@@ -16,11 +16,11 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
     auto waiter = std::async(std::launch::async,
                              [&] { return mutex(second, "thing", options).try_acquire_for(2 * generous_timeout); });
     auto observer = master.raw();
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(observer) == 1; }))
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return subscribed_waiters(observer) == 1; }))
         << "the waiter fell back to polling";
     EXPECT_EQ(held.release(), release_result::released);
     EXPECT_EQ(waiter.get().release(), release_result::released);
-    EXPECT_THAT(master.must({"ACL", "LOG"}).items, IsEmpty());
+    EXPECT_THAT(master.checked_command({"ACL", "LOG"}).items, IsEmpty());
 }
 
 TEST(Sentinel, HandsALockOverOnTheMaster) {

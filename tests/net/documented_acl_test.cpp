@@ -6,8 +6,8 @@ namespace {
 
 class DocumentedAcl : public redis_fixture {
 protected:
-    DocumentedAcl() { server.must({"ACL", "LOG", "RESET"}); }
-    void TearDown() override { EXPECT_THAT(server.must({"ACL", "LOG"}).items, IsEmpty()); }
+    DocumentedAcl() { server.checked_command({"ACL", "LOG", "RESET"}); }
+    void TearDown() override { EXPECT_THAT(server.checked_command({"ACL", "LOG"}).items, IsEmpty()); }
 };
 
 TEST_F(DocumentedAcl, ElectsALeader) {
@@ -35,9 +35,9 @@ TEST_F(DocumentedAcl, UpgradesAndDowngrades) {
     auto held = lock.shared().acquire();
     auto other = lock.shared().acquire();
     auto upgrade = std::async(std::launch::async, [&] { return lock.try_upgrade_for(held, generous_timeout); });
-    EXPECT_TRUE(asleep(1));
+    EXPECT_TRUE(wait_until_subscribed(1));
     auto reader = std::async(std::launch::async, [&] { return lock.shared().try_acquire_for(generous_timeout); });
-    EXPECT_TRUE(asleep(2));
+    EXPECT_TRUE(wait_until_subscribed(2));
     other.release();
     EXPECT_EQ(upgrade.get(), upgrade_result::upgraded);
     EXPECT_TRUE(lock.downgrade(held));

@@ -3,7 +3,9 @@
 namespace tranca::testing {
 namespace {
 
-redis_server::options lacking(const std::string& command) { return {.arguments = {"--rename-command", command, ""}}; }
+redis_server::options without_command(const std::string& command) {
+    return {.arguments = {"--rename-command", command, ""}};
+}
 
 void expect_scripts_are_sent_as_text(redis_server& server, const std::string& userinfo) {
     tcp_proxy proxy{server.tcp()};
@@ -23,18 +25,18 @@ void expect_scripts_are_sent_as_text(redis_server& server, const std::string& us
 }
 
 TEST(MissingCommand, WithoutEvalshaScriptsAreSentAsText) {
-    redis_server server{lacking("EVALSHA")};
+    redis_server server{without_command("EVALSHA")};
     expect_scripts_are_sent_as_text(server, "");
 }
 
 TEST(MissingCommand, WithoutEvalshaPermissionScriptsAreSentAsText) {
-    auto& server = fresh();
+    auto& server = empty_server();
     const auto user = user_without(server, {"evalsha"});
     expect_scripts_are_sent_as_text(server, user.name() + ":" + user.password() + "@");
 }
 
 TEST(MissingCommand, WithoutStreamsTheErrorNamesFencingOff) {
-    redis_server server{lacking("XADD")};
+    redis_server server{without_command("XADD")};
     const client redis{server.url()};
     EXPECT_TRUE(fails_with(errc::server, "fencing::off", [&] { return mutex(redis, "a").acquire(); }));
     EXPECT_TRUE(mutex(redis, "a", {.fencing = fencing::off}).try_acquire())
@@ -44,7 +46,7 @@ TEST(MissingCommand, WithoutStreamsTheErrorNamesFencingOff) {
 }
 
 TEST(MissingCommand, WithoutWaitTheErrorNamesReplicas) {
-    redis_server server{lacking("WAIT")};
+    redis_server server{without_command("WAIT")};
     const client redis{server.url()};
     const mutex replicated{redis, "a", {.replicas = {.count = 1}}};
     EXPECT_TRUE(fails_with(errc::server, "`replicas`", [&] { return replicated.acquire(); }));
@@ -52,7 +54,7 @@ TEST(MissingCommand, WithoutWaitTheErrorNamesReplicas) {
 }
 
 TEST(MissingCommand, WithoutScanTheErrorNamesInspect) {
-    redis_server server{lacking("SCAN")};
+    redis_server server{without_command("SCAN")};
     const client redis{server.url()};
     const auto held = mutex(redis, "a").acquire();
     EXPECT_TRUE(fails_with(errc::server, "inspect()", [&] { return find_locks(redis); }));

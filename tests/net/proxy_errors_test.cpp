@@ -16,7 +16,7 @@ public:
 
     void recover() {
         reply_with({});
-        cut();  // Connections that were opened during the outage have no upstream.
+        reset_connections();  // Connections that were opened during the outage have no upstream.
     }
 };
 
@@ -34,7 +34,7 @@ protected:
 TEST_P(ProxyError, DoesNotEndAWait) {
     raw.set("lock:a", "foreign");
     auto waiter = std::async(std::launch::async, [&] { return lock.acquire(); });
-    EXPECT_TRUE(queued(1));
+    EXPECT_TRUE(wait_until_queued(1));
     proxy.fail_with(GetParam());
     EXPECT_TRUE(has_rejected_scripts(4));
     raw.del("lock:a");
@@ -76,7 +76,7 @@ TEST_F(ErrorReplies, UnknownErrorIsRetriedWithBackoffUntilDeadline) {
     EXPECT_TRUE(failure.temporary());
     EXPECT_TRUE(failure.in_doubt()) << "the proxy may have forwarded the command";
     // The client retries after backoffs of 20, 40, 80, 160 and 320 ms, and once more at the deadline.
-    EXPECT_THAT(proxy.commands(calling(scripts::mutex_acquire)), AllOf(::testing::Ge(1U), ::testing::Le(6U)));
+    EXPECT_THAT(proxy.commands(script_call(scripts::mutex_acquire)), AllOf(::testing::Ge(1U), ::testing::Le(6U)));
 }
 
 TEST_F(ErrorReplies, PermanentErrorEndsWaitImmediately) {
@@ -88,7 +88,7 @@ TEST_F(ErrorReplies, PermanentErrorEndsWaitImmediately) {
                                        {"ERR user_script:1: attempt to compare nil with number", errc::server}}) {
         proxy.fail_with(text);
         EXPECT_TRUE(fails_with(reason, text, [&] { return lock.try_acquire_for(generous_timeout); }));
-        EXPECT_EQ(proxy.commands(calling(scripts::mutex_acquire)), 0U) << text;
+        EXPECT_EQ(proxy.commands(script_call(scripts::mutex_acquire)), 0U) << text;
     }
 }
 

@@ -59,7 +59,7 @@ TEST_F(TlsFiles, LockSurvivesClientCertificateRotation) {
     EXPECT_TRUE(held.extend()) << "the old key pair must be used until the new key is installed";
 
     install(next.client_key(), "client.key");
-    server.must({"CONFIG", "SET", "tls-ca-cert-file", next.ca().native()});
+    server.checked_command({"CONFIG", "SET", "tls-ca-cert-file", next.ca().native()});
     kill_connections(server);
     EXPECT_TRUE(held.extend());
     EXPECT_EQ(held.release(), release_result::released);

@@ -67,13 +67,13 @@ TEST_F(Tls, PresentsClientCertificateWhenRequired) {
 }
 
 TEST_F(Tls, SetsUserDatabaseAndClientName) {
-    server.must({"ACL", "SETUSER", "worker", "on", ">p@ss", "~*", "+@all"});
+    server.checked_command({"ACL", "SETUSER", "worker", "on", ">p@ss", "~*", "+@all"});
     const auto url = "rediss://worker:p%40ss@" + server.tls().text() + "/5" + ca_option + "&client_name=over-tls";
     connection redis{endpoint::parse(url)};
     EXPECT_EQ(redis.command(request{"ACL", "WHOAMI"}).text(), "worker");
     EXPECT_EQ(redis.command(request{"CLIENT", "GETNAME"}).text(), "over-tls");
     redis.command(request{"SET", "a", "1"});
-    EXPECT_THAT(server.must({"INFO", "KEYSPACE"}).text, HasSubstr("db5:keys=1"));
+    EXPECT_THAT(server.checked_command({"INFO", "KEYSPACE"}).text, HasSubstr("db5:keys=1"));
 }
 
 // The ClientHello is not encrypted, so the server name indication (SNI) is visible in the raw bytes.
@@ -108,8 +108,9 @@ TEST_F(Tls, PeerWithoutTlsFailsWithAReason) {
             }};
             return handshake_error(peer.tls_url() + "?verify=no&connect_timeout=" + limit, code);
         };
-        EXPECT_THAT(reason(closing(ending::close), errc::connect_failed), AnyOf(HasSubstr("closed"), HasSubstr("eof")));
-        EXPECT_THAT(reason(closing(ending::reset), errc::connect_failed), HasSubstr("reset"));
+        EXPECT_THAT(reason(always_closing(ending::close), errc::connect_failed),
+                    AnyOf(HasSubstr("closed"), HasSubstr("eof")));
+        EXPECT_THAT(reason(always_closing(ending::reset), errc::connect_failed), HasSubstr("reset"));
         EXPECT_THAT(reason(garbage(), errc::tls_failed), HasSubstr("wrong version number"));
         EXPECT_THAT(reason(never_replying(), errc::connect_failed, "500ms"), HasSubstr("no reply in time"));
     }

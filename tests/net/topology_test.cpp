@@ -16,15 +16,16 @@ protected:
     }
 
     void replicate(const std::string& key) {
-        old_master.must({"MIGRATE", "127.0.0.1", std::to_string(new_master.port()), key, "0", "60000", "COPY"});
+        old_master.checked_command(
+            {"MIGRATE", "127.0.0.1", std::to_string(new_master.port()), key, "0", "60000", "COPY"});
     }
 
-    [[nodiscard]] std::size_t rounds() const { return sentinel.commands(text_like("GET-MASTER-ADDR")); }
+    [[nodiscard]] std::size_t rounds() const { return sentinel.commands(matching_regex("GET-MASTER-ADDR")); }
 
     static constexpr lease_options never_renewed{.ttl = 60s, .renew_every = 0ms};
 
-    redis_server& old_master = fresh(0);
-    redis_server& new_master = fresh(1);
+    redis_server& old_master = empty_server(0);
+    redis_server& new_master = empty_server(1);
     tcp_proxy link{old_master.tcp()};
     fake_server sentinel{after_handshake(always(master_address_reply(link.where().port)))};
     const std::string url = "redis-sentinel://" + sentinel.where().text() + "/main";
@@ -55,7 +56,7 @@ TEST_F(Topology, IgnoresLateGrantFromFormerMaster) {
     auto attempt = std::async(std::launch::async, [&] { return mutex{redis, "thing"}.try_acquire(); });
     ASSERT_TRUE(link.wait_until_held(generous_timeout));
     switch_master();
-    link.let_go();
+    link.forward_held();
     EXPECT_TRUE(attempt.get().empty());
 }
 
@@ -63,7 +64,7 @@ TEST_F(Topology, WaiterRetriesOnNewMaster) {
     const client direct{old_master.url()};
     const auto holder = mutex{direct, "thing"}.acquire();
     auto waiter = std::async(std::launch::async, [&] { return mutex{redis, "thing"}.try_acquire_for(10s); });
-    ASSERT_TRUE(gets_a_waiter(old_master));
+    ASSERT_TRUE(wait_for_waiter(old_master));
     switch_master();
     EXPECT_EQ(waiter.wait_for(200ms), std::future_status::ready);
     EXPECT_TRUE(waiter.get());
@@ -86,9 +87,9 @@ TEST_F(Topology, HolderKeepsItsLockWithoutSentinelsEvenIfItMustReconnect) {
 TEST_F(Topology, ReusedAddressNeitherEndsALeaseNorGrantsOne) {
     auto held = mutex{redis, "thing"}.acquire();
     replicate("lock:thing");
-    auto& unrelated = fresh(2);
+    auto& unrelated = empty_server(2);
     link.redirect(unrelated.tcp());
-    link.cut();
+    link.reset_connections();
     sentinel.reply_with([port = new_master.port()](const seen_command&) {
         return fake_reply{.bytes = master_address_reply(port), .after = 80ms};
     });
@@ -138,23 +139,23 @@ TEST_F(Topology, SentinelPasswordIsReadAgainFromItsFile) {
     std::ofstream{file} << "first\n";
     const client reading{url + "?sentinel_user=watcher&sentinel_password_file=" + file.native()};
     const auto held = mutex{reading, "thing"}.acquire();
-    EXPECT_GE(sentinel.commands(text_like("AUTH watcher first")), 1U);
+    EXPECT_GE(sentinel.commands(matching_regex("AUTH watcher first")), 1U);
     std::ofstream{file} << "second\n";
-    sentinel.reply_with(closing(ending::close));
-    EXPECT_TRUE(eventually(5s, [&] { return sentinel.commands(text_like("AUTH watcher second")) > 0; }));
+    sentinel.reply_with(always_closing(ending::close));
+    EXPECT_TRUE(eventually(5s, [&] { return sentinel.commands(matching_regex("AUTH watcher second")) > 0; }));
 }
 
 TEST_F(Topology, SentinelCredentialsFromACallbackGoOnlyToSentinels) {
     const client calling{url, {.sentinel_credentials = [] { return credentials{"watcher", "token"}; }}};
     EXPECT_TRUE(mutex(calling, "thing").try_acquire());
-    EXPECT_GE(sentinel.commands(text_like("AUTH watcher token")), 1U);
+    EXPECT_GE(sentinel.commands(matching_regex("AUTH watcher token")), 1U);
     EXPECT_EQ(link.commands("AUTH"), 0U);
 }
 
 TEST_F(Topology, BlockingCommandThatTimesOutDoesNotStopAcquires) {
     client impatient{url};
     const auto held = mutex{impatient, "thing"}.acquire();
-    sentinel.reply_with(closing(ending::reset));
+    sentinel.reply_with(always_closing(ending::reset));
     EXPECT_TRUE(fails_with(errc::timeout, [&] { impatient.command("BLPOP", "nothing", 0); }));
     EXPECT_TRUE(mutex(impatient, "other").try_acquire());
 }

@@ -53,7 +53,7 @@ TEST_F(Transport, ManyThreadsAndWaitersShareTwoConnections) {
         held.push_back(make(holder).acquire());
         waiters.emplace_back([lock = make(redis)] { EXPECT_TRUE(lock.try_acquire_for(60s)); });
     }
-    EXPECT_TRUE(asleep(count));
+    EXPECT_TRUE(wait_until_subscribed(count));
     held.clear();
     waiters.clear();
     EXPECT_EQ(proxy.connections_seen(), 2U);
@@ -71,7 +71,7 @@ TEST_F(Transport, RequestsThatArriveTogetherShareAWrite) {
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     const auto reads = [&] { return std::stoul(raw.info("total_reads_processed")); };
     const auto before = reads();
-    proxy.let_go();
+    proxy.forward_held();
     EXPECT_TRUE(acquisitions.have_completed(count));
     EXPECT_LT(reads() - before, count / 4);
     EXPECT_EQ(raw.keys("lock:*[0-9]").size(), count);
@@ -88,7 +88,7 @@ TEST_F(Transport, ResendsOnlyReleaseAfterCanceledAcquire) {
     std::jthread waiter{[&](const std::stop_token& stop) { EXPECT_TRUE(permits.try_acquire_for(60s, stop).empty()); }};
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     waiter = {};
-    proxy.let_go();
+    proxy.forward_held();
     const auto resent = [&](std::string_view operation) {
         return std::ranges::count_if(proxy.commands(), [&](const seen_command& command) {
             return command.arguments[0] == "EVAL" && std::ranges::count(command.arguments, operation) == 1;
@@ -107,7 +107,7 @@ TEST_F(Transport, RetriesReleaseUntilServerReplies) {
     EXPECT_EQ(held.release(), release_result::unknown);
     EXPECT_TRUE(eventually(generous_timeout, [&] { return proxy.connections_seen() >= 3; }));
     proxy.refuse_connections();
-    proxy.cut();
+    proxy.reset_connections();
     EXPECT_TRUE(throughout(100ms, [&] { return raw.exists("lock:a") == 1; }));
     proxy.pass();
     EXPECT_TRUE(is_free_soon("lock:a"));
@@ -116,11 +116,11 @@ TEST_F(Transport, RetriesReleaseUntilServerReplies) {
 TEST_F(Transport, RenewalReplacesStalledConnectionDespiteLongCommandTimeout) {
     const client redis{long_timeout_url};
     const auto held = mutex{redis, "a", {.lease = {.ttl = 3s}}}.acquire();
-    proxy.hold(text_like("lock:b"));
+    proxy.hold(matching_regex("lock:b"));
     const std::jthread other{[&] { EXPECT_TRUE(mutex(redis, "b").try_acquire_for(generous_timeout)); }};
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_TRUE(throughout(3s, [&] { return static_cast<bool>(held); }));
-    proxy.cut_held();
+    proxy.reset_held();
 }
 
 TEST_F(Transport, GuardReleasesKeyExtendedByUnacknowledgedRenewal) {
@@ -129,7 +129,7 @@ TEST_F(Transport, GuardReleasesKeyExtendedByUnacknowledgedRenewal) {
     const auto first_lease_ends = clock::now() + 3100ms;
     proxy.black_hole(direction::to_client);
     ASSERT_TRUE(eventually(generous_timeout, [&] { return clock::now() > first_lease_ends; }));
-    proxy.cut();
+    proxy.reset_connections();
     proxy.pass();
     held = {};
     EXPECT_TRUE(eventually(1s, [&] { return raw.exists("lock:a") == 0; }));
@@ -140,12 +140,12 @@ TEST_F(Transport, QuorumWaitSurvivesSlowResendAfterNoscript) {
     const quorum_mutex lock{{redis}, "a", {.lease = long_lease, .time_limit = 200ms}};
     lock.acquire().release();
     // A stream ID in the future forces the next acquire to raise its fencing token, which takes a script.
-    raw.must({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});
+    raw.checked_command({"XADD", helper_key("lock:a", "fences"), "3000000000000-0", "f", "1"});
     proxy.hold("EVAL");
     auto next = std::async(std::launch::async, [&] { return lock.try_acquire_for(generous_timeout); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_EQ(next.wait_for(500ms), std::future_status::timeout);
-    proxy.let_go();
+    proxy.forward_held();
     EXPECT_TRUE(next.get().fence());
 }
 
@@ -170,7 +170,7 @@ TEST_F(Transport, BlockingCommandDoesNotDelayLocks) {
     EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
     EXPECT_EQ(raw.info("blocked_clients"), "1");
-    raw.must({"LPUSH", "list", "x"});
+    raw.checked_command({"LPUSH", "list", "x"});
 }
 
 TEST_F(Transport, ResendsScriptsInTheirOriginalOrder) {
@@ -184,7 +184,7 @@ TEST_F(Transport, ResendsScriptsInTheirOriginalOrder) {
     ASSERT_TRUE(eventually(generous_timeout, [&] { return proxy.commands("EVALSHA") == 2; }));
 
     proxy.forget_commands();
-    proxy.let_go();
+    proxy.forward_held();
     ASSERT_TRUE(eventually(generous_timeout, [&] { return proxy.commands().size() == 2; }));
     EXPECT_THAT(proxy.commands()[0].arguments, ::testing::Contains("lock:first"));
     EXPECT_THAT(proxy.commands()[1].arguments, ::testing::Contains("lock:second"));
@@ -200,22 +200,22 @@ TEST_F(Transport, FullSocketDoesNotBlockThePoller) {
     EXPECT_TRUE(eventually(generous_timeout, [&] { return held.safe_until() > until; }));
     EXPECT_EQ(mutex(redis, "a").try_acquire().release(), release_result::released);
     EXPECT_EQ(large.wait_for(0s), std::future_status::timeout);
-    proxy.cut();
+    proxy.reset_connections();
     EXPECT_TRUE(fails_with(errc::connection_lost, [&] { large.get(); }));
 }
 
 TEST_F(Transport, FencedValueDoesNotShareTheConnectionOfTheLocks) {
     const client redis{long_timeout_url};
-    proxy.hold_reply(text_like(" report "));
+    proxy.hold_reply(matching_regex(" report "));
     const std::jthread reader{[&] { EXPECT_FALSE(fenced_read(redis, "report", 1).refused); }};
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     EXPECT_TRUE(mutex(redis, "a").try_acquire_for(1s));
-    proxy.let_go();
+    proxy.forward_held();
 }
 
 // The reply arrives while the client process is stopped for longer than its command timeout.
 TEST_F(Transport, ClientProcessPauseDoesNotCauseTimeout) {
-    proxy.hold_reply(text_like("^SET lock:second "));
+    proxy.hold_reply(matching_regex("^SET lock:second "));
     child_process paused_client{[&] {
         const client redis{proxy.url() + "?command_timeout=2s"};
         static_cast<void>(mutex(redis, "first").acquire());
@@ -225,7 +225,7 @@ TEST_F(Transport, ClientProcessPauseDoesNotCauseTimeout) {
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     paused_client.freeze();
     EXPECT_TRUE(throughout(2'200ms, [&] { return paused_client.running(); }));
-    proxy.let_go();
+    proxy.forward_held();
     paused_client.resume();
     EXPECT_EQ(paused_client.wait(generous_timeout), exited(0));
 }
@@ -240,10 +240,10 @@ TEST_F(Transport, RenewalIsWrittenAheadOfABacklog) {
     for (int i = 0; i < 3'000; ++i)
         async::acquire(
             permits, 0s, [](const auto&) {}, async::completion{});
-    EXPECT_TRUE(eventually(5s, [&, renewal = text_like("lock:b")] { return proxy.commands(renewal) == 1; }));
+    EXPECT_TRUE(eventually(5s, [&, renewal = matching_regex("lock:b")] { return proxy.commands(renewal) == 1; }));
     EXPECT_LT(proxy.commands().size(), 300U);
     EXPECT_EQ(proxy.connections_seen(), 1U);
-    proxy.let_go();
+    proxy.forward_held();
 }
 
 TEST_F(Transport, RejectsCommandsThatChangeTheConnectionBeforeSendingThem) {

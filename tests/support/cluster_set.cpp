@@ -32,7 +32,7 @@ std::vector<std::string> node_settings(milliseconds node_timeout, const tls_cert
 
 // Returns the port of the slot's owner according to `node`, or 0 if the slot is unassigned.
 std::int64_t owner_port(redis_server& node, unsigned slot) {
-    for (const auto& range : node.must({"CLUSTER", "SLOTS"}).items)
+    for (const auto& range : node.checked_command({"CLUSTER", "SLOTS"}).items)
         if (range[0].integer <= slot && slot <= range[1].integer) return range[2][1].integer;
     return 0;
 }
@@ -54,12 +54,12 @@ cluster_set::cluster_set(milliseconds node_timeout, const tls_certificates* tls)
 
 void cluster_set::join() {
     for (std::size_t i = 0; i < size; ++i)
-        server(i).must({"CLUSTER", "SET-CONFIG-EPOCH", std::to_string(i + 1)});
+        server(i).checked_command({"CLUSTER", "SET-CONFIG-EPOCH", std::to_string(i + 1)});
     for (std::size_t i = 1; i < size; ++i)
-        server(0).must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(announced_port(server(i)))});
+        server(0).checked_command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(announced_port(server(i)))});
     const auto all_known = [&] {
         return std::ranges::all_of(servers_, [](const auto& each) {
-            return each->must({"CLUSTER", "INFO"}).field("cluster_known_nodes") == std::to_string(size);
+            return each->checked_command({"CLUSTER", "INFO"}).field("cluster_known_nodes") == std::to_string(size);
         });
     };
     wait_or_throw(30s, "the Cluster nodes did not discover each other", all_known);
@@ -67,10 +67,10 @@ void cluster_set::join() {
 
 void cluster_set::assign_slots() {
     for (std::size_t i = 0; i < masters; ++i) {
-        command_text words{"CLUSTER", "ADDSLOTS"};
+        command_args words{"CLUSTER", "ADDSLOTS"};
         for (auto slot = i * slots / masters; slot < (i + 1) * slots / masters; ++slot)
             words.push_back(std::to_string(slot));
-        server(i).must(words);
+        server(i).checked_command(words);
     }
 }
 
@@ -96,7 +96,7 @@ std::string cluster_set::hosts(address (redis_server::*where)() const) const {
     return all;
 }
 
-std::string cluster_set::id_of(redis_server& server) { return server.must({"CLUSTER", "MYID"}).text; }
+std::string cluster_set::id_of(redis_server& server) { return server.checked_command({"CLUSTER", "MYID"}).text; }
 
 std::size_t cluster_set::index_of(const redis_server& server) const {
     for (std::size_t i = 0; i < size; ++i)
@@ -120,16 +120,16 @@ std::vector<std::size_t> cluster_set::master_indices() {
 }
 
 void cluster_set::begin_move(unsigned slot, redis_server& from, redis_server& to) {
-    to.must({"CLUSTER", "SETSLOT", std::to_string(slot), "IMPORTING", id_of(from)});
-    from.must({"CLUSTER", "SETSLOT", std::to_string(slot), "MIGRATING", id_of(to)});
+    to.checked_command({"CLUSTER", "SETSLOT", std::to_string(slot), "IMPORTING", id_of(from)});
+    from.checked_command({"CLUSTER", "SETSLOT", std::to_string(slot), "MIGRATING", id_of(to)});
 }
 
 void cluster_set::move_keys(unsigned slot, redis_server& from, redis_server& to, std::string_view prefix) {
-    const auto keys = from.must({"CLUSTER", "GETKEYSINSLOT", std::to_string(slot), "1000"});
-    command_text words{"MIGRATE", "127.0.0.1", std::to_string(announced_port(to)), "", "0", "5000", "KEYS"};
+    const auto keys = from.checked_command({"CLUSTER", "GETKEYSINSLOT", std::to_string(slot), "1000"});
+    command_args words{"MIGRATE", "127.0.0.1", std::to_string(announced_port(to)), "", "0", "5000", "KEYS"};
     for (const auto& each : keys.items)
         if (each.text.starts_with(prefix)) words.push_back(each.text);
-    if (words.size() > 7) from.must(words);
+    if (words.size() > 7) from.checked_command(words);
 }
 
 void cluster_set::end_move(unsigned slot, redis_server& from, redis_server& to) {
@@ -138,10 +138,10 @@ void cluster_set::end_move(unsigned slot, redis_server& from, redis_server& to) 
     // The remaining keys must migrate before the new owner is announced, because the old owner then deletes them.
     wait_or_throw(10s, "the migrating slot did not become empty", [&] {
         move_keys(slot, from, to);
-        return from.must({"CLUSTER", "COUNTKEYSINSLOT", number}) == 0;
+        return from.checked_command({"CLUSTER", "COUNTKEYSINSLOT", number}) == 0;
     });
-    to.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
-    from.must({"CLUSTER", "SETSLOT", number, "NODE", owner});
+    to.checked_command({"CLUSTER", "SETSLOT", number, "NODE", owner});
+    from.checked_command({"CLUSTER", "SETSLOT", number, "NODE", owner});
     for (auto& each : servers_)  // Replicas reject this command and learn of the change from their masters.
         if (each->running()) static_cast<void>(each->command({"CLUSTER", "SETSLOT", number, "NODE", owner}));
 }
@@ -159,10 +159,10 @@ bool cluster_set::is_healthy() {
         std::size_t replicas = 0;
         for (auto& each : servers_) {
             if (!each->running()) continue;
-            const auto info = each->must({"CLUSTER", "INFO"});
+            const auto info = each->checked_command({"CLUSTER", "INFO"});
             if (info.field("cluster_state") != "ok" || info.field("cluster_size") != std::to_string(masters))
                 return false;
-            const auto nodes = each->must({"CLUSTER", "NODES"}).text;
+            const auto nodes = each->checked_command({"CLUSTER", "NODES"}).text;
             if (nodes.find("fail") != std::string::npos || nodes.find("disconnected") != std::string::npos ||
                 nodes.find("handshake") != std::string::npos)
                 return false;
@@ -201,7 +201,7 @@ void cluster_set::wait_for_failover(const redis_server& dead, unsigned slot) {
         for (auto& each : servers_) {
             if (each.get() == &dead) continue;
             if (const auto port = owner_port(*each, slot); port == 0 || port == dead.port()) return false;
-            if (each->must({"CLUSTER", "INFO"}).field("cluster_state") != "ok") return false;
+            if (each->checked_command({"CLUSTER", "INFO"}).field("cluster_state") != "ok") return false;
         }
         return true;
     });
@@ -209,9 +209,10 @@ void cluster_set::wait_for_failover(const redis_server& dead, unsigned slot) {
 
 // Migrations that a test left unfinished show as "[866->-id]" in the node's own line of CLUSTER NODES.
 void cluster_set::close_open_slots(redis_server& server) {
-    const auto nodes = server.must({"CLUSTER", "NODES"}).text;
+    const auto nodes = server.checked_command({"CLUSTER", "NODES"}).text;
     for (auto open = nodes.find('['); open != std::string::npos; open = nodes.find('[', open + 1))
-        server.must({"CLUSTER", "SETSLOT", nodes.substr(open + 1, nodes.find('-', open) - open - 1), "STABLE"});
+        server.checked_command(
+            {"CLUSTER", "SETSLOT", nodes.substr(open + 1, nodes.find('-', open) - open - 1), "STABLE"});
 }
 
 void cluster_set::clear() {
@@ -223,28 +224,28 @@ void cluster_set::clear() {
     for (auto& each : servers_)
         close_open_slots(*each);
     for (const auto index : master_indices()) {
-        server(index).must({"FLUSHALL"});
-        server(index).must({"SCRIPT", "FLUSH"});
+        server(index).checked_command({"FLUSHALL"});
+        server(index).checked_command({"SCRIPT", "FLUSH"});
     }
     for (auto& each : servers_)
-        each->must({"CONFIG", "RESETSTAT"});
+        each->checked_command({"CONFIG", "RESETSTAT"});
     wait_in_sync();
 }
 
 void cluster_set::set_user(const std::string& user, const std::string& password, const std::string& permissions) {
-    command_text words{"ACL", "SETUSER", user, "reset", "on", ">" + password, "~*"};
+    command_args words{"ACL", "SETUSER", user, "reset", "on", ">" + password, "~*"};
     std::istringstream list{permissions};
     for (std::string rule; list >> rule;)
         words.push_back(rule);
     for (auto& each : servers_)
-        each->must(words);
+        each->checked_command(words);
 }
 
 std::int64_t cluster_set::error_count(std::string_view word) {
     std::int64_t all = 0;
     for (auto& each : servers_) {
         if (!each->running()) continue;
-        const auto count = each->must({"INFO", "ERRORSTATS"}).field("errorstat_" + std::string{word});
+        const auto count = each->checked_command({"INFO", "ERRORSTATS"}).field("errorstat_" + std::string{word});
         if (!count.empty()) all += std::stoll(count.substr(count.find('=') + 1));
     }
     return all;
@@ -261,7 +262,7 @@ std::int64_t cluster_set::clients_named(std::string_view name) {
     const auto wanted = " name=" + std::string{name} + " ";
     std::int64_t count = 0;
     for (auto& each : servers_)
-        for (const auto& line : each->must({"CLIENT", "LIST"}).lines())
+        for (const auto& line : each->checked_command({"CLIENT", "LIST"}).lines())
             count += line.find(wanted) != std::string::npos ? 1 : 0;
     return count;
 }

@@ -3,7 +3,7 @@
 //     cluster_set set{1'500ms};
 //     client redis{set.url()};
 //     auto& dead = set.owner_of(866);
-//     dead.kill_hard();
+//     dead.sigkill();
 //     set.wait_for_failover(dead, 866);
 //
 // The constructor takes the cluster-node-timeout. Tests without a failover use a long one, so that a slow node on a

@@ -1,9 +1,9 @@
 // Runs eight threads, each with its own client, that compete for one lock while a test disrupts the servers.
 //
 //     contenders all{[&](const client& own) { return mutex{own, "thing"}.try_acquire_for(60s); }, {url}};
-//     EXPECT_TRUE(all.all_progress());
-//     server.kill_hard();
-//     EXPECT_TRUE(all.all_progress());
+//     EXPECT_TRUE(all.wait_for_progress());
+//     server.sigkill();
+//     EXPECT_TRUE(all.wait_for_progress());
 //     all.finish();
 //     EXPECT_EQ(all.overlaps(), 0u);
 //
@@ -25,7 +25,7 @@ struct hold {
 class contenders {
 public:
     static constexpr std::size_t size = 8;
-    static constexpr milliseconds progress_limit{60'000};  // Long enough for a failover on a busy machine.
+    static constexpr milliseconds progress_timeout{60'000};  // Long enough for a failover on a busy machine.
     using acquire_function = std::function<guard(const client&)>;
 
     /// Assigns `urls` to the clients round-robin. An acquire that fails with `may_fail` is retried and not reported.
@@ -39,10 +39,10 @@ public:
     contenders& operator=(const contenders&) = delete;
 
     /// Waits until every thread has held the lock two more times, because one hold may already have been in progress.
-    [[nodiscard]] bool all_progress() const {
+    [[nodiscard]] bool wait_for_progress() const {
         std::array<std::uint64_t, size> before{};
         std::copy(done_.begin(), done_.end(), before.begin());
-        return eventually(progress_limit, [&] {
+        return eventually(progress_timeout, [&] {
             return std::equal(done_.begin(), done_.end(), before.begin(),
                               [](std::uint64_t now, std::uint64_t then) { return now >= then + 2; });
         });
@@ -50,7 +50,7 @@ public:
 
     /// While this is on, holders keep the lock for as long as their guards are valid.
     void keep_holding(bool on) { keep_holding_ = on; }
-    [[nodiscard]] std::size_t inside() const { return inside_; }
+    [[nodiscard]] std::size_t holder_count() const { return inside_; }
 
     /// Stops the threads, and checks that no acquire failed and that the fencing tokens increased.
     void finish() {

@@ -38,7 +38,9 @@ public:
 
     [[nodiscard]] bool expired() const { return steady::now() >= end_; }
 
-    [[nodiscard]] steady::duration left() const { return std::max(end_ - steady::now(), steady::duration::zero()); }
+    [[nodiscard]] steady::duration remaining() const {
+        return std::max(end_ - steady::now(), steady::duration::zero());
+    }
 
 private:
     steady::time_point end_;

@@ -18,9 +18,9 @@ namespace tranca::testing {
 
 /// Creates the ACL user "app" with the password "password" and the documented_rules(). The user is never deleted.
 inline void add_documented_user(redis_server& server, const std::vector<std::string>& additions) {
-    command_text words{"ACL", "SETUSER", "app", "on", ">password"};
+    command_args words{"ACL", "SETUSER", "app", "on", ">password"};
     std::ranges::copy(documented_rules(additions), std::back_inserter(words));
-    server.must(words);
+    server.checked_command(words);
 }
 
 }  // namespace tranca::testing

@@ -38,7 +38,7 @@ public:
 [[nodiscard]] inline responder always_error(const std::string& text) { return always("-" + text + "\r\n"); }
 [[nodiscard]] inline responder never_replying() { return always(""); }
 // Closes the connection after reading a command.
-[[nodiscard]] inline responder closing(ending how) { return always("", how); }
+[[nodiscard]] inline responder always_closing(ending how) { return always("", how); }
 
 // Replies with bytes that are not valid RESP.
 [[nodiscard]] inline responder garbage() {

@@ -20,11 +20,11 @@ using namespace std::chrono_literals;
 const std::string filler = "filler-of-the-test-kit";
 
 std::string config(redis_server& server, const std::string& name) {
-    return server.must({"CONFIG", "GET", name})[1].text;
+    return server.checked_command({"CONFIG", "GET", name})[1].text;
 }
 
 void configure(redis_server& server, const std::string& name, const std::string& value) {
-    server.must({"CONFIG", "SET", name, value});
+    server.checked_command({"CONFIG", "SET", name, value});
 }
 
 // Changes a configuration parameter for the lifetime of the returned fault.
@@ -43,7 +43,7 @@ std::string field(const std::string& line, const std::string& name) {
 
 std::int64_t keys_with_ttl(redis_server& server) {
     std::int64_t sum = 0;
-    for (const auto& line : server.must({"INFO", "KEYSPACE"}).lines()) {  // db0:keys=3,expires=1,avg_ttl=0
+    for (const auto& line : server.checked_command({"INFO", "KEYSPACE"}).lines()) {  // db0:keys=3,expires=1,avg_ttl=0
         const auto position = line.find("expires=");
         if (position != std::string::npos) sum += std::stoll(line.substr(position + 8));
     }
@@ -55,10 +55,10 @@ bool answers_ping(redis_server& server) { return server.command({"PING"}) == "PO
 
 // The key names are long because a loading server serves its clients only once per kilobyte that it reads.
 void for_each_filler_key(redis_server& server, const char* command) {
-    server.must({"EVAL",
-                 "for i = 1, 3000 do redis.call('" + std::string{command} + "', KEYS[1] .. i" +
-                     (std::string_view{command} == "SET" ? ", ''" : "") + ") end",
-                 "1", filler + std::string(250, '-')});
+    server.checked_command({"EVAL",
+                            "for i = 1, 3000 do redis.call('" + std::string{command} + "', KEYS[1] .. i" +
+                                (std::string_view{command} == "SET" ? ", ''" : "") + ") end",
+                            "1", filler + std::string(250, '-')});
 }
 
 }  // namespace
@@ -81,18 +81,18 @@ fault frozen(redis_server& server) {
 }
 
 fault unreachable(redis_server& server) {
-    server.kill_hard();
+    server.sigkill();
     return fault{[&server] { server.start_again(); }};
 }
 
 bool can_prolong_loading(redis_server& server) {
-    return !server.must({"CONFIG", "GET", "loading-process-events-interval-bytes"}).items.empty();
+    return !server.checked_command({"CONFIG", "GET", "loading-process-events-interval-bytes"}).items.empty();
 }
 
 fault loading(redis_server& server) {
     for_each_filler_key(server, "SET");
     configure(server, "rdbcompression", "no");
-    server.must({"SAVE"});
+    server.checked_command({"SAVE"});
     server.start_again({"--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024"},
                        readiness::replies);
     if (!ping_fails_with(server, "LOADING")) throw std::runtime_error{"the server is not loading"};
@@ -110,7 +110,7 @@ fault busy_script(redis_server& server) {
     runner->send({"EVAL", "while true do end", "0"});
     wait_or_throw(10s, "the server did not become busy", [&] { return ping_fails_with(server, "BUSY"); });
     return fault{[&server, threshold, runner] {
-        server.must({"SCRIPT", "KILL"});
+        server.checked_command({"SCRIPT", "KILL"});
         runner->receive();
         wait_or_throw(10s, "the server is still busy", [&] { return answers_ping(server); });
         threshold->end();
@@ -118,8 +118,8 @@ fault busy_script(redis_server& server) {
 }
 
 fault demoted(redis_server& server) {
-    server.must({"REPLICAOF", "127.0.0.1", "1"});
-    return fault{[&server] { server.must({"REPLICAOF", "NO", "ONE"}); }};
+    server.checked_command({"REPLICAOF", "127.0.0.1", "1"});
+    return fault{[&server] { server.checked_command({"REPLICAOF", "NO", "ONE"}); }};
 }
 
 fault no_replicas(redis_server& server) {
@@ -137,17 +137,17 @@ fault out_of_memory(redis_server& server) {
 
 void run_slowly(redis_server& server, const std::vector<std::string>& command) {
     auto raw = server.raw();
-    raw.must({"MULTI"});
-    raw.must({"EVAL", "for _ = 1, 2000000 do end", "0"});
-    raw.must(command);
-    raw.must({"EXEC"});
+    raw.checked_command({"MULTI"});
+    raw.checked_command({"EVAL", "for _ = 1, 2000000 do end", "0"});
+    raw.checked_command(command);
+    raw.checked_command({"EXEC"});
 }
 
 std::int64_t evict_keys_with_ttl(redis_server& server) {
     const fault policy = configured(server, "maxmemory-policy", "volatile-ttl");
     const std::int64_t before = keys_with_ttl(server);
-    server.must({"SETRANGE", filler, std::to_string(3'000'000), "x"});
-    const fault filled{[&server] { server.must({"DEL", filler}); }};
+    server.checked_command({"SETRANGE", filler, std::to_string(3'000'000), "x"});
+    const fault filled{[&server] { server.checked_command({"DEL", filler}); }};
     const fault memory = configured(server, "maxmemory", "0");
     run_slowly(server, {"CONFIG", "SET", "maxmemory", "1500000"});
     wait_or_throw(10s, "the keys with a TTL were not evicted", [&] {
@@ -163,27 +163,28 @@ fault disk_error(redis_server& server) {
     auto points = std::make_shared<fault>(configured(server, "save", "3600 1000000000"));
     std::filesystem::remove(dump);
     std::filesystem::create_directory(dump);
-    server.must({"BGSAVE"});
+    server.checked_command({"BGSAVE"});
     wait_or_throw(10s, "BGSAVE did not fail",
-                  [&] { return server.must({"INFO"}).field("rdb_last_bgsave_status") == "err"; });
+                  [&] { return server.checked_command({"INFO"}).field("rdb_last_bgsave_status") == "err"; });
     return fault{[&server, dump, points] {
         std::filesystem::remove(dump);
-        server.must({"SAVE"});
+        server.checked_command({"SAVE"});
         std::filesystem::remove(dump);
         points->end();
     }};
 }
 
-void flush_scripts(redis_server& server) { server.must({"SCRIPT", "FLUSH", "SYNC"}); }
+void flush_scripts(redis_server& server) { server.checked_command({"SCRIPT", "FLUSH", "SYNC"}); }
 
 fault too_many_clients(redis_server& server) {
-    const std::size_t open = server.must({"CLIENT", "LIST"}).lines().size();
+    const std::size_t open = server.checked_command({"CLIENT", "LIST"}).lines().size();
     return configured(server, "maxclients", std::to_string(open));
 }
 
 fault paused(redis_server& server, std::chrono::milliseconds span, paused_commands which) {
-    server.must({"CLIENT", "PAUSE", std::to_string(span.count()), which == paused_commands::all ? "ALL" : "WRITE"});
-    return fault{[&server] { server.must({"CLIENT", "UNPAUSE"}); }};
+    server.checked_command(
+        {"CLIENT", "PAUSE", std::to_string(span.count()), which == paused_commands::all ? "ALL" : "WRITE"});
+    return fault{[&server] { server.checked_command({"CLIENT", "UNPAUSE"}); }};
 }
 
 // The server checks for idle connections about once per second. One that is still open and active after two seconds
@@ -191,29 +192,31 @@ fault paused(redis_server& server, std::chrono::milliseconds span, paused_comman
 void close_idle_connections(redis_server& server) {
     const fault limit = configured(server, "timeout", "1");
     const stopwatch since_start;
-    const auto open = server.must({"CLIENT", "LIST"}).text;
-    const auto own = std::to_string(server.must({"CLIENT", "ID"}).integer);
+    const auto open = server.checked_command({"CLIENT", "LIST"}).text;
+    const auto own = std::to_string(server.checked_command({"CLIENT", "ID"}).integer);
     const auto should_close = [&](const std::string& line) {
         const bool exempt = field(line, "flags").find_first_of("bOPSM") != std::string::npos;
         const bool was_open = open.find("id=" + field(line, "id") + " ") != std::string::npos;
         const bool busy = since_start.elapsed() > 2100ms && field(line, "idle") == "0";
         return was_open && !exempt && !busy && field(line, "id") != own;
     };
-    const auto all_gone = [&] { return std::ranges::none_of(server.must({"CLIENT", "LIST"}).lines(), should_close); };
+    const auto all_gone = [&] {
+        return std::ranges::none_of(server.checked_command({"CLIENT", "LIST"}).lines(), should_close);
+    };
     wait_or_throw(10s, "the idle connections were not closed", all_gone);
 }
 
 std::int64_t kill_connections(redis_server& server, std::string_view name) {
     std::int64_t count = 0;
-    for (const auto& line : server.must({"CLIENT", "LIST"}).lines())
+    for (const auto& line : server.checked_command({"CLIENT", "LIST"}).lines())
         if (name.empty() ? field(line, "name") != raw_options{}.name : field(line, "name") == name)
-            count += server.must({"CLIENT", "KILL", "ID", field(line, "id")}).integer;
+            count += server.checked_command({"CLIENT", "KILL", "ID", field(line, "id")}).integer;
     return count;
 }
 
 void make_wrong_type(redis_server& server, const std::string& key) {
-    server.must({"DEL", key});
-    server.must({"LPUSH", key, "x"});
+    server.checked_command({"DEL", key});
+    server.checked_command({"LPUSH", key, "x"});
 }
 
 fault password_required(redis_server& server, const std::string& password) {
@@ -224,11 +227,11 @@ fault password_required(redis_server& server, const std::string& password) {
 
 acl_user::acl_user(redis_server& server, std::string name, const std::vector<std::string>& rules)
     : server_{&server}, name_{std::move(name)}, password_{"of-" + name_}, deletion_{[&server, user = name_] {
-          server.must({"ACL", "DELUSER", user});
+          server.checked_command({"ACL", "DELUSER", user});
       }} {
-    command_text words{"ACL", "SETUSER", name_, "reset", "on", ">" + password_};
+    command_args words{"ACL", "SETUSER", name_, "reset", "on", ">" + password_};
     words.insert(words.end(), rules.begin(), rules.end());
-    server.must(words);
+    server.checked_command(words);
 }
 
 std::string acl_user::url() const { return server_->url_as(name_, password_); }

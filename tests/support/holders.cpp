@@ -32,7 +32,7 @@ std::optional<std::string> holder_set::conflict_on(const std::string& name, cons
 
 void critical_section::enter_and_leave(const std::vector<std::string>& names) {
     const auto entry = enter(names);
-    server_.must({"PING"});
+    server_.checked_command({"PING"});
     leave(entry);
 }
 

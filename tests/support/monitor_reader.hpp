@@ -1,7 +1,7 @@
 // Uses MONITOR on a separate connection to record the commands that a server executes, in order.
 //
 //     monitor_reader monitor{server};
-//     EXPECT_EQ(monitor.take_names(), (command_text{"EVALSHA", "GET"}));
+//     EXPECT_EQ(monitor.take_names(), (command_args{"EVALSHA", "GET"}));
 //
 // A call sees every command that was executed before it, so tests do not need to sleep. The output includes commands
 // that scripts call, but tests should not rely on seeing AUTH. This class is not thread-safe.
@@ -37,13 +37,13 @@ struct monitored_command {
 class monitor_reader {
 public:
     explicit monitor_reader(redis_server& server) : marker_{server.raw()}, stream_{server.raw()} {
-        stream_.must({"MONITOR"});
+        stream_.checked_command({"MONITOR"});
     }
 
     /// Returns the commands since the previous call or since construction. An ECHO marks where to stop reading.
     std::vector<monitored_command> take() {
-        const command_text end{"ECHO", "end-of-monitor"};
-        marker_.must(end);
+        const command_args end{"ECHO", "end-of-monitor"};
+        marker_.checked_command(end);
         for (std::vector<monitored_command> seen;;) {
             auto next = parse(stream_.receive().text);
             if (next.arguments == end) return seen;

@@ -157,7 +157,7 @@ process& process::operator=(process&& other) noexcept {
 }
 
 process::~process() {
-    if (alive()) kill_hard();
+    if (alive()) sigkill();
 }
 
 process process::start(const std::vector<std::string>& words, const options& settings) {
@@ -244,7 +244,7 @@ void process::signal(int number) {
     if (alive()) ::kill(pid_, number);
 }
 
-exit_status process::kill_hard() {
+exit_status process::sigkill() {
     signal(SIGKILL);
     while (alive())
         update_status(0);

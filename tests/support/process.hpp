@@ -69,7 +69,7 @@ public:
     void freeze();  // Sends SIGSTOP and waits until the process has stopped.
     void resume();  // Sends SIGCONT.
     void signal(int number);
-    exit_status kill_hard();                                           // Sends SIGKILL and reaps the process.
+    exit_status sigkill();                                             // Sends SIGKILL and reaps the process.
     std::optional<exit_status> wait(std::chrono::milliseconds limit);  // Returns nullopt on timeout.
 
 private:

@@ -83,14 +83,14 @@ void raw_client::fail(const std::exception& failure) {
     throw raw_error{server_.text() + ": " + failure.what()};
 }
 
-redis_value raw_client::command(const command_text& words) try {
+redis_value raw_client::command(const command_args& words) try {
     const basic::connection::arguments arguments(words.begin(), words.end());
     return convert(open_connection().pipeline({arguments}).front().native_handle());
 } catch (const error& failure) {
     fail(failure);
 }
 
-void raw_client::send(const command_text& words) try {
+void raw_client::send(const command_args& words) try {
     auto& context = open_connection().connect();
     const detail::os::sigpipe_guard no_sigpipe{context.fd};
     detail::hiredis::append(context, {words.begin(), words.end()});
@@ -106,63 +106,63 @@ redis_value raw_client::receive() try {
     fail(failure);
 }
 
-redis_value raw_client::must(const command_text& words) {
+redis_value raw_client::checked_command(const command_args& words) {
     auto reply = command(words);
     if (reply.is_error()) throw raw_error{words.at(0) + ": " + reply.text};
     return reply;
 }
 
 std::optional<std::string> raw_client::get(std::string_view key) {
-    auto reply = must({"GET", std::string{key}});
+    auto reply = checked_command({"GET", std::string{key}});
     return reply.is_nil() ? std::nullopt : std::optional{std::move(reply.text)};
 }
 
 void raw_client::set(std::string_view key, std::string_view value) {
-    must({"SET", std::string{key}, std::string{value}});
+    checked_command({"SET", std::string{key}, std::string{value}});
 }
 
 void raw_client::set(std::string_view key, std::string_view value, std::chrono::milliseconds ttl) {
-    must({"SET", std::string{key}, std::string{value}, "PX", std::to_string(ttl.count())});
+    checked_command({"SET", std::string{key}, std::string{value}, "PX", std::to_string(ttl.count())});
 }
 
-std::int64_t raw_client::del(std::string_view key) { return must({"DEL", std::string{key}}).integer; }
-std::int64_t raw_client::exists(std::string_view key) { return must({"EXISTS", std::string{key}}).integer; }
-std::int64_t raw_client::pttl(std::string_view key) { return must({"PTTL", std::string{key}}).integer; }
+std::int64_t raw_client::del(std::string_view key) { return checked_command({"DEL", std::string{key}}).integer; }
+std::int64_t raw_client::exists(std::string_view key) { return checked_command({"EXISTS", std::string{key}}).integer; }
+std::int64_t raw_client::pttl(std::string_view key) { return checked_command({"PTTL", std::string{key}}).integer; }
 std::int64_t raw_client::expires_at(std::string_view key) {
     const auto reply = command({"PEXPIRETIME", std::string{key}});
     if (!reply.is_error()) return reply.integer;
     // Redis 6.2 does not have PEXPIRETIME.
-    return must({"EVAL",
-                 "local left, time = redis.call('PTTL', KEYS[1]), redis.call('TIME') "
-                 "return left < 0 and left or left + time[1] * 1000 + math.floor(time[2] / 1000)",
-                 "1", std::string{key}})
+    return checked_command({"EVAL",
+                            "local left, time = redis.call('PTTL', KEYS[1]), redis.call('TIME') "
+                            "return left < 0 and left or left + time[1] * 1000 + math.floor(time[2] / 1000)",
+                            "1", std::string{key}})
         .integer;
 }
-std::int64_t raw_client::dbsize() { return must({"DBSIZE"}).integer; }
-void raw_client::flush() { must({"FLUSHALL"}); }
-std::int64_t raw_client::id() { return must({"CLIENT", "ID"}).integer; }
+std::int64_t raw_client::dbsize() { return checked_command({"DBSIZE"}).integer; }
+void raw_client::flush() { checked_command({"FLUSHALL"}); }
+std::int64_t raw_client::id() { return checked_command({"CLIENT", "ID"}).integer; }
 
 std::vector<std::string> raw_client::keys(std::string_view pattern) {
     std::vector<std::string> result;
-    for (auto& item : must({"KEYS", std::string{pattern}}).items)
+    for (auto& item : checked_command({"KEYS", std::string{pattern}}).items)
         result.push_back(std::move(item.text));
     std::ranges::sort(result);
     return result;
 }
 
-std::string raw_client::info(std::string_view field) { return must({"INFO", "ALL"}).field(field); }
+std::string raw_client::info(std::string_view field) { return checked_command({"INFO", "ALL"}).field(field); }
 
 std::int64_t raw_client::calls(std::string_view command) { return calls_of(info("cmdstat_" + std::string{command})); }
 
 std::int64_t raw_client::calls() {
     std::int64_t sum = 0;
-    for (const auto& line : must({"INFO", "COMMANDSTATS"}).lines())
+    for (const auto& line : checked_command({"INFO", "COMMANDSTATS"}).lines())
         sum += calls_of(line);
     return sum;
 }
 
 std::int64_t raw_client::connections_received() { return std::stoll(info("total_connections_received")); }
-void raw_client::reset_stats() { must({"CONFIG", "RESETSTAT"}); }
+void raw_client::reset_stats() { checked_command({"CONFIG", "RESETSTAT"}); }
 
 std::ostream& operator<<(std::ostream& out, const redis_value& value) {
     switch (value.kind) {

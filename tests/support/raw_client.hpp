@@ -4,10 +4,10 @@
 //     raw.set("lock:a", "foreign");
 //     EXPECT_EQ(raw.command({"GET", "lock:a"}), "foreign");
 //
-// Transport errors throw raw_error. command() and receive() return error replies as values, whereas must() and the
-// convenience functions throw. The client reconnects if the server has closed the connection, and it is unaffected by
-// signals, including SIGPIPE. It is not thread-safe. The connection is named "tranca-test" so that tests can tell it
-// from the library's connections.
+// Transport errors throw raw_error. command() and receive() return error replies as values, whereas checked_command()
+// and the convenience functions throw. The client reconnects if the server has closed the connection, and it is
+// unaffected by signals, including SIGPIPE. It is not thread-safe. The connection is named "tranca-test" so that tests
+// can tell it from the library's connections.
 #pragma once
 
 #include <chrono>
@@ -41,7 +41,7 @@ struct redis_value {
     std::vector<redis_value> items;  // The elements of an array.
 
     [[nodiscard]] bool is_nil() const { return kind == type::nil; }
-    [[nodiscard]] bool is_text() const { return kind == type::string || kind == type::status; }
+    [[nodiscard]] bool is_string() const { return kind == type::string || kind == type::status; }
     [[nodiscard]] bool is_error() const { return kind == type::error; }
     [[nodiscard]] bool is_error(std::string_view first_word) const {
         const std::string_view all{text};
@@ -60,13 +60,13 @@ struct redis_value {
     }
     friend bool operator==(const redis_value& value, int number) { return value == std::int64_t{number}; }
     friend bool operator==(const redis_value& value, std::string_view bytes) {
-        return value.is_text() && value.text == bytes;
+        return value.is_string() && value.text == bytes;
     }
     friend bool operator==(const redis_value& value, const char* bytes) { return value == std::string_view{bytes}; }
     friend std::ostream& operator<<(std::ostream& out, const redis_value& value);
 };
 
-using command_text = std::vector<std::string>;
+using command_args = std::vector<std::string>;
 
 class raw_error : public std::runtime_error {
 public:
@@ -88,10 +88,10 @@ public:
     raw_client& operator=(raw_client&&) noexcept;
     ~raw_client();
 
-    redis_value command(const command_text& words);  // Sends a command and returns its reply.
-    redis_value must(const command_text& words);     // Works like command(), but throws raw_error on an error reply.
-    void send(const command_text& words);            // Sends without waiting for the reply, for commands that block.
-    redis_value receive();                           // Waits for the next reply.
+    redis_value command(const command_args& words);          // Sends a command and returns its reply.
+    redis_value checked_command(const command_args& words);  // Also throws raw_error on an error reply.
+    void send(const command_args& words);                    // Sends a command without waiting for its reply.
+    redis_value receive();                                   // Waits for the next reply.
 
     std::optional<std::string> get(std::string_view key);
     void set(std::string_view key, std::string_view value);

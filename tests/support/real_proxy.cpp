@@ -53,7 +53,7 @@ real_proxy real_proxy::twemproxy(const std::vector<address>& servers, hash_tags 
         for (std::size_t i = 0; i < servers.size(); ++i)
             settings << "   - " << servers[i].text() << ":1 shard" << i << '\n';
         const auto statistics_port = std::to_string(listener.port + 10'000);  // free_port() has checked this port too.
-        return command_text{path_of_program("nutcracker"), "-c", file, "-a", "127.0.0.1", "-s", statistics_port};
+        return command_args{path_of_program("nutcracker"), "-c", file, "-a", "127.0.0.1", "-s", statistics_port};
     }};
 }
 
@@ -63,7 +63,7 @@ real_proxy real_proxy::haproxy(const address& server) {
                             << "listen redis\n mode tcp\n bind " << listener.text() << "\n retries 0\n"
                             << " timeout connect 5s\n timeout client 60s\n timeout server 60s\n"
                             << " server master " << server.text() << '\n';
-        return command_text{path_of_program("haproxy"), "-db", "-f", file};
+        return command_args{path_of_program("haproxy"), "-db", "-f", file};
     }};
 }
 

@@ -40,7 +40,7 @@ public:
 
 private:
     // Writes the configuration to `file` and returns the command line that starts the proxy with it.
-    using config_writer = std::function<command_text(const address& listener, const std::string& file)>;
+    using config_writer = std::function<command_args(const address& listener, const std::string& file)>;
 
     explicit real_proxy(const config_writer& configure);
 

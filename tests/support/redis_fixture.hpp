@@ -24,13 +24,13 @@ inline const std::string fence_key = detail::helper_key(lock_key, "fences");
 [[nodiscard]] inline std::vector<std::string> tickets_on(raw_client& raw) {
     std::vector<std::string> tickets;
     for (const auto& key : raw.keys("*}:*tickets"))
-        for (const auto& ticket : raw.must({"HVALS", key}).items)
+        for (const auto& ticket : raw.checked_command({"HVALS", key}).items)
             tickets.push_back(ticket.text);
     return tickets;
 }
 
 /// Counts the waiters that sleep until a Pub/Sub notification arrives, as opposed to polling.
-[[nodiscard]] inline std::size_t sleepers_on(raw_client& raw) {
+[[nodiscard]] inline std::size_t subscribed_waiters(raw_client& raw) {
     const auto has_channel = [](const std::string& ticket) { return !ticket.ends_with(' '); };
     return static_cast<std::size_t>(std::ranges::count_if(tickets_on(raw), has_channel));
 }
@@ -38,16 +38,16 @@ inline const std::string fence_key = detail::helper_key(lock_key, "fences");
 class redis_fixture : public ::testing::Test {
 protected:
     /// Waits until exactly `count` waiters have a ticket.
-    [[nodiscard]] bool queued(std::size_t count) {
+    [[nodiscard]] bool wait_until_queued(std::size_t count) {
         return eventually(std::chrono::seconds{20}, [&] { return tickets_on(raw).size() == count; });
     }
 
     /// Waits until exactly `count` waiters expect a notification. Waiters for another library's lock always poll.
-    [[nodiscard]] bool asleep(std::size_t count) {
-        return eventually(std::chrono::seconds{20}, [&] { return sleepers_on(raw) == count; });
+    [[nodiscard]] bool wait_until_subscribed(std::size_t count) {
+        return eventually(std::chrono::seconds{20}, [&] { return subscribed_waiters(raw) == count; });
     }
 
-    redis_server& server{fresh()};
+    redis_server& server{empty_server()};
     raw_client raw{server.raw()};
 };
 

@@ -111,7 +111,7 @@ bool redis_server::launch(const std::vector<std::string>& more, readiness until)
     const bool settled = eventually(std::chrono::seconds{10}, [&] { return ready(until) || !process_.running(); });
     if (settled && process_.running()) return true;
     const std::string output = log();
-    process_.kill_hard();
+    process_.sigkill();
     if (output.find("ddress already in use") != std::string::npos) return false;
     throw std::runtime_error{"redis-server did not start; its log:\n" + output};
 }
@@ -122,7 +122,7 @@ bool redis_server::ready(readiness until) const {
 }
 
 void redis_server::start_again(const std::vector<std::string>& more, readiness until) {
-    process_.kill_hard();
+    process_.sigkill();
     if (!launch(more, until))
         throw std::runtime_error{"port " + std::to_string(port_) + " was taken while the server was down"};
 }
@@ -162,7 +162,7 @@ std::string redis_server::log() const {
     return text.str();
 }
 
-redis_value redis_server::command(const command_text& words) {
+redis_value redis_server::command(const command_args& words) {
     const std::lock_guard lock{control_mutex_};
     try {
         if (!control_) control_.emplace(unix_socket(), raw_options{.password = settings_.password});
@@ -173,7 +173,7 @@ redis_value redis_server::command(const command_text& words) {
     }
 }
 
-redis_value redis_server::must(const command_text& words) {
+redis_value redis_server::checked_command(const command_args& words) {
     auto reply = command(words);
     if (reply.is_error()) throw raw_error{words.at(0) + ": " + reply.text};
     return reply;
@@ -183,11 +183,11 @@ raw_client redis_server::raw() const { return raw_client{tcp(), {.password = set
 
 std::int64_t redis_server::foreign_connections() {
     const auto is_foreign = [](const std::string& line) { return line.find(" name=tranca-test ") == line.npos; };
-    return std::ranges::count_if(must({"CLIENT", "LIST"}).lines(), is_foreign);
+    return std::ranges::count_if(checked_command({"CLIENT", "LIST"}).lines(), is_foreign);
 }
 
 void redis_server::set_password(const std::string& password) {
-    must({"CONFIG", "SET", "requirepass", password});
+    checked_command({"CONFIG", "SET", "requirepass", password});
     settings_.password = password;
     const std::lock_guard lock{control_mutex_};
     control_.reset();  // The next command reconnects with the new password.
@@ -199,9 +199,9 @@ void redis_server::clear() {
     command({"CLIENT", "UNPAUSE"});  // May fail, because the basic tier is also tested on Redis 6.0, which lacks it.
     // A client from the previous test may still be releasing locks in the background.
     static_cast<void>(eventually(std::chrono::seconds{2}, [&] { return foreign_connections() == 0; }));
-    must({"FLUSHALL"});
-    must({"SCRIPT", "FLUSH"});
-    must({"CONFIG", "RESETSTAT"});
+    checked_command({"FLUSHALL"});
+    checked_command({"SCRIPT", "FLUSH"});
+    checked_command({"CONFIG", "RESETSTAT"});
 }
 
 void redis_server::keep_log() const noexcept {
@@ -221,14 +221,14 @@ void redis_server::keep_log() const noexcept {
 }
 
 redis_server& shared_server(std::size_t index) {
-    static const command_text without_channels{"--user", "default", "on", "nopass", "~*", "resetchannels", "+@all"};
+    static const command_args without_channels{"--user", "default", "on", "nopass", "~*", "resetchannels", "+@all"};
     static std::map<std::size_t, redis_server> servers;
     const redis_server::options settings{.arguments =
-                                             chosen_deployment() == "no_channels" ? without_channels : command_text{}};
+                                             chosen_deployment() == "no_channels" ? without_channels : command_args{}};
     return servers.try_emplace(index, settings).first->second;
 }
 
-redis_server& fresh(std::size_t index) {
+redis_server& empty_server(std::size_t index) {
     auto& server = shared_server(index);
     server.clear();
     return server;

@@ -60,16 +60,16 @@ public:
     // Process control. start_again() reuses the port and directory, and applies `more` arguments to that run only.
     void freeze() { process_.freeze(); }
     void resume() { process_.resume(); }
-    void kill_hard() { process_.kill_hard(); }
+    void sigkill() { process_.sigkill(); }
     void start_again(const std::vector<std::string>& more = {}, readiness until = readiness::serves);
-    void restart() { kill_hard(), start_again(); }
+    void restart() { sigkill(), start_again(); }
     [[nodiscard]] bool running() { return process_.running(); }
     [[nodiscard]] std::filesystem::path directory() const { return home_.path(); }
     [[nodiscard]] std::string log() const;
 
-    // command() and must() are thread-safe. They share a connection over the Unix socket, which reconnects as needed.
-    redis_value command(const command_text& words);
-    redis_value must(const command_text& words);
+    // command() and checked_command() are thread-safe. They share a Unix socket, and reconnect as needed.
+    redis_value command(const command_args& words);
+    redis_value checked_command(const command_args& words);
     [[nodiscard]] raw_client raw() const;            // Opens a new, authenticated TCP connection.
     std::int64_t foreign_connections();              // Counts the connections that do not belong to a raw_client.
     void set_password(const std::string& password);  // Sets requirepass. An empty string removes the password.
@@ -95,7 +95,7 @@ private:
 redis_server& shared_server(std::size_t index);
 
 // Returns shared_server(index) after calling clear() on it.
-redis_server& fresh(std::size_t index = 0);
+redis_server& empty_server(std::size_t index = 0);
 
 // Returns true if `tests/run --all-primitives` selected every primitive instead of a sample.
 [[nodiscard]] bool wants_all_primitives();

@@ -22,7 +22,7 @@ public:
     replica_pair()
         : master_{{.arguments = {"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"}}},
           proxy_{master_.tcp()} {
-        replica_.must({"REPLICAOF", "127.0.0.1", std::to_string(master_.port())});
+        replica_.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(master_.port())});
         wait_in_sync();
     }
 
@@ -43,24 +43,24 @@ public:
     }
 
     // Detaches the replica, which keeps the data that it has received so far.
-    void stop_replication() { replica_.must({"REPLICAOF", "NO", "ONE"}); }
+    void stop_replication() { replica_.checked_command({"REPLICAOF", "NO", "ONE"}); }
 
     // Kills the master and promotes the replica.
     void fail_over() {
-        master_.kill_hard();
+        master_.sigkill();
         promote();
-        proxy_.cut();
+        proxy_.reset_connections();
     }
 
     // Swaps the roles. Existing connections stay with the old master, where writes now fail with -READONLY.
     void switch_over() {
         promote();
-        master_.must({"REPLICAOF", "127.0.0.1", std::to_string(replica_.port())});
+        master_.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(replica_.port())});
     }
 
 private:
     void promote() {
-        replica_.must({"REPLICAOF", "NO", "ONE"});
+        replica_.checked_command({"REPLICAOF", "NO", "ONE"});
         proxy_.redirect(replica_.tcp());
     }
 

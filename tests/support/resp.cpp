@@ -119,7 +119,7 @@ command_match named(const std::string& regex) {
     }};
 }
 
-command_match text_like(const std::string& regex) {
+command_match matching_regex(const std::string& regex) {
     return command_match{[pattern = std::regex{regex}](const seen_command& command) {
         return std::regex_search(command.text(), pattern);
     }};

@@ -49,7 +49,7 @@ private:
 
 [[nodiscard]] command_match any_command();
 [[nodiscard]] command_match named(const std::string& regex);               // Matches the whole name, ignoring case.
-[[nodiscard]] command_match text_like(const std::string& regex);           // Searches the name and the arguments.
+[[nodiscard]] command_match matching_regex(const std::string& regex);      // Searches the name and the arguments.
 [[nodiscard]] command_match nth(std::size_t number, command_match match);  // Selects one match, counting from 1.
 
 }  // namespace tranca::testing

@@ -1,14 +1,14 @@
 // Recognizes the library's scripts among the commands that a proxy sees.
 //
-//     proxy.hold(calling(scripts::mutex_acquire));
+//     proxy.hold(script_call(scripts::mutex_acquire));
 #pragma once
 
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 
 namespace tranca::testing {
 
-[[nodiscard]] inline command_match calling(const detail::script& which) {
-    return text_like("^EVALSHA " + std::string{which.sha1()} + " ");
+[[nodiscard]] inline command_match script_call(const detail::script& which) {
+    return matching_regex("^EVALSHA " + std::string{which.sha1()} + " ");
 }
 
 [[nodiscard]] inline bool is_release_script(std::string_view sha1) {

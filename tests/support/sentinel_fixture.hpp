@@ -2,7 +2,7 @@
 // restored to a healthy, empty state before each test.
 //
 //     using Failover = sentinel_fixture;
-//     TEST_F(Failover, IsFollowed) { mutex lock{redis, "thing"}; ... set.master().kill_hard(); ... }
+//     TEST_F(Failover, IsFollowed) { mutex lock{redis, "thing"}; ... set.master().sigkill(); ... }
 #pragma once
 
 #include "support/sentinel_set.hpp"
@@ -24,7 +24,7 @@ namespace tranca::testing {
 }
 
 /// Waits until a waiter has a ticket on this server.
-[[nodiscard]] inline bool gets_a_waiter(const redis_server& server) {
+[[nodiscard]] inline bool wait_for_waiter(const redis_server& server) {
     auto raw = server.raw();
     return eventually(30s, [&] { return !tickets_on(raw).empty(); });
 }
@@ -44,8 +44,8 @@ protected:
         }
         set.wait_until_healthy();
         for (std::size_t i = 0; i < sentinel_set::size; ++i)
-            set.server(i).must({"CONFIG", "SET", "replica-priority", "100"});
-        set.master().must({"FLUSHALL"});
+            set.server(i).checked_command({"CONFIG", "SET", "replica-priority", "100"});
+        set.master().checked_command({"FLUSHALL"});
         set.wait_in_sync();
     }
 

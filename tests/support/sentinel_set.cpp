@@ -22,7 +22,8 @@ std::string on_loopback(std::uint16_t port) { return " 127.0.0.1 " + std::to_str
 // Returns the directive that makes outgoing connections come from own_address. Redis 6.2 has no bind-source-addr and
 // uses its first bind address instead.
 std::vector<std::string> source_address_directive() {
-    static const bool is_supported = !redis_server{}.must({"CONFIG", "GET", "bind-source-addr"}).items.empty();
+    static const bool is_supported =
+        !redis_server{}.checked_command({"CONFIG", "GET", "bind-source-addr"}).items.empty();
     if (is_supported) return {"bind-source-addr", sentinel_set::own_address};
     return {"bind", sentinel_set::own_address, "127.0.0.1"};
 }
@@ -56,14 +57,14 @@ void sentinel_set::start_servers() {
         each = std::make_unique<redis_server>(server_options);
     if (settings_.through_proxies) put_behind_proxies();
     for (std::size_t i = 1; i < size; ++i)
-        servers_[i]->must({"REPLICAOF", "127.0.0.1", std::to_string(port(0))});
+        servers_[i]->checked_command({"REPLICAOF", "127.0.0.1", std::to_string(port(0))});
 }
 
 void sentinel_set::put_behind_proxies() {
     for (std::size_t i = 0; i < size; ++i) {
         proxies_[i] = std::make_unique<tcp_proxy>(servers_[i]->tcp());
-        servers_[i]->must({"CONFIG", "SET", "replica-announce-ip", "127.0.0.1"});
-        servers_[i]->must({"CONFIG", "SET", "replica-announce-port", std::to_string(port(i))});
+        servers_[i]->checked_command({"CONFIG", "SET", "replica-announce-ip", "127.0.0.1"});
+        servers_[i]->checked_command({"CONFIG", "SET", "replica-announce-port", std::to_string(port(i))});
     }
 }
 
@@ -142,7 +143,7 @@ std::string sentinel_set::tls_url() const {
     return "rediss-sentinel://" + hosts + "/" + std::string{name};
 }
 
-redis_value sentinel_set::sentinel_command(std::size_t index, const command_text& words) {
+redis_value sentinel_set::sentinel_command(std::size_t index, const command_args& words) {
     raw_client raw{address::tcp(sentinels_.at(index).port),
                    {.password = settings_.sentinel_password, .timeout = 30s, .name = {}}};
     return raw.command(words);

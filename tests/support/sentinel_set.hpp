@@ -2,7 +2,7 @@
 //
 //     sentinel_set set;
 //     client redis{set.url()};
-//     set.master().kill_hard();
+//     set.master().sigkill();
 //     set.wait_for_another_master(old_port);
 //
 // The sentinels detect failures only while a test expects a failover, so that a slow machine cannot cause one.
@@ -78,7 +78,7 @@ public:
     void fail_over();
 
     // Sends a command to one sentinel.
-    redis_value sentinel_command(std::size_t index, const command_text& words);
+    redis_value sentinel_command(std::size_t index, const command_args& words);
     void resume_sentinel(std::size_t index) { sentinels_.at(index).running.resume(); }
 
 private:

@@ -1,7 +1,7 @@
 // Runs a blocking call on a new thread, and lets the test wait until that thread is blocked.
 //
 //     sleeping_thread waiter{[&] { held = lock.acquire(); }};
-//     ASSERT_TRUE(waiter.sleeps());  // The thread is now waiting for the lock.
+//     ASSERT_TRUE(waiter.wait_until_blocked());  // The thread is now waiting for the lock.
 #pragma once
 
 #include <poll.h>
@@ -20,7 +20,7 @@ public:
               done_ = true;
           }} {}
 
-    [[nodiscard]] bool sleeps() const {
+    [[nodiscard]] bool wait_until_blocked() const {
         int asleep = 0;  // Several consecutive samples rule out a brief wait, such as one in the allocator.
         return eventually(std::chrono::seconds{5}, [&] {
             asleep = state() == 'S' ? asleep + 1 : 0;

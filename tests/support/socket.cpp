@@ -21,7 +21,7 @@
 namespace tranca::testing {
 namespace {
 
-[[noreturn]] void fail_by_errno(const std::string& what) {
+[[noreturn]] void throw_errno(const std::string& what) {
     throw std::system_error{errno, std::generic_category(), what};
 }
 
@@ -67,7 +67,7 @@ socket_name name_of(const address& where) {
 
 unique_fd new_socket(int family) {
     unique_fd fd{::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-    if (!fd) fail_by_errno("socket");
+    if (!fd) throw_errno("socket");
     return fd;
 }
 
@@ -140,8 +140,8 @@ unique_fd listen_on(const address& where, int backlog) {
     unique_fd fd = new_socket(name.bytes.ss_family);
     if (where.kind == transport::tcp) set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     else ::unlink(where.path.c_str());
-    if (::bind(fd.get(), name.get(), name.size) != 0) fail_by_errno("bind " + where.text());
-    if (::listen(fd.get(), backlog) != 0) fail_by_errno("listen " + where.text());
+    if (::bind(fd.get(), name.get(), name.size) != 0) throw_errno("bind " + where.text());
+    if (::listen(fd.get(), backlog) != 0) throw_errno("listen " + where.text());
     set_nonblocking(fd);
     return fd;
 }
@@ -151,7 +151,7 @@ unique_fd connect_to(const address& where) {
     unique_fd fd = new_socket(name.bytes.ss_family);
     while (::connect(fd.get(), name.get(), name.size) != 0) {
         if (errno == EISCONN) break;  // An interrupted connect() has completed in the background.
-        if (errno != EINTR && errno != EALREADY) fail_by_errno("connect " + where.text());
+        if (errno != EINTR && errno != EALREADY) throw_errno("connect " + where.text());
     }
     if (where.kind == transport::tcp) set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     return fd;
@@ -176,14 +176,14 @@ std::string peer_host(const unique_fd& fd) {
 void send_all(const unique_fd& fd, std::string_view bytes) {
     while (!bytes.empty()) {
         const ssize_t sent = ::send(fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-        if (sent < 0 && errno != EINTR) fail_by_errno("send");
+        if (sent < 0 && errno != EINTR) throw_errno("send");
         if (sent > 0) bytes.remove_prefix(static_cast<std::size_t>(sent));
     }
 }
 
 void set_nonblocking(const unique_fd& fd) {
     const int flags = ::fcntl(fd.get(), F_GETFL);
-    if (flags < 0 || ::fcntl(fd.get(), F_SETFL, flags | O_NONBLOCK) != 0) fail_by_errno("fcntl");
+    if (flags < 0 || ::fcntl(fd.get(), F_SETFL, flags | O_NONBLOCK) != 0) throw_errno("fcntl");
 }
 
 void close_gracefully(unique_fd& fd) {

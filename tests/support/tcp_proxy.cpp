@@ -125,7 +125,7 @@ void tcp_proxy::black_hole_from(const std::string& host) {
     thread_.run([&] { faults_.black_holes.emplace_back(hole); });
 }
 
-void tcp_proxy::cut() {
+void tcp_proxy::reset_connections() {
     thread_.run([&] {
         accept_all();  // connect() has already succeeded for clients in the backlog.
         for (auto& connection : connections_)
@@ -133,7 +133,7 @@ void tcp_proxy::cut() {
     });
 }
 
-void tcp_proxy::cut_after(std::size_t bytes, direction flow, ending how) {
+void tcp_proxy::disconnect_after(std::size_t bytes, direction flow, ending how) {
     thread_.run([&] { faults_.limits.push_back({flow, bytes, how}); });
 }
 
@@ -160,11 +160,11 @@ bool tcp_proxy::wait_until_held(milliseconds limit, hold_id which) {
                       [&] { return thread_.run([&] { return std::ranges::any_of(faults_.holds, has_matched); }); });
 }
 
-void tcp_proxy::let_go(hold_id which) {
+void tcp_proxy::forward_held(hold_id which) {
     thread_.run([&] { release_held(which); });
 }
 
-void tcp_proxy::cut_held() {
+void tcp_proxy::reset_held() {
     thread_.run([&] {
         for (auto& connection : connections_)
             if (std::ranges::count(faults_.holds, connection.number, &hold_rule::connection) > 0)

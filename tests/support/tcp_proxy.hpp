@@ -71,21 +71,21 @@ public:
     void black_hole_from(const std::string& host);
 
     // Resets both sides of all open connections, which discards the data in flight.
-    void cut();
+    void reset_connections();
     // Forwards `bytes` more bytes in this direction, and then ends the connection that carried the last one.
-    void cut_after(std::size_t bytes, direction flow, ending how = ending::reset);
+    void disconnect_after(std::size_t bytes, direction flow, ending how = ending::reset);
 
     // Drops the reply to the next matching command after the server has executed it, and ends the connection as given.
     void swallow_reply(command_match match = any_command(), ending how = ending::reset);
     [[nodiscard]] bool wait_until_swallowed(milliseconds limit);
 
     // Holds back the next matching request or reply, and everything behind it on that connection. A held request
-    // reaches the server on let_go() even if its client has disconnected in the meantime.
+    // reaches the server on forward_held() even if its client has disconnected in the meantime.
     hold_id hold(command_match match, direction flow = direction::to_server);
     hold_id hold_reply(command_match match) { return hold(std::move(match), direction::to_client); }
     [[nodiscard]] bool wait_until_held(milliseconds limit, hold_id which = every_hold);
-    void let_go(hold_id which = every_hold);  // Also cancels a hold that has not matched yet.
-    void cut_held();                          // Resets the held connections and discards their messages.
+    void forward_held(hold_id which = every_hold);  // Also cancels a hold that has not matched yet.
+    void reset_held();                              // Resets the held connections and discards their messages.
 
     // Splits replies into chunks of `size` bytes, to force partial reads in the client.
     void fragment_replies(std::size_t size = 1, std::chrono::microseconds pause = std::chrono::microseconds{200});

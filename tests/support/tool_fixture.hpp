@@ -5,7 +5,7 @@ namespace tranca::testing {
 
 using words = std::vector<std::string>;
 
-inline exit_status ended_with(int code) { return {.code = code}; }
+inline exit_status exited_with(int code) { return {.code = code}; }
 inline exit_status killed_by(int signal) { return {.by_signal = true, .code = signal}; }
 
 class Tool : public redis_fixture {
@@ -15,7 +15,7 @@ protected:
         all.insert(all.end(), arguments.begin(), arguments.end());
         return process::start(all, {.output = home / "output"});
     }
-    exit_status run(const words& arguments) { return start(arguments).wait(60s).value_or(ended_with(-1)); }
+    exit_status run(const words& arguments) { return start(arguments).wait(60s).value_or(exited_with(-1)); }
 
     /// Returns the output that was printed since the previous call.
     [[nodiscard]] std::string output() {
@@ -47,7 +47,7 @@ protected:
             {.output = home / "output", .directory = home / "."});
     }
     exit_status run_script(const std::string& script) {
-        return start_script(script).wait(60s).value_or(ended_with(-1));
+        return start_script(script).wait(60s).value_or(exited_with(-1));
     }
 
     temporary_directory home;

@@ -13,7 +13,7 @@ struct failover_cause {
 /// Performs a manual failover, after which the old master keeps its connections and becomes a replica. The command is
 /// retried because Redis silently abandons a failover that takes more than five seconds.
 void fail_over_manually(redis_server& master) {
-    const auto replica = master.must({"ROLE"})[2][0][1].text;
+    const auto replica = master.checked_command({"ROLE"})[2][0][1].text;
     raw_client redis{address::tcp(static_cast<std::uint16_t>(std::stoi(replica)))};
     const bool replaced = eventually(60s, [&] {
         EXPECT_FALSE(redis.command({"CLUSTER", "FAILOVER"}).is_error());
@@ -71,7 +71,7 @@ TEST_P(ClusterFailover, HoldersAndWaitersSurvive) {
 }
 
 INSTANTIATE_TEST_SUITE_P(OfAMaster, ClusterFailover,
-                         ::testing::Values(failover_cause{"Killed", [](redis_server& master) { master.kill_hard(); }},
+                         ::testing::Values(failover_cause{"Killed", [](redis_server& master) { master.sigkill(); }},
                                            failover_cause{"Frozen", [](redis_server& master) { master.freeze(); }},
                                            failover_cause{"Replaced", fail_over_manually}),
                          [](const auto& test_case) { return test_case.param.name; });
@@ -80,7 +80,7 @@ INSTANTIATE_TEST_SUITE_P(OfAMaster, ClusterFailover,
 TEST_F(ClusterFailover, FencingTokenRejectsUnreplicatedHolder) {
     const auto name = name_at(0);
     auto& master = owner_of(name);
-    const auto port = static_cast<std::uint16_t>(std::stoi(master.must({"ROLE"})[2][0][1].text));
+    const auto port = static_cast<std::uint16_t>(std::stoi(master.checked_command({"ROLE"})[2][0][1].text));
     std::size_t replica = 0;
     while (set.server(replica).port() != port)
         ++replica;
@@ -88,9 +88,9 @@ TEST_F(ClusterFailover, FencingTokenRejectsUnreplicatedHolder) {
     const client first{url, {.on_event = *events}};
     const client second{url};
     set.server(replica).freeze();  // for less than the node timeout
-    master.must({"CLIENT", "KILL", "TYPE", "REPLICA"});
+    master.checked_command({"CLIENT", "KILL", "TYPE", "REPLICA"});
     auto held = mutex{first, name, {.lease = long_lease}}.acquire();
-    master.kill_hard();
+    master.sigkill();
     set.server(replica).resume();
     auto newer = mutex{second, name, {.lease = long_lease}}.try_acquire_for(120s);
     ASSERT_TRUE(newer);

@@ -137,10 +137,10 @@ TEST_P(RepeatedMigration, PreservesMutualExclusion) {
          [&](const client& own) { return semaphore(own, name, 1, {.numbered = true}).try_acquire_for(60s); }}};
     contenders all{primitives.at(GetParam()), {url}};
     for (int i = 0; i < 6; ++i) {
-        EXPECT_TRUE(all.all_progress());
+        EXPECT_TRUE(all.wait_for_progress());
         move_slowly();
     }
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     all.finish();
     EXPECT_EQ(all.overlaps(), 0u) << "exclusion is broken";
 }
@@ -184,7 +184,7 @@ TEST_F(ClusterMigration, TryAcquireWaitsForOwnReleaseOnTheOldNode) {
     set.move_slot(slot, set.index_of(*to));
     auto freeze_fault = frozen(*from);
     held.release();
-    EXPECT_TRUE(throughout(500ms, [&] { return to->must({"EXISTS", "lock:" + name}).integer == 1; }));
+    EXPECT_TRUE(throughout(500ms, [&] { return to->checked_command({"EXISTS", "lock:" + name}).integer == 1; }));
     auto& servers = state_of(with_long_timeout)->transport().servers();
     servers.on_moved({redirect::kinds::moved, slot, {servers.known(slot).host, to->port()}}, clock::now());
     const auto resumer = call_after(1s, [&] { freeze_fault.end(); });
@@ -219,7 +219,7 @@ TEST_F(ClusterMigration, PermitIsRenewedWhileOnlyItsOwnKeyHasMoved) {
     const auto reading = shared_mutex{redis, name, {.lease = renewed_often}}.shared().acquire();
     set.begin_move(slot, *from, *to);
     for (const auto& key : {"semaphore:" + name, "lock:" + name})
-        from->must({"MIGRATE", "127.0.0.1", std::to_string(to->port()), key, "0", "5000"});
+        from->checked_command({"MIGRATE", "127.0.0.1", std::to_string(to->port()), key, "0", "5000"});
     EXPECT_TRUE(is_renewed(permit) && is_renewed(reading));
     set.move_keys(slot, *from, *to);
     set.end_move(slot, *from, *to);
@@ -233,7 +233,7 @@ TEST_F(ClusterMigration, WaiterKeepsItsQueuePosition) {
         return mutex{other, name, fair}.try_acquire_for(generous_timeout);
     });
     auto old_node = from->raw();
-    ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(old_node) == 1; }));
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return subscribed_waiters(old_node) == 1; }));
     set.move_slot(slot, set.index_of(*to));
     held.release();
     EXPECT_TRUE(mutex(redis, name, fair).try_acquire().empty());

@@ -43,7 +43,7 @@ TEST_F(Slots, AreAcquiredAllOrNoneWithAFencingTokenEach) {
     }
     // Simulate a node whose clock is ahead.
     const auto id = fence_id(1h);
-    owner_of(wanted[1]).must({"XADD", helper_key("lock:" + wanted[1], "fences"), id, "f", "1"});
+    owner_of(wanted[1]).checked_command({"XADD", helper_key("lock:" + wanted[1], "fences"), id, "f", "1"});
     last[wanted[1]] = fence_of(id);
     auto held = all().acquire();
     for (const auto& name : wanted) {
@@ -61,7 +61,7 @@ TEST_F(Slots, AreWaitedForWithoutHoldingLaterNames) {
         guard got;
         const sleeping_thread waiter{[&] { got = all().try_acquire_for(30s); }};
         auto raw = owner_of(busy).raw();
-        EXPECT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 1; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return subscribed_waiters(raw) == 1; }));
         auto later = wanted;
         std::erase_if(later, [&](const std::string& name) { return name <= busy; });
         EXPECT_TRUE(are_free(later));
@@ -76,13 +76,13 @@ TEST_F(Slots, AreRenewedAndLostTogether) {
         auto held = all({.ttl = 30s, .renew_every = 50ms}).acquire();
         const auto lost = held.lost();
         for (const auto& name : wanted) {
-            owner_of(name).must({"PEXPIRE", "lock:" + name, "15000"});
+            owner_of(name).checked_command({"PEXPIRE", "lock:" + name, "15000"});
             EXPECT_TRUE(
                 eventually(generous_timeout, [&] { return owner_of(name).raw().pttl("lock:" + name) > 20'000; }));
         }
         move_elsewhere(gone);
         EXPECT_TRUE(held.extend());
-        owner_of(gone).must({"DEL", "lock:" + gone});
+        owner_of(gone).checked_command({"DEL", "lock:" + gone});
         EXPECT_TRUE(eventually(generous_timeout, [&] { return lost.stop_requested(); }));
         EXPECT_EQ(held.release(), release_result::expired);
         EXPECT_TRUE(are_free(wanted));

@@ -134,11 +134,13 @@ TEST_F(ClusterPrimitives, ClientUsesADifferentChannelOnEachNode) {
     for (std::size_t node = 0; node < cluster_set::masters; ++node) {
         const auto name = name_at(node);
         auto raw = owner_of(name).raw();
-        EXPECT_TRUE(eventually(generous_timeout, [&] { return raw.must({"PUBSUB", "CHANNELS"}).size() == 0; }));
+        EXPECT_TRUE(eventually(generous_timeout, [&] {
+            return raw.checked_command({"PUBSUB", "CHANNELS"}).size() == 0;
+        }));
         held.push_back(mutex{redis, name}.acquire());
         waiters.emplace_back([this, name] { EXPECT_TRUE(mutex(other, name).try_acquire_for(60s)); });
-        ASSERT_TRUE(eventually(generous_timeout, [&] { return sleepers_on(raw) == 1; }));
-        const auto subscribed = raw.must({"PUBSUB", "CHANNELS"});
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return subscribed_waiters(raw) == 1; }));
+        const auto subscribed = raw.checked_command({"PUBSUB", "CHANNELS"});
         ASSERT_EQ(subscribed.size(), 1U);
         EXPECT_THAT(tickets_on(raw), ElementsAre(::testing::EndsWith(subscribed[0].text)));
         channels.insert(subscribed[0].text);

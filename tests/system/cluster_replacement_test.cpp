@@ -7,9 +7,9 @@ namespace {
 
 // Adds a replica to a master and promotes it, which loses no writes.
 void take_over(redis_server& successor, redis_server& master, const std::vector<redis_server*>& voters) {
-    const auto master_id = master.must({"CLUSTER", "MYID"}).text;
+    const auto master_id = master.checked_command({"CLUSTER", "MYID"}).text;
     for (const auto* const voter : voters)
-        successor.must({"CLUSTER", "MEET", "127.0.0.1", std::to_string(voter->port())});
+        successor.checked_command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(voter->port())});
     wait_or_throw(60s, "the node did not join", [&] {
         return !successor.command({"CLUSTER", "REPLICATE", master_id}).is_error();
     });
@@ -18,7 +18,7 @@ void take_over(redis_server& successor, redis_server& master, const std::vector<
         wait_or_throw(60s, "a master does not know the node", [&] {
             return voter->command({"CLUSTER", "REPLICAS", master_id}).size() == 2;
         });
-    successor.must({"CLUSTER", "FAILOVER"});
+    successor.checked_command({"CLUSTER", "FAILOVER"});
     wait_or_throw(60s, "the master was not demoted", [&] { return master.raw().info("role") == "slave"; });
 }
 
@@ -36,9 +36,9 @@ TEST(ClusterReplacement, HoldersAndWaitersSurviveARollingUpdate) {
         auto& successor = successors.emplace_back(
             redis_server_options{.arguments = {"--cluster-enabled", "yes", "--cluster-node-timeout", "6000"}});
         take_over(successor, *masters[i], masters);
-        std::exchange(masters[i], &successor)->kill_hard();
-        set.server(i + cluster_set::masters).kill_hard();
-        ASSERT_TRUE(all.all_progress()) << i;
+        std::exchange(masters[i], &successor)->sigkill();
+        set.server(i + cluster_set::masters).sigkill();
+        ASSERT_TRUE(all.wait_for_progress()) << i;
         EXPECT_TRUE(eventually(30s, [&] { return redis.server(names[i]).port == successor.port(); }));
     }
     all.finish();
@@ -63,7 +63,7 @@ TEST_F(ClusterAddresses, NodeOfAnotherClusterIsNeverUsed) {
     for (auto* const cluster : {&set, &foreign})
         cluster->set_user("restricted", "secret", "+@all -cluster +cluster|slots");
     redis_server standalone;
-    standalone.must({"ACL", "SETUSER", "restricted", "on", ">secret", "~*", "+@all"});
+    standalone.checked_command({"ACL", "SETUSER", "restricted", "on", ">secret", "~*", "+@all"});
     for (auto* const foreign_node : {&foreign.owner_of(slot), &standalone})
         for (const auto* const login : {"", "restricted:secret@"}) {
             const client redis{set.url(login) + "?address_map=" + from->tcp().text() + "=" +

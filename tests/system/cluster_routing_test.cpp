@@ -16,7 +16,7 @@ TEST_F(ClusterRouting, SendsToTheNodeOfTheKeyAndReusesConnections) {
     for (int i = 0; i < 16; ++i)
         threads.emplace_back([&] { redis.command("SET", name, "1"); });
     threads.clear();
-    EXPECT_EQ(seed_node.commands(text_like("CLUSTER SLOTS")), 1U);  // the threads share one request
+    EXPECT_EQ(seed_node.commands(matching_regex("CLUSTER SLOTS")), 1U);  // the threads share one request
     for (int i = 0; i < 10; ++i)
         for (std::size_t node = 0; node < cluster_set::masters; ++node) {
             const auto key = name_at(node, i);
@@ -83,7 +83,7 @@ TEST_F(ClusterRouting, FollowsAMigratingSlot) {
         EXPECT_EQ(redis.command("GET", here).text(), "here");
     }
     EXPECT_EQ(set.error_count("ASK"), 5);  // ASK does not update the slot map
-    to->must({"SCRIPT", "FLUSH"});
+    to->checked_command({"SCRIPT", "FLUSH"});
     EXPECT_FALSE(fenced_write(redis, gone + "too", 4, "four"));  // the script is loaded on the target node too
     // A multi-key command fails while its keys are on different nodes.
     EXPECT_TRUE(fails_with(errc::try_again, [&] { redis.command("MGET", here, gone); }));
@@ -105,10 +105,10 @@ TEST_F(ClusterRouting, ChecksPermissionsOnEachNode) {
     const client restricted{set.url("worker:secret@")};
     const mutex lock{restricted, name, {.lease = renewed_often}};
     EXPECT_TRUE(mutex(restricted, name_at(1)).try_acquire());
-    from->must({"ACL", "SETUSER", "worker", "-del"});
+    from->checked_command({"ACL", "SETUSER", "worker", "-del"});
     EXPECT_TRUE(fails_with(errc::no_permission, [&] { return lock.try_acquire(); }));
     EXPECT_EQ(from->raw().exists("lock:" + name), 0);
-    from->must({"ACL", "SETUSER", "worker", "+del"});
+    from->checked_command({"ACL", "SETUSER", "worker", "+del"});
     auto held = lock.acquire();
     set.begin_move(slot, *from, *to);
     set.move_keys(slot, *from, *to);
@@ -135,10 +135,10 @@ TEST_F(ClusterRouting, ReplacesCredentialsOnEveryNode) {
     for (const auto index : set.master_indices()) {
         auto& master = set.server(index);
         const auto has_late_user = [&] {
-            return master.must({"CLIENT", "LIST"}).text.find(" user=late ") != std::string::npos;
+            return master.checked_command({"CLIENT", "LIST"}).text.find(" user=late ") != std::string::npos;
         };
         EXPECT_TRUE(eventually(generous_timeout, has_late_user)) << index;
-        master.must({"ACL", "DELUSER", "early"});
+        master.checked_command({"ACL", "DELUSER", "early"});
     }
     EXPECT_EQ(held.release(), release_result::released);
 }
@@ -223,9 +223,9 @@ TEST_F(ClusterBadReplies, SlotMapRequestsAreRateLimited) {
     const stopwatch since;
     EXPECT_TRUE(eventually(20s, [&] {
         EXPECT_TRUE(thrown_by([&] { redis.command("GET", "a"); }));
-        return since.elapsed() > 300ms && server.commands(text_like("CLUSTER SLOTS")) >= 3;
+        return since.elapsed() > 300ms && server.commands(matching_regex("CLUSTER SLOTS")) >= 3;
     }));
-    EXPECT_LE(server.commands(text_like("CLUSTER SLOTS")),
+    EXPECT_LE(server.commands(matching_regex("CLUSTER SLOTS")),
               static_cast<std::size_t>(since.elapsed_ms().count()) / 50 + 2);
 }
 

@@ -86,8 +86,8 @@ TEST_F(UnknownFields, OfTicketsAndOwnersAreIgnoredAndKept) {
         auto held = lock.acquire();
         const auto add_waiter = [&, &name = lock.main_key(), &prefix = role_prefix](const std::string& owner,
                                                                                     const std::string& ticket) {
-            raw.must({"ZADD", helper_key(name.bytes(), prefix + "queue"), "1", owner});
-            raw.must({"HSET", helper_key(name.bytes(), prefix + "tickets"), owner, ticket});
+            raw.checked_command({"ZADD", helper_key(name.bytes(), prefix + "queue"), "1", owner});
+            raw.checked_command({"HSET", helper_key(name.bytes(), prefix + "tickets"), owner, ticket});
         };
         add_waiter(std::string(token::size, 'a') + separator + "unreadable", "version 2");
         add_waiter(std::string(token::size, 'b') + separator + "later\nx=1|y",

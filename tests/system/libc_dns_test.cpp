@@ -184,7 +184,7 @@ TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
 
 TEST(SeedName, ExpandsToAllOfItsAddresses) {
     const fake_server hung{never_replying()}, blank{always("*-1\r\n")},
-        working{always(master_address_reply(fresh().port()))};
+        working{always(master_address_reply(empty_server().port()))};
     resolve_names_to({hung.where().port, blank.where().port, working.where().port});
     const client redis{"redis-sentinel://sentinels.example/main"};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));

@@ -108,7 +108,7 @@ protected:
 };
 
 TEST_F(ResourceLimits, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
-    const auto held = lock_with(lasting(1s)).acquire();
+    const auto held = lock_with(with_ttl(1s)).acquire();
     {
         const no_descriptors none;
         EXPECT_TRUE(is_renewed(held));
@@ -121,9 +121,9 @@ TEST_F(ResourceLimits, ALockIsRenewedWithoutANewDescriptorThreadOrConnection) {
 }
 
 TEST_F(ResourceLimits, AcquireReplacesABrokenConnection) {
-    static_cast<void>(lock_with(lasting(60s)).acquire());
+    static_cast<void>(lock_with(with_ttl(60s)).acquire());
     kill_connections(server);
-    const auto held = lock_with(lasting(60s)).acquire();
+    const auto held = lock_with(with_ttl(60s)).acquire();
     EXPECT_EQ(server.foreign_connections(), 1);
 }
 
@@ -151,8 +151,8 @@ TEST_F(ResourceLimits, AsyncAcquireWithoutADescriptorReportsNoResources) {
 }
 
 TEST_F(ResourceLimits, WithoutMemoryLostWorksAndReleaseCanBeRepeated) {
-    auto held = lock_with(lasting(60s)).acquire();
-    const auto not_renewed = mutex{redis, "other", lasting(60s, 0ms)}.acquire();
+    auto held = lock_with(with_ttl(60s)).acquire();
+    const auto not_renewed = mutex{redis, "other", with_ttl(60s, 0ms)}.acquire();
     auto result = release_result::released;
     {
         const scoped_shortage no_memory{test_thread_failure_rate, 100};
@@ -166,7 +166,7 @@ TEST_F(ResourceLimits, WithoutMemoryLostWorksAndReleaseCanBeRepeated) {
 }
 
 TEST_F(ResourceLimits, GuardDestructorNeedsNoMemory) {
-    std::optional<guard> held{lock_with(lasting(1s, 0ms)).acquire()};
+    std::optional<guard> held{lock_with(with_ttl(1s, 0ms)).acquire()};
     std::this_thread::sleep_for(1100ms);  // the key has expired
     const scoped_shortage no_memory{test_thread_failure_rate, 100};
     held.reset();
@@ -178,14 +178,14 @@ TEST_F(ResourceLimits, AsyncAcquiresCompleteDespiteIntermittentAllocationFailure
     const async::executor inline_executor = [](const std::function<void()>& what) { what(); };
     const scoped_shortage little_memory{background_failure_rate, 5};
     for (int i = 0; i < count; ++i)
-        async::acquire(mutex{redis, "thing" + std::to_string(i % 50), lasting(1s)}, 5s, inline_executor,
+        async::acquire(mutex{redis, "thing" + std::to_string(i % 50), with_ttl(1s)}, 5s, inline_executor,
                        [&](const std::exception_ptr&, const async::guard&) { ++completions; });
     EXPECT_TRUE(eventually(20s, [&] { return completions == count; })) << completions;
 }
 
 TEST_F(ResourceLimits, RenewalResumesAfterOutOfMemory) {
-    const auto all = acquire_many(20, lasting(8s, 500ms));
-    const auto brief = lock_with(lasting(1s)).acquire();
+    const auto all = acquire_many(20, with_ttl(8s, 500ms));
+    const auto brief = lock_with(with_ttl(1s)).acquire();
     const auto lost = brief.lost();
     auto renewed_until = clock::time_point::max();
     {
@@ -199,14 +199,14 @@ TEST_F(ResourceLimits, RenewalResumesAfterOutOfMemory) {
 }
 
 TEST_F(ResourceLimits, BackgroundThreadsSurviveIntermittentAllocationFailures) {
-    const auto all = acquire_many(20, lasting(300ms));
+    const auto all = acquire_many(20, with_ttl(300ms));
     for (const auto& each : all)
         static_cast<void>(each.lost());
     {
         const scoped_shortage little_memory{background_failure_rate, 5};
         std::this_thread::sleep_for(2s);  // leases may be lost, but the process must not crash
     }
-    EXPECT_TRUE(is_renewed(lock_with(lasting(1s)).acquire()));
+    EXPECT_TRUE(is_renewed(lock_with(with_ttl(1s)).acquire()));
 }
 
 }  // namespace

@@ -78,7 +78,7 @@ TEST_F(WallClock, JumpDoesNotAffectTimeouts) {
                 EXPECT_GE(since_start.elapsed(), 1'500ms) << jump;
                 EXPECT_LT(since_start.elapsed(), 3s) << jump;
             });
-        EXPECT_TRUE(queued(waiters.size()));
+        EXPECT_TRUE(wait_until_queued(waiters.size()));
         seconds_ahead += jump;
     }
 }
@@ -113,7 +113,7 @@ TEST_F(Suspension, DuringARequestCountsAgainstItsGrant) {
     auto result = std::async(std::launch::async, [&] { return mutex{with_long_timeout, "thing"}.try_acquire(); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
     seconds_suspended += 120;
-    proxy.let_go();
+    proxy.forward_held();
     const auto held = result.get();
     EXPECT_FALSE(held);
 }

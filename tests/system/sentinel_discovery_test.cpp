@@ -23,7 +23,8 @@ TEST_F(SentinelDiscovery, RoutesEveryPrimitiveToTheMaster) {
     EXPECT_EQ(redis.server().port, set.master_port());
     client elsewhere{set.url() + "/3"};
     elsewhere.command("SET", "here", "1");
-    EXPECT_EQ(set.master().must({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
+    EXPECT_EQ(
+        set.master().checked_command({"EVAL", "redis.call('SELECT', 3) return redis.call('EXISTS', 'here')", "0"}), 1);
 }
 
 TEST_F(SentinelDiscovery, FindsTheMasterWithAMinorityOfSentinels) {
@@ -36,7 +37,7 @@ TEST_F(SentinelDiscovery, FindsTheMasterWithAMinorityOfSentinels) {
     redis.command("PING");
     EXPECT_TRUE(fails_with(errc::timeout, [&] { redis.command("BLPOP", "nothing", "1"); }));  // triggers rediscovery
     EXPECT_EQ(redis.command("PING").text(), "PONG");
-    EXPECT_GE(working.commands(text_like("GET-MASTER-ADDR")), 2u);
+    EXPECT_GE(working.commands(matching_regex("GET-MASTER-ADDR")), 2u);
 }
 
 // Each sentinel takes half of the timeout to reply, as a TLS handshake with another continent might.
@@ -202,7 +203,7 @@ TEST(SentinelPasswords, RotatingCredentialsApplyOnlyToTheMaster) {
 // If the ACL user may not run ROLE, the client trusts the sentinels without verifying the master.
 TEST_F(SentinelDiscovery, WorksWithoutPermissionToRunRole) {
     for (std::size_t i = 0; i < sentinel_set::size; ++i)
-        set.server(i).must({"ACL", "SETUSER", "narrow", "on", ">pw", "~*", "+@all", "-role"});
+        set.server(i).checked_command({"ACL", "SETUSER", "narrow", "on", ">pw", "~*", "+@all", "-role"});
     const client redis{set.url("narrow:pw@")};
     EXPECT_TRUE(mutex(redis, "thing").try_acquire());
 }

@@ -19,7 +19,7 @@ protected:
         // Make only one replica eligible, because two sentinels might otherwise each promote a different one.
         const auto successor = set.port(set.port(0) == old ? 1 : 0);
         for (std::size_t i = 0; i < sentinel_set::size; ++i)
-            if (set.port(i) != successor) set.server(i).must({"CONFIG", "SET", "replica-priority", "0"});
+            if (set.port(i) != successor) set.server(i).checked_command({"CONFIG", "SET", "replica-priority", "0"});
         if (!GetParam().manual) set.enable_failure_detection();
         GetParam().begin(set, set.server_at(old));
     }
@@ -48,7 +48,7 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
     std::jthread waiter{[&] {
         failure = thrown_by([&] { next = mutex{other, "thing", {.lease = {.ttl = 20s}}}.try_acquire_for(120s); });
     }};
-    EXPECT_TRUE(gets_a_waiter(set.master()));
+    EXPECT_TRUE(wait_for_waiter(set.master()));
     set.wait_in_sync();
     start_failover();
     const client late{url};  // starts during the failover
@@ -77,7 +77,7 @@ TEST_P(SentinelFailover, HoldersAndWaitersSurvive) {
 }
 
 INSTANTIATE_TEST_SUITE_P(OfAMaster, SentinelFailover,
-                         ::testing::Values(failover_cause{"Killed", [](auto&, auto& master) { master.kill_hard(); }},
+                         ::testing::Values(failover_cause{"Killed", [](auto&, auto& master) { master.sigkill(); }},
                                            failover_cause{"Frozen", [](auto&, auto& master) { master.freeze(); }},
                                            failover_cause{"Replaced", [](auto& set, auto&) { set.fail_over(); }, true}),
                          [](const auto& test_case) { return test_case.param.name; });

@@ -10,7 +10,7 @@ class SentinelPartition : public ::testing::Test {
 protected:
     SentinelPartition() {
         set.wait_until_healthy();
-        set.master().must({"FLUSHALL"});
+        set.master().checked_command({"FLUSHALL"});
         set.wait_in_sync();
         old = set.master_port();
     }
@@ -46,20 +46,20 @@ TEST_F(SentinelPartition, IsolatedMasterPreservesMutualExclusion) {
                    },
                    {url_of(false), url_of(true)},
                    errc::too_few_replicas};
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     all.keep_holding(true);
-    EXPECT_TRUE(eventually(10s, [&] { return all.inside() == 1; }));
+    EXPECT_TRUE(eventually(10s, [&] { return all.holder_count() == 1; }));
     proxy().black_hole(direction::to_server);
     proxy().black_hole(direction::to_client);
     auto& next = set.wait_for_another_master(old);
     auto new_master_connection = next.raw();
     EXPECT_TRUE(eventually(30s, [&] {
-        return new_master_connection.must({"PUBSUB", "CHANNELS", "tranca:*"}).size() > 0;
+        return new_master_connection.checked_command({"PUBSUB", "CHANNELS", "tranca:*"}).size() > 0;
     })) << "no waiter subscribed on the new master";
     all.keep_holding(false);
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     heal();
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     all.finish();
     EXPECT_EQ(all.overlaps(), 0u) << "exclusion is broken";
 }
@@ -70,11 +70,11 @@ TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
                        return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
                    },
                    {url_of(false), url_of(true)}};
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     const stopwatch outage;
     proxy().forget_commands();
     proxy().delay_replies(milliseconds{1h}, named("ROLE"));
-    proxy().cut();
+    proxy().reset_connections();
     const auto count_handshakes = [&] { return proxy().commands(named("ROLE")); };
     EXPECT_TRUE(eventually(60s, [&] { return count_handshakes() >= 8 * contenders::size; }));
     // A client may be connecting for commands, Pub/Sub and discovery at once, but has only one attempt for each.
@@ -82,7 +82,7 @@ TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
     const auto attempts_in_a_row = static_cast<std::size_t>(outage.elapsed() / timeout) + 1;
     EXPECT_LE(handshakes, contenders::size * 3 * attempts_in_a_row);
     proxy().pass();
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     all.finish();
     EXPECT_EQ(all.overlaps(), 0u);
 }
@@ -98,7 +98,7 @@ TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
                        return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
                    },
                    {url_of(false), url_of(true)}};
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     const auto events = std::make_shared<counters>();
     client old_side{url_of(false), {.on_event = *events}};
     old_side.command("PING");
@@ -108,9 +108,9 @@ TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
     set.wait_for_another_master(old);
     all.keep_holding(true);
     // Wait until each side has a holder that is not about to release.
-    EXPECT_TRUE(eventually(60s, [&] { return throughout(300ms, [&] { return all.inside() == 2; }); }));
+    EXPECT_TRUE(eventually(60s, [&] { return throughout(300ms, [&] { return all.holder_count() == 2; }); }));
     all.keep_holding(false);
-    EXPECT_TRUE(all.all_progress());
+    EXPECT_TRUE(all.wait_for_progress());
     const client new_side{url_of(true)};
     auto newer = mutex{new_side, "ledger", long_lease}.try_acquire_for(60s);
     ASSERT_TRUE(newer);
@@ -118,8 +118,8 @@ TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
     EXPECT_TRUE(fenced_write(new_side, "resource", newer.fence().value(), "new value"));
     EXPECT_FALSE(fenced_write(new_side, "resource", older.fence().value(), "stale value"));
     // Demote the old master manually. Its remaining clients can only find out through READONLY errors.
-    set.server_at(old).must({"REPLICAOF", "127.0.0.1", std::to_string(set.master_port())});
-    EXPECT_TRUE(all.all_progress());
+    set.server_at(old).checked_command({"REPLICAOF", "127.0.0.1", std::to_string(set.master_port())});
+    EXPECT_TRUE(all.wait_for_progress());
     heal();
     EXPECT_TRUE(eventually(20s, [&] { return older.lost().stop_requested(); }));
     EXPECT_EQ(older.release(), release_result::taken);

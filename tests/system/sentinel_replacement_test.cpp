@@ -19,7 +19,7 @@ public:
     }
 
     // Repeats a command until its reply contains a string.
-    void await(const command_text& command, const std::string& expected) const {
+    void await(const command_args& command, const std::string& expected) const {
         wait_or_throw(60s, ("a sentinel did not reply with " + expected).c_str(), [&] {
             try {
                 return ::testing::PrintToString(raw_client{where}.command(command)).find(expected) != std::string::npos;
@@ -29,7 +29,7 @@ public:
         });
     }
 
-    [[nodiscard]] std::string id() const { return raw_client{where}.must({"SENTINEL", "MYID"}).text; }
+    [[nodiscard]] std::string id() const { return raw_client{where}.checked_command({"SENTINEL", "MYID"}).text; }
 
     const address where = address::tcp(free_port());
 
@@ -42,7 +42,7 @@ class SentinelReplacement : public ::testing::Test {
 protected:
     void add_replica() {
         auto& added = servers.emplace_back(redis_server_options{.arguments = fast_replication()});
-        added.must({"REPLICAOF", "127.0.0.1", std::to_string(servers.front().port())});
+        added.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(servers.front().port())});
         wait_or_throw(60s, "the replica did not connect",
                       [&] { return added.raw().info("master_link_status") == "up"; });
     }
@@ -87,9 +87,9 @@ TEST_F(SentinelReplacement, HoldersAndWaitersSurviveARollingUpdate) {
     for (int step = 0; step < 3; ++step) {
         add_sentinel();
         sentinels.pop_front();
-        ASSERT_TRUE(all.all_progress()) << step;
+        ASSERT_TRUE(all.wait_for_progress()) << step;
         replace_master();
-        ASSERT_TRUE(all.all_progress()) << step;
+        ASSERT_TRUE(all.wait_for_progress()) << step;
     }
     all.finish();
     EXPECT_EQ(all.overlaps(), 0U);

@@ -27,7 +27,7 @@ TEST_F(SentinelSwitch, IsDetectedByAWaiterWithoutAnyFailure) {
     const auto foreign = mutex{direct, "thing", {.lease = {.ttl = 60s}}}.acquire();
     guard next;
     std::jthread waiter{[&] { next = mutex{redis, "thing", {.lease = {.ttl = 60s}}}.try_acquire_for(60s); }};
-    EXPECT_TRUE(gets_a_waiter(pair.master()));
+    EXPECT_TRUE(wait_for_waiter(pair.master()));
     announce_master(another);
     waiter.join();
     ASSERT_TRUE(next);
@@ -88,8 +88,8 @@ TEST_F(SentinelSwitch, IsDetectedOnTheFirstReadonlyError) {
 TEST_F(SentinelSwitch, ClientKeepsItsMasterIfASentinelFails) {
     client redis = checking_every(1ms);
     EXPECT_EQ(redis.command("PING").text(), "PONG");
-    for (const auto& respond :
-         {never_replying(), closing(ending::reset), garbage(), always("*-1\r\n"), always_error("IDONTKNOW yet")}) {
+    for (const auto& respond : {never_replying(), always_closing(ending::reset), garbage(), always("*-1\r\n"),
+                                always_error("IDONTKNOW yet")}) {
         sentinel.reply_with(respond);
         const auto queries_before = sentinel.commands().size();
         EXPECT_TRUE(eventually(10s, [&] {
@@ -103,12 +103,12 @@ TEST_F(SentinelSwitch, ClientKeepsItsMasterIfASentinelFails) {
 // ACLs can differ between masters, and a client must not acquire a lock on a master where it could not release it.
 TEST_F(SentinelSwitch, PermissionsAreCheckedAgainOnTheNewMaster) {
     redis_server next;
-    next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+    next.checked_command({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     const client redis = checking_every(1ms);
     const mutex lock{redis, "thing", {.lease = {.ttl = 60s}}};
     const auto error_code_of = [&](const std::function<void()>& operation) {
         const auto failure = thrown_by(operation);
-        EXPECT_EQ(next.must({"EXISTS", lock_key}).integer, 0);
+        EXPECT_EQ(next.checked_command({"EXISTS", lock_key}).integer, 0);
         return failure ? failure->reason() : errc::server;
     };
     EXPECT_TRUE(lock.try_acquire());
@@ -123,7 +123,7 @@ TEST_F(SentinelSwitch, PermissionsAreCheckedAgainOnTheNewMaster) {
     const client direct{pair.master().url()};
     const auto foreign = mutex{direct, "thing", {.lease = {.ttl = 60s}}}.acquire();
     const std::jthread switching{[&] {
-        EXPECT_TRUE(gets_a_waiter(pair.master()));
+        EXPECT_TRUE(wait_for_waiter(pair.master()));
         announce_master(next);
     }};
     EXPECT_EQ(error_code_of([&] { static_cast<void>(lock.try_acquire_for(60s)); }), errc::no_permission);
@@ -132,7 +132,7 @@ TEST_F(SentinelSwitch, PermissionsAreCheckedAgainOnTheNewMaster) {
 // One thread is still checking permissions on the old master when another thread discovers the new one.
 TEST_F(SentinelSwitch, PermissionsOnTheOldMasterDoNotApplyToTheNewOne) {
     redis_server next;
-    next.must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+    next.checked_command({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     tcp_proxy proxy{pair.master().tcp()};
     sentinel.reply_with(always(master_address_reply(proxy.where().port)));
     auto where = endpoint_with_sentinels({sentinel.where().port});
@@ -150,9 +150,9 @@ TEST_F(SentinelSwitch, PermissionsOnTheOldMasterDoNotApplyToTheNewOne) {
         redis.command("PING");
         return redis.server().port == next.port();
     }));
-    proxy.let_go();
+    proxy.forward_held();
     EXPECT_EQ(failure.get().reason(), errc::no_permission);
-    EXPECT_EQ(next.must({"EXISTS", lock_key}).integer, 0);
+    EXPECT_EQ(next.checked_command({"EXISTS", lock_key}).integer, 0);
 }
 
 TEST_F(SentinelSwitch, IsNotDelayedByASentinelThatHangs) {

@@ -20,7 +20,7 @@ TEST_F(SentinelTls, WorksBeforeAndAfterAFailover) {
     EXPECT_EQ(redis.server().port, old);
     set.wait_in_sync();
     set.enable_failure_detection();
-    set.server_at(old).kill_hard();
+    set.server_at(old).sigkill();
     const auto first = held.safe_until();
     EXPECT_TRUE(eventually(20s, [&] { return held.safe_until() > first; }));
     EXPECT_TRUE(held);

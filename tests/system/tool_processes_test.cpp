@@ -47,13 +47,13 @@ TEST_F(Tool, KeepsTheLockUntilAnOutputFilterHasFinished) {
     ASSERT_TRUE(eventually_dies(wait_for_pid(home / "command")));
     ASSERT_TRUE(throughout(200ms, [&] { return raw.exists("lock:job") == 1; }));
     std::ofstream{home / "input"} << "the end";
-    EXPECT_EQ(tool.wait(20s), ended_with(3));
+    EXPECT_EQ(tool.wait(20s), exited_with(3));
     EXPECT_EQ(output(), "the end");
 }
 
 TEST_F(Tool, ReportsButDoesNotKillLeftoversAfterNormalExit) {
     write_work_script(home);
-    EXPECT_EQ(run_script("tranca run --grace 100ms job -- sh -c 'sh work plain &'"), ended_with(0));
+    EXPECT_EQ(run_script("tranca run --grace 100ms job -- sh -c 'sh work plain &'"), exited_with(0));
     const pid_t leftover = wait_for_pid(home / "plain");
     EXPECT_THAT(output(), AllOf(HasSubstr("still running"), HasSubstr(std::to_string(leftover))));
     EXPECT_TRUE(throughout(100ms, [&] { return state_of(leftover) != 'Z'; }));
@@ -61,7 +61,7 @@ TEST_F(Tool, ReportsButDoesNotKillLeftoversAfterNormalExit) {
 
 TEST_F(Tool, NeitherWaitsForADaemonNorKillsIt) {
     write_work_script(home);
-    EXPECT_EQ(run_script("tranca run --ttl 10m --grace 5m job -- setsid -f sh work daemon"), ended_with(0));
+    EXPECT_EQ(run_script("tranca run --ttl 10m --grace 5m job -- setsid -f sh work daemon"), exited_with(0));
     const pid_t daemon = wait_for_pid(home / "daemon");
     EXPECT_TRUE(throughout(100ms, [&] { return state_of(daemon) != 'Z'; }));
     EXPECT_EQ(output(), "");
@@ -113,7 +113,7 @@ TEST_F(Tool, LateRelayDoesNotStopAContinuedJob) {
 }
 
 TEST_F(Tool, HoldsTheLockForACommandUnderSetsid) {
-    EXPECT_EQ(run_script("tranca run job -- setsid sh -c 'tranca show job; exit 3'"), ended_with(3));
+    EXPECT_EQ(run_script("tranca run job -- setsid sh -c 'tranca show job; exit 3'"), exited_with(3));
     EXPECT_THAT(output(), HasSubstr("lock:job  (mutex)"));
 }
 
@@ -156,7 +156,7 @@ TEST_F(Tool, ProcessGroupSignalReachesCommandOnce) {
         tool.resume();
         ASSERT_TRUE(wrapper != "setsid" || eventually(10s, has_signal));
         tool.signal(SIGRTMIN + 2);
-        EXPECT_EQ(tool.wait(20s), ended_with(0));
+        EXPECT_EQ(tool.wait(20s), exited_with(0));
         EXPECT_EQ(output(), "");
     }
 }
@@ -166,7 +166,7 @@ TEST_F(Tool, KillsDescendantsInAnyGroupOrSessionWhenTheLockIsLost) {
     auto tool = start_script("exec tranca run --ttl 3s --grace 100ms job -- " + spawn_workers);
     const auto pids = worker_pids(home);
     raw.del("lock:job");
-    EXPECT_EQ(tool.wait(20s), ended_with(76));
+    EXPECT_EQ(tool.wait(20s), exited_with(76));
     for (const pid_t pid : pids)
         EXPECT_EQ(state_of(pid), 'Z');
 }
@@ -188,7 +188,7 @@ TEST_F(Tool, KillsAllDescendantsWhenItIsKilledByName) {
         std::getline(std::ifstream{"/proc/" + std::to_string(wait_for_pid(home / "guardian")) + file}, name);
         EXPECT_THAT(name, Not(HasSubstr("tranca")));
     }
-    tool.kill_hard();
+    tool.sigkill();
     EXPECT_TRUE(std::ranges::all_of(pids, eventually_dies));
 }
 
@@ -197,36 +197,36 @@ TEST_F(Tool, KillsAllDescendantsButNoOtherChildWhenItsGuardianIsKilled) {
     auto tool = start_script("sh work unrelated & exec tranca run job -- " + spawn_workers);
     const auto pids = worker_pids(home);
     ::kill(wait_for_pid(home / "guardian"), SIGKILL);
-    EXPECT_EQ(tool.wait(20s), ended_with(69));
+    EXPECT_EQ(tool.wait(20s), exited_with(69));
     for (const pid_t pid : pids)
         EXPECT_EQ(state_of(pid), 'Z');
     EXPECT_NE(state_of(wait_for_pid(home / "unrelated")), 'Z');
 }
 
 TEST_F(Tool, ReportsTimeoutEvenIfCommandExitsWithZero) {
-    EXPECT_EQ(run_script("tranca run --max 200ms job -- sh -c 'trap \"exit 0\" TERM; " + idle + "'"), ended_with(124));
+    EXPECT_EQ(run_script("tranca run --max 200ms job -- sh -c 'trap \"exit 0\" TERM; " + idle + "'"), exited_with(124));
 }
 
 TEST_F(Tool, NestedRunFailsInsteadOfDeadlocking) {
-    ASSERT_EQ(run_script("tranca run a -- tranca run b -- tranca run --wait 10s a -- true"), ended_with(64));
+    ASSERT_EQ(run_script("tranca run a -- tranca run b -- tranca run --wait 10s a -- true"), exited_with(64));
     EXPECT_THAT(output(), HasSubstr("an enclosing `tranca run` holds it"));
-    EXPECT_EQ(run_script("tranca run --shared c -- tranca run --writer c -- true"), ended_with(64));
-    EXPECT_EQ(run_script("tranca run --shared c -- tranca run --shared c -- true"), ended_with(0));
-    EXPECT_EQ(run_script("tranca run -n2 d -- tranca run -n2 d -- true"), ended_with(0));
-    EXPECT_EQ(run_script("tranca run -n2 d -- tranca run -n2 d -- tranca run -n2 d -- true"), ended_with(64));
+    EXPECT_EQ(run_script("tranca run --shared c -- tranca run --writer c -- true"), exited_with(64));
+    EXPECT_EQ(run_script("tranca run --shared c -- tranca run --shared c -- true"), exited_with(0));
+    EXPECT_EQ(run_script("tranca run -n2 d -- tranca run -n2 d -- true"), exited_with(0));
+    EXPECT_EQ(run_script("tranca run -n2 d -- tranca run -n2 d -- tranca run -n2 d -- true"), exited_with(64));
 }
 
 TEST_F(Tool, DetectsNestedRunThroughDifferentServerAddress) {
     const auto inner = "tranca --url '" + server.unix_url() + "' run --wait 10s a -- true";
-    EXPECT_EQ(run_script("tranca run --label outer a -- " + inner), ended_with(64));
+    EXPECT_EQ(run_script("tranca run --label outer a -- " + inner), exited_with(64));
 }
 
 // The two servers differ only in their socket paths, which stand in for two hosts that use the same port.
 TEST_F(Tool, NestedRunWaitsForTheSameNameOnAnotherServer) {
     redis_server other;
-    other.must({"SET", "lock:a", "theirs"});
+    other.checked_command({"SET", "lock:a", "theirs"});
     const auto inner = "tranca --url '" + other.unix_url() + "' run --wait 100ms a -- true";
-    EXPECT_EQ(run_script("tranca --url '" + server.unix_url() + "' run a -- " + inner), ended_with(75));
+    EXPECT_EQ(run_script("tranca --url '" + server.unix_url() + "' run a -- " + inner), exited_with(75));
 }
 
 }  // namespace

@@ -11,21 +11,21 @@ TEST_F(Tool, ShowsEveryKindOfLock) {
     const auto three = semaphore{redis, "calls", 5, {.label = "web-2"}}.weighted(3).acquire();
     const auto reader = shared_mutex{redis, "prices", {.label = "web-3"}}.shared().acquire();
     raw.set("lock:old", "theirs");
-    EXPECT_EQ(run({"list"}), ended_with(0));
+    EXPECT_EQ(run({"list"}), exited_with(0));
     const auto listed = output();
     for (const auto* const text :
          {"lock:one  (mutex)", "web-1, held for ", "semaphore:calls  (semaphore of 5)", "3 permits",
           "lock:prices  (shared)", "web-3", "reader", "lock:old", "never expires"})
         EXPECT_THAT(listed, HasSubstr(text));
-    EXPECT_EQ(run({"show", "calls", "--json"}), ended_with(0));
+    EXPECT_EQ(run({"show", "calls", "--json"}), exited_with(0));
     EXPECT_THAT(output(), HasSubstr("\"permits\": 3"));
-    EXPECT_EQ(run({"metrics"}), ended_with(0));
+    EXPECT_EQ(run({"metrics"}), exited_with(0));
     EXPECT_THAT(output(), HasSubstr("tranca_lock_holders{lock=\"lock:prices\",kind=\"shared\"} 1"));
 }
 
 TEST_F(Tool, ReportsWaiterCount) {
     const auto shows = [&](const words& arguments, const std::string& text) {
-        return run(arguments) == ended_with(0) && output().find(text) != std::string::npos;
+        return run(arguments) == exited_with(0) && output().find(text) != std::string::npos;
     };
     const client redis{server.url()};
     const semaphore lock{redis, "calls", 1};
@@ -52,43 +52,43 @@ TEST_F(Tool, BreakPassesLockToNextWaiter) {
                                                : "-v",
                            name.substr(name.find(':') + 1), "--", "echo", "mine"});
         if (kind != "semaphore") {
-            EXPECT_TRUE(queued(1)) << kind;
+            EXPECT_TRUE(wait_until_queued(1)) << kind;
         }
-        EXPECT_EQ(run({"break", "--yes", name}), ended_with(0));
-        EXPECT_EQ(next.wait(5s), ended_with(0)) << kind;
+        EXPECT_EQ(run({"break", "--yes", name}), exited_with(0));
+        EXPECT_EQ(next.wait(5s), exited_with(0)) << kind;
         EXPECT_EQ(held.release(), release_result::expired) << kind;
-        EXPECT_EQ(run({"break", "--yes", name}), ended_with(1));
+        EXPECT_EQ(run({"break", "--yes", name}), exited_with(1));
     }
 }
 
 TEST_F(Tool, DoesNotMistakeApplicationDataForALock) {
     raw.set("invoices", "42");
-    raw.must({"HSET", "orders", "a", "b"});
-    EXPECT_EQ(run({"break", "--yes", "invoices"}), ended_with(1));
+    raw.checked_command({"HSET", "orders", "a", "b"});
+    EXPECT_EQ(run({"break", "--yes", "invoices"}), exited_with(1));
     EXPECT_EQ(raw.get("invoices"), "42");
-    EXPECT_EQ(run({"show", "orders"}), ended_with(0));
+    EXPECT_EQ(run({"show", "orders"}), exited_with(0));
     EXPECT_THAT(output(), HasSubstr("orders is free"));
 }
 
 TEST_F(Tool, AuditsTheServer) {
-    EXPECT_EQ(run({"audit"}), ended_with(0)) << output();
+    EXPECT_EQ(run({"audit"}), exited_with(0)) << output();
     raw.set("lock:old", "theirs");
-    raw.must({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
-    EXPECT_EQ(run({"audit"}), ended_with(1));
+    raw.checked_command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
+    EXPECT_EQ(run({"audit"}), exited_with(1));
     EXPECT_THAT(output(), AllOf(HasSubstr("lock:old never expires"), HasSubstr("allkeys-lru")));
-    raw.must({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
+    raw.checked_command({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
     raw.del("lock:old");
-    raw.must({"ACL", "SETUSER", "weak", "on", ">secret", "~*", "+@all", "-eval", "-evalsha"});
-    EXPECT_EQ(run({"--url", server.url_as("weak", "secret"), "audit"}), ended_with(1));
+    raw.checked_command({"ACL", "SETUSER", "weak", "on", ">secret", "~*", "+@all", "-eval", "-evalsha"});
+    EXPECT_EQ(run({"--url", server.url_as("weak", "secret"), "audit"}), exited_with(1));
     EXPECT_THAT(output(), HasSubstr("NOPERM"));
 }
 
 TEST_F(Tool, ReadsThePasswordFromAFile) {
-    raw.must({"CONFIG", "SET", "requirepass", "secret"});
+    raw.checked_command({"CONFIG", "SET", "requirepass", "secret"});
     std::ofstream{home / "password"} << "secret\n";
-    EXPECT_EQ(run({"list"}), ended_with(69));
-    EXPECT_EQ(run({"--password-file", (home / "password").native(), "list"}), ended_with(0));
-    raw.must({"CONFIG", "SET", "requirepass", ""});
+    EXPECT_EQ(run({"list"}), exited_with(69));
+    EXPECT_EQ(run({"--password-file", (home / "password").native(), "list"}), exited_with(0));
+    raw.checked_command({"CONFIG", "SET", "requirepass", ""});
 }
 
 TEST_F(Tool, ShowAndBreakAcceptWhatListPrints) {
@@ -96,14 +96,14 @@ TEST_F(Tool, ShowAndBreakAcceptWhatListPrints) {
     for (const auto& name :
          words{"relat\xc3\xb3rio", "caf\xe9", "a\\x41", "blank ", std::string(500, 'x'), {"a\0b", 3}}) {
         const auto held = mutex{redis, name, {.label = "web\033"}}.acquire();
-        ASSERT_EQ(run({"list"}), ended_with(0));
+        ASSERT_EQ(run({"list"}), exited_with(0));
         const auto listed = output();
         const auto key = listed.substr(0, listed.find("  (mutex)"));
         for (const auto* const subcommand : {"show", "list"}) {
-            EXPECT_EQ(run({subcommand, key}), ended_with(0));
+            EXPECT_EQ(run({subcommand, key}), exited_with(0));
             EXPECT_THAT(output(), HasSubstr(key + "  (mutex)"));
         }
-        ASSERT_EQ(run({"break", "--yes", "--label", "web\\x1b", key}), ended_with(0)) << key;
+        ASSERT_EQ(run({"break", "--yes", "--label", "web\\x1b", key}), exited_with(0)) << key;
         static_cast<void>(output());
     }
 }
@@ -113,8 +113,8 @@ TEST_F(Tool, BreakRejectsAmbiguousName) {
     const auto plain = mutex{redis, "a"}.acquire();
     const auto prefixed = mutex{redis, "lock:a"}.acquire();
     const auto permit = semaphore{redis, "a", 1}.acquire();
-    EXPECT_EQ(run({"break", "--yes", "a"}), ended_with(64));
-    EXPECT_EQ(run({"break", "--yes", "lock:a"}), ended_with(0));
+    EXPECT_EQ(run({"break", "--yes", "a"}), exited_with(64));
+    EXPECT_EQ(run({"break", "--yes", "lock:a"}), exited_with(0));
     EXPECT_EQ(raw.exists("lock:a"), 0);
     EXPECT_EQ(raw.exists("lock:lock:a"), 1);
 }
@@ -122,7 +122,7 @@ TEST_F(Tool, BreakRejectsAmbiguousName) {
 TEST_F(Tool, BreakReportsHowLongHolderMayKeepRunning) {
     const client redis{server.url()};
     const auto held = mutex{redis, "a"}.acquire();
-    EXPECT_EQ(run({"break", "--yes", "a"}), ended_with(0));
+    EXPECT_EQ(run({"break", "--yes", "a"}), exited_with(0));
     EXPECT_THAT(output(), ::testing::ContainsRegex("shows the loss within [0-9.]+ s"));
 }
 
@@ -131,7 +131,7 @@ TEST_F(Tool, PatternMatchesNames) {
     raw.set("lock:weekly", "theirs");
     raw.set("nightly", "application data");
     for (const auto* const pattern : {"nightly", "n*", "lock:n*"}) {
-        EXPECT_EQ(run({"list", pattern}), ended_with(0));
+        EXPECT_EQ(run({"list", pattern}), exited_with(0));
         EXPECT_EQ(output(), "lock:nightly  (mutex)\n    not a tranca lock, never expires\n") << pattern;
     }
 }
@@ -139,9 +139,9 @@ TEST_F(Tool, PatternMatchesNames) {
 TEST_F(Tool, AcceptsLockNameAfterDoubleDash) {
     raw.set("lock:-x", "theirs");
     raw.set("lock:other", "theirs");
-    EXPECT_EQ(run({"list", "--", "-x"}), ended_with(0));
+    EXPECT_EQ(run({"list", "--", "-x"}), exited_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("lock:-x"), Not(HasSubstr("lock:other"))));
-    EXPECT_EQ(run({"break", "--yes", "--", "-x"}), ended_with(0));
+    EXPECT_EQ(run({"break", "--yes", "--", "-x"}), exited_with(0));
     EXPECT_EQ(raw.exists("lock:-x"), 0);
 }
 
@@ -150,7 +150,7 @@ TEST_F(Tool, EscapesUnprintableBytesInNamesAndLabels) {
     const auto is_safe = [](char byte) { return byte == '\n' || (byte >= ' ' && byte <= '~'); };
     for (const std::string name : {"x\033[2J", "x\xc2\x9b", "caf\xe9", "x\x7f"}) {
         const auto held = mutex{redis, name, {.label = name}}.acquire();
-        raw.must({"PERSIST", "lock:" + name});
+        raw.checked_command({"PERSIST", "lock:" + name});
         for (const auto& arguments : std::vector<words>{{"list"},
                                                         {"list", "--json"},
                                                         {"audit"},
@@ -170,58 +170,58 @@ TEST_F(Tool, EscapesUnprintableBytesInNamesAndLabels) {
 TEST_F(Tool, FailsIfItsOutputCannotBeWritten) {
     raw.set("lock:old", "theirs");
     for (const std::string report : {"metrics", "list", "show old", "audit", "watch"})
-        ASSERT_EQ(run_script("exec tranca " + report + " >/dev/full"), ended_with(74)) << report;
-    EXPECT_EQ(run_script("tranca list >&-"), ended_with(74));
+        ASSERT_EQ(run_script("exec tranca " + report + " >/dev/full"), exited_with(74)) << report;
+    EXPECT_EQ(run_script("tranca list >&-"), exited_with(74));
 }
 
 TEST_F(Tool, WorksForAclUserRestrictedToPrefix) {
-    raw.must({"ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all"});
+    raw.checked_command({"ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all"});
     raw.set("lock:other", "theirs");
     const auto exports = "export TRANCA_URL=" + server.url_as("shop", "secret") + " TRANCA_PREFIX=shop:; ";
-    EXPECT_EQ(run_script(exports + "tranca run a -- tranca run -n 2 b -- tranca list"), ended_with(0));
+    EXPECT_EQ(run_script(exports + "tranca run a -- tranca run -n 2 b -- tranca list"), exited_with(0));
     EXPECT_THAT(output(), AllOf(HasSubstr("shop:a  (mutex)"), HasSubstr("shop:b  (semaphore of 2)")));
-    EXPECT_EQ(run_script(exports + "tranca audit && tranca show a"), ended_with(0)) << output();
-    EXPECT_EQ(run({"--prefix", "lock:ot", "break", "--yes", "her"}), ended_with(0));
+    EXPECT_EQ(run_script(exports + "tranca audit && tranca show a"), exited_with(0)) << output();
+    EXPECT_EQ(run({"--prefix", "lock:ot", "break", "--yes", "her"}), exited_with(0));
 }
 
 TEST_F(Tool, ListFailsIfAclUserCannotReadEveryLock) {
-    raw.must({"ACL", "SETUSER", "narrow", "on", ">secret", "~lock:?", "~semaphore:*", "+@all"});
+    raw.checked_command({"ACL", "SETUSER", "narrow", "on", ">secret", "~lock:?", "~semaphore:*", "+@all"});
     raw.set("lock:other", "theirs");
-    EXPECT_EQ(run({"--url", server.url_as("narrow", "secret"), "list"}), ended_with(69));
+    EXPECT_EQ(run({"--url", server.url_as("narrow", "secret"), "list"}), exited_with(69));
     EXPECT_THAT(output(), HasSubstr("only some of the keys"));
 }
 
 TEST_F(Tool, ReportsCoverAWholeClusterOrFail) {
     cluster_set cluster{60s};
-    EXPECT_EQ(run({"--url", cluster.url(), "audit"}), ended_with(0)) << output();
+    EXPECT_EQ(run({"--url", cluster.url(), "audit"}), exited_with(0)) << output();
     for (const auto index : cluster.master_indices()) {
         auto& master = cluster.server(index);
-        master.raw().must({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
-        EXPECT_EQ(run({"--url", cluster.url(), "audit"}), ended_with(1));
+        master.raw().checked_command({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
+        EXPECT_EQ(run({"--url", cluster.url(), "audit"}), exited_with(1));
         EXPECT_THAT(output(), HasSubstr(master.url() + " may evict locks"));
-        master.raw().must({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
-        master.raw().must({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
-        EXPECT_EQ(run({"--url", cluster.url(), "audit"}), ended_with(1));
-        master.raw().must({"ACL", "SETUSER", "default", "+@all"});
-        EXPECT_EQ(run({"--url", master.url(), "list"}), ended_with(64));
+        master.raw().checked_command({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
+        master.raw().checked_command({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
+        EXPECT_EQ(run({"--url", cluster.url(), "audit"}), exited_with(1));
+        master.raw().checked_command({"ACL", "SETUSER", "default", "+@all"});
+        EXPECT_EQ(run({"--url", master.url(), "list"}), exited_with(64));
         EXPECT_THAT(output(), HasSubstr("only some of the keys"));
     }
 }
 
 TEST_F(Tool, PasswordFileCompletesAUrlThatNamesOnlyAUser) {
-    raw.must({"ACL", "SETUSER", "worker", "on", ">p@ss:/", "~*", "+@all"});
+    raw.checked_command({"ACL", "SETUSER", "worker", "on", ">p@ss:/", "~*", "+@all"});
     std::ofstream{home / "password"} << "p@ss:/\r\n";
     const auto url = "redis://worker@127.0.0.1:" + std::to_string(server.port());
-    EXPECT_EQ(run({"--url", url, "--password-file", (home / "password").native(), "list"}), ended_with(0)) << output();
+    EXPECT_EQ(run({"--url", url, "--password-file", (home / "password").native(), "list"}), exited_with(0)) << output();
 }
 
 TEST_F(Tool, HidesThePasswordOfAUrlFromPs) {
-    raw.must({"ACL", "SETUSER", "worker", "on", ">secret", "~*", "+@all"});
+    raw.checked_command({"ACL", "SETUSER", "worker", "on", ">secret", "~*", "+@all"});
     const auto url = server.url_as("worker", "secret");
     for (const std::string option : {"--url ", "--url="}) {
         EXPECT_EQ(run_script("exec tranca " + option + url +
                              " run a -- sh -c \"cat /proc/$$/cmdline /proc/\\$PPID/cmdline\""),
-                  ended_with(0));
+                  exited_with(0));
         EXPECT_THAT(output(), AllOf(HasSubstr("--url"), Not(HasSubstr("secret"))));
     }
 }
@@ -231,16 +231,16 @@ TEST_F(Tool, BreakReleasesEveryHolderWithTheGivenLabel) {
     const semaphore stuck{redis, "a", 3, {.label = "stuck"}};
     auto first = stuck.acquire(), second = stuck.acquire();
     auto other = semaphore{redis, "a", 3, {.label = "healthy"}}.acquire();
-    EXPECT_EQ(run({"break", "--yes", "a"}), ended_with(64));
-    EXPECT_EQ(run({"break", "--yes", "--label", "stuck", "a"}), ended_with(0));
+    EXPECT_EQ(run({"break", "--yes", "a"}), exited_with(64));
+    EXPECT_EQ(run({"break", "--yes", "--label", "stuck", "a"}), exited_with(0));
     EXPECT_FALSE(first.extend());
     EXPECT_FALSE(second.extend());
     EXPECT_TRUE(other.extend());
 }
 
 TEST_F(Tool, RejectsEmptyPrefixOrLabelInsteadOfUsingTheDefault) {
-    EXPECT_EQ(run({"--prefix", "", "run", "a", "--", "true"}), ended_with(64));
-    EXPECT_EQ(run({"break", "--yes", "--label", "", "a"}), ended_with(64));
+    EXPECT_EQ(run({"--prefix", "", "run", "a", "--", "true"}), exited_with(64));
+    EXPECT_EQ(run({"break", "--yes", "--label", "", "a"}), exited_with(64));
 }
 
 }  // namespace

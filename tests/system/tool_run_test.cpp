@@ -7,28 +7,28 @@ namespace tranca::testing {
 namespace {
 
 TEST_F(Tool, ExitCodeShowsWhyTheCommandDidNotRun) {
-    raw.must({"SET", "lock:job", "theirs", "PX", "60000"});
-    EXPECT_EQ(run({"run", "--try", "job", "--", "true"}), ended_with(75));
-    EXPECT_EQ(run({"run", "--wait", "100ms", "job", "--", "true"}), ended_with(75));
-    EXPECT_EQ(run({"run", "--try", "--busy-exit", "0", "job", "--", "false"}), ended_with(0));
-    EXPECT_EQ(run({"run", "job"}), ended_with(64));
-    EXPECT_EQ(run({"run", "--ttl", "5s", "--grace", "5s", "job", "--", "true"}), ended_with(64));
-    EXPECT_EQ(run({"--url", "redis://127.0.0.1:1", "run", "job", "--", "true"}), ended_with(69));
+    raw.checked_command({"SET", "lock:job", "theirs", "PX", "60000"});
+    EXPECT_EQ(run({"run", "--try", "job", "--", "true"}), exited_with(75));
+    EXPECT_EQ(run({"run", "--wait", "100ms", "job", "--", "true"}), exited_with(75));
+    EXPECT_EQ(run({"run", "--try", "--busy-exit", "0", "job", "--", "false"}), exited_with(0));
+    EXPECT_EQ(run({"run", "job"}), exited_with(64));
+    EXPECT_EQ(run({"run", "--ttl", "5s", "--grace", "5s", "job", "--", "true"}), exited_with(64));
+    EXPECT_EQ(run({"--url", "redis://127.0.0.1:1", "run", "job", "--", "true"}), exited_with(69));
 }
 
 TEST_F(Tool, PassesArgumentsVerbatimAndExportsLockVariables) {
-    EXPECT_EQ(run({"run", "job", "--", "printf", "<%s>", "a  b", "$HOME", "", "--try"}), ended_with(0));
+    EXPECT_EQ(run({"run", "job", "--", "printf", "<%s>", "a  b", "$HOME", "", "--try"}), exited_with(0));
     EXPECT_EQ(output(), "<a  b><$HOME><><--try>");
     EXPECT_EQ(run({"run", "-n", "3", "calls", "--", "sh", "-c",
                    "echo $TRANCA_LOCK $TRANCA_PERMIT; test $TRANCA_FENCE -gt 0"}),
-              ended_with(0));
+              exited_with(0));
     EXPECT_EQ(output(), "calls 0\n");
 }
 
 TEST_F(Tool, SignalInterruptsWaitOrReachesRunningCommand) {
-    raw.must({"SET", "lock:job", "theirs", "PX", "60000"});
+    raw.checked_command({"SET", "lock:job", "theirs", "PX", "60000"});
     auto waiting = start({"run", "job", "--", "true"});
-    ASSERT_TRUE(queued(1));
+    ASSERT_TRUE(wait_until_queued(1));
     waiting.signal(SIGTERM);
     EXPECT_EQ(waiting.wait(5s), killed_by(SIGTERM));
 
@@ -36,11 +36,11 @@ TEST_F(Tool, SignalInterruptsWaitOrReachesRunningCommand) {
         start({"run", "other", "--", "sh", "-c", "trap 'exit 3' USR1; echo ready; while :; do sleep 0.01; done"});
     ASSERT_TRUE(eventually(10s, [&] { return output() == "ready\n"; }));
     running.signal(SIGUSR1);
-    EXPECT_EQ(running.wait(5s), ended_with(3));
+    EXPECT_EQ(running.wait(5s), exited_with(3));
 }
 
 TEST_F(Tool, TerminatesCommandThatExceedsMax) {
-    EXPECT_EQ(run({"run", "--max", "100ms", "job", "--", "sleep", "60"}), ended_with(124));
+    EXPECT_EQ(run({"run", "--max", "100ms", "job", "--", "sleep", "60"}), exited_with(124));
     EXPECT_THAT(output(), HasSubstr("longer than --max"));
 }
 
@@ -75,7 +75,7 @@ protected:
                 next.push_back(start(with_command({"run", name}, overlap_detector(name, "exit 0"))));
             }
             for (auto& each : next)
-                EXPECT_EQ(each.wait(60s), ended_with(0)) << output();
+                EXPECT_EQ(each.wait(60s), exited_with(0)) << output();
             EXPECT_THAT(output(), Not(HasSubstr("overlap"))) << round;
         }
     }
@@ -87,7 +87,7 @@ TEST_F(ToolLoss, CommandsDoNotOverlapIfTheConnectionIsLost) {
         proxy.black_hole(direction::to_server);
         proxy.black_hole(direction::to_client);
         for (auto& each : holders)
-            EXPECT_EQ(each.wait(60s), ended_with(76));
+            EXPECT_EQ(each.wait(60s), exited_with(76));
         proxy.pass();
     });
 }
@@ -95,7 +95,7 @@ TEST_F(ToolLoss, CommandsDoNotOverlapIfTheConnectionIsLost) {
 TEST_F(ToolLoss, CommandsDoNotOverlapIfTheToolIsKilled) {
     expect_no_overlap({}, [](std::vector<process>& holders) {
         for (auto& each : holders)
-            each.kill_hard();
+            each.sigkill();
     });
 }
 
@@ -123,7 +123,7 @@ TEST_F(Tool, KeepsTheLockOfAShortJobSoThatItRunsOnce) {
         };
         start_all();
         for (auto& each : all)
-            EXPECT_EQ(each.wait(60s), ended_with(0));
+            EXPECT_EQ(each.wait(60s), exited_with(0));
         start_all();
         for (auto& each : all)
             EXPECT_TRUE(each.wait(60s));
@@ -135,7 +135,7 @@ TEST_F(Tool, KeepsTheLockOfAShortJobSoThatItRunsOnce) {
 TEST_F(Tool, AtLeastReportsLossDetectedOnRelease) {
     const auto port = std::to_string(server.port());
     EXPECT_EQ(run({"run", "--at-least", "60s", "job", "--", "redis-cli", "-p", port, "del", "lock:job"}),
-              ended_with(76));
+              exited_with(76));
 }
 
 }  // namespace

@@ -13,27 +13,27 @@ protected:
 // A hung worker or a leaked guard keeps the lock for at most max_hold plus one TTL. A renewal that was sent before
 // max_hold and fails is not retried after it.
 TEST_F(RenewalTiming, StopsAtMaxHold) {
-    auto options = lasting(1500ms, 300ms);
+    auto options = with_ttl(1500ms, 300ms);
     options.lease.max_hold = 400ms;
     const auto held = mutex{through, "thing", options}.acquire();
     const loss_watch loss{held};
     const auto end = expires_at();
-    proxy.hold(extension());
+    proxy.hold(extend_call());
     ASSERT_TRUE(proxy.wait_until_held(5s));
     EXPECT_TRUE(throughout(200ms, [&] { return !!held; }));
-    proxy.cut_held();
+    proxy.reset_held();
     ASSERT_TRUE(loss.reported_within(10s));
     EXPECT_LT(loss.at, end);
-    EXPECT_TRUE(another()->lock.try_acquire_for(5s));
+    EXPECT_TRUE(new_process()->lock.try_acquire_for(5s));
 }
 
 TEST_F(RenewalTiming, SurvivesABriefNetworkOutage) {
-    const mutex lock{through, "thing", lasting(1500ms)};
+    const mutex lock{through, "thing", with_ttl(1500ms)};
     for (int round = 0; round < 2; ++round) {  // The second round covers a later lease on the same lock.
         auto held = lock.acquire();
         ASSERT_TRUE(renewed());
         proxy.refuse_connections();
-        proxy.cut();
+        proxy.reset_connections();
         EXPECT_TRUE(throughout(600ms, [&] { return exists(); }));
         proxy.accept_connections();
         EXPECT_TRUE(throughout(1s, [&] { return exists() && !!held; }));
@@ -44,10 +44,10 @@ TEST_F(RenewalTiming, SurvivesABriefNetworkOutage) {
 
 // If extend() fails, the renewal that became due meanwhile runs next.
 TEST_F(RenewalTiming, ContinuesAfterAFailedExtension) {
-    auto held = mutex{through, "thing", lasting(1500ms)}.acquire();
+    auto held = mutex{through, "thing", with_ttl(1500ms)}.acquire();
     ASSERT_TRUE(renewed(2));
     EXPECT_TRUE(throughout(350ms, [&] { return !!held; }));
-    proxy.swallow_reply(extension(), ending::keep_open);
+    proxy.swallow_reply(extend_call(), ending::keep_open);
     // The call lasts from 350 ms to 650 ms after a renewal, and the next renewal is due at 500 ms.
     EXPECT_TRUE(thrown_by([&] { held.extend(); }));
     EXPECT_TRUE(throughout(2s, [&] { return exists() && !!held; }));
@@ -57,7 +57,7 @@ TEST_F(RenewalTiming, ContinuesAfterAFailedExtension) {
 using LocalHandOver = mutex_fixture;
 
 TEST_F(LocalHandOver, SendsNoCommandsAndRespectsDeadlines) {
-    const auto lock = lock_with(lasting(60s));
+    const auto lock = lock_with(with_ttl(60s));
     auto held = lock.acquire();
     monitor_reader monitor{server};
     EXPECT_TRUE(lock.try_acquire().empty());
@@ -73,21 +73,21 @@ TEST_F(LocalHandOver, SendsNoCommandsAndRespectsDeadlines) {
     held = lock.acquire();  // Reacquiring restarts the 100 ms window.
     const auto before = held.fence();
     static_cast<void>(monitor.take());
-    auto next = passed_on(std::move(held), lock);
+    auto next = hand_over(std::move(held), lock);
     EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_TRUE(next);
     EXPECT_GT(next.fence(), before);
     EXPECT_TRUE(next.extend());
-    EXPECT_TRUE(another()->lock.try_acquire().empty());
+    EXPECT_TRUE(new_process()->lock.try_acquire().empty());
     EXPECT_EQ(next.release(), release_result::released);
     EXPECT_FALSE(exists());
 }
 
 TEST_F(LocalHandOver, GivesALeaseThatIsRenewedAndCanBeLost) {
-    const auto lock = lock_with(lasting(1s));
+    const auto lock = lock_with(with_ttl(1s));
     auto first = lock.acquire();
     const auto first_fence = first.fence().value();
-    const auto next = passed_on(std::move(first), lock);
+    const auto next = hand_over(std::move(first), lock);
     EXPECT_EQ(next.fence(), first_fence + 1) << "the lock should have been passed on locally";
     EXPECT_TRUE(throughout(1500ms, [&] { return exists() && !!next; }));
     const loss_watch loss{next};
@@ -106,7 +106,7 @@ TEST_F(LocalHandOver, RequiresEnoughReplicaAcknowledgments) {
         guard next;
         {
             const sleeping_thread waiter{[&] { next = lock_for(one_replica).try_acquire_for(30s); }};
-            EXPECT_TRUE(waiter.sleeps());
+            EXPECT_TRUE(waiter.wait_until_blocked());
             held.release();
         }
         EXPECT_EQ(next.replicas(), 1);
@@ -129,7 +129,8 @@ TEST_F(Reconnecting, AttemptBehindAWaiterDoesNotReportAStaleError) {
 
 // Most other tests override the quorum's default timeout of 50 ms.
 TEST(QuorumTimeout, DefaultSufficesForHealthyMastersAndEndsAWaitForFrozenOnes) {
-    const std::array masters{client{fresh(0).url()}, client{fresh(1).url()}, client{fresh(2).url()}};
+    const std::array masters{client{empty_server(0).url()}, client{empty_server(1).url()},
+                             client{empty_server(2).url()}};
     const quorum_mutex lock{masters, "thing"};
     auto held = lock.try_acquire_for(generous_timeout);
     EXPECT_TRUE(held.extend());

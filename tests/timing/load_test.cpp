@@ -23,7 +23,7 @@ TEST_F(AsyncLoad, AThousandWaitsCostOneThreadAndFewCommands) {
                            EXPECT_FALSE(failure);
                            held.push_back(std::move(mine));
                        });
-    ASSERT_TRUE(asleep(count));
+    ASSERT_TRUE(wait_until_subscribed(count));
     EXPECT_TRUE(eventually(5s, [&] { return thread_count() <= before_waits + 2; })) << "I/O and callback threads";
 
     EXPECT_LE(server.foreign_connections(), 3);
@@ -58,7 +58,7 @@ TEST_F(IdleWaiters, UseAlmostNoCpu) {
     };
     const auto has_waiters = [&](std::int64_t count) {
         return eventually(generous_timeout, [&] {
-            return raw.must({"ZCARD", helper_key("semaphore:thing", "permit-queue")}).integer == count;
+            return raw.checked_command({"ZCARD", helper_key("semaphore:thing", "permit-queue")}).integer == count;
         });
     };
     const std::jthread first{wait}, second{wait};

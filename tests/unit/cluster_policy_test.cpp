@@ -20,7 +20,7 @@ protected:
     }
 
     // Returns one of the addresses to which the DNS name of a seed resolves.
-    [[nodiscard]] static discovery_source behind_name(const char* host, const char* name = "nodes") {
+    [[nodiscard]] static discovery_source resolved_seed(const char* host, const char* name = "nodes") {
         return {.name = {name, 1}, .resolved = endpoint::address{host, 1}, .is_seed = true};
     }
 
@@ -66,7 +66,7 @@ TEST_F(ClusterPolicy, FollowsARecreatedClusterOnlyIfTheOldOneStaysSilent) {
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameWhileTheOldClusterStillRuns) {
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {b, shard("ab", "12")}}), "x");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {b, shard("ab", "12")}}), "x");
 }
 
 TEST_F(ClusterPolicy, ToleratesInconsistentNodeIds) {
@@ -90,45 +90,45 @@ TEST_F(ClusterPolicy, FailoverDoesNotLeadToAnotherClusterAtAReusedSeed) {
 }
 
 TEST_F(ClusterPolicy, OneStaleDnsRecordDoesNotLeadToAnotherCluster) {
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {a}, {seed_at("c")}, {b, shard("b", "2"), 499ms}}), "b");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {a}, {seed_at("c")}, {b, shard("b", "2"), 499ms}}), "b");
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameOfWhichOneAddressHangs) {
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {seed_at("y")}, {b, shard("ab", "12")}}), "x");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {seed_at("y")}, {b, shard("ab", "12")}}), "x");
 }
 
 TEST_F(ClusterPolicy, PausedNodeBehindTheSeedNameIsNotADnsChange) {
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {behind_name("a")}, {b, shard("ab", "12")}}), "a");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("a")}, {b, shard("ab", "12")}}), "a");
 }
 
 // With host names or an address map, the addresses behind the seed name do not appear in the slot map.
 TEST_F(ClusterPolicy, RecognizesAPausedNodeThatAnnouncesAnotherAddress) {
-    const auto reused = behind_name("10.0.0.1"), paused = behind_name("10.0.0.2");
+    const auto reused = resolved_seed("10.0.0.1"), paused = resolved_seed("10.0.0.2");
     ASSERT_EQ(run({{reused, shard("ab", "12")}, {paused, shard("ab", "12")}}), "a");
     EXPECT_EQ(run({{reused, shard("xy", "89")}, {paused}, {b, shard("ab", "12")}}), "a");
 }
 
 TEST_F(ClusterPolicy, RemembersAPausedNodeAfterItsFailover) {
     for (int round = 0; round < 10; ++round)
-        EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {behind_name("a")}, {b, shard("b", "2")}}), "b");
+        EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("a")}, {b, shard("b", "2")}}), "b");
 }
 
 TEST_F(ClusterPolicy, CrashedNodeBehindTheSeedNameIsNotADnsChange) {
     constexpr auto ended = query_state::phase::ended;
     const cluster_policy::query_list queries{
-        {{.source = behind_name("x"), .progress = ended}, shard("xy", "89")},
-        {{.source = behind_name("a"), .progress = ended, .failure = error{errc::connect_failed, "refused"}}},
+        {{.source = resolved_seed("x"), .progress = ended}, shard("xy", "89")},
+        {{.source = resolved_seed("a"), .progress = ended, .failure = error{errc::connect_failed, "refused"}}},
         {{.source = b, .progress = ended}, shard("b", "2")}};
     EXPECT_EQ(policy.conclude(queries).masters().front().host, "b");
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameWhoseNewAddressesWereSilentAtFirst) {
-    ASSERT_EQ(run({{behind_name("x")}, {behind_name("y")}, {b, shard("ab", "12")}}), "a");
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {behind_name("y")}, {b, shard("ab", "12")}}), "x");
+    ASSERT_EQ(run({{resolved_seed("x")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "a");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "x");
 }
 
 TEST_F(ClusterPolicy, RemembersASeedNameThatALaterRoundDidNotResolve) {
-    const auto reused = behind_name("10.0.0.1", "first"), paused = behind_name("10.0.0.2", "second");
+    const auto reused = resolved_seed("10.0.0.1", "first"), paused = resolved_seed("10.0.0.2", "second");
     const discovery_source unresolved{.name = paused.name, .is_seed = true, .needs_resolving = true};
     ASSERT_EQ(run({{reused, shard("ab", "12")}, {paused, shard("ab", "12")}}), "a");
     ASSERT_EQ(run({{reused, shard("ab", "12")}, {unresolved}}), "a");
@@ -136,13 +136,13 @@ TEST_F(ClusterPolicy, RemembersASeedNameThatALaterRoundDidNotResolve) {
 }
 
 TEST_F(ClusterPolicy, RecognizesAPausedNodeThatAnnouncesItsSeedName) {
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {behind_name("10.0.0.2", "a")}, {b, shard("ab", "12")}}),
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("10.0.0.2", "a")}, {b, shard("ab", "12")}}),
               "a");
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameThatListedBothClustersForAWhile) {
-    ASSERT_EQ(run({{behind_name("y"), shard("xy", "89")}, {behind_name("b"), shard("ab", "12")}}), "a");
-    EXPECT_EQ(run({{behind_name("x"), shard("xy", "89")}, {behind_name("y")}, {b, shard("ab", "12")}}), "x");
+    ASSERT_EQ(run({{resolved_seed("y"), shard("xy", "89")}, {resolved_seed("b"), shard("ab", "12")}}), "a");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "x");
 }
 
 }  // namespace

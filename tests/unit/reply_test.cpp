@@ -13,7 +13,7 @@ static_assert(std::is_trivially_copyable_v<reply_view>);
 /// for all other types throw a protocol error.
 std::string text_of(const reply_view& parsed) {
     const auto what = parsed.type();
-    const bool is_text = what == kind::text || what == kind::status || what == kind::error;
+    const bool is_string = what == kind::text || what == kind::status || what == kind::error;
     const auto succeeds = [](auto&& accessor) {
         try {
             accessor();
@@ -24,7 +24,7 @@ std::string text_of(const reply_view& parsed) {
         }
     };
     EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.integer()); }), what == kind::integer);
-    EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.text()); }), is_text);
+    EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.text()); }), is_string);
     EXPECT_EQ(succeeds([&] { static_cast<void>(parsed.size()); }), what == kind::array);
     EXPECT_FALSE(succeeds([&] { static_cast<void>(parsed[what == kind::array ? parsed.size() : 0]); }))
         << "the index is out of range";

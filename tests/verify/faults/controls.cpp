@@ -11,10 +11,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A worker with its own connections. Only client 0 makes the scenario's deliberate mistake.
+// A worker with its own connections. Only client 0 has the scenario's injected bug.
 struct scripted_client {
     scripted_client(test_environment& env, std::size_t number) : settings{env.next_client_settings(number)} {
-        if (number != 0) settings.mistake = mistake::none;
+        if (number != 0) settings.bug = injected_bug::none;
     }
 
     any_guard acquire() { return acquire({.ttl = settings.ttl}); }

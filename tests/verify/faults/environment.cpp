@@ -38,9 +38,9 @@ void test_environment::start_servers() {
     std::vector<std::string> user{"--user", acl_user, "on", std::string{">"} + acl_user, "~*", "+@all"};
     user.emplace_back(settings_.has_channels ? "allchannels" : "resetchannels");
     const auto add_acl_user = [&](redis_server& target) {
-        testing::command_text command{"ACL", "SETUSER"};
+        testing::command_args command{"ACL", "SETUSER"};
         command.insert(command.end(), user.begin() + 1, user.end());
-        target.must(command);
+        target.checked_command(command);
     };
     switch (settings_.kind) {
     case deployment::separate:
@@ -88,7 +88,7 @@ void test_environment::start_shards() {
 
 test_environment::~test_environment() {
     for (auto& client : clients_)
-        client.kill_hard();
+        client.sigkill();
 }
 
 milliseconds test_environment::between(milliseconds min, milliseconds max) {
@@ -142,7 +142,7 @@ void test_environment::start_client(std::size_t number) {
 
 void test_environment::kill_client(std::size_t number) {
     log_.write({.attempt = "kill", .target = clients_[number].pid()});
-    clients_[number].kill_hard();
+    clients_[number].sigkill();
     start_client(number);
 }
 

@@ -61,9 +61,9 @@ void block_lost_callbacks(const degraded_process& process) {
         const mutex lock{
             process.load.redis(), "degraded" + std::to_string(i), {.lease = {.ttl = 300ms, .renew_every = 0ms}}};
         guards.push_back(lock.acquire());
-        callbacks.emplace_back(guards.back().lost(), [&end] { sleep_for(end.left()); });
+        callbacks.emplace_back(guards.back().lost(), [&end] { sleep_for(end.remaining()); });
     }
-    sleep_for(end.left());
+    sleep_for(end.remaining());
 }
 
 // The event handler blocks when this lock is renewed.

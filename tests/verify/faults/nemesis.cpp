@@ -29,7 +29,7 @@ void lose(test_environment& env, direction flow) {
     auto& proxy = env.proxy();
     proxy.black_hole(flow);
     sleep_for(env.between(20ms, 150ms));
-    if (env.below(2) == 0) proxy.cut();
+    if (env.below(2) == 0) proxy.reset_connections();
     proxy.pass();
 }
 
@@ -45,7 +45,7 @@ std::size_t start_of_command(const std::string& commands, std::size_t offset) {
 // would keep half of a script and run it at the second restart, leaving keys without a TTL (Valkey pull request 4342).
 void cut_power(test_environment& env, std::size_t percent_kept) {
     auto& victim = env.server();
-    victim.kill_hard();
+    victim.sigkill();
     std::filesystem::path last;
     for (const auto& entry : std::filesystem::recursive_directory_iterator{victim.directory()})
         if (entry.path().extension() == ".aof") last = std::max(last, entry.path());
@@ -59,10 +59,10 @@ void cut_power(test_environment& env, std::size_t percent_kept) {
 // Denies PUBLISH for a while. The subscriptions stay open, so locks are handed over without a notification.
 void lose_notifications(test_environment& env) {
     for (auto* const master : env.masters())
-        master->must({"ACL", "SETUSER", test_environment::acl_user, "-publish"});
+        master->checked_command({"ACL", "SETUSER", test_environment::acl_user, "-publish"});
     sleep_for(env.between(20ms, 150ms));
     for (auto* const master : env.masters())
-        master->must({"ACL", "SETUSER", test_environment::acl_user, "+publish"});
+        master->checked_command({"ACL", "SETUSER", test_environment::acl_user, "+publish"});
 }
 
 // Some notifications are delayed until the lease that they announce has expired.
@@ -79,25 +79,25 @@ void delay_notifications(test_environment& env) {
 void repeat_notifications(test_environment& env) {
     auto& master = env.server();
     auto subscriber = master.raw();
-    subscriber.must({"PSUBSCRIBE", "tranca:*"});
-    std::set<testing::command_text> copies;
+    subscriber.checked_command({"PSUBSCRIBE", "tranca:*"});
+    std::set<testing::command_args> copies;
     for (const testing::deadline end{100ms}; !end.expired(); sleep_for(1ms)) {
         for (auto message = subscriber.command({"PING"}); message[0] == "pmessage"; message = subscriber.receive()) {
             const auto [copy, is_new] = copies.insert({"PUBLISH", message[2].text, message[3].text});
-            if (is_new) master.must(*copy);
+            if (is_new) master.checked_command(*copy);
         }
     }
     sleep_for(env.between(0ms, 100ms));
     for (const auto& copy : copies)
-        master.must(copy);
+        master.checked_command(copy);
 }
 
 // Migrates a hash slot that is in use, together with its locks and queues.
 void move_slot(test_environment& env) {
     auto& owner = env.server();
-    const auto key = owner.must({"RANDOMKEY"});
+    const auto key = owner.checked_command({"RANDOMKEY"});
     if (key.is_nil()) return;
-    const auto slot = static_cast<unsigned>(owner.must({"CLUSTER", "KEYSLOT", key.text}).integer);
+    const auto slot = static_cast<unsigned>(owner.checked_command({"CLUSTER", "KEYSLOT", key.text}).integer);
     env.cluster().move_slot(slot, env.below(testing::cluster_set::masters));
 }
 
@@ -138,7 +138,7 @@ void deliver_requests_late(test_environment& env) {
             proxy->hold(named(requests));
         sleep_for(env.load().command_timeout + env.between(50ms, env.load().ttl));
         for (const auto& proxy : env.proxies())
-            proxy->let_go();
+            proxy->forward_held();
     }
     env.record_health("recovered");
 }
@@ -170,12 +170,12 @@ void make_subscriptions_half_open(test_environment& env) {
 // Reading the value takes more than a second on this link, while small replies pass at once and keep the client
 // healthy. A larger value would stall the server, which quotes it for MONITOR one character at a time.
 void read_large_value(test_environment& env) {
-    env.masters().front()->must({"HSET", large_value_key, "fence", "1", "value", std::string(100'000, 'x')});
+    env.masters().front()->checked_command({"HSET", large_value_key, "fence", "1", "value", std::string(100'000, 'x')});
     auto& link = *env.proxies().front();
     link.fragment_replies(400, 5ms);
     env.request_gray_failure("large_value");
     link.pass();
-    env.masters().front()->must({"DEL", large_value_key});
+    env.masters().front()->checked_command({"DEL", large_value_key});
 }
 
 // The outage lasts until the lock that the killed client held has expired.
@@ -197,9 +197,9 @@ void pause_migration(test_environment& env) {
     std::set<unsigned> slots;
     env.record_service("outage");
     for (const auto& key : main_keys(connection)) {
-        const auto slot = static_cast<unsigned>(source.must({"CLUSTER", "KEYSLOT", key}).integer);
+        const auto slot = static_cast<unsigned>(source.checked_command({"CLUSTER", "KEYSLOT", key}).integer);
         if (slots.insert(slot).second) cluster.begin_move(slot, source, target);
-        source.must({"MIGRATE", "127.0.0.1", std::to_string(target.port()), key, "0", "5000"});
+        source.checked_command({"MIGRATE", "127.0.0.1", std::to_string(target.port()), key, "0", "5000"});
     }
     sleep_for(env.load().failure_duration);
     for (const auto slot : slots)
@@ -252,7 +252,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     {"flush_all", [](test_environment& env) { testing::run_slowly(env.server(), {"FLUSHALL"}); }},
     {"delete_locks",
      [](test_environment& env) {
-         env.server().must({"DEL", "lock:thing"});
+         env.server().checked_command({"DEL", "lock:thing"});
      }},
     {"evict_all", [](test_environment& env) { testing::evict_keys_with_ttl(env.server()); }},
     {"cut_power", [](test_environment& env) { cut_power(env, env.below(25)); }},  // the file is mostly tickets
@@ -265,7 +265,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     {"repeat_notifications", repeat_notifications},
     {"end_subscriptions",
      [](test_environment& env) {
-         env.server().must({"CLIENT", "KILL", "TYPE", "pubsub", "USER", test_environment::acl_user});
+         env.server().checked_command({"CLIENT", "KILL", "TYPE", "pubsub", "USER", test_environment::acl_user});
      }},
     // Gray failures, which must not harm the healthy participants.
     {"slow_link", on_degraded_links<exceed_command_timeout>},
@@ -283,7 +283,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     {"paused_migration", pause_migration},
     {"restarted_masters", restart_masters_in_turn},
     // Connections.
-    {"cut_links", [](test_environment& env) { env.proxy().cut(); }},
+    {"cut_links", [](test_environment& env) { env.proxy().reset_connections(); }},
     {"delay_links",
      [](test_environment& env) {
          auto& proxy = env.proxy();
@@ -305,7 +305,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
          auto& proxy = env.proxy();
          const auto held = proxy.hold(named(requests));
          sleep_for(env.between(10ms, 500ms));
-         proxy.let_go(held);
+         proxy.forward_held(held);
      }}};
 
 }  // namespace

@@ -15,7 +15,7 @@ std::string name_of(const std::string& key) { return key.substr(key.find(':') + 
 
 // A mutex is stored as a string. Permits are stored in a sorted set, scored by expiry, that may have expired members.
 std::vector<std::string> owners_of(testing::raw_client& connection, const std::string& key) {
-    if (const auto value = connection.command({"GET", key}); value.is_text()) return {value.text};
+    if (const auto value = connection.command({"GET", key}); value.is_string()) return {value.text};
     const auto wall_time = std::chrono::system_clock::now().time_since_epoch() / 1ms;
     std::vector<std::string> owners;
     for (const auto& member : connection.command({"ZRANGEBYSCORE", key, std::to_string(wall_time), "+inf"}).items)

@@ -83,7 +83,7 @@ history run_clients(const scenario& spec, std::uint64_t seed, milliseconds time,
     // At least one fault is injected, even if the machine stalls until the time is up.
     for (bool is_first = true; is_first || !end.expired(); is_first = false) {
         const auto pause = running.between(spec.pause / 6, spec.pause);
-        std::this_thread::sleep_for(std::min<testing::steady::duration>(pause, end.left()));
+        std::this_thread::sleep_for(std::min<testing::steady::duration>(pause, end.remaining()));
         if ((is_first || !end.expired()) && !spec.faults.empty())
             running.inject(spec.faults[running.below(spec.faults.size())]);
     }

@@ -135,19 +135,19 @@ void add_controls(std::vector<scenario>& table) {
     table.push_back(make_control("naive", "abandoned", controls::abandon_lock, {"no_leaks"}));
     table.push_back(make_control("clock_semaphore", "skew", controls::acquire_with_slow_clock, {"permit_limit"}));
 
-    const auto add_mistake = [&](mistake which, const std::string& title, void (*script)(test_environment&),
-                                 names must_violate) -> scenario& {
+    const auto add_bug = [&](injected_bug which, const std::string& title, void (*script)(test_environment&),
+                             names must_violate) -> scenario& {
         auto& added = table.emplace_back(make_control("mutex", title, script, std::move(must_violate)));
-        added.environment.load.mistake = which;
+        added.environment.load.bug = which;
         return added;
     };
-    add_mistake(mistake::ignores_expiry, "ignores_expiry", controls::outlive_lease, {"mutual_exclusion"});
-    add_mistake(mistake::deletes_the_key, "deletes_the_key", controls::outlive_lease,
-                {"mutual_exclusion", "truthful_results"});
-    add_mistake(mistake::hides_the_loss, "hides_the_loss", controls::outlive_lease, {"truthful_results"});
-    add_mistake(mistake::decreases_tokens, "decreases_tokens", controls::acquire_twice, {"increasing_tokens"});
-    add_mistake(mistake::returns_late, "returns_late", controls::acquire_twice, {"bounded_waits"}).by.lateness = 1s;
-    add_mistake(mistake::removes_the_ttl, "removes_the_ttl", controls::abandon_lock, {"no_leaks"});
+    add_bug(injected_bug::ignores_expiry, "ignores_expiry", controls::outlive_lease, {"mutual_exclusion"});
+    add_bug(injected_bug::deletes_the_key, "deletes_the_key", controls::outlive_lease,
+            {"mutual_exclusion", "truthful_results"});
+    add_bug(injected_bug::hides_the_loss, "hides_the_loss", controls::outlive_lease, {"truthful_results"});
+    add_bug(injected_bug::decreases_tokens, "decreases_tokens", controls::acquire_twice, {"increasing_tokens"});
+    add_bug(injected_bug::returns_late, "returns_late", controls::acquire_twice, {"bounded_waits"}).by.lateness = 1s;
+    add_bug(injected_bug::removes_the_ttl, "removes_the_ttl", controls::abandon_lock, {"no_leaks"});
 }
 
 // Uses every primitive at once with random options, while the first client suffers one gray failure.

@@ -39,7 +39,7 @@ void worker::run() {
     }
 }
 
-bool worker::makes(mistake which) const { return settings_.mistake == which; }
+bool worker::has_bug(injected_bug which) const { return settings_.bug == which; }
 bool worker::is_steady() const { return settings_.pace == pace::steady; }
 bool worker::is_long_holder() const { return thread_ >= settings_.threads; }
 std::int64_t worker::below(std::int64_t bound) {
@@ -75,7 +75,7 @@ any_guard worker::acquire(turn next, milliseconds wait) {
     requested_ = now();
     try {
         auto held = is_async_ ? acquire_async(wait) : acquire_blocking(wait);
-        if (makes(mistake::returns_late)) sleep_for(1'500ms);
+        if (has_bug(injected_bug::returns_late)) sleep_for(1'500ms);
         if (held.empty()) write({.operation = op::acquire, .phase = phase::failed, .why = "busy"});
         else write_grant(held);
         return held;
@@ -111,7 +111,7 @@ release_result worker::release_async(guard& held) {
 
 void worker::write_grant(const any_guard& held) {
     fence_ = held.client_tier.fence(turn_->names.front()).value_or(0);
-    if (makes(mistake::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
+    if (has_bug(injected_bug::decreases_tokens)) fence_ = 1'000'000'000'000U - count_;
     permits_.assign(held.client_tier.permit_numbers().begin(), held.client_tier.permit_numbers().end());
     if (permits_.empty()) permits_.assign(static_cast<std::size_t>(turn_->permits), -1);
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
@@ -129,7 +129,7 @@ void worker::write_grant(const any_guard& held) {
 
 instant worker::end_of(const any_guard& held) const {
     const auto until = std::min(held.safe_until(), clock::now() + 1h);  // a naive lock never expires
-    return (until + (makes(mistake::ignores_expiry) ? 1h : 0h)).time_since_epoch().count();
+    return (until + (has_bug(injected_bug::ignores_expiry) ? 1h : 0h)).time_since_epoch().count();
 }
 
 // Returns how long the lease options guarantee the lock to a healthy holder.
@@ -245,7 +245,7 @@ void worker::leave(any_guard& held) {
 
 void worker::abandon(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
-    if (makes(mistake::removes_the_ttl)) load_.redis().command("PERSIST", "lock:" + turn_->names.front());
+    if (has_bug(injected_bug::removes_the_ttl)) load_.redis().command("PERSIST", "lock:" + turn_->names.front());
     held.abandon();
     write({.operation = op::release, .phase = phase::unknown, .why = "abandoned"});
 }
@@ -253,13 +253,13 @@ void worker::abandon(any_guard& held) {
 void worker::release(any_guard& held) {
     write({.operation = op::release, .phase = phase::invoked});
     auto result = release_result::released;
-    if (makes(mistake::deletes_the_key)) {
+    if (has_bug(injected_bug::deletes_the_key)) {
         held.abandon();
         load_.redis().command("DEL", "lock:" + turn_->names.front());
     } else {
         result = is_async_ ? release_async(held.client_tier) : held.release();
     }
-    const bool is_done = result == release_result::released || makes(mistake::hides_the_loss);
+    const bool is_done = result == release_result::released || has_bug(injected_bug::hides_the_loss);
     const bool is_unknown = result == release_result::unknown;
     write({.operation = op::release, .phase = is_done ? phase::ok : is_unknown ? phase::unknown : phase::failed});
 }

@@ -32,7 +32,7 @@ public:
     void abandon(any_guard& held);  // leaves the lock on the server, as a crash would
 
 private:
-    [[nodiscard]] bool makes(mistake which) const;
+    [[nodiscard]] bool has_bug(injected_bug which) const;
     [[nodiscard]] bool is_steady() const;
     [[nodiscard]] bool is_long_holder() const;
     [[nodiscard]] std::int64_t below(std::int64_t bound);

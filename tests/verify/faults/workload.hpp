@@ -46,7 +46,7 @@ namespace tranca::faults_test {
 enum class pace { dense, sparse, brief, steady };
 
 /// A deliberate client bug that the checkers must detect.
-enum class mistake {
+enum class injected_bug {
     none,
     ignores_expiry,
     deletes_the_key,  // instead of releasing it
@@ -69,7 +69,7 @@ struct workload_settings {
     milliseconds hold{4};  // upper bound
     std::int64_t limit{1};
     faults_test::pace pace{faults_test::pace::dense};
-    faults_test::mistake mistake{faults_test::mistake::none};
+    faults_test::injected_bug bug{faults_test::injected_bug::none};
     milliseconds command_timeout{300};
     milliseconds time_limit{60};  // quorum_options::time_limit
 
@@ -82,7 +82,7 @@ struct workload_settings {
 };
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(workload_settings, kind, urls, file, resource, seed, client, threads, ttl, wait,
-                                   hold, limit, pace, mistake, command_timeout, time_limit, long_holders, uses_async,
+                                   hold, limit, pace, bug, command_timeout, time_limit, long_holders, uses_async,
                                    request_file, failure_duration, crowded_lock)
 
 inline constexpr const char* large_value_key = "large_value";

@@ -15,14 +15,14 @@ using kind = reply_view::kind;
 // An accessor must succeed if and only if it matches the type of the reply.
 void check_accessors(const reply_view& view) {
     const auto what = view.type();
-    const bool is_text = what == kind::text || what == kind::status || what == kind::error;
+    const bool is_string = what == kind::text || what == kind::status || what == kind::error;
     std::size_t bytes = 0;
     require(succeeds(
                 [&] {
                     for (const char c : view.text())
                         bytes += c == '\n';
                 },
-                errc::protocol, errc::protocol) == is_text,
+                errc::protocol, errc::protocol) == is_string,
             "text");
     require(
         succeeds([&] { static_cast<void>(view.integer()); }, errc::protocol, errc::protocol) == (what == kind::integer),

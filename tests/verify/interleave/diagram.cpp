@@ -60,7 +60,7 @@ std::vector<std::string> tokens_in(std::string_view bytes) {
 
 void load_all_scripts(testing::raw_client& raw) {
     for (const auto& entry : all_scripts)
-        if (raw.must({"SCRIPT", "LOAD", std::string{entry.script.text}}).text != entry.script.sha1())
+        if (raw.checked_command({"SCRIPT", "LOAD", std::string{entry.script.text}}).text != entry.script.sha1())
             throw std::logic_error("the hash of " + std::string{entry.script.text} + " is wrong");
 }
 

@@ -53,7 +53,7 @@ void hold_when_free(worker& self, const Primitive& primitive, mode how = mode::e
 
 // Returns the members of a sorted set of holders whose leases have not expired.
 [[nodiscard]] inline std::vector<testing::redis_value> live_holders(testing::raw_client& raw, const std::string& name) {
-    return raw.must({"ZRANGEBYSCORE", name, std::to_string(server_time_ms), "+inf"}).items;
+    return raw.checked_command({"ZRANGEBYSCORE", name, std::to_string(server_time_ms), "+inf"}).items;
 }
 
 // Returns a scenario for a lock whose only key is "lock:thing".
@@ -105,7 +105,7 @@ inline void pin_to_one_core() {
     ::setenv("LD_PRELOAD", path.c_str(), 1);
     auto server = std::make_unique<testing::redis_server>();
     ::unsetenv("LD_PRELOAD");
-    if (std::stoll(server->must({"TIME"})[0].text) != server_time_ms / 1'000)
+    if (std::stoll(server->checked_command({"TIME"})[0].text) != server_time_ms / 1'000)
         throw std::runtime_error{"the server's clock is running despite LD_PRELOAD=" TRANCA_FROZEN_CLOCK};
     return server;
 }

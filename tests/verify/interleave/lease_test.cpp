@@ -57,7 +57,7 @@ TEST_F(InterleavedLease, UnconfirmedGrantIsReportedAsInDoubt) {
         try {
             if (mutex_of(self).try_acquire().empty()) throw std::logic_error{"the client found its own lock busy"};
         } catch (const error& failure) {
-            if (failure.in_doubt() || server().must({"EXISTS", "lock:thing"}) == 0) throw;
+            if (failure.in_doubt() || server().checked_command({"EXISTS", "lock:thing"}) == 0) throw;
             throw std::logic_error{"the lock is held, but the error is not in doubt"};
         }
     };
@@ -92,7 +92,7 @@ TEST_F(InterleavedFence, LosesNoUpdateIfALeaseExpires) {
                          .is_free = no_key("lock:thing"),
                          .prepare = [updates] { *updates = 0; },
                          .violation_at_end = [updates](testing::raw_client& raw) -> std::string {
-                             const auto kept = number_in(raw.must({"HGET", "ledger", "value"}).text);
+                             const auto kept = number_in(raw.checked_command({"HGET", "ledger", "value"}).text);
                              return kept == *updates ? "" : std::to_string(*updates - kept) + " updates are lost";
                          }});
 }

@@ -84,7 +84,7 @@ TEST_F(InterleavedMutex, FinishesAHandoverAcrossManyDeadTickets) {
     setup.prepare = [] {
         constexpr const char* add_tickets =
             "for i = 1, 150 do redis.call('ZADD', KEYS[1], i, i) end redis.call('PEXPIRE', KEYS[1], 10000)";
-        server().must({"EVAL", add_tickets, "1", helper_key("lock:thing", "queue")});
+        server().checked_command({"EVAL", add_tickets, "1", helper_key("lock:thing", "queue")});
     };
     expect_no_violation_in_a_sample(setup);
 }

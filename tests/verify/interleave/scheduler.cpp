@@ -88,7 +88,7 @@ outcome scheduler::run(const chooser& choose, bool draws) {
 void scheduler::begin(bool draws) {
     for (const auto& client : workers_)
         client->reset();
-    shared_.raw.must({"EVAL", delete_all_keys, "0"});
+    shared_.raw.checked_command({"EVAL", delete_all_keys, "0"});
     if (setup_.prepare) setup_.prepare();
     restart_token_sequence();
     outcome_ = {};
@@ -148,7 +148,7 @@ void scheduler::perform(const choice& next) {
     case action::expiry: return pass_time(time_until_first_expiry(), "a lease expires");
     case action::script_flush:
         if (shared_.picture) shared_.picture->add_remark("SCRIPT FLUSH");
-        shared_.raw.must({"SCRIPT", "FLUSH"});
+        shared_.raw.checked_command({"SCRIPT", "FLUSH"});
         return;
     case action::crash:  // a release skips a dead waiter, so that crash cannot explain a lost wakeup
         may_miss_notification_ |=
@@ -174,7 +174,7 @@ void scheduler::pass_time(std::optional<clock::duration> time, const std::string
     if (!time) return;
     if (shared_.picture) shared_.picture->add_remark("TIME PASSES: " + remark);
     const milliseconds rounded = std::max<std::int64_t>((*time + 490ms) / 500ms, 0) * 500ms + 20ms;
-    shared_.raw.must({"EVAL", shorten_expiries, "0", std::to_string(rounded.count()), setup_.permits});
+    shared_.raw.checked_command({"EVAL", shorten_expiries, "0", std::to_string(rounded.count()), setup_.permits});
     advance_virtual_clock(rounded);
     shared_.has_time_passed = true;
     for (const auto& client : workers_)
@@ -192,7 +192,7 @@ std::optional<clock::duration> scheduler::time_until_first_expiry() {
     std::set<std::int64_t> times_left;
     for (const auto& lock : setup_.locks)
         times_left.insert(shared_.raw.pttl(lock));
-    const auto holders = shared_.raw.must({"ZRANGE", setup_.permits, "0", "-1", "WITHSCORES"});
+    const auto holders = shared_.raw.checked_command({"ZRANGE", setup_.permits, "0", "-1", "WITHSCORES"});
     for (std::size_t index = 1; index < holders.size(); index += 2)
         times_left.insert(std::stoll(holders[index].text) - server_time_ms);
     const auto first = times_left.lower_bound(0);
@@ -242,7 +242,7 @@ void scheduler::check_final_state() {
         for (const auto& client : workers_)
             if (!setup_.is_free(shared_.raw, client->number(), false))
                 shared_.holders.report("the lock is still held after all clients have finished");
-    for (const auto& key : shared_.raw.must({"EVAL", keys_without_ttl, "0"}).items)
+    for (const auto& key : shared_.raw.checked_command({"EVAL", keys_without_ttl, "0"}).items)
         if (std::ranges::count(setup_.has_no_ttl, key.text) == 0)
             shared_.holders.report(key.text + " has no TTL, and no client is left that could delete it");
 }
