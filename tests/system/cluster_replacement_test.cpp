@@ -76,5 +76,34 @@ TEST_F(ClusterAddresses, NodeOfAnotherClusterIsNeverUsed) {
         }
 }
 
+TEST_F(ClusterAddresses, NodesAtMaxclientsAreNotAbandonedForAnotherCluster) {
+    cluster_set foreign{6s};
+    const client holder{url};
+    const auto held = mutex{holder, name, {.lease = {.ttl = 1h}}}.acquire();
+    tcp_proxy seed_node{from->tcp()};
+    const client redis{"redis-cluster://" + seed_node.where().text() + "?check_every=100ms"};
+    const mutex lock{redis, name};
+    ASSERT_TRUE(lock.try_acquire().empty());
+
+    const auto set_maxclients = [&](const std::string& limit) {
+        for (std::size_t i = 0; i < cluster_set::size; ++i)
+            set.server(i).checked_command({"CONFIG", "SET", "maxclients", limit});
+    };
+    const auto usual_limit = from->checked_command({"CONFIG", "GET", "maxclients"})[1].text;
+    set_maxclients("1");
+    const fault overload{[&] { set_maxclients(usual_limit); }};
+    seed_node.redirect(foreign.server(0).tcp());
+    seed_node.reset_connections();
+    seed_node.forget_commands();
+
+    // The lock may be reported as busy or as unavailable, but it must not be granted in any round of discovery.
+    guard second;
+    EXPECT_TRUE(eventually(60s, [&] {
+        static_cast<void>(thrown_by([&] { second = lock.try_acquire(); }));
+        return second || seed_node.commands(matching_regex("CLUSTER SLOTS")) >= 10;
+    }));
+    EXPECT_FALSE(second);
+}
+
 }  // namespace
 }  // namespace tranca::testing

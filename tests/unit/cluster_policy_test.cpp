@@ -24,6 +24,10 @@ protected:
         return {.name = {name, 1}, .resolved = endpoint::address{host, 1}, .is_seed = true};
     }
 
+    [[nodiscard]] static scripted_source<cluster_answer> failing(const discovery_source& node, errc reason) {
+        return {.source = node, .failure = error{reason, "it fails"}};
+    }
+
     // Returns the chosen master, or the error message.
     std::string run(const std::vector<scripted_source<cluster_answer>>& script) try {
         const simulated_round<cluster_answer> round{policy, script};
@@ -65,6 +69,23 @@ TEST_F(ClusterPolicy, FollowsARecreatedClusterOnlyIfTheOldOneStaysSilent) {
     EXPECT_EQ(run({{a, shard("xa", "89")}, {b}}), "x");
 }
 
+TEST_F(ClusterPolicy, FollowsARecreatedClusterAtOnceIfTheOldOneIsDown) {
+    EXPECT_EQ(run({{a, shard("xa", "89")}, failing(b, errc::connect_failed)}), "x");
+}
+
+TEST_F(ClusterPolicy, OneFailedQueryDoesNotLeadToAnotherCluster) {
+    for (const auto reason : {errc::connection_lost, errc::tls_failed, errc::authentication, errc::unavailable}) {
+        ASSERT_THAT(run({{a, shard("xa", "89")}, failing(b, reason)}), HasSubstr("another Cluster"));
+        ASSERT_EQ(run({{a, shard("xa", "89")}, {b, shard("ab", "12")}}), "a");
+    }
+}
+
+TEST_F(ClusterPolicy, OverloadNeverLeadsToAnotherCluster) {
+    for (const auto reason : {errc::max_clients, errc::busy_script, errc::loading, errc::no_resources})
+        for (int round = 0; round < 10; ++round)
+            ASSERT_THAT(run({{a, shard("xa", "89")}, failing(b, reason)}), HasSubstr("another Cluster"));
+}
+
 TEST_F(ClusterPolicy, FollowsASeedNameWhileTheOldClusterStillRuns) {
     EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {b, shard("ab", "12")}}), "x");
 }
@@ -94,7 +115,7 @@ TEST_F(ClusterPolicy, OneStaleDnsRecordDoesNotLeadToAnotherCluster) {
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameOfWhichOneAddressHangs) {
-    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {seed_at("y")}, {b, shard("ab", "12")}}), "x");
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "x");
 }
 
 TEST_F(ClusterPolicy, PausedNodeBehindTheSeedNameIsNotADnsChange) {
@@ -102,24 +123,40 @@ TEST_F(ClusterPolicy, PausedNodeBehindTheSeedNameIsNotADnsChange) {
 }
 
 // With host names or an address map, the addresses behind the seed name do not appear in the slot map.
-TEST_F(ClusterPolicy, RecognizesAPausedNodeThatAnnouncesAnotherAddress) {
+TEST_F(ClusterPolicy, PausedNodeThatAnnouncesAnotherAddressIsNotADnsChange) {
     const auto reused = resolved_seed("10.0.0.1"), paused = resolved_seed("10.0.0.2");
     ASSERT_EQ(run({{reused, shard("ab", "12")}, {paused, shard("ab", "12")}}), "a");
     EXPECT_EQ(run({{reused, shard("xy", "89")}, {paused}, {b, shard("ab", "12")}}), "a");
 }
 
-TEST_F(ClusterPolicy, RemembersAPausedNodeAfterItsFailover) {
+TEST_F(ClusterPolicy, PausedNodeIsNotADnsChangeAfterItsFailover) {
     for (int round = 0; round < 10; ++round)
         EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("a")}, {b, shard("b", "2")}}), "b");
 }
 
 TEST_F(ClusterPolicy, CrashedNodeBehindTheSeedNameIsNotADnsChange) {
-    constexpr auto ended = query_state::phase::ended;
-    const cluster_policy::query_list queries{
-        {{.source = resolved_seed("x"), .progress = ended}, shard("xy", "89")},
-        {{.source = resolved_seed("a"), .progress = ended, .failure = error{errc::connect_failed, "refused"}}},
-        {{.source = b, .progress = ended}, shard("b", "2")}};
-    EXPECT_EQ(policy.conclude(queries).masters().front().host, "b");
+    const auto crashed = failing(resolved_seed("a"), errc::connect_failed);
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, crashed, {b, shard("b", "2")}}), "b");
+}
+
+TEST_F(ClusterPolicy, SeedNameThatStopsResolvingIsNotADnsChange) {
+    const auto missing =
+        failing({.name = {"second", 1}, .is_seed = true, .needs_resolving = true}, errc::connect_failed);
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, missing, {b, shard("ab", "12")}}), "a");
+}
+
+TEST_F(ClusterPolicy, NodeRestartingAtANewAddressIsNotADnsChange) {
+    const auto starting = failing(resolved_seed("10.0.0.3"), errc::connect_failed);
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, starting, {b, shard("ab", "12")}}), "a");
+}
+
+TEST_F(ClusterPolicy, AddressListedByBothClustersIsNotADnsChange) {
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xa", "89")}, {resolved_seed("a")}, {b, shard("ab", "12")}}), "a");
+}
+
+TEST_F(ClusterPolicy, FollowsASeedNameWhoseIpv6AddressIsUnused) {
+    const auto unused = failing(resolved_seed("fd00::1"), errc::connect_failed);
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, unused, {b, shard("ab", "12")}}), "x");
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameWhoseNewAddressesWereSilentAtFirst) {
@@ -127,7 +164,7 @@ TEST_F(ClusterPolicy, FollowsASeedNameWhoseNewAddressesWereSilentAtFirst) {
     EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "x");
 }
 
-TEST_F(ClusterPolicy, RemembersASeedNameThatALaterRoundDidNotResolve) {
+TEST_F(ClusterPolicy, PausedNodeBehindASecondSeedNameIsNotADnsChange) {
     const auto reused = resolved_seed("10.0.0.1", "first"), paused = resolved_seed("10.0.0.2", "second");
     const discovery_source unresolved{.name = paused.name, .is_seed = true, .needs_resolving = true};
     ASSERT_EQ(run({{reused, shard("ab", "12")}, {paused, shard("ab", "12")}}), "a");
@@ -135,7 +172,7 @@ TEST_F(ClusterPolicy, RemembersASeedNameThatALaterRoundDidNotResolve) {
     EXPECT_EQ(run({{reused, shard("xy", "89")}, {paused}, {b, shard("ab", "12")}}), "a");
 }
 
-TEST_F(ClusterPolicy, RecognizesAPausedNodeThatAnnouncesItsSeedName) {
+TEST_F(ClusterPolicy, PausedNodeThatAnnouncesItsSeedNameIsNotADnsChange) {
     EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("10.0.0.2", "a")}, {b, shard("ab", "12")}}),
               "a");
 }

@@ -10,10 +10,11 @@ inline constexpr milliseconds simulated_timeout{500};
 template <class Answer>
 struct scripted_source {
     discovery_source source;
-    std::optional<Answer> answer{};  ///< Empty for a source that hangs until its timeout.
+    std::optional<Answer> answer{};
     milliseconds latency = 1ms;
+    std::optional<error> failure{};  ///< Without an answer or a failure, the source hangs until its timeout.
 
-    [[nodiscard]] milliseconds time_to_end() const { return answer ? latency : simulated_timeout; }
+    [[nodiscard]] milliseconds time_to_end() const { return answer || failure ? latency : simulated_timeout; }
 };
 
 template <class Answer>
@@ -50,7 +51,7 @@ private:
             if (!sent.is_sent() || now != sent.sent_at + script[i].time_to_end()) continue;
             sent.progress = query_state::phase::ended;
             sent.answer = script[i].answer;
-            if (!sent.answer) sent.failure = error{errc::timeout, "it hangs"};
+            if (!sent.answer) sent.failure = script[i].failure.value_or(error{errc::timeout, "it hangs"});
         }
     }
 };

@@ -9,7 +9,6 @@
 // No I/O. Not thread-safe.
 
 #include <map>
-#include <set>
 
 #include <tranca/detail/topology/query.hpp>
 
@@ -41,15 +40,12 @@ private:
     enum class trust { none, seed_of_other_cluster, cluster_is_down, full };
 
     [[nodiscard]] trust trust_in(const query<cluster_answer>& sent) const;
-    [[nodiscard]] bool is_known_seed(const discovery_source& seed) const;
     [[nodiscard]] const query<cluster_answer>* repointed_seed(const query_list& queries) const;
     [[nodiscard]] const query<cluster_answer>& most_trusted(const query_list& queries) const;
     [[nodiscard]] clock::time_point demoted_until(const discovery_source& node) const;
-    void remember_seeds(const query_list& queries, const query<cluster_answer>& chosen);
 
     const endpoint where_;
     slot_map map_;
-    std::map<address, std::set<address>> known_seeds_;  // For each seed name, its addresses in the known Cluster.
     unsigned doubtful_rounds_ = 0;
     std::optional<address> map_source_;
     std::map<address, clock::time_point> demoted_until_;

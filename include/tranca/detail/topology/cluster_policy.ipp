@@ -8,11 +8,28 @@ namespace tranca::inline v2::detail {
 // Longer than the default cluster-node-timeout of 15 s, so that the failover is over by then.
 constexpr std::chrono::seconds demotion_time{30};
 
-// Nodes that hang may come back, so another Cluster replaces them only after this many rounds.
+// Nodes that hang or fail a query may recover, so another Cluster replaces them only after this many rounds.
 constexpr unsigned rounds_to_give_up = 5;
 
 // Learned nodes are not asked sooner while a seed is being resolved. They would hide a change of DNS.
 constexpr milliseconds dns_grace_period{500};
+
+namespace {
+
+// Only an answer, or a failure to connect, shows that an address no longer serves the known Cluster.
+bool is_inconclusive(const query_state& sent) {
+    return !sent.has_ended() || (sent.failure && sent.failure->reason() != errc::connect_failed);
+}
+
+// An overload of the node or of this process is no sign that the node has gone, however long it lasts.
+bool reports_overload(const query_state& sent) {
+    if (!sent.failure) return false;
+    const auto reason = sent.failure->reason();
+    return reason == errc::max_clients || reason == errc::busy_script || reason == errc::loading ||
+           reason == errc::no_resources;
+}
+
+}  // namespace
 
 void cluster_policy::begin_round(const std::vector<address>& failed, clock::time_point now) {
     std::erase_if(demoted_until_, [now](const auto& entry) { return entry.second <= now; });
@@ -43,44 +60,28 @@ cluster_policy::trust cluster_policy::trust_in(const query<cluster_answer>& sent
     return is_down ? trust::cluster_is_down : trust::full;
 }
 
-// The map alone is not enough: it omits failed nodes, and may list the others by host name or by untranslated address.
-bool cluster_policy::is_known_seed(const discovery_source& seed) const {
-    if (!map_.id_of(seed.address()).empty() || !map_.id_of(seed.name).empty()) return true;
-    const auto entry = known_seeds_.find(seed.name);
-    return entry != known_seeds_.end() && entry->second.contains(seed.address());
-}
-
-// If one seed leads to the chosen Cluster, the others are assumed to do so too, because they are rarely asked.
-// A round resolves only the names that it needs, so the remaining names keep their earlier addresses.
-void cluster_policy::remember_seeds(const query_list& queries, const query<cluster_answer>& chosen) {
-    std::map<address, std::set<address>> updated;
-    for (const auto& sent : queries) {
-        if (!sent.source.is_seed || sent.source.needs_resolving) continue;
-        auto& addresses = updated[sent.source.name];
-        const bool is_member = sent.answer ? chosen.answer->map.may_be_same_cluster(sent.answer->map)
-                                           : chosen.source.is_seed || is_known_seed(sent.source);
-        if (is_member) addresses.insert(sent.source.address());
-    }
-    updated.merge(known_seeds_);
-    known_seeds_ = std::move(updated);
-}
-
 // If most seed addresses come from DNS and lead to another Cluster, and none leads to the known one, then an operator
 // has changed DNS, and new clients use that Cluster too. Returns one of those answers, or null.
 const query<cluster_answer>* cluster_policy::repointed_seed(const query_list& queries) const {
-    std::size_t seeds = 0;
-    bool has_unavailable_node = false;
-    std::vector<const query<cluster_answer>*> repointed;
+    const auto is_repointed = [this](const query<cluster_answer>& sent) {
+        return sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster;
+    };
+    const auto repointed = std::ranges::find_if(queries, is_repointed);
+    if (repointed == queries.end()) return nullptr;
+
+    // An address that gives no answer may be a known node that is restarting, so it needs the evidence of the maps.
+    const auto is_only_in_new_map = [&](const discovery_source& seed) {
+        return seed.resolved && !repointed->answer->map.id_of(*seed.resolved).empty() &&
+               map_.id_of(*seed.resolved).empty();
+    };
+    std::size_t seeds = 0, votes = 0;
     for (const auto& sent : queries) {
-        if (!sent.source.is_seed) continue;
-        ++seeds;
+        if (!counts_as_seed(sent, queries)) continue;
         if (trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
-        if (!sent.answer && is_known_seed(sent.source)) has_unavailable_node = true;
-        if (sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster) repointed.push_back(&sent);
+        ++seeds;
+        if (is_repointed(sent) || is_only_in_new_map(sent.source)) ++votes;
     }
-    // Exactly half is enough, unless a known node among the rest suggests that those addresses were merely reused.
-    if (has_unavailable_node && 2 * repointed.size() == seeds) return nullptr;
-    return !repointed.empty() && 2 * repointed.size() >= seeds ? repointed.front() : nullptr;
+    return 2 * votes > seeds ? &*repointed : nullptr;
 }
 
 const query<cluster_answer>& cluster_policy::most_trusted(const query_list& queries) const {
@@ -119,11 +120,10 @@ round_step cluster_policy::next_step(const query_list& queries, clock::time_poin
 const slot_map& cluster_policy::conclude(const query_list& queries) {
     const auto& best = most_trusted(queries);
     const bool is_doubtful = trust_in(best) == trust::seed_of_other_cluster && repointed_seed(queries) == nullptr &&
-                             std::ranges::any_of(queries, &query_state::hangs);
-    doubtful_rounds_ = is_doubtful ? doubtful_rounds_ + 1 : 0;
+                             std::ranges::any_of(queries, is_inconclusive);
+    doubtful_rounds_ = is_doubtful && std::ranges::none_of(queries, reports_overload) ? doubtful_rounds_ + 1 : 0;
     if (trust_in(best) != trust::none && (!is_doubtful || doubtful_rounds_ >= rounds_to_give_up)) {
         map_source_ = best.source.address();
-        remember_seeds(queries, best);
         return map_ = slot_map{best.answer->map};
     }
     std::vector<query_state> outcomes;
