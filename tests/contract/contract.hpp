@@ -138,7 +138,7 @@ private:
 
 // Instantiates a suite for the mutex only, or for the sample with --all-primitives. That is enough for code that treats
 // all primitives alike, such as `lockable`.
-#define INSTANTIATE_FOR_MUTEX(suite) \
+#define INSTANTIATE_MINIMAL(suite) \
     INSTANTIATE_FOR_ALL_WHERE(wants_all_primitives() ? subject.is_sample : subject.title == "mutex", suite)
 
 }  // namespace tranca::testing

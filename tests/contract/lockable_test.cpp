@@ -162,10 +162,10 @@ TEST_P(Lockable, ThrowsWithoutAServerAndStaysUsable) {
     disconnected.unlock();
 }
 
-INSTANTIATE_FOR_MUTEX(Lockable);
+INSTANTIATE_MINIMAL(Lockable);
 
 class LockableTiming : public contract {};
-INSTANTIATE_FOR_MUTEX(LockableTiming);
+INSTANTIATE_MINIMAL(LockableTiming);
 
 TEST_P(LockableTiming, RequireThrowsAfterTheLeaseExpires) {
     lockable lock{make(expiring())};

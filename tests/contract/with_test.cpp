@@ -5,7 +5,7 @@ namespace tranca::testing {
 namespace {
 
 class With : public contract {};
-INSTANTIATE_FOR_MUTEX(With);
+INSTANTIATE_MINIMAL(With);
 
 TEST_P(With, RunsTheBodyWhileHeldAndReleases) {
     bool ran = false;
@@ -88,7 +88,7 @@ TEST_P(With, NeverRunsTheBodyWithoutTheLock) {
 }
 
 class WithTtl : public contract {};
-INSTANTIATE_FOR_MUTEX(WithTtl);
+INSTANTIATE_MINIMAL(WithTtl);
 
 TEST_P(WithTtl, ThrowsIfTheLeaseExpiresDuringTheBody) {
     bool ran = false;

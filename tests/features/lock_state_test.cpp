@@ -24,14 +24,14 @@ TEST_F(LockState, ReportsHolderRemainingTimeAndWaiters) {
     auto options = with_ttl(60s);
     options.label = "billing|on|four";
     const auto held = lock_with(options).acquire();
-    const auto seen = new_process()->lock.inspect();
+    const auto seen = simulated_process()->lock.inspect();
     EXPECT_TRUE(seen.held());
     EXPECT_EQ(seen.label(), "billing|on|four");
     EXPECT_GT(seen.remaining().value_or(0ms), 40s);
     EXPECT_LE(seen.remaining().value_or(0ms), 60s);
     EXPECT_FALSE(seen.waiters);
 
-    const auto other = new_process();
+    const auto other = simulated_process();
     const waiter next{other->lock};
     ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_TRUE(lock_with().inspect().waiters);
@@ -86,7 +86,7 @@ TEST_F(LockState, LockThatExpiresDuringTheScanIsNotListed) {
 
 TEST_F(LockState, ForceReleaseWakesAWaiter) {
     auto held = lock_with(with_ttl(60s)).acquire();
-    const auto other = new_process();
+    const auto other = simulated_process();
     const waiter next{other->lock};
     ASSERT_TRUE(wait_until_subscribed(1));
     EXPECT_TRUE(lock_with().force_release());
@@ -108,7 +108,7 @@ TEST_F(LockState, ForceReleaseWakesTheLocalQueue) {
     for (const auto& release : cases) {
         const auto held = lock.acquire();
         const waiter next{lock};
-        ASSERT_TRUE(next.is_queued());
+        ASSERT_TRUE(next.wait_until_blocked());
         EXPECT_TRUE(release());
         EXPECT_TRUE(next.granted_within(5s));
         EXPECT_FALSE(held);

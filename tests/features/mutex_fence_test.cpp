@@ -26,7 +26,7 @@ TEST_F(Fence, IncreasesAfterTheServerLosesAllData) {
     const auto second = next(lock_with());
     EXPECT_GT(second, first);
     server.restart();
-    EXPECT_GT(next(new_process()->lock), second);
+    EXPECT_GT(next(simulated_process()->lock), second);
 }
 
 TEST_F(Fence, IncreasesAfterTheClockIsSetBack) {

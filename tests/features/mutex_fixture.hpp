@@ -1,7 +1,7 @@
 // The base fixture of the mutex tests provides an empty server, a client that counts events, and the mutex "thing".
 //
 //     auto held = lock_with(with_ttl(1s)).acquire();
-//     const auto other = new_process();  // Simulates another process.
+//     const auto other = simulated_process();  // Simulates another process.
 //     waiter next{other->lock};
 //     ASSERT_TRUE(wait_until_subscribed(1));  // The waiter is now queued on the server.
 //     held.release();
@@ -24,7 +24,7 @@ constexpr milliseconds wake_timeout = 1'500ms;
 }
 
 [[nodiscard]] inline command_match extend_call() { return script_call(detail::scripts::mutex_extend); }
-[[nodiscard]] inline command_match release() { return script_call(scripts::mutex_release); }
+[[nodiscard]] inline command_match release_call() { return script_call(scripts::mutex_release); }
 
 /// Runs one acquisition on its own thread. The destructor cancels it.
 class waiter {
@@ -36,7 +36,7 @@ public:
     ~waiter() { stop.request_stop(); }
 
     /// Waits until the thread blocks, which means that it has joined the queue. Returns false if it never does.
-    [[nodiscard]] bool is_queued() const { return thread_.wait_until_blocked(); }
+    [[nodiscard]] bool wait_until_blocked() const { return thread_.wait_until_blocked(); }
     [[nodiscard]] fault stalled() { return thread_.stalled(); }
     [[nodiscard]] bool is_done() const { return thread_.done(); }
     [[nodiscard]] bool done_within(milliseconds limit) const { return thread_.done_within(limit); }
@@ -67,14 +67,14 @@ protected:
         client redis;
         mutex lock;
     };
-    [[nodiscard]] std::unique_ptr<other_process> new_process(const mutex_options& options = {}) const {
+    [[nodiscard]] std::unique_ptr<other_process> simulated_process(const mutex_options& options = {}) const {
         return std::make_unique<other_process>(server.url(), options);
     }
 
     /// Releases `held` while another thread waits for `to`, and returns that thread's guard.
-    [[nodiscard]] static guard hand_over(guard held, const mutex& to) {
+    [[nodiscard]] static guard release_to_waiter(guard held, const mutex& to) {
         waiter next{to};
-        EXPECT_TRUE(next.is_queued());
+        EXPECT_TRUE(next.wait_until_blocked());
         EXPECT_EQ(held.release(), release_result::released);
         EXPECT_TRUE(next.granted_within(10s));
         return std::move(next.held);

@@ -71,7 +71,7 @@ TEST_F(LocalQueue, NextHolderGetsItsOwnOptions) {
     auto wanted = with_ttl(60s);
     wanted.label = "the second";
     const auto second = lock_with(wanted);
-    const auto next = hand_over(lock_with(plain).acquire(), second);
+    const auto next = release_to_waiter(lock_with(plain).acquire(), second);
     ASSERT_TRUE(next);
     EXPECT_TRUE(next.fence());
     EXPECT_GT(next.safe_until() - clock::now(), 20s);
@@ -117,7 +117,7 @@ TEST_P(LocalQueueTurns, AreLimitedTo64SoOtherProcessesGetTheLock) {
                 std::this_thread::sleep_for(200us);  // Simulates work.
             }
         });
-    const auto other = new_process();
+    const auto other = simulated_process();
     ASSERT_TRUE(eventually(10s, [&] { return turns > 0; }));
     for (int round = 0; round < 10; ++round) {
         std::atomic<std::uint64_t> at_grant{0};
@@ -139,7 +139,7 @@ TEST_F(LocalQueue, IsNotBlockedByALostLeaseOrItsCallback) {
         const auto lock = lock_with(is_renewed ? with_ttl(60s, 200ms) : with_ttl(1500ms, 0ms));
         const auto lost = lock.acquire();
         const waiter next{lock};
-        ASSERT_TRUE(next.is_queued());
+        ASSERT_TRUE(next.wait_until_blocked());
         std::atomic<bool> is_granted{false};
         const std::stop_callback listener{lost.lost(), [&] { is_granted = next.granted_within(10s); }};
         if (is_renewed) raw.del(lock_key);
@@ -154,7 +154,7 @@ TEST_F(LocalQueue, NextWaiterTakesOverIfTheFirstGivesUp) {
     waiter first{lock};
     ASSERT_TRUE(wait_until_subscribed(1));
     const waiter second{lock};
-    ASSERT_TRUE(second.is_queued());
+    ASSERT_TRUE(second.wait_until_blocked());
     first.stop.request_stop();
     EXPECT_TRUE(first.done_within(10s));
     ASSERT_TRUE(wait_until_subscribed(1));
@@ -166,7 +166,7 @@ TEST_F(LocalQueue, IsEmptyInAForkedChild) {
     const auto lock = lock_with(with_ttl(60s));
     auto held = lock.acquire();
     waiter next{lock};
-    ASSERT_TRUE(next.is_queued());
+    ASSERT_TRUE(next.wait_until_blocked());
     child_process child{[&] {
         EXPECT_TRUE(lock.try_acquire().empty());
         EXPECT_TRUE((mutex{redis, "of the child"}.try_acquire()));
@@ -220,10 +220,10 @@ TEST_F(LocalQueue, SkipsAStalledThread) {
     const auto lock = lock_with(with_ttl(1s));
     occupy();
     waiter first{lock};
-    ASSERT_TRUE(wait_until_subscribed(1) && first.is_queued());
+    ASSERT_TRUE(wait_until_subscribed(1) && first.wait_until_blocked());
     const auto stall = first.stalled();
     const waiter second{lock};
-    ASSERT_TRUE(second.is_queued());
+    ASSERT_TRUE(second.wait_until_blocked());
     vacate();
     EXPECT_TRUE(second.granted_within(generous_timeout));
 }
@@ -236,12 +236,12 @@ TEST_F(LocalQueue, ReclaimsALeasePassedToAStalledThread) {
     waiter first{lock};
     ASSERT_TRUE(wait_until_subscribed(1));
     waiter second{lock};
-    ASSERT_TRUE(second.is_queued());
+    ASSERT_TRUE(second.wait_until_blocked());
     const auto stall = second.stalled();
     vacate();
     ASSERT_TRUE(first.granted_within(generous_timeout));
     first.held.release();
-    EXPECT_TRUE(new_process()->lock.try_acquire_for(generous_timeout));
+    EXPECT_TRUE(simulated_process()->lock.try_acquire_for(generous_timeout));
 }
 
 TEST_F(LocalQueue, ExtensionDoesNotProlongTheLocalHandOverWindow) {

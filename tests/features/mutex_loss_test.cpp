@@ -85,7 +85,7 @@ TEST_F(Holder, ReleaseAfterKeepsTheLockForThatTime) {
     held.release_after(2500ms);
     EXPECT_TRUE(held.is_released());
     EXPECT_TRUE(throughout(1500ms, [&] { return exists() && lock.try_acquire().empty(); })) << "must outlast the TTL";
-    EXPECT_TRUE(new_process()->lock.try_acquire_for(5s));
+    EXPECT_TRUE(simulated_process()->lock.try_acquire_for(5s));
     EXPECT_EQ(loss.calls, 0);
 
     auto late = lock.acquire();

@@ -38,13 +38,13 @@ TEST_F(LostReply, ReleaseIsRetried) {
     const mutex mine{patient, "thing", with_ttl(60s)};
     for (const auto how : {ending::reset, ending::close}) {
         auto held = mine.acquire();
-        proxy.swallow_reply(release(), how);
+        proxy.swallow_reply(release_call(), how);
         EXPECT_EQ(held.release(), release_result::released);
         EXPECT_FALSE(exists());
     }
     auto held = mine.acquire();
     for (int cut = 0; cut < 3; ++cut)
-        proxy.hold(release());
+        proxy.hold(release_call());
     const std::jthread cutter{[&] {
         for (int cut = 0; cut < 3; ++cut) {
             ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
@@ -59,7 +59,7 @@ TEST_F(LostReply, ReleaseIsRetried) {
 // The retry cannot tell whether the first release freed the lock or the lease had already expired.
 TEST_F(LostReply, ReleaseIsUnknownIfAnotherOwnerHasTheLock) {
     auto held = lock.acquire();
-    proxy.hold_reply(release());
+    proxy.hold_reply(release_call());
     const std::jthread other{[&] {
         ASSERT_TRUE(proxy.wait_until_held(5s));
         raw.set(lock_key, "foreign", 60s);

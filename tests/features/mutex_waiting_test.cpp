@@ -7,7 +7,7 @@ namespace {
 using MutexWaiting = mutex_fixture;
 
 TEST_F(MutexWaiting, DoesNotPollAndLeavesOnlyTheFencingTokenKey) {
-    const auto other = new_process();
+    const auto other = simulated_process();
     other->lock.acquire().release();  // Completes the one-time permission check.
     for (const bool never_expires : {false, true}) {
         occupy(60s);
@@ -29,7 +29,7 @@ TEST_F(MutexWaiting, ManyWaitersSurviveLostConnectionsAndARestart) {
     std::vector<std::unique_ptr<other_process>> others;
     std::vector<std::unique_ptr<waiter>> waiters;
     for (int i = 0; i < 8; ++i) {
-        others.push_back(new_process());
+        others.push_back(simulated_process());
         waiters.push_back(std::make_unique<waiter>(others.back()->lock));
     }
     ASSERT_TRUE(wait_until_subscribed(8));

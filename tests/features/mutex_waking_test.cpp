@@ -9,7 +9,7 @@ protected:
     [[nodiscard]] std::vector<std::unique_ptr<other_process>> make_processes(std::size_t count) {
         std::vector<std::unique_ptr<other_process>> all;
         while (all.size() < count)
-            all.push_back(new_process());
+            all.push_back(simulated_process());
         return all;
     }
 };
@@ -35,13 +35,13 @@ TEST_F(Waking, ReleaseWakesExactlyOneWaiter) {
 TEST_F(Waking, ClientsThatAcquireInALoopDoNotStarveAWaiter) {
     std::vector<std::jthread> greedy;
     for (int i = 0; i < 3; ++i)
-        greedy.emplace_back([own = new_process()](const std::stop_token& stop) {
+        greedy.emplace_back([own = simulated_process()](const std::stop_token& stop) {
             while (!stop.stop_requested()) {
                 const auto held = own->lock.acquire();
                 std::this_thread::sleep_for(2ms);  // Simulates work.
             }
         });
-    const auto polite = new_process();
+    const auto polite = simulated_process();
     for (int i = 0; i < 20; ++i)
         EXPECT_TRUE(polite->lock.try_acquire_for(10s)) << i;
 }

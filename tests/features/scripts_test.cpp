@@ -25,7 +25,7 @@ protected:
     }
 
     [[nodiscard]] static bool is_busy(const redis_value& value) { return value.kind == redis_value::type::array; }
-    [[nodiscard]] static auto shortly_before(std::int64_t time) {
+    [[nodiscard]] static auto slightly_below(std::int64_t time) {
         return AllOf(::testing::Gt(time - 900), ::testing::Le(time));
     }
 
@@ -43,7 +43,7 @@ TEST_F(MutexScripts, GrantQueueAndHandOverInOrder) {
         EXPECT_EQ(eval(scripts::mutex_acquire, {owner + "-x", ttl, "0", stamp, no_channel})[2], position);
     EXPECT_EQ(eval(scripts::mutex_release, {a + "-x"}), 1);
     EXPECT_EQ(raw.get("lock"), c + "-x");
-    EXPECT_THAT(raw.pttl("lock"), shortly_before(1'000)) << "the ticket keeps its expiry";
+    EXPECT_THAT(raw.pttl("lock"), slightly_below(1'000)) << "the ticket keeps its expiry";
     EXPECT_EQ(eval(scripts::mutex_release, {b + "-x"}), -1);
     EXPECT_EQ(eval(scripts::mutex_release, {c + "-x"}), 1);
     EXPECT_EQ(eval(scripts::mutex_release, {c + "-x"}), 0);
@@ -79,7 +79,7 @@ TEST_F(MutexScripts, ExtendOnlyForTheOwnerAndNeverShorten) {
     EXPECT_EQ(eval(scripts::mutex_confirm, {"other", "fences"}, {a, ttl, grace}), 0);
     EXPECT_TRUE(eval(scripts::mutex_confirm, {"long", "fences"}, {a, ttl, grace}).is_string());
     EXPECT_THAT((std::array{raw.pttl("short"), raw.pttl("other"), raw.pttl("long")}),
-                ElementsAre(shortly_before(20'000), shortly_before(5'000), shortly_before(60'000)));
+                ElementsAre(slightly_below(20'000), slightly_below(5'000), slightly_below(60'000)));
 }
 
 TEST_F(MutexScripts, TransferAndAdoptIdempotentlyDuringOom) {
@@ -89,11 +89,11 @@ TEST_F(MutexScripts, TransferAndAdoptIdempotentlyDuringOom) {
     for (const std::string time : {"60000", "1"})
         EXPECT_EQ(eval(scripts::mutex_transfer, {"lock"}, {a, b, time}), 1);
     EXPECT_TRUE(eval(scripts::mutex_adopt, {"lock", "broken"}, {b, a, ttl, grace}).is_error());
-    EXPECT_THAT(raw.pttl("lock"), shortly_before(60'000));
+    EXPECT_THAT(raw.pttl("lock"), slightly_below(60'000));
     for (const std::string time : {"20000", "1"})
         EXPECT_TRUE(eval(scripts::mutex_adopt, {"lock", "fences"}, {b, c, time, grace}).is_string());
     EXPECT_EQ(eval(scripts::mutex_adopt, {"lock", "fences"}, {b, a, ttl, grace}), 0);
-    EXPECT_THAT(raw.pttl("lock"), shortly_before(20'000));
+    EXPECT_THAT(raw.pttl("lock"), slightly_below(20'000));
 }
 
 class SemaphoreScripts : public script_fixture {
@@ -125,13 +125,13 @@ TEST_F(SemaphoreScripts, CountWeightsAndServeWaitersInOrder) {
 
 TEST_F(SemaphoreScripts, KeepTheStateForAGracePeriodAfterTheLastHolder) {
     eval(scripts::semaphore_acquire, {a + "|1|x", grace, "3", ttl});
-    EXPECT_THAT(raw.pttl("state"), shortly_before(50'000));
+    EXPECT_THAT(raw.pttl("state"), slightly_below(50'000));
     EXPECT_EQ(eval(scripts::permits_extend, {"lock"}, {"90000", a + "|1|x"}), 1);
     raw.del("state");
     eval(scripts::permits_renew_state, {"lock", "state"}, {grace, "3"});
-    EXPECT_THAT(raw.pttl("state"), shortly_before(120'000));
+    EXPECT_THAT(raw.pttl("state"), slightly_below(120'000));
     eval(scripts::semaphore_release, {a + "|1|x", grace, "3"});
-    EXPECT_THAT(raw.pttl("state"), shortly_before(30'000));
+    EXPECT_THAT(raw.pttl("state"), slightly_below(30'000));
 }
 
 TEST_F(SemaphoreScripts, DoNotRenewAHolderThatLacksAPermit) {
@@ -201,7 +201,7 @@ TEST_F(SemaphoreScripts, KeepAnAdmittedWaiterIfTheyFailAfterward) {
         return limited.run(scripts::semaphore_acquire.call({"lock", "queue", "tickets", "state"}, c + "|1|x", grace, 2,
                                                            ttl, stamp, no_channel));
     }));
-    EXPECT_THAT(raw.pttl("lock"), shortly_before(9'001));
+    EXPECT_THAT(raw.pttl("lock"), slightly_below(9'001));
 }
 
 using SharedScripts = script_fixture;

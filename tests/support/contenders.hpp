@@ -50,7 +50,7 @@ public:
 
     /// While this is on, holders keep the lock for as long as their guards are valid.
     void keep_holding(bool on) { keep_holding_ = on; }
-    [[nodiscard]] std::size_t holder_count() const { return inside_; }
+    [[nodiscard]] std::size_t holder_count() const { return holder_count_; }
 
     /// Stops the threads, and checks that no acquire failed and that the fencing tokens increased.
     void finish() {
@@ -104,13 +104,13 @@ private:
             }
             current.fence = held.fence().value_or(0);
             current.first = clock::now();
-            ++inside_;
+            ++holder_count_;
             for (auto now = current.first; held && (keep_holding_ || now < current.first + milliseconds{3});
                  now = clock::now()) {
                 current.last = now;
                 std::this_thread::sleep_for(milliseconds{1});
             }
-            --inside_;
+            --holder_count_;
             held.release();
             ++done_[worker];
             if (current.last < current.first) continue;  // The guard was never seen to be valid.
@@ -123,7 +123,7 @@ private:
     const std::vector<std::string> urls_;
     const std::optional<errc> may_fail_;
     std::array<std::atomic<std::uint64_t>, size> done_{};
-    std::atomic<std::size_t> inside_{0};
+    std::atomic<std::size_t> holder_count_{0};
     std::atomic<bool> stop_{false};
     std::atomic<bool> keep_holding_{false};
     std::mutex mutex_;

@@ -24,7 +24,7 @@ TEST_F(RenewalTiming, StopsAtMaxHold) {
     proxy.reset_held();
     ASSERT_TRUE(loss.reported_within(10s));
     EXPECT_LT(loss.at, end);
-    EXPECT_TRUE(new_process()->lock.try_acquire_for(5s));
+    EXPECT_TRUE(simulated_process()->lock.try_acquire_for(5s));
 }
 
 TEST_F(RenewalTiming, SurvivesABriefNetworkOutage) {
@@ -65,7 +65,7 @@ TEST_F(LocalHandOver, SendsNoCommandsAndRespectsDeadlines) {
     EXPECT_TRUE(lock.try_acquire_for(150ms).empty());
     EXPECT_GE(since_start.elapsed(), 150ms);
     waiter stopped{lock};
-    EXPECT_TRUE(stopped.is_queued());
+    EXPECT_TRUE(stopped.wait_until_blocked());
     stopped.stop.request_stop();
     EXPECT_TRUE(stopped.done_within(10s));
     EXPECT_THAT(monitor.take_names(), IsEmpty());
@@ -73,12 +73,12 @@ TEST_F(LocalHandOver, SendsNoCommandsAndRespectsDeadlines) {
     held = lock.acquire();  // Reacquiring restarts the 100 ms window.
     const auto before = held.fence();
     static_cast<void>(monitor.take());
-    auto next = hand_over(std::move(held), lock);
+    auto next = release_to_waiter(std::move(held), lock);
     EXPECT_THAT(monitor.take_names(), IsEmpty());
     EXPECT_TRUE(next);
     EXPECT_GT(next.fence(), before);
     EXPECT_TRUE(next.extend());
-    EXPECT_TRUE(new_process()->lock.try_acquire().empty());
+    EXPECT_TRUE(simulated_process()->lock.try_acquire().empty());
     EXPECT_EQ(next.release(), release_result::released);
     EXPECT_FALSE(exists());
 }
@@ -87,7 +87,7 @@ TEST_F(LocalHandOver, GivesALeaseThatIsRenewedAndCanBeLost) {
     const auto lock = lock_with(with_ttl(1s));
     auto first = lock.acquire();
     const auto first_fence = first.fence().value();
-    const auto next = hand_over(std::move(first), lock);
+    const auto next = release_to_waiter(std::move(first), lock);
     EXPECT_EQ(next.fence(), first_fence + 1) << "the lock should have been passed on locally";
     EXPECT_TRUE(throughout(1500ms, [&] { return exists() && !!next; }));
     const loss_watch loss{next};
