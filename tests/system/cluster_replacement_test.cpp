@@ -103,6 +103,7 @@ TEST_F(ClusterAddresses, NodesAtMaxclientsAreNotAbandonedForAnotherCluster) {
         return second || seed_node.commands(matching_regex("CLUSTER SLOTS")) >= 10;
     }));
     EXPECT_FALSE(second);
+    EXPECT_NE(from->checked_command({"INFO", "STATS"}).field("rejected_connections"), "0");
 }
 
 }  // namespace

@@ -38,6 +38,12 @@ protected:
         return failure.what();
     }
 
+    // Runs a round at the given time, in which the seed leads to another Cluster and the other known node fails.
+    std::string run_with_reused_seed(milliseconds time, errc reason) {
+        policy.begin_round({}, clock::time_point{time});
+        return run({{a, shard("xa", "89")}, failing(b, reason)});
+    }
+
     const discovery_source a = seed_at("a"), b = learned_at("b");
     cluster_policy policy{endpoint::parse("redis-cluster://a:1")};
     milliseconds duration{};
@@ -63,27 +69,33 @@ TEST_F(ClusterPolicy, PrefersKnownNodesToAReusedSeedAddress) {
     EXPECT_EQ(run({{a, shard("xa", "89")}, {b, shard("b", "2"), 400ms}}), "b");
 }
 
-TEST_F(ClusterPolicy, FollowsARecreatedClusterOnlyIfTheOldOneStaysSilent) {
-    for (int round = 0; round < 4; ++round)
-        EXPECT_THAT(run({{a, shard("xa", "89")}, {b}}), HasSubstr("another Cluster"));
-    EXPECT_EQ(run({{a, shard("xa", "89")}, {b}}), "x");
+TEST_F(ClusterPolicy, FollowsARecreatedClusterOnlyAfterALongOutage) {
+    for (const auto reason : {errc::connect_failed, errc::timeout, errc::connection_lost, errc::tls_failed,
+                              errc::authentication, errc::no_permission})
+        ASSERT_THAT(run_with_reused_seed(0s, reason), HasSubstr("another Cluster"))
+            << make_error_code(reason).message();
+    EXPECT_THAT(run_with_reused_seed(14'999ms, errc::timeout), HasSubstr("another Cluster"));
+    EXPECT_EQ(run_with_reused_seed(15s, errc::connect_failed), "x");
 }
 
-TEST_F(ClusterPolicy, FollowsARecreatedClusterAtOnceIfTheOldOneIsDown) {
-    EXPECT_EQ(run({{a, shard("xa", "89")}, failing(b, errc::connect_failed)}), "x");
+TEST_F(ClusterPolicy, FollowsARecreatedClusterAtOnceIfItHasEveryOldAddress) {
+    EXPECT_EQ(run({{a, shard("xab", "789")}, {b, shard("xab", "789")}}), "x");
 }
 
-TEST_F(ClusterPolicy, OneFailedQueryDoesNotLeadToAnotherCluster) {
-    for (const auto reason : {errc::connection_lost, errc::tls_failed, errc::authentication, errc::unavailable}) {
-        ASSERT_THAT(run({{a, shard("xa", "89")}, failing(b, reason)}), HasSubstr("another Cluster"));
-        ASSERT_EQ(run({{a, shard("xa", "89")}, {b, shard("ab", "12")}}), "a");
+TEST_F(ClusterPolicy, OutageOfThePreviousClusterDoesNotCountAgainstTheNewOne) {
+    for (const auto time : {0s, 1s, 2s, 3s})
+        run_with_reused_seed(time, errc::timeout);
+    ASSERT_EQ(run_with_reused_seed(15s, errc::timeout), "x");
+    EXPECT_THAT(run({{a, shard("za", "56")}, {learned_at("x")}}), HasSubstr("another Cluster"));
+}
+
+TEST_F(ClusterPolicy, OverloadedNodeRestartsTheWaitBeforeAMove) {
+    auto time = 0s;
+    for (const auto overload : {errc::max_clients, errc::busy_script, errc::loading, errc::no_resources}) {
+        SCOPED_TRACE(make_error_code(overload).message());
+        ASSERT_THAT(run_with_reused_seed(time += 1min, errc::timeout), HasSubstr("another Cluster"));
+        ASSERT_THAT(run_with_reused_seed(time += 1min, overload), HasSubstr("another Cluster"));
     }
-}
-
-TEST_F(ClusterPolicy, OverloadNeverLeadsToAnotherCluster) {
-    for (const auto reason : {errc::max_clients, errc::busy_script, errc::loading, errc::no_resources})
-        for (int round = 0; round < 10; ++round)
-            ASSERT_THAT(run({{a, shard("xa", "89")}, failing(b, reason)}), HasSubstr("another Cluster"));
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameWhileTheOldClusterStillRuns) {
@@ -154,32 +166,27 @@ TEST_F(ClusterPolicy, AddressListedByBothClustersIsNotADnsChange) {
     EXPECT_EQ(run({{resolved_seed("x"), shard("xa", "89")}, {resolved_seed("a")}, {b, shard("ab", "12")}}), "a");
 }
 
-TEST_F(ClusterPolicy, FollowsASeedNameWhoseIpv6AddressIsUnused) {
-    const auto unused = failing(resolved_seed("fd00::1"), errc::connect_failed);
-    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, unused, {b, shard("ab", "12")}}), "x");
+TEST_F(ClusterPolicy, CrashedNodeWithAnIpv6AddressIsNotADnsChange) {
+    const auto crashed = failing(resolved_seed("fd00::1"), errc::connect_failed);
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, crashed, {b, shard("ab", "12")}}), "a");
 }
 
-TEST_F(ClusterPolicy, FollowsASeedNameWhoseNewAddressesWereSilentAtFirst) {
-    ASSERT_EQ(run({{resolved_seed("x")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "a");
-    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "x");
+TEST_F(ClusterPolicy, LiteralSeedAddressDoesNotCountTowardADnsChange) {
+    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {seed_at("y")}, {b, shard("ab", "12")}}), "a");
 }
 
-TEST_F(ClusterPolicy, PausedNodeBehindASecondSeedNameIsNotADnsChange) {
-    const auto reused = resolved_seed("10.0.0.1", "first"), paused = resolved_seed("10.0.0.2", "second");
-    const discovery_source unresolved{.name = paused.name, .is_seed = true, .needs_resolving = true};
-    ASSERT_EQ(run({{reused, shard("ab", "12")}, {paused, shard("ab", "12")}}), "a");
-    ASSERT_EQ(run({{reused, shard("ab", "12")}, {unresolved}}), "a");
-    EXPECT_EQ(run({{reused, shard("xy", "89")}, {paused}, {b, shard("ab", "12")}}), "a");
+TEST_F(ClusterPolicy, AddressesReusedByDifferentClustersAreNotADnsChange) {
+    EXPECT_EQ(
+        run({{resolved_seed("x"), shard("x", "8")}, {resolved_seed("y"), shard("y", "9")}, {b, shard("ab", "12")}}),
+        "a");
 }
 
-TEST_F(ClusterPolicy, PausedNodeThatAnnouncesItsSeedNameIsNotADnsChange) {
-    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("10.0.0.2", "a")}, {b, shard("ab", "12")}}),
-              "a");
-}
-
-TEST_F(ClusterPolicy, FollowsASeedNameThatListedBothClustersForAWhile) {
-    ASSERT_EQ(run({{resolved_seed("y"), shard("xy", "89")}, {resolved_seed("b"), shard("ab", "12")}}), "a");
-    EXPECT_EQ(run({{resolved_seed("x"), shard("xy", "89")}, {resolved_seed("y")}, {b, shard("ab", "12")}}), "x");
+TEST_F(ClusterPolicy, FollowsTheClusterWithMostOfTheSeedAddresses) {
+    EXPECT_EQ(run({{resolved_seed("z"), shard("z", "7")},
+                   {resolved_seed("x"), shard("xy", "89")},
+                   {resolved_seed("y"), shard("xy", "89")},
+                   {b, shard("ab", "12")}}),
+              "x");
 }
 
 }  // namespace

@@ -40,13 +40,15 @@ private:
     enum class trust { none, seed_of_other_cluster, cluster_is_down, full };
 
     [[nodiscard]] trust trust_in(const query<cluster_answer>& sent) const;
+    [[nodiscard]] bool resolves_into(const query<cluster_answer>& seed, const slot_map& other) const;
     [[nodiscard]] const query<cluster_answer>* repointed_seed(const query_list& queries) const;
     [[nodiscard]] const query<cluster_answer>& most_trusted(const query_list& queries) const;
     [[nodiscard]] clock::time_point demoted_until(const discovery_source& node) const;
 
     const endpoint where_;
     slot_map map_;
-    unsigned doubtful_rounds_ = 0;
+    clock::time_point round_started_at_{};
+    std::optional<clock::time_point> unreachable_since_;  // Set while only another Cluster answers.
     std::optional<address> map_source_;
     std::map<address, clock::time_point> demoted_until_;
 };

@@ -8,18 +8,13 @@ namespace tranca::inline v2::detail {
 // Longer than the default cluster-node-timeout of 15 s, so that the failover is over by then.
 constexpr std::chrono::seconds demotion_time{30};
 
-// Nodes that hang or fail a query may recover, so another Cluster replaces them only after this many rounds.
-constexpr unsigned rounds_to_give_up = 5;
+// Nodes that do not answer may recover, so another Cluster replaces them only after the default cluster-node-timeout.
+constexpr std::chrono::seconds outage_before_move{15};
 
 // Learned nodes are not asked sooner while a seed is being resolved. They would hide a change of DNS.
 constexpr milliseconds dns_grace_period{500};
 
 namespace {
-
-// Only an answer, or a failure to connect, shows that an address no longer serves the known Cluster.
-bool is_inconclusive(const query_state& sent) {
-    return !sent.has_ended() || (sent.failure && sent.failure->reason() != errc::connect_failed);
-}
 
 // An overload of the node or of this process is no sign that the node has gone, however long it lasts.
 bool reports_overload(const query_state& sent) {
@@ -32,6 +27,7 @@ bool reports_overload(const query_state& sent) {
 }  // namespace
 
 void cluster_policy::begin_round(const std::vector<address>& failed, clock::time_point now) {
+    round_started_at_ = now;
     std::erase_if(demoted_until_, [now](const auto& entry) { return entry.second <= now; });
     if (!failed.empty() && map_source_) demoted_until_[*map_source_] = now + demotion_time;
     for (const auto& master : failed)
@@ -60,28 +56,30 @@ cluster_policy::trust cluster_policy::trust_in(const query<cluster_answer>& sent
     return is_down ? trust::cluster_is_down : trust::full;
 }
 
+// Returns whether a seed address comes from DNS and belongs to the Cluster with the map `other`. An address that gives
+// no answer may be a known node that is restarting, so it counts only if the maps say so.
+bool cluster_policy::resolves_into(const query<cluster_answer>& seed, const slot_map& other) const {
+    const auto& resolved = seed.source.resolved;
+    if (!resolved) return false;
+    if (seed.answer) return other.may_be_same_cluster(seed.answer->map);
+    return !other.id_of(*resolved).empty() && map_.id_of(*resolved).empty();
+}
+
 // If most seed addresses come from DNS and lead to another Cluster, and none leads to the known one, then an operator
 // has changed DNS, and new clients use that Cluster too. Returns one of those answers, or null.
 const query<cluster_answer>* cluster_policy::repointed_seed(const query_list& queries) const {
-    const auto is_repointed = [this](const query<cluster_answer>& sent) {
-        return sent.source.resolved && trust_in(sent) == trust::seed_of_other_cluster;
-    };
-    const auto repointed = std::ranges::find_if(queries, is_repointed);
-    if (repointed == queries.end()) return nullptr;
-
-    // An address that gives no answer may be a known node that is restarting, so it needs the evidence of the maps.
-    const auto is_only_in_new_map = [&](const discovery_source& seed) {
-        return seed.resolved && !repointed->answer->map.id_of(*seed.resolved).empty() &&
-               map_.id_of(*seed.resolved).empty();
-    };
-    std::size_t seeds = 0, votes = 0;
+    std::ptrdiff_t seeds = 0;
     for (const auto& sent : queries) {
-        if (!counts_as_seed(sent, queries)) continue;
+        if (!sent.source.is_seed) continue;
         if (trust_in(sent) > trust::seed_of_other_cluster) return nullptr;
         ++seeds;
-        if (is_repointed(sent) || is_only_in_new_map(sent.source)) ++votes;
     }
-    return 2 * votes > seeds ? &*repointed : nullptr;
+    for (const auto& candidate : queries) {
+        if (trust_in(candidate) != trust::seed_of_other_cluster) continue;
+        const auto is_vote = [&](const auto& sent) { return resolves_into(sent, candidate.answer->map); };
+        if (2 * std::ranges::count_if(queries, is_vote) > seeds) return &candidate;
+    }
+    return nullptr;
 }
 
 const query<cluster_answer>& cluster_policy::most_trusted(const query_list& queries) const {
@@ -120,9 +118,13 @@ round_step cluster_policy::next_step(const query_list& queries, clock::time_poin
 const slot_map& cluster_policy::conclude(const query_list& queries) {
     const auto& best = most_trusted(queries);
     const bool is_doubtful = trust_in(best) == trust::seed_of_other_cluster && repointed_seed(queries) == nullptr &&
-                             std::ranges::any_of(queries, is_inconclusive);
-    doubtful_rounds_ = is_doubtful && std::ranges::none_of(queries, reports_overload) ? doubtful_rounds_ + 1 : 0;
-    if (trust_in(best) != trust::none && (!is_doubtful || doubtful_rounds_ >= rounds_to_give_up)) {
+                             std::ranges::any_of(queries, [](const auto& sent) { return !sent.answer; });
+    if (!is_doubtful || std::ranges::any_of(queries, reports_overload)) unreachable_since_.reset();
+    else if (!unreachable_since_) unreachable_since_ = round_started_at_;
+    const bool is_long_outage = unreachable_since_ && round_started_at_ - *unreachable_since_ >= outage_before_move;
+
+    if (trust_in(best) != trust::none && (!is_doubtful || is_long_outage)) {
+        unreachable_since_.reset();
         map_source_ = best.source.address();
         return map_ = slot_map{best.answer->map};
     }

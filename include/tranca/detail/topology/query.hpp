@@ -70,18 +70,6 @@ template <class Answer>
     return end;
 }
 
-/// Returns whether a source counts toward a majority of the seeds. A name may have IPv4 and IPv6 addresses for servers
-/// that listen on only one kind, and the other kind is not counted.
-template <class Answer>
-[[nodiscard]] bool counts_as_seed(const query<Answer>& sent, const std::vector<query<Answer>>& queries) {
-    const auto has_answer_over = [&](bool ipv6) {
-        return std::ranges::any_of(queries, [&](const query<Answer>& other) {
-            return other.answer && other.source.name == sent.source.name && other.source.is_ipv6() == ipv6;
-        });
-    };
-    return sent.source.is_seed && (has_answer_over(sent.source.is_ipv6()) || !has_answer_over(!sent.source.is_ipv6()));
-}
-
 /// Returns the error for a failed round, which lists each address and why it gave no usable answer.
 [[nodiscard]] error discovery_error(const endpoint& where, const std::vector<query_state>& queries);
 

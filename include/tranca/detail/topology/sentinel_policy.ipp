@@ -29,6 +29,16 @@ bool may_share_group(const sentinel_answer& first, const sentinel_answer& second
     return first.master == second.master || knows_any(first, second.peers) || knows_any(second, first.peers);
 }
 
+// A name may have IPv4 and IPv6 addresses for sentinels that listen on only one kind. The other kind is not counted.
+bool counts_as_seed(const sentinel_query& sent, const sentinel_policy::query_list& queries) {
+    const auto has_answer_over = [&](bool ipv6) {
+        return std::ranges::any_of(queries, [&](const sentinel_query& other) {
+            return other.answer && other.source.name == sent.source.name && other.source.is_ipv6() == ipv6;
+        });
+    };
+    return sent.source.is_seed && (has_answer_over(sent.source.is_ipv6()) || !has_answer_over(!sent.source.is_ipv6()));
+}
+
 }  // namespace
 
 // Returns whether a sentinel may belong to the group that was used last, so that their epochs can be compared.
