@@ -6,6 +6,9 @@
 namespace tranca::testing {
 namespace {
 
+// One acquire can span both an outage and the recovery from it, each of which has its own timeout.
+constexpr auto acquire_timeout = 3min;
+
 class SentinelPartition : public ::testing::Test {
 protected:
     SentinelPartition() {
@@ -42,7 +45,7 @@ TEST_F(SentinelPartition, IsolatedMasterPreservesMutualExclusion) {
     options.lease.ttl = 6s;
     options.replicas = {.count = 1, .within = 200ms};
     contenders all{[&](const client& own) {
-                       return mutex{own, "thing", options}.try_acquire_for(60s);
+                       return mutex{own, "thing", options}.try_acquire_for(acquire_timeout);
                    },
                    {url_of(false), url_of(true)},
                    errc::too_few_replicas};
@@ -67,7 +70,7 @@ TEST_F(SentinelPartition, IsolatedMasterPreservesMutualExclusion) {
 // The handshake of every new connection times out, as on an overloaded master that the sentinels still consider up.
 TEST_F(SentinelPartition, ClientsRecoverFromASlowMasterWithoutAReconnectStorm) {
     contenders all{[&](const client& own) {
-                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
+                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(acquire_timeout);
                    },
                    {url_of(false), url_of(true)}};
     EXPECT_TRUE(all.wait_for_progress());
@@ -95,7 +98,7 @@ TEST_F(SentinelPartition, FencingTokensOrderTheHoldersOfASplitBrain) {
     auto replicated = long_lease;
     replicated.replicas = {.count = 1, .within = 50ms};
     contenders all{[&](const client& own) {
-                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(60s);
+                       return mutex{own, "thing", {.lease = {.ttl = 4s}}}.try_acquire_for(acquire_timeout);
                    },
                    {url_of(false), url_of(true)}};
     EXPECT_TRUE(all.wait_for_progress());

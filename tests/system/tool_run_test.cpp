@@ -58,8 +58,8 @@ protected:
             for (int i = 0; i < batch_size; ++i) {
                 const auto name = std::to_string(round) + "-" + std::to_string(i);
                 const auto work = overlap_detector(name, "echo ready; exec sleep 600");
-                holders.push_back(
-                    start(with_command({"run", "-q", "--ttl", "5s", "--grace", "400ms", name}, work), url));
+                holders.push_back(start(
+                    with_command({"run", "-q", "--wait", "60s", "--ttl", "5s", "--grace", "400ms", name}, work), url));
             }
             int ready = 0;
             ASSERT_TRUE(eventually(60s, [&] {
@@ -72,7 +72,7 @@ protected:
             std::vector<process> next;
             for (int i = 0; i < batch_size; ++i) {
                 const auto name = std::to_string(round) + "-" + std::to_string(i);
-                next.push_back(start(with_command({"run", name}, overlap_detector(name, "exit 0"))));
+                next.push_back(start(with_command({"run", "--wait", "60s", name}, overlap_detector(name, "exit 0"))));
             }
             for (auto& each : next)
                 EXPECT_EQ(each.wait(60s), exited_with(0)) << output();
