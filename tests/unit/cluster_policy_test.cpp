@@ -20,8 +20,8 @@ protected:
     }
 
     // Returns one of the addresses to which the DNS name of a seed resolves.
-    [[nodiscard]] static discovery_source resolved_seed(const char* host, const char* name = "nodes") {
-        return {.name = {name, 1}, .resolved = endpoint::address{host, 1}, .is_seed = true};
+    [[nodiscard]] static discovery_source resolved_seed(const char* host) {
+        return {.name = {"nodes", 1}, .resolved = endpoint::address{host, 1}, .is_seed = true};
     }
 
     [[nodiscard]] static scripted_source<cluster_answer> failing(const discovery_source& node, errc reason) {
@@ -83,8 +83,7 @@ TEST_F(ClusterPolicy, FollowsARecreatedClusterAtOnceIfItHasEveryOldAddress) {
 }
 
 TEST_F(ClusterPolicy, OutageOfThePreviousClusterDoesNotCountAgainstTheNewOne) {
-    for (const auto time : {0s, 1s, 2s, 3s})
-        run_with_reused_seed(time, errc::timeout);
+    ASSERT_THAT(run_with_reused_seed(0s, errc::timeout), HasSubstr("another Cluster"));
     ASSERT_EQ(run_with_reused_seed(15s, errc::timeout), "x");
     EXPECT_THAT(run({{a, shard("za", "56")}, {learned_at("x")}}), HasSubstr("another Cluster"));
 }
