@@ -38,14 +38,22 @@ protected:
         return failure.what();
     }
 
-    // Runs a round at the given time, in which the seed leads to another Cluster and the other known node fails.
-    std::string run_with_reused_seed(milliseconds time, errc reason) {
-        policy.begin_round({}, clock::time_point{time});
+    // Runs a round after a delay. The seed leads to another Cluster, and the other known node fails.
+    std::string run_with_reused_seed(milliseconds delay, errc reason = errc::timeout) {
+        policy.begin_round({}, now += delay);
         return run({{a, shard("xa", "89")}, failing(b, reason)});
+    }
+
+    // Repeats that round every second, and returns whether the client rejects the other Cluster each time.
+    [[nodiscard]] bool stays_during_outage(std::chrono::seconds length, errc reason = errc::timeout) {
+        for (auto elapsed = 0s; elapsed <= length; ++elapsed)
+            if (run_with_reused_seed(1s, reason).find("another Cluster") == std::string::npos) return false;
+        return true;
     }
 
     const discovery_source a = seed_at("a"), b = learned_at("b");
     cluster_policy policy{endpoint::parse("redis-cluster://a:1")};
+    clock::time_point now{};
     milliseconds duration{};
     std::ptrdiff_t queries_sent = 0;
 };
@@ -71,11 +79,25 @@ TEST_F(ClusterPolicy, PrefersKnownNodesToAReusedSeedAddress) {
 
 TEST_F(ClusterPolicy, FollowsARecreatedClusterOnlyAfterALongOutage) {
     for (const auto reason : {errc::connect_failed, errc::timeout, errc::connection_lost, errc::tls_failed,
-                              errc::authentication, errc::no_permission})
-        ASSERT_THAT(run_with_reused_seed(0s, reason), HasSubstr("another Cluster"))
-            << make_error_code(reason).message();
-    EXPECT_THAT(run_with_reused_seed(14'999ms, errc::timeout), HasSubstr("another Cluster"));
-    EXPECT_EQ(run_with_reused_seed(15s, errc::connect_failed), "x");
+                              errc::authentication, errc::no_permission}) {
+        SCOPED_TRACE(make_error_code(reason).message());
+        ASSERT_TRUE(stays_during_outage(14s, reason));
+        ASSERT_THAT(run_with_reused_seed(999ms, reason), HasSubstr("another Cluster"));
+        ASSERT_EQ(run_with_reused_seed(1ms, reason), "x");
+        ASSERT_EQ(run({{a, shard("ab", "12")}}), "a");
+    }
+}
+
+TEST_F(ClusterPolicy, IdleTimeBetweenTwoShortOutagesIsNotALongOutage) {
+    ASSERT_TRUE(stays_during_outage(5s));
+    now += 1h;
+    EXPECT_TRUE(stays_during_outage(5s));
+}
+
+TEST_F(ClusterPolicy, RarelyUsedClientFollowsARecreatedClusterInTheSixthRound) {
+    for (int round = 1; round < 6; ++round)
+        ASSERT_THAT(run_with_reused_seed(1h), HasSubstr("another Cluster"));
+    EXPECT_EQ(run_with_reused_seed(1h), "x");
 }
 
 TEST_F(ClusterPolicy, FollowsARecreatedClusterAtOnceIfItHasEveryOldAddress) {
@@ -83,18 +105,34 @@ TEST_F(ClusterPolicy, FollowsARecreatedClusterAtOnceIfItHasEveryOldAddress) {
 }
 
 TEST_F(ClusterPolicy, OutageOfThePreviousClusterDoesNotCountAgainstTheNewOne) {
-    ASSERT_THAT(run_with_reused_seed(0s, errc::timeout), HasSubstr("another Cluster"));
-    ASSERT_EQ(run_with_reused_seed(15s, errc::timeout), "x");
+    ASSERT_TRUE(stays_during_outage(14s));
+    ASSERT_EQ(run_with_reused_seed(1s), "x");
     EXPECT_THAT(run({{a, shard("za", "56")}, {learned_at("x")}}), HasSubstr("another Cluster"));
 }
 
 TEST_F(ClusterPolicy, OverloadedNodeRestartsTheWaitBeforeAMove) {
-    auto time = 0s;
+    ASSERT_TRUE(stays_during_outage(14s));
     for (const auto overload : {errc::max_clients, errc::busy_script, errc::loading, errc::no_resources}) {
         SCOPED_TRACE(make_error_code(overload).message());
-        ASSERT_THAT(run_with_reused_seed(time += 1min, errc::timeout), HasSubstr("another Cluster"));
-        ASSERT_THAT(run_with_reused_seed(time += 1min, overload), HasSubstr("another Cluster"));
+        ASSERT_THAT(run_with_reused_seed(1s, overload), HasSubstr("another Cluster"));
+        ASSERT_TRUE(stays_during_outage(14s));
     }
+}
+
+TEST_F(ClusterPolicy, RecoveredNodeRestartsTheWaitBeforeAMove) {
+    ASSERT_TRUE(stays_during_outage(14s));
+    ASSERT_EQ(run({{a, shard("xa", "89")}, {b, shard("b", "2")}}), "b");
+    EXPECT_TRUE(stays_during_outage(14s));
+}
+
+TEST_F(ClusterPolicy, RoundsWithoutAnyAnswerPauseTheWaitBeforeAMove) {
+    ASSERT_TRUE(stays_during_outage(13s));
+    for (int round = 0; round < 20; ++round) {
+        policy.begin_round({}, now += 1s);
+        ASSERT_THAT(run({{a}, {b}}), HasSubstr("a:1 (it hangs"));
+    }
+    EXPECT_THAT(run_with_reused_seed(1s), HasSubstr("another Cluster"));
+    EXPECT_EQ(run_with_reused_seed(1s), "x");
 }
 
 TEST_F(ClusterPolicy, FollowsASeedNameWhileTheOldClusterStillRuns) {

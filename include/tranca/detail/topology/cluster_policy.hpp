@@ -3,8 +3,11 @@
 // Decides which Cluster nodes to ask for the slot map, and which map to believe.
 //
 // Nodes are asked one after another, seeds first, because CLUSTER SLOTS is expensive. The first healthy node of the
-// known Cluster ends the round. A map of another Cluster is accepted only from a seed and as a last resort, since it
-// means either that the Cluster was recreated or that an address was reused.
+// known Cluster normally ends the round.
+//
+// A map of another Cluster means either that the Cluster was replaced or that an address was reused. It is accepted
+// only from a seed, and only if most seed addresses were changed in DNS, every address answers for another Cluster, or
+// the known nodes have been unreachable for a long time.
 //
 // No I/O. Not thread-safe.
 
@@ -48,7 +51,8 @@ private:
     const endpoint where_;
     slot_map map_;
     clock::time_point round_started_at_{};
-    std::optional<clock::time_point> unreachable_since_;  // Set while only another Cluster answers.
+    clock::duration since_previous_round_{};
+    std::optional<clock::duration> outage_;  // For how long only another Cluster has been seen to answer.
     std::optional<address> map_source_;
     std::map<address, clock::time_point> demoted_until_;
 };

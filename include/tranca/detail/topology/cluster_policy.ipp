@@ -11,6 +11,9 @@ constexpr std::chrono::seconds demotion_time{30};
 // Nodes that do not answer may recover, so another Cluster replaces them only after the default cluster-node-timeout.
 constexpr std::chrono::seconds outage_before_move{15};
 
+// An idle client runs no rounds, and the nodes may have been healthy in the meantime.
+constexpr clock::duration max_outage_per_round = std::chrono::seconds{3};
+
 // Learned nodes are not asked sooner while a seed is being resolved. They would hide a change of DNS.
 constexpr milliseconds dns_grace_period{500};
 
@@ -27,6 +30,7 @@ bool reports_overload(const query_state& sent) {
 }  // namespace
 
 void cluster_policy::begin_round(const std::vector<address>& failed, clock::time_point now) {
+    since_previous_round_ = now - round_started_at_;
     round_started_at_ = now;
     std::erase_if(demoted_until_, [now](const auto& entry) { return entry.second <= now; });
     if (!failed.empty() && map_source_) demoted_until_[*map_source_] = now + demotion_time;
@@ -119,12 +123,14 @@ const slot_map& cluster_policy::conclude(const query_list& queries) {
     const auto& best = most_trusted(queries);
     const bool is_doubtful = trust_in(best) == trust::seed_of_other_cluster && repointed_seed(queries) == nullptr &&
                              std::ranges::any_of(queries, [](const auto& sent) { return !sent.answer; });
-    if (!is_doubtful || std::ranges::any_of(queries, reports_overload)) unreachable_since_.reset();
-    else if (!unreachable_since_) unreachable_since_ = round_started_at_;
-    const bool is_long_outage = unreachable_since_ && round_started_at_ - *unreachable_since_ >= outage_before_move;
+    // A round without a usable answer leaves the outage unchanged, because the client's own network may be down.
+    if (std::ranges::any_of(queries, reports_overload)) outage_.reset();
+    else if (is_doubtful && !outage_) outage_ = clock::duration::zero();
+    else if (is_doubtful) *outage_ += std::min(since_previous_round_, max_outage_per_round);
+    const bool is_long_outage = outage_ && *outage_ >= outage_before_move;
 
     if (trust_in(best) != trust::none && (!is_doubtful || is_long_outage)) {
-        unreachable_since_.reset();
+        outage_.reset();
         map_source_ = best.source.address();
         return map_ = slot_map{best.answer->map};
     }
