@@ -96,13 +96,14 @@ TEST_F(ClusterAddresses, NodesAtMaxclientsAreNotAbandonedForAnotherCluster) {
     seed_node.reset_connections();
     seed_node.forget_commands();
 
-    // The lock may be reported as busy or as unavailable, but it must not be granted in any round of discovery.
-    guard second;
-    EXPECT_TRUE(eventually(60s, [&] {
+    // The lock may be reported as busy or as unavailable. It must not be granted even after the 15 seconds for which
+    // the client would wait for unreachable nodes.
+    EXPECT_FALSE(eventually(20s, [&] {
+        guard second;
         static_cast<void>(thrown_by([&] { second = lock.try_acquire(); }));
-        return second || seed_node.commands(matching_regex("CLUSTER SLOTS")) >= 10;
+        return !second.empty();
     }));
-    EXPECT_FALSE(second);
+    EXPECT_GT(seed_node.commands(matching_regex("CLUSTER SLOTS")), 0U);
     EXPECT_NE(from->checked_command({"INFO", "STATS"}).field("rejected_connections"), "0");
 }
 
