@@ -85,6 +85,22 @@ TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
     }
 }
 
+// CLUSTER SLOTS reports a nil host for the first endpoint type, and "?" for the second if no host name is configured.
+TEST_F(ToolInDeployments, ReportsWorkIfClusterNodesAnnounceNoHost) {
+    auto node = cluster_node();
+    const std::string setting = "cluster-preferred-endpoint-type";
+    if (node.checked_command({"CONFIG", "GET", setting}).size() == 0) GTEST_SKIP() << "this server has no " << setting;
+    node.checked_command(slot_range_command(0, "ADDSLOTS"));
+    ASSERT_TRUE(has_slots(node, "16384"));
+    for (const auto* const type : {"unknown-endpoint", "hostname"}) {
+        SCOPED_TRACE(type);
+        node.checked_command({"CONFIG", "SET", setting, type});
+        EXPECT_EQ(run({"--url", node.url(), "list"}), exited_with(0)) << output();
+        EXPECT_EQ(run({"--url", "redis-cluster://" + node.tcp().text(), "audit"}), exited_with(0));
+        EXPECT_THAT(output(), HasSubstr("eviction: noeviction"));
+    }
+}
+
 TEST_F(ToolInDeployments, AuditReportsServerCapabilities) {
     const redis_server small{{.arguments = {"--maxclients", "50"}}};
     EXPECT_EQ(run({"--url", small.url(), "audit"}), exited_with(0));
