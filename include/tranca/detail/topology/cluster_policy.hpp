@@ -52,7 +52,7 @@ private:
     slot_map map_;
     clock::time_point round_started_at_{};
     clock::duration since_previous_round_{};
-    std::optional<clock::duration> outage_;  // For how long only another Cluster has been seen to answer.
+    std::optional<clock::duration> outage_;  // An estimate of how long only another Cluster has answered.
     std::optional<address> map_source_;
     std::map<address, clock::time_point> demoted_until_;
 };

@@ -123,7 +123,7 @@ const slot_map& cluster_policy::conclude(const query_list& queries) {
     const auto& best = most_trusted(queries);
     const bool is_doubtful = trust_in(best) == trust::seed_of_other_cluster && repointed_seed(queries) == nullptr &&
                              std::ranges::any_of(queries, [](const auto& sent) { return !sent.answer; });
-    // A round without a usable answer leaves the outage unchanged, because the client's own network may be down.
+    // A round without a usable answer adds nothing to the outage, because the client's own network may be down.
     if (std::ranges::any_of(queries, reports_overload)) outage_.reset();
     else if (is_doubtful && !outage_) outage_ = clock::duration::zero();
     else if (is_doubtful) *outage_ += std::min(since_previous_round_, max_outage_per_round);
