@@ -46,9 +46,14 @@ bool has_hash_slots(client& redis, const std::string& prefix) try {
     return false;  // The server is a proxy that accepts only one key per command.
 }
 
+// Counts node IDs as well as addresses, because nodes may announce no host and proxies may report no IDs.
 // Returns nullopt if CLUSTER SLOTS is unsupported, as on Redis Enterprise, or if the ACL user may not run it.
 std::optional<std::size_t> count_masters(client& redis) try {
-    return cluster_masters(redis).size();
+    std::set<std::string> ids;
+    const auto ranges = redis.command("CLUSTER", "SLOTS");
+    for (std::size_t i = 0; i < ranges.size(); ++i)
+        if (const auto master = ranges[i][2]; master.size() > 2 && !master[2].is_nil()) ids.emplace(master[2].text());
+    return std::max(ids.size(), cluster_masters(redis).size());
 } catch (const error& failure) {
     if (!is_unsupported(failure) && failure.reason() != errc::no_permission) throw;
     return std::nullopt;

@@ -85,6 +85,19 @@ TEST_F(ToolInDeployments, ListAcceptsANodeOnlyIfItHasAllSlots) {
     }
 }
 
+// Masters also appear to share an address if they use the same port and announce no host.
+TEST_F(ToolInDeployments, ListDetectsASecondMasterThatAnnouncesTheSameAddress) {
+    auto node = cluster_node();
+    auto other_node = cluster_node();
+    other_node.checked_command({"CONFIG", "SET", "cluster-announce-port", std::to_string(node.port())});
+    other_node.checked_command({"CLUSTER", "ADDSLOTS", "0"});
+    node.checked_command(slot_range_command(1, "ADDSLOTS"));
+    other_node.checked_command({"CLUSTER", "MEET", "127.0.0.1", std::to_string(node.port())});
+    ASSERT_TRUE(has_slots(node, "16384"));
+    EXPECT_EQ(run({"--url", node.url(), "list"}), exited_with(64));
+    EXPECT_THAT(output(), HasSubstr("only some of the keys"));
+}
+
 // CLUSTER SLOTS reports a nil host for the first endpoint type, and "?" for the second if no host name is configured.
 TEST_F(ToolInDeployments, ReportsWorkIfClusterNodesAnnounceNoHost) {
     auto node = cluster_node();
