@@ -32,9 +32,11 @@ TEST(ClusterReplacement, HoldersAndWaitersSurviveARollingUpdate) {
         multi_mutex{redis, {"{a}held", "{b}held", "{c}held"}, {.lease = {.ttl = 60s, .renew_every = 1s}}}.acquire();
     contenders all{[&](const client& own) { return multi_mutex{own, names}.try_acquire_for(120s); }, {set.url()}};
 
+    // Without the barrier, a new replica may migrate to an earlier successor, which has no replicas left.
+    const redis_server_options node_options{.arguments = {"--cluster-enabled", "yes", "--cluster-node-timeout", "6000",
+                                                          "--cluster-migration-barrier", "100"}};
     for (std::size_t i = 0; i < cluster_set::masters; ++i) {
-        auto& successor = successors.emplace_back(
-            redis_server_options{.arguments = {"--cluster-enabled", "yes", "--cluster-node-timeout", "6000"}});
+        auto& successor = successors.emplace_back(node_options);
         take_over(successor, *masters[i], masters);
         std::exchange(masters[i], &successor)->sigkill();
         set.server(i + cluster_set::masters).sigkill();
