@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <exception>
 #include <fstream>
 #include <iostream>
 #include <map>
@@ -206,8 +207,10 @@ void redis_server::clear() {
 
 void redis_server::keep_log() const noexcept {
     const auto& tests = *::testing::UnitTest::GetInstance();
-    const bool wanted =
+    const bool has_failed =
         tests.current_test_info() == nullptr ? tests.Failed() : tests.current_test_info()->result()->Failed();
+    // GoogleTest records an exception as a failure only after the test's local servers have been destroyed.
+    const bool wanted = has_failed || std::uncaught_exceptions() > 0;
     try {
         if (!wanted || !std::filesystem::exists(home_ / "redis.log")) return;
         const auto name = "redis-" + std::to_string(::getpid()) + "-" + std::to_string(port_) + ".log";
