@@ -30,18 +30,18 @@
 
 #if !defined(TRANCA_BOOST_ASIO) && __has_include(<asio.hpp>)
 #include <asio.hpp>
-namespace tranca::inline v2::detail::net {
+namespace tranca::inline v2_1::detail::net {
 using namespace ::asio;
 }
 #else
 #include <boost/asio.hpp>
-namespace tranca::inline v2::detail::net {
+namespace tranca::inline v2_1::detail::net {
 using namespace ::boost::asio;
 using ::boost::system::system_error;
-}  // namespace tranca::inline v2::detail::net
+}  // namespace tranca::inline v2_1::detail::net
 #endif
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 namespace detail {
 
@@ -289,4 +289,4 @@ void async_with(const recursive_mutex&, milliseconds, auto&&) = delete;
 
 #endif  // coroutines
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -18,7 +18,7 @@
 
 struct redisReply;
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 namespace detail {
 class script;
@@ -207,4 +207,4 @@ private:
     std::unique_ptr<redisReply, hiredis_deleter> memory_;
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -14,7 +14,7 @@
 
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 /// Configures TLS. All files are in PEM format, and a new connection reloads them if they have changed.
 struct tls_options {
@@ -169,4 +169,4 @@ struct TRANCA_API endpoint {
     [[nodiscard]] std::string printable() const;
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

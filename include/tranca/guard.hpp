@@ -18,7 +18,7 @@
 #include <tranca/options.hpp>
 #include <tranca/release_result.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 namespace detail {
 class lease;
@@ -203,4 +203,4 @@ private:
     std::atomic<clock::time_point> dropped_at_{(clock::time_point::max)()};
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

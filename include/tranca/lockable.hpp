@@ -16,7 +16,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 class shared_mutex;
 
@@ -137,4 +137,4 @@ private:
     std::vector<holder> holders_;  // Ordered from newest to oldest.
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -21,7 +21,7 @@
 #include <tranca/detail/common/durations.hpp>
 #include <tranca/time.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 /// Configures the duration and renewal of a lease.
 struct lease_options {
@@ -187,4 +187,4 @@ struct quorum_options {
     std::string label{};
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -11,7 +11,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 class client;
 
@@ -94,4 +94,4 @@ private:
     explicit semaphore(std::shared_ptr<const detail::lock> impl) noexcept : acquirable(std::move(impl)) {}
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -12,7 +12,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 class client;
 
@@ -130,4 +130,4 @@ public:
     }
 };
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -9,7 +9,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 
 /// The clock of all leases and deadlines.
 using clock = std::chrono::steady_clock;
@@ -32,5 +32,5 @@ struct timespan : milliseconds {
     }
 };
 
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

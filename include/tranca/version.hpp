@@ -19,12 +19,12 @@
 /// Distributed locks and semaphores backed by Redis. All names are in a versioned inline namespace, so do not
 /// forward-declare them.
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 // Gives the implementation access to the private members of the public classes; see detail/util/internals.hpp.
 struct internals;
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -14,7 +14,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 /// Acquires a lock, calls a function, checks that the lease lasted until the end, and releases the lock.
 ///
@@ -52,4 +52,4 @@ decltype(auto) with(const acquirable& primitive, Body&& body, std::stop_token st
     }
 }
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -15,7 +15,7 @@
 #include <tranca/detail/basic/random_token.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// The base class of the six basic primitives. Each of them implements one attempt, try_claim(), and this class adds
@@ -131,5 +131,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

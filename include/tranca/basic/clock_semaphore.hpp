@@ -12,7 +12,7 @@
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
@@ -59,5 +59,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

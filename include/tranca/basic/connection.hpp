@@ -19,7 +19,7 @@
 #include <tranca/detail/system/cached_process_id.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// A blocking connection to one Redis server, through a redisContext that it either owns or borrows.
@@ -184,5 +184,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

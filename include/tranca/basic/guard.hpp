@@ -12,7 +12,7 @@
 #include <tranca/release_result.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
@@ -132,5 +132,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -11,7 +11,7 @@
 #include <tranca/basic/px_lock.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. This is the
@@ -65,5 +65,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -11,7 +11,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
@@ -40,5 +40,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

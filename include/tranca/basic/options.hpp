@@ -15,7 +15,7 @@
 #include <tranca/time.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// The timeout for connecting and for each round trip, unless another one is configured.
@@ -65,5 +65,5 @@ struct helper_lock_options {
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -14,7 +14,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace basic {
 
 /// Owns a redisReply and gives checked access to it. Replies are immutable and cheap to copy.
@@ -75,5 +75,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/round_trip.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail::hiredis {
 
 struct context_deleter {
@@ -97,5 +97,5 @@ inline void select_database(redisContext& context, const basic::connection_optio
 }
 
 }  // namespace detail::hiredis
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/basic/connection.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 /// What a release or extension script found. The values are the replies of the scripts.
@@ -92,5 +92,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

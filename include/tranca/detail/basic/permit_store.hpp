@@ -8,7 +8,7 @@
 #include <tranca/detail/basic/holder_store.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 /// Produces the scores of permits, which are seconds since 1970 as in *Redis in Action*.
@@ -85,5 +85,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

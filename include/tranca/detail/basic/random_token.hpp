@@ -8,7 +8,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 /// Returns 128 random bits as hexadecimal digits. It keeps no state, so a forked child never repeats its parent.
@@ -24,5 +24,5 @@ namespace detail {
 }
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -18,7 +18,7 @@
 #include <tranca/detail/system/blocking_socket.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail::hiredis {
 
 using command = std::vector<std::string_view>;
@@ -136,5 +136,5 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 }
 
 }  // namespace detail::hiredis
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -3,7 +3,7 @@
 #include <string_view>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 /// Deletes the lock KEYS[1], unless it holds another owner token than ARGV[1]. This replaces the WATCH loop of
@@ -15,5 +15,5 @@ return redis.call('DEL', KEYS[1])
 )lua";
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -10,7 +10,7 @@
 #include <tranca/detail/common/strings.hpp>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 /// While a hash slot moves, a Cluster node aborts a script with this text if it uses a key that it has just deleted.
@@ -90,5 +90,5 @@ inline constexpr std::string_view final_phrases[]{"unknown command", "unknown su
 }
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -7,7 +7,7 @@
 #include <string_view>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail {
 
 [[nodiscard]] inline bool starts_with(std::string_view text, std::string_view prefix) noexcept {
@@ -52,5 +52,5 @@ inline void append_hex(std::string& text, unsigned char byte) {
 }
 
 }  // namespace detail
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -2,7 +2,7 @@
 
 #include <tranca/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 client::client(std::string_view url, client_options options) : client(endpoint::parse(url), std::move(options)) {}
 
@@ -63,4 +63,4 @@ const endpoint& client::where() const noexcept { return state_->where(); }
 
 endpoint client::server(std::string_view slot_key) const { return where().at(state_->address_for(slot_key)); }
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -12,7 +12,7 @@
 
 #include <tranca/detail/protocol/key.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 bool is_failure(event::kind type) noexcept {
     switch (type) {
@@ -281,4 +281,4 @@ std::string counters::prometheus(std::string_view prefix) const {
     return page;
 }
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

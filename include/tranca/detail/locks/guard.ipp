@@ -2,7 +2,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 guard::guard(std::shared_ptr<detail::lease> held) noexcept
     : lease_(std::move(held)), event_scope_(lease_ ? lease_->context().client().event_scope() : nullptr) {}
@@ -101,4 +101,4 @@ std::string guard::hand_off(milliseconds wait) {
     return lease_->hand_off(wait);
 }
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

@@ -21,7 +21,7 @@
 
 struct redisReader;
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// An incremental RESP parser.
 class reply_parser {
@@ -114,4 +114,4 @@ private:
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
                                                   const endpoint& where);
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

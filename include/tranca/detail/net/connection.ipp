@@ -5,7 +5,7 @@
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/script.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 namespace {
 
@@ -142,4 +142,4 @@ std::optional<error> first_error_in(std::span<const reply> replies, const reques
     return std::nullopt;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -8,7 +8,7 @@
 #include <tranca/detail/net/connector.hpp>
 #include <tranca/detail/topology/route_table.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 class discovery {
 public:
@@ -30,4 +30,4 @@ public:
 /// Returns the settings for connections to the sentinels of `where`.
 [[nodiscard]] endpoint sentinel_endpoint(const endpoint& where);
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

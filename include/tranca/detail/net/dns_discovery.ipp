@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 namespace {
 
@@ -36,4 +36,4 @@ private:
 
 std::unique_ptr<discovery> make_dns_discovery(const endpoint& where) { return std::make_unique<dns_discovery>(where); }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -8,7 +8,7 @@
 
 #include <tranca/detail/net/connector.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 class failover_listener {
 public:
@@ -29,4 +29,4 @@ private:
     std::optional<background_task<std::monostate>> subscription_;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

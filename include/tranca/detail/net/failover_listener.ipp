@@ -1,6 +1,6 @@
 #include <tranca/detail/net/failover_listener.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 using namespace std::chrono_literals;
 
@@ -45,4 +45,4 @@ void failover_listener::listen(const discovery_source& sentinel) const {
     }
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -11,7 +11,7 @@
 #include <tranca/detail/net/connector.hpp>
 #include <tranca/detail/topology/query.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 template <class Answer>
 class query_runner {
@@ -173,4 +173,4 @@ private:
     std::map<endpoint::address, peer> peers_;  // Last, because its tasks use the members above.
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/net/connection.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 class replacement {
 public:
@@ -40,4 +40,4 @@ private:
     std::optional<background_task<connection>> opening_;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

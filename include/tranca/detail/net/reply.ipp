@@ -10,7 +10,7 @@
 #error "tranca needs hiredis 0.14.1 or newer (Debian: libhiredis-dev)"
 #endif
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 namespace {
 
@@ -73,9 +73,9 @@ reply detail::parse_reply(std::string_view bytes) {
     return std::move(*parsed_reply);
 }
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 namespace {
 
@@ -135,4 +135,4 @@ std::optional<reply> reply_parser::next() {
     return std::nullopt;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

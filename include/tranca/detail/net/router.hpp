@@ -9,7 +9,7 @@
 
 #include <tranca/detail/net/discovery.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 class router {
 public:
@@ -65,4 +65,4 @@ private:
     std::optional<background_task<topology>> running_;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -2,7 +2,7 @@
 
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 router::router(std::shared_ptr<connector> opener, const client_options& options,
                std::shared_ptr<interrupt> on_discovery_done, std::function<void()> request_poll)
@@ -99,4 +99,4 @@ router::result router::take_result(clock::time_point now) noexcept {
     }
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -6,7 +6,7 @@
 #include <tranca/detail/net/query_runner.hpp>
 #include <tranca/detail/topology/sentinel_policy.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 namespace {
 
@@ -125,4 +125,4 @@ std::unique_ptr<discovery> make_sentinel_discovery(std::shared_ptr<connector> se
     return std::make_unique<sentinel_discovery>(std::move(servers), sentinels, std::move(on_failover));
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/scripts.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 using namespace std::chrono_literals;
 
@@ -225,4 +225,4 @@ void subscriber::unsubscribe_all() noexcept {
     lingering_.reset();
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

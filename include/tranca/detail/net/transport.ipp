@@ -5,7 +5,7 @@
 
 #include <tranca/detail/protocol/protocol.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 using namespace std::chrono_literals;
 
@@ -518,4 +518,4 @@ void transport::retry_or_finish_first(call_list& failed, clock::time_point now) 
     delayed_.push(failed.pop());
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/failure.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 constexpr milliseconds verification_retry_delay{500};
 
@@ -121,4 +121,4 @@ bool lease_state::end(lease_time now) noexcept {
     return true;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

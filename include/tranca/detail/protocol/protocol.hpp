@@ -16,7 +16,7 @@
 #include <tranca/detail/protocol/scripts.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// A waiter's entry in the queue on the server.
 struct ticket {
@@ -158,4 +158,4 @@ private:
     std::array<std::string, 4> keys_;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -9,7 +9,7 @@
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v2 {
+namespace tranca::inline v2_1 {
 
 namespace {
 
@@ -157,4 +157,4 @@ bool detail::changes_connection(const request& commands) {
     return false;
 }
 
-}  // namespace tranca::inline v2
+}  // namespace tranca::inline v2_1

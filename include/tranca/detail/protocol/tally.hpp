@@ -2,7 +2,7 @@
 
 #include <tranca/detail/protocol/failure.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Combines the per-key results of a release or extension, of which `needed` must succeed. See result_of().
 struct tally {
@@ -26,4 +26,4 @@ struct tally {
     [[nodiscard]] std::optional<std::int64_t> result() const noexcept;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -2,7 +2,7 @@
 
 #include <cassert>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 void tally::add(std::int64_t result) noexcept {
     assert(!is_complete() && result >= -1 && result <= 1);
@@ -31,4 +31,4 @@ std::optional<std::int64_t> tally::result() const noexcept {
     return not_held > keys - needed ? std::optional{lowest_result} : std::nullopt;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -5,7 +5,7 @@
 #include <tranca/detail/protocol/tally.hpp>
 #include <tranca/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Converts the replies of a completed call to a result code like that of result_of(), or throws its error.
 using call_reader = std::int64_t (*)(const lock_context& lock, call& answered);
@@ -36,4 +36,4 @@ using broadcast = std::vector<std::shared_ptr<call>>;
 /// transport keeps repeating the request for one TTL.
 [[nodiscard]] lock_result send_and_wait(const lock_context& lock, request commands);
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

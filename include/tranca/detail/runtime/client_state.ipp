@@ -5,7 +5,7 @@
 #include <tranca/detail/runtime/server_check.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 struct client_state::process_state {
     explicit process_state(std::shared_ptr<const event_handler> handler)
@@ -92,4 +92,4 @@ void client_state::report(event::kind what, const key& name, std::string_view de
     else io().events().deliver(reported);
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

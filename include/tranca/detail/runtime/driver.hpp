@@ -10,7 +10,7 @@
 #include <tranca/detail/protocol/acquisition.hpp>
 #include <tranca/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Says who else uses the driver's owner token, which determines how the driver may recover from failures.
 enum class token_use : std::uint8_t {
@@ -102,4 +102,4 @@ private:
     bool has_reported_outage_ = false;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

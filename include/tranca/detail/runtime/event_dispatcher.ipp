@@ -4,7 +4,7 @@
 
 #include <tranca/detail/util/scope_exit.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 void event_dispatcher::deliver(const event& reported) noexcept try {
     const auto self = shared_from_this();  // The handler may destroy the client.
@@ -42,4 +42,4 @@ void event_dispatcher::close() noexcept {
     handler_returned_.wait(lock, [&] { return std::ranges::all_of(running_on_, is_this_thread); });
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -15,7 +15,7 @@
 #include <tranca/command.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 class lease;
 class protocol;
@@ -108,4 +108,4 @@ private:
     std::size_t created_since_cleanup_ = 0;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

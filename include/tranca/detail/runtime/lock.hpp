@@ -6,7 +6,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Yields null if the lock was busy until the deadline or the requester was stopped, and throws error on failure.
 using acquired_lease = task<std::shared_ptr<lease>>;
@@ -70,4 +70,4 @@ void add_local_queue(lock_context& context, std::string_view label, std::size_t 
 /// Throws errc::stopped if the client was destroyed.
 void require_open(const lock_context& lock);
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

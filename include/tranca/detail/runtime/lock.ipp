@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/replication.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 namespace {
 
@@ -174,4 +174,4 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     return held;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

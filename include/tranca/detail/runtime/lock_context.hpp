@@ -10,7 +10,7 @@
 #include <tranca/detail/runtime/client_state.hpp>
 #include <tranca/detail/runtime/local_queue.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 class lease_backend;
 
@@ -64,4 +64,4 @@ struct lock_context {
     }
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

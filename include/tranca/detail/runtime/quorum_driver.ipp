@@ -5,7 +5,7 @@
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/server_check.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 using namespace std::chrono_literals;
 
@@ -235,4 +235,4 @@ std::vector<quorum_vote> quorum_driver::votes() const {
     return result;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

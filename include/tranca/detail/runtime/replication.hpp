@@ -4,7 +4,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Renews every key for `ttl`, and waits once for its replicas. Returns how many of them have acknowledged it.
 /// Throws errc::too_few_replicas, errc::lease_lost if the server no longer has the lock, or the error of a request.
@@ -24,4 +24,4 @@ struct replicated_grant {
                                                      std::span<const holder_id> holders, lease_time lease_start,
                                                      clock::time_point deadline);
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

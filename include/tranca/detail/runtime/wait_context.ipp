@@ -2,7 +2,7 @@
 
 #include <tranca/detail/runtime/client_state.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 void sleeper::wake() noexcept {
     flag_.set();
@@ -73,4 +73,4 @@ void blocking_context::begin_wait(clock::time_point when, client_list clients) {
     sleeper_->wait_until(when, clients);
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -18,7 +18,7 @@
 #include <cstddef>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail::os {
 
 [[nodiscard]] inline timeval to_timeval(std::chrono::milliseconds time) noexcept {
@@ -128,5 +128,5 @@ private:
 #endif
 
 }  // namespace detail::os
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

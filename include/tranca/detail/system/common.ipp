@@ -6,7 +6,7 @@
 #include <cstring>
 #include <memory>
 
-namespace tranca::inline v2::detail::os {
+namespace tranca::inline v2_1::detail::os {
 
 namespace {
 
@@ -145,4 +145,4 @@ void wake_flag::wait_until(std::chrono::steady_clock::time_point when) noexcept 
 
 #endif
 
-}  // namespace tranca::inline v2::detail::os
+}  // namespace tranca::inline v2_1::detail::os

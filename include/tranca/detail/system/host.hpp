@@ -23,7 +23,7 @@
 #include <system_error>
 
 namespace tranca {
-inline namespace v2 {
+inline namespace v2_1 {
 namespace detail::os {
 
 /// Reads a monotonic clock that keeps running while the machine is suspended, if the platform has one.
@@ -61,5 +61,5 @@ namespace detail::os {
 }
 
 }  // namespace detail::os
-}  // namespace v2
+}  // namespace v2_1
 }  // namespace tranca

@@ -12,14 +12,14 @@
 #include <afunix.h>
 #include <ws2tcpip.h>
 
-namespace tranca::inline v2::detail::os {
+namespace tranca::inline v2_1::detail::os {
 
 [[nodiscard]] inline SOCKET native_socket(int descriptor) noexcept { return static_cast<SOCKET>(descriptor); }
 
 /// Initializes Winsock. This must precede any other Winsock call.
 void start_sockets() noexcept;
 
-}  // namespace tranca::inline v2::detail::os
+}  // namespace tranca::inline v2_1::detail::os
 
 #else
 
@@ -34,7 +34,7 @@ void start_sockets() noexcept;
 
 #include <cerrno>
 
-namespace tranca::inline v2::detail::os {
+namespace tranca::inline v2_1::detail::os {
 
 [[nodiscard]] inline int native_socket(int descriptor) noexcept { return descriptor; }
 
@@ -51,6 +51,6 @@ inline void start_sockets() noexcept {}
 /// standard stream closed, and if a socket took that number, the program's output would go to the server.
 [[nodiscard]] int above_standard_streams(int descriptor) noexcept;
 
-}  // namespace tranca::inline v2::detail::os
+}  // namespace tranca::inline v2_1::detail::os
 
 #endif

@@ -19,7 +19,7 @@
 #include <ctime>
 #include <memory>
 
-namespace tranca::inline v2::detail::os {
+namespace tranca::inline v2_1::detail::os {
 
 std::string host_name() {
     std::array<char, 256> name{};
@@ -193,6 +193,6 @@ int open_socket(int family) noexcept {
 
 #endif
 
-}  // namespace tranca::inline v2::detail::os
+}  // namespace tranca::inline v2_1::detail::os
 
 #endif

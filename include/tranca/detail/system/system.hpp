@@ -32,7 +32,7 @@
 #define TRANCA_SYSTEM_LINUX 1
 #endif
 
-namespace tranca::inline v2::detail::os {
+namespace tranca::inline v2_1::detail::os {
 
 // The machine and the process.
 
@@ -195,4 +195,4 @@ void set_tcp_limits(int descriptor, const tcp_limits& limits) noexcept;
 [[nodiscard]] std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept;
 [[nodiscard]] std::ptrdiff_t peek(int descriptor) noexcept;
 
-}  // namespace tranca::inline v2::detail::os
+}  // namespace tranca::inline v2_1::detail::os

@@ -12,7 +12,7 @@
 #pragma comment(lib, "ws2_32")
 #endif
 
-namespace tranca::inline v2::detail::os {
+namespace tranca::inline v2_1::detail::os {
 
 namespace {
 
@@ -170,6 +170,6 @@ std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept {
     return ::recv(native_socket(descriptor), buffer.data(), size_for_winsock(buffer.size()), 0);
 }
 
-}  // namespace tranca::inline v2::detail::os
+}  // namespace tranca::inline v2_1::detail::os
 
 #endif

@@ -20,7 +20,7 @@
 #include <tranca/detail/protocol/failure.hpp>
 #include <tranca/detail/topology/slot_map.hpp>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// The result of discovery. With Sentinel or a single server, one master has all hash slots.
 struct topology {
@@ -141,4 +141,4 @@ private:
     return std::max(where.connect_timeout, where.command_timeout);
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

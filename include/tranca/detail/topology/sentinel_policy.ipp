@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 namespace {
 
@@ -221,4 +221,4 @@ error sentinel_policy::failure(const query_list& queries, const std::map<address
     return discovery_error(where_, outcomes);
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -6,7 +6,7 @@
 #include <functional>
 #include <string_view>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Combines several integers into one hash.
 [[nodiscard]] std::size_t hash_of(std::integral auto... numbers) noexcept {
@@ -14,4 +14,4 @@ namespace tranca::inline v2::detail {
     return std::hash<std::string_view>{}({reinterpret_cast<const char*>(words.data()), sizeof words});
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

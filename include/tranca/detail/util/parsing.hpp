@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Removes and returns the prefix before the first delimiter in `ends`, or the whole string if it has no delimiter.
 [[nodiscard]] inline std::string_view take_until(std::string_view& text, std::string_view ends) {
@@ -32,4 +32,4 @@ template <class Number>
     return value;
 }
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -3,7 +3,7 @@
 #include <exception>
 #include <utility>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// Calls a function at the end of the scope.
 template <class Action>
@@ -32,4 +32,4 @@ private:
     int exceptions_before_ = std::uncaught_exceptions();
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail

@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-namespace tranca::inline v2::detail {
+namespace tranca::inline v2_1::detail {
 
 /// The part of a task's promise that stores the return value.
 template <class T>
@@ -91,4 +91,4 @@ struct detached {
     std::coroutine_handle<> frame;
 };
 
-}  // namespace tranca::inline v2::detail
+}  // namespace tranca::inline v2_1::detail
