@@ -3,6 +3,7 @@
 // String helpers that need neither fmt nor C++20.
 
 #include <algorithm>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 
@@ -28,6 +29,15 @@ namespace detail {
             (begin > 0 && is_letter(text[begin - 1])) || (end < text.size() && is_letter(text[end]));
         if (!splits_a_word && std::equal(phrase.begin(), phrase.end(), text.data() + begin, matches)) return true;
     }
+    return false;
+}
+
+/// Compares the name of a Redis command, which is case-insensitive, with several others.
+[[nodiscard]] inline bool is_one_of(std::string_view name,
+                                    std::initializer_list<std::string_view> upper_case_names) noexcept {
+    const auto same = [](char a, char b) { return a == b || (a >= 'a' && a <= 'z' && a - 'a' + 'A' == b); };
+    for (const auto other : upper_case_names)
+        if (std::equal(name.begin(), name.end(), other.begin(), other.end(), same)) return true;
     return false;
 }
 

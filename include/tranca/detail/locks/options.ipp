@@ -16,10 +16,7 @@ const std::string& checked_label(const std::string& label) {
 }
 
 struct default_label {
-    default_label() {
-        const auto host = os::host_name();
-        text = fmt::format("{}:{}", host.empty() ? "unknown" : host, os::process_id());
-    }
+    default_label() { text = fmt::format("{}:{}", os::host_name(), os::process_id()); }
     std::string text;
 };
 

@@ -13,6 +13,8 @@ namespace tranca::inline v2_1 {
 
 namespace {
 
+using detail::is_one_of;
+
 constexpr std::size_t typical_request_size = 512;
 constexpr std::size_t line_end_size = 2;
 
@@ -47,13 +49,6 @@ std::vector<std::string_view> take_command(std::string_view& bytes) {
         bytes.remove_prefix(size + 2);
     }
     return arguments;
-}
-
-// Redis command names are case-insensitive.
-bool is_one_of(std::string_view name, std::initializer_list<std::string_view> upper_case_names) {
-    const auto same = [](char a, char b) { return a == b || (a >= 'a' && a <= 'z' && a - 'a' + 'A' == b); };
-    return std::ranges::any_of(upper_case_names,
-                               [&](std::string_view other) { return std::ranges::equal(name, other, same); });
 }
 
 // Returns the first key of a command, or an empty string if it has none.

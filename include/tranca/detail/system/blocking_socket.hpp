@@ -6,16 +6,26 @@
 #include <winsock2.h>
 #else
 #include <fcntl.h>
+#include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #endif
 
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include <tranca/detail/system/host.hpp>
+#include <tranca/detail/system/socket_options.hpp>
 
 namespace tranca {
 inline namespace v2_1 {
@@ -29,16 +39,20 @@ namespace detail::os {
 /// Returns whether the last read or write of this thread failed because of the socket's own timeout.
 [[nodiscard]] inline bool has_socket_timed_out() noexcept { return errno == EAGAIN || errno == ETIMEDOUT; }
 
+using poll_timeout = std::chrono::duration<int, std::milli>;
+
 #ifndef _WIN32
 
 inline constexpr std::size_t max_unix_socket_path = sizeof(sockaddr_un::sun_path) - 1;
 inline constexpr int no_socket = -1;
 
-/// Waits until a read would not block. Returns false after the timeout, or if a signal interrupts the wait.
-[[nodiscard]] inline bool wait_until_readable(int socket, std::chrono::duration<int, std::milli> timeout) noexcept {
-    pollfd entry{socket, POLLIN, 0};
-    return ::poll(&entry, 1, timeout.count()) > 0;
+inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeout) noexcept {
+    ::poll(entries, static_cast<nfds_t>(count), timeout.count());
 }
+
+inline void make_blocking(int socket) noexcept { ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK); }
+
+[[nodiscard]] inline std::string resolver_message(int status) { return ::gai_strerror(status); }
 
 /// Returns the socket's receive timeout, or zero if it has none.
 [[nodiscard]] inline std::chrono::milliseconds receive_timeout(int socket) noexcept {
@@ -56,10 +70,16 @@ inline void close_on_exec(int socket) noexcept { ::fcntl(socket, F_SETFD, FD_CLO
 inline constexpr std::size_t max_unix_socket_path = 107;
 inline constexpr SOCKET no_socket = INVALID_SOCKET;
 
-[[nodiscard]] inline bool wait_until_readable(SOCKET socket, std::chrono::duration<int, std::milli> timeout) noexcept {
-    WSAPOLLFD entry{socket, POLLIN, 0};
-    return ::WSAPoll(&entry, 1, timeout.count()) > 0;
+inline void poll_sockets(pollfd* entries, std::size_t count, poll_timeout timeout) noexcept {
+    ::WSAPoll(entries, static_cast<ULONG>(count), timeout.count());
 }
+
+inline void make_blocking(SOCKET socket) noexcept {
+    u_long is_non_blocking = 0;
+    ::ioctlsocket(socket, static_cast<long>(FIONBIO), &is_non_blocking);
+}
+
+[[nodiscard]] inline std::string resolver_message(int status) { return std::system_category().message(status); }
 
 [[nodiscard]] inline std::chrono::milliseconds receive_timeout(SOCKET socket) noexcept {
     DWORD timeout = 0;
@@ -73,6 +93,83 @@ inline void close_on_exec(SOCKET socket) noexcept {
 }
 
 #endif
+
+/// Waits until a read would not block. Returns false after the timeout, or if a signal interrupts the wait.
+[[nodiscard]] inline bool wait_until_readable(socket_handle socket, poll_timeout timeout) noexcept {
+    pollfd entry{socket, POLLIN, 0};
+    poll_sockets(&entry, 1, timeout);
+    return entry.revents != 0;
+}
+
+/// Returns whether the peer has closed or reset the connection. Unread data alone does not mean that, because it may be
+/// a TLS session ticket or a RESP3 push message.
+[[nodiscard]] inline bool is_closed_by_peer(socket_handle socket) noexcept {
+#ifdef POLLRDHUP
+    pollfd entry{socket, POLLRDHUP, 0};  // This also sees past unread data, such as the close_notify of TLS.
+    poll_sockets(&entry, 1, poll_timeout::zero());
+    return entry.revents != 0;
+#else
+    if (!wait_until_readable(socket, poll_timeout::zero())) return false;
+    char byte = 0;
+    return ::recv(socket, &byte, 1, MSG_PEEK) <= 0;
+#endif
+}
+
+struct finished_connect {
+    std::size_t index;
+    std::error_code failure;
+};
+
+/// Waits until one of several non-blocking connects has finished. Returns nothing after the timeout or a signal.
+[[nodiscard]] inline std::optional<finished_connect> wait_for_connect(const std::vector<socket_handle>& sockets,
+                                                                      poll_timeout timeout) {
+    std::vector<pollfd> entries;
+    for (const auto socket : sockets)
+        entries.push_back({socket, POLLOUT, 0});
+    poll_sockets(entries.data(), entries.size(), timeout);
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+        if (entries[i].revents == 0) continue;
+        return finished_connect{i, {get_option(sockets[i], SOL_SOCKET, SO_ERROR), std::system_category()}};
+    }
+    return std::nullopt;
+}
+
+struct numeric_address {
+    std::string host;
+    int port;
+};
+
+struct numeric_addresses {
+    std::vector<numeric_address> addresses;
+    std::string failure;  // Set if there are no addresses.
+};
+
+[[nodiscard]] inline numeric_address to_numeric(const addrinfo& entry) {
+    std::array<char, NI_MAXHOST> host{};
+    std::array<char, NI_MAXSERV> port{};
+    ::getnameinfo(entry.ai_addr, static_cast<socklen_t>(entry.ai_addrlen), host.data(), NI_MAXHOST, port.data(),
+                  NI_MAXSERV, NI_NUMERICHOST | NI_NUMERICSERV);
+    return {host.data(), std::stoi(port.data())};
+}
+
+/// Resolves a host name to its IP addresses, with IPv4 first as in hiredis.
+[[nodiscard]] inline numeric_addresses resolve_numeric(const std::string& host, int port) {
+    start_sockets();
+    addrinfo hints{};
+    hints.ai_socktype = SOCK_STREAM;
+    addrinfo* first = nullptr;
+    const int status = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &first);
+    if (status != 0) return {{}, resolver_message(status)};
+    const std::shared_ptr<addrinfo> owner{first, ::freeaddrinfo};
+
+    numeric_addresses result;
+    for (const int family : {AF_INET, AF_INET6}) {
+        for (const auto* entry = first; entry != nullptr; entry = entry->ai_next) {
+            if (entry->ai_family == family) result.addresses.push_back(to_numeric(*entry));
+        }
+    }
+    return result;
+}
 
 // While a sigpipe_guard exists, this thread can write to the socket without being killed if the peer has closed it.
 // Calling note_success() after the last write saves a system call.

@@ -6,6 +6,8 @@
 #include <cstring>
 #include <memory>
 
+#include <tranca/detail/system/socket_options.hpp>
+
 namespace tranca::inline v2_1::detail::os {
 
 namespace {
@@ -21,11 +23,6 @@ bool is_address_of(int family, const std::string& text) noexcept {
     start_sockets();
     in6_addr ignored{};
     return ::inet_pton(family, text.c_str(), &ignored) == 1;
-}
-
-void set_option(int descriptor, int level, int option, std::int64_t number) noexcept {
-    const auto value = static_cast<int>(number);
-    ::setsockopt(native_socket(descriptor), level, option, reinterpret_cast<const char*>(&value), sizeof value);
 }
 
 }  // namespace
@@ -94,19 +91,8 @@ std::error_code connect_result(int descriptor) noexcept {
 }
 
 void set_tcp_limits(int descriptor, const tcp_limits& limits) noexcept {
-    set_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
-    set_option(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1);
-#if defined(__APPLE__)
-    set_option(descriptor, IPPROTO_TCP, TCP_KEEPALIVE, limits.idle.count());
-    set_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, limits.between_probes.count());
-#elif defined(_WIN32)
-    constexpr int keep_idle = 3, keep_interval = 17;  // TCP_KEEPIDLE and TCP_KEEPINTVL, which MinGW 10 lacks
-    set_option(descriptor, IPPROTO_TCP, keep_idle, limits.idle.count());
-    set_option(descriptor, IPPROTO_TCP, keep_interval, limits.between_probes.count());
-#else
-    set_option(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, limits.idle.count());
-    set_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, limits.between_probes.count());
-#endif
+    set_option(native_socket(descriptor), IPPROTO_TCP, TCP_NODELAY, 1);
+    enable_keepalive(native_socket(descriptor), limits.idle, limits.between_probes);
 #ifdef TRANCA_SYSTEM_LINUX
     set_option(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, limits.unacknowledged.count());
 #endif

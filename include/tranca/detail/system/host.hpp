@@ -1,13 +1,14 @@
 #pragma once
 
-// What both tiers need from the operating system: the clock for leases, the process ID and random bytes.
+// What both tiers need from the operating system: the clock for leases, the identity of the process, and random bytes.
 
 #ifdef _WIN32
 #include <winsock2.h>  // This includes <windows.h>, and must come first.
 
 #include <bcrypt.h>
-#ifdef _MSC_VER
+#ifdef _MSC_VER  // Programs that are built without CMake get no link flags.
 #pragma comment(lib, "bcrypt")
+#pragma comment(lib, "ws2_32")
 #endif
 #else
 #include <sys/types.h>
@@ -16,10 +17,12 @@
 #include <unistd.h>
 #endif
 
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstddef>
 #include <ctime>
+#include <string>
 #include <system_error>
 
 namespace tranca {
@@ -47,6 +50,25 @@ namespace detail::os {
 #else
     return ::getpid();
 #endif
+}
+
+/// Initializes Winsock. This must precede any other Winsock call.
+inline void start_sockets() noexcept {
+#ifdef _WIN32
+    [[maybe_unused]] static const int result = [] {
+        WSADATA details{};
+        return ::WSAStartup(MAKEWORD(2, 2), &details);
+    }();
+#endif
+}
+
+/// Returns the name of this machine, or "unknown".
+[[nodiscard]] inline std::string host_name() {
+    start_sockets();
+    constexpr int max_size = 255;
+    std::array<char, max_size + 1> name{};
+    const int status = ::gethostname(name.data(), max_size);
+    return status == 0 && name.front() != '\0' ? name.data() : "unknown";
 }
 
 /// Fills a buffer of at most 256 bytes from the system's random source, and returns the failure, if any.

@@ -2,6 +2,7 @@
 
 // The platform's socket headers and shared helpers. Only files in this directory may include this header.
 
+#include <tranca/detail/system/host.hpp>
 #include <tranca/detail/system/system.hpp>
 
 #ifdef _WIN32
@@ -15,9 +16,6 @@
 namespace tranca::inline v2_1::detail::os {
 
 [[nodiscard]] inline SOCKET native_socket(int descriptor) noexcept { return static_cast<SOCKET>(descriptor); }
-
-/// Initializes Winsock. This must precede any other Winsock call.
-void start_sockets() noexcept;
 
 }  // namespace tranca::inline v2_1::detail::os
 
@@ -37,8 +35,6 @@ void start_sockets() noexcept;
 namespace tranca::inline v2_1::detail::os {
 
 [[nodiscard]] inline int native_socket(int descriptor) noexcept { return descriptor; }
-
-inline void start_sockets() noexcept {}
 
 [[nodiscard]] inline pollfd* native_entries(std::span<poll_entry> entries) noexcept {
     static_assert(readable == POLLIN && writable == POLLOUT && sizeof(poll_entry) == sizeof(pollfd));

@@ -21,11 +21,6 @@
 
 namespace tranca::inline v2_1::detail::os {
 
-std::string host_name() {
-    std::array<char, 256> name{};
-    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
-}
-
 std::string file_version(const std::string& path) {
     struct stat file {};
     if (::stat(path.c_str(), &file) != 0) return {};

@@ -7,7 +7,7 @@
 // - linux.ipp for Linux optimizations, which TRANCA_PLAIN_POSIX disables;
 // - common.ipp for code that several platforms share.
 //
-// host.hpp and blocking_socket.hpp are separate because the basic tier needs them as header-only C++17.
+// Most other headers here are separate because the basic tier needs them as header-only C++17.
 //
 // A descriptor is an int even on Windows, where a handle has 32 significant bits. All descriptors are non-blocking and
 // close-on-exec (but see with_flags() in posix.ipp), and never take the number of a standard stream.
@@ -35,9 +35,6 @@
 namespace tranca::inline v2_1::detail::os {
 
 // The machine and the process.
-
-/// Returns the host name, or an empty string if it is unknown.
-[[nodiscard]] std::string host_name();
 
 /// Returns a string that changes when the file is modified or replaced.
 [[nodiscard]] std::string file_version(const std::string& path);

@@ -8,10 +8,6 @@
 #include <memory>
 #include <new>
 
-#ifdef _MSC_VER  // Programs that use src.hpp get no link flags from CMake.
-#pragma comment(lib, "ws2_32")
-#endif
-
 namespace tranca::inline v2_1::detail::os {
 
 namespace {
@@ -35,12 +31,6 @@ int open_socket_of_type(int family, int type) noexcept {
 #endif
 
 }  // namespace
-
-std::string host_name() {
-    start_sockets();
-    std::array<char, 256> name{};
-    return ::gethostname(name.data(), size_for_winsock(name.size() - 1)) == 0 ? name.data() : "";
-}
 
 std::string file_version(const std::string& path) {
     WIN32_FILE_ATTRIBUTE_DATA file{};
@@ -75,13 +65,6 @@ bool reap_child(int) noexcept { return true; }
 void kill_child(int) noexcept {}
 
 // WSACleanup() is never called, because a static guard releases its lock after main() has returned.
-void start_sockets() noexcept {
-    [[maybe_unused]] static const int result = [] {
-        WSADATA details{};
-        return ::WSAStartup(MAKEWORD(2, 2), &details);
-    }();
-}
-
 std::error_code last_error() noexcept {
     const int failure = ::WSAGetLastError();
     if (failure == WSAEMFILE || failure == WSAENOBUFS) return std::make_error_code(std::errc::too_many_files_open);
