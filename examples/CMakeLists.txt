@@ -36,3 +36,6 @@ foreach(example IN LISTS examples)
     tranca_test_flags(tranca_example_${example})
   endif()
 endforeach()
+
+find_package(Threads REQUIRED)
+target_link_libraries(tranca_example_basic_calls_per_account PRIVATE Threads::Threads)

@@ -103,14 +103,18 @@ std::string crash_while_holding(tranca::client& redis, const acquirable& a, cons
     return b.try_acquire().empty() ? "FAILS the lock is still taken" : "ok    B gets the lock";
 }
 
-// Scenario 2.
-std::string crash_after_first_command(tranca::client& redis, const acquirable& a) {
+void crash_after_first_write(tranca::client& redis, const acquirable& a) {
     const auto work = [&] {
         a.acquire().release();  // Warms up, because the first acquire also checks ACL permissions.
         stop_after_next_write(redis);
         return !a.acquire().empty();
     };
     stopped_process{redis, work}.crash();
+}
+
+// Scenario 2.
+std::string crash_after_first_command(tranca::client& redis, const acquirable& a) {
+    crash_after_first_write(redis, a);
     const auto ttl = redis.command("PTTL", "lock:demo").integer();
     if (ttl == -2) throw std::runtime_error{"client A did not get the lock"};
     return ttl == -1 ? "FAILS the key has no TTL" : "ok    the key has a TTL";
@@ -120,7 +124,7 @@ std::string crash_after_first_command(tranca::client& redis, const acquirable& a
 std::uint64_t fencing_token(const guard&) { return 1; }
 std::uint64_t fencing_token(const tranca::guard& held) { return held.fence().value(); }
 
-// Scenario 3.
+// Scenarios 3 and 7.
 std::string pause_before_writing(tranca::client& redis, const auto& a, const auto& b) {
     const auto write = [&](const auto& held, const char* value) {
         return tranca::fenced_write(redis, "ledger", fencing_token(held), value);
@@ -152,14 +156,18 @@ std::string slow_clock(connection& redis) {
     return count_holders(!!a, !!b);
 }
 
-// Scenarios 5 and 6. `enter_a` stops the process in the middle of its acquire.
-std::string pause_while_entering(tranca::client& redis, std::chrono::seconds pause, const auto& enter_a,
-                                 const auto& b) {
+// Scenario 5. `enter_a` stops the process in the middle of its acquire.
+std::string pause_while_entering(tranca::client& redis, const auto& enter_a, const auto& b) {
     const stopped_process process{redis, [&] { return !enter_a().empty(); }};
-    std::this_thread::sleep_for(pause);
     const auto held = b.try_acquire();
     const bool a_got_in = process.resume();
     return count_holders(a_got_in, !!held);
+}
+
+// Scenario 6.
+std::string crash_while_entering(tranca::client& redis, const acquirable& permits) {
+    crash_after_first_write(redis, permits);
+    return permits.try_acquire().empty() ? "FAILS B is refused although permits are free" : "ok    B gets a permit";
 }
 
 }  // namespace
@@ -198,24 +206,26 @@ int main() try {
     const auto enter_fair = [&] {
         return fair_semaphore{basic, "demo", 1, {.ttl = long_ttl, .now = stop_before_ranking(redis)}}.acquire();
     };
-    const auto enter_guarded = [&](tranca::timespan helper_ttl) {
+    const auto enter_guarded = [&] {
         const semaphore_options options{.ttl = long_ttl, .now = stop_before_ranking(redis)};
-        return guarded_semaphore{basic, "demo", 1, options, {.ttl = helper_ttl}}.acquire();
+        return guarded_semaphore{basic, "demo", 1, options, {.ttl = long_ttl}}.acquire();
     };
     const fair_semaphore fair{basic, "demo", 1, {.ttl = long_ttl}};
-    const guarded_semaphore guarded{basic, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl}};
-    show("fair_semaphore", pause_while_entering(redis, 0s, enter_fair, fair));
-    show("guarded_semaphore", pause_while_entering(redis, 0s, std::bind_front(enter_guarded, long_ttl), guarded));
+    const guarded_semaphore guarded{basic, "demo", 1, {.ttl = long_ttl}, {.ttl = long_ttl, .wait = 100ms}};
+    show("fair_semaphore", pause_while_entering(redis, enter_fair, fair));
+    show("guarded_semaphore", pause_while_entering(redis, enter_guarded, guarded));
 
-    std::cout << "6. A is paused for one second while it acquires. Then B tries.\n";
-    const tranca::semaphore semaphore{redis, "demo", 1, {.lease = {.ttl = long_ttl}}};
-    const auto enter_semaphore = [&] {
-        semaphore.acquire().release();  // Warms up, because the first acquire also checks ACL permissions.
-        stop_after_next_write(redis);
-        return semaphore.acquire();
+    std::cout << "6. A is killed while it acquires one of five permits. Then B tries.\n";
+    show("guarded_semaphore", crash_while_entering(redis, guarded_semaphore{basic, "demo", 5, {long_ttl}, {long_ttl}}));
+    show("atomic_semaphore", crash_while_entering(redis, atomic_semaphore{basic, "demo", 5, {long_ttl}}));
+
+    std::cout << "7. A is paused beyond its lease. B gets the only permit and writes. Then A writes.\n";
+    const auto atomic = [&](tranca::timespan ttl) { return atomic_semaphore{basic, "demo", 1, {ttl}}; };
+    const auto numbered = [&](tranca::timespan ttl) {
+        return tranca::semaphore{redis, "demo", 1, {.lease = {.ttl = ttl}, .numbered = true}};
     };
-    show("guarded_semaphore", pause_while_entering(redis, 1s, std::bind_front(enter_guarded, short_ttl), guarded));
-    show("tranca::semaphore", pause_while_entering(redis, 1s, enter_semaphore, semaphore));
+    show("atomic_semaphore", pause_before_writing(redis, atomic(short_ttl), atomic(long_ttl)));
+    show("tranca::semaphore", pause_before_writing(redis, numbered(short_ttl), numbered(long_ttl)));
     return EXIT_SUCCESS;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

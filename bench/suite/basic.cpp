@@ -1,5 +1,5 @@
 // One thread acquires and releases each basic primitive. Its baseline sends the same commands through raw hiredis,
-// except that it releases with the slightly cheaper EVALSHA.
+// except that it runs scripts with the slightly cheaper EVALSHA.
 
 #include <fmt/format.h>
 
@@ -29,7 +29,7 @@ private:
     }
 };
 
-// Base class of the three semaphore baselines. They run uncontended, so they need not handle a full semaphore.
+// Base class of the baselines for the book's semaphores. They run uncontended, so they need not handle a full semaphore.
 class semaphore_baseline : public lock {
 public:
     semaphore_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
@@ -102,6 +102,7 @@ public:
         : fair_baseline(redis, name, settings), helper_lock_(redis, name, settings) {}
 
     void acquire() override {
+        redis_.call({"ZCOUNT", holders_, "(" + seconds_ago(lease_), "+inf"});
         helper_lock_.acquire();
         fair_baseline::acquire();
         helper_lock_.release();
@@ -109,6 +110,38 @@ public:
 
 private:
     set_nx_lock helper_lock_;
+};
+
+class atomic_baseline final : public lock {
+public:
+    atomic_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)
+        : redis_(redis),
+          key_(name),
+          limit_(std::to_string(settings.limit)),
+          ttl_(std::to_string(settings.lease.count())) {}
+
+    void acquire() override {
+        token_ = random_token();
+        redis_.call({"EVALSHA", acquire_script_, "1", key_, token_, limit_, ttl_});
+    }
+
+    bool release() override { return redis_.call({"EVALSHA", release_script_, "1", key_, token_}).integer() == 1; }
+
+private:
+    raw_connection& redis_;
+    std::string key_;
+    std::string limit_;
+    std::string ttl_;
+    std::string token_;
+    std::string acquire_script_ = redis_.load(
+        "local time = redis.call('TIME') local now = time[1] * 1000 + math.floor(time[2] / 1000) "
+        "if redis.call('ZCOUNT', KEYS[1], now + 1, '+inf') >= tonumber(ARGV[2]) then return 0 end "
+        "redis.call('ZADD', KEYS[1], now + ARGV[3], ARGV[1]) redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now) "
+        "return redis.call('PEXPIREAT', KEYS[1], redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2])");
+    std::string release_script_ = redis_.load(
+        "local removed = redis.call('ZREM', KEYS[1], ARGV[1]) "
+        "local last = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2] "
+        "if last then redis.call('PEXPIREAT', KEYS[1], last) end return removed");
 };
 
 template <class Primitive>
@@ -136,7 +169,8 @@ const bool stages = add_stage<basic::naive_lock, naive_baseline>("naive_lock") &
                     add_stage<basic::px_lock, set_nx_lock>("px_lock") &&
                     add_stage<basic::clock_semaphore, clock_baseline>("clock_semaphore") &&
                     add_stage<basic::fair_semaphore, fair_baseline>("fair_semaphore") &&
-                    add_stage<basic::guarded_semaphore, guarded_baseline>("guarded_semaphore");
+                    add_stage<basic::guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
+                    add_stage<basic::atomic_semaphore, atomic_baseline>("atomic_semaphore");
 
 }  // namespace
 }  // namespace tranca::bench

@@ -155,7 +155,8 @@ trader::purchase trader::try_purchase(const std::string& offer) {
 basic::guard trader::lock_for(const std::string& offer) const {
     if (mode_ != protection::market_lock && mode_ != protection::item_lock) return {};
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
-    return basic::px_lock{*redis_, name, {.ttl = std::chrono::seconds{120}}}.acquire();
+    // The book polls every millisecond, without backoff.
+    return basic::px_lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}}.acquire();
 }
 
 void audit_market(basic::connection& redis, const market_keys& keys, const std::vector<ledger>& ledgers) {

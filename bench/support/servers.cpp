@@ -121,12 +121,7 @@ std::vector<endpoint> start_cluster(std::size_t size) {
 }
 
 // A healthy server may also close an idle connection, so only a failed reconnect counts as an outage.
-void reconnect_if_closed(basic::connection& idle) try {
-    auto& context = idle.connect();
-    if (!detail::os::wait_until_readable(context.fd, 0ms)) return;
-    detail::hiredis::invalidate(context);
-    idle.connect();
-} catch (const std::exception& failure) {
+void reconnect_if_closed(basic::connection& idle) try { idle.connect(); } catch (const std::exception& failure) {
     abort_suite(fmt::format("a server is unreachable: {}", failure.what()));
 }
 

@@ -4,8 +4,8 @@
 /// Includes the whole basic tier.
 
 /// @namespace tranca::basic
-/// The basic tier, which consists of a thin hiredis connection and the six locks and semaphores of *Redis in Action*,
-/// chapter 6. It is header-only C++17, needs only hiredis, and starts no threads.
+/// The basic tier, which consists of a thin hiredis connection and seven locks and semaphores from *Redis in Action*.
+/// It is header-only C++17, needs only hiredis, and starts no threads.
 
 #include <tranca/detail/common/require_cxx17.hpp>
 
@@ -21,4 +21,5 @@
 #include <tranca/basic/clock_semaphore.hpp>
 #include <tranca/basic/fair_semaphore.hpp>
 #include <tranca/basic/guarded_semaphore.hpp>
+#include <tranca/basic/atomic_semaphore.hpp>
 // clang-format on

@@ -2,7 +2,7 @@
 tranca_add_tests(basic_test *_test.cpp SHARDS 2)
 
 if(TRANCA_BUILD_EXAMPLES)
-  add_dependencies(basic_test tranca_example_basic_lock tranca_example_basic_borrowed_context)
+  add_dependencies(basic_test tranca_example_basic_lock tranca_example_basic_borrowed_context tranca_example_basic_calls_per_account)
   target_compile_definitions(basic_test PRIVATE TRANCA_EXAMPLES="$<TARGET_FILE_DIR:tranca_example_basic_lock>")
 endif()
 

@@ -20,9 +20,55 @@ TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
     own.command({"SET", "a", "1"});
     EXPECT_EQ(raw.exists("a"), 0);
     kill_connections(server);
-    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return own.command({"INCR", "a"}); }));
-    EXPECT_EQ(own.command({"GET", "a"}).text(), "1");
+    EXPECT_EQ(own.command({"INCR", "a"}).integer(), 2);
     EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
+}
+
+TEST_F(BasicConnection, NeverResendsTheApplicationsCommand) {
+    proxy.swallow_reply("INCR");
+    EXPECT_TRUE(error_of([&] { return proxied.command({"INCR", "a"}); }).in_doubt());
+    EXPECT_EQ(proxied.command({"GET", "a"}).text(), "1");
+}
+
+TEST_F(BasicConnection, RejectsCommandsThatAReconnectWouldUndo) {
+    const std::vector<std::pair<basic::connection::arguments, std::string>> rejected{
+        {{"select", "3"}, "connection_options::database"},
+        {{"AUTH", "s3cret"}, "password"},
+        {{"HELLO", "2", "AUTH", "app", "s3cret"}, "password"},
+        {{"RESET"}, "database"},
+        {{"SUBSCRIBE", "news"}, "one reply"},
+        {{"CLIENT", "reply", "OFF"}, "one reply"}};
+    for (const auto& each : rejected) {
+        EXPECT_TRUE(fails_with(errc::invalid_argument, each.second, [&] { return proxied.command(each.first); }));
+        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return proxied.pipeline({{"PING"}, each.first}); }));
+        EXPECT_THAT(error_of([&] { return proxied.transaction({each.first}); }).what(), Not(HasSubstr("s3cret")));
+    }
+    EXPECT_EQ(proxy.connections_seen(), 0U);
+}
+
+TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
+    const auto idle_seconds = [](basic::connection& own) {
+        EXPECT_TRUE(os::has_keepalive(own.connect().fd));
+        return os::get_option(own.connect().fd, IPPROTO_TCP, TCP_KEEPIDLE);
+    };
+    basic::connection plain{[&] { return plain_context(server.tcp()).release(); }};
+    basic::connection configured{[&] {
+        auto context = plain_context(server.tcp());
+        os::enable_keepalive(context->fd, 77s, 7s);
+        return context.release();
+    }};
+    EXPECT_EQ(idle_seconds(redis), 15);
+    EXPECT_EQ(idle_seconds(plain), 15);
+    EXPECT_EQ(idle_seconds(configured), 77);
+}
+
+TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
+    const full_listener unresponsive;
+    basic::connection own{{.port = unresponsive.where().port, .connect_timeout = 300ms}};
+    const signal_storm storm;
+    EXPECT_TRUE(takes_between(
+        300ms, 1s, [&] { EXPECT_TRUE(fails_with(errc::connect_failed, "timed out", [&] { own.connect(); })); }));
+    EXPECT_GT(storm.count(), 0U);
 }
 
 TEST_F(BasicConnection, ReportsAFailedHandshake) {
@@ -89,8 +135,9 @@ TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
         basic::connection own{options_for(server.unix_socket())};
+        basic::connection borrowed{own.connect()};  // The owner would notice the close before writing.
         redis.command({"CLIENT", "KILL", "ID", std::to_string(own.command({"CLIENT", "ID"}).integer())});
-        EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return own.command({"PING"}); }));
+        EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return borrowed.command({"PING"}); }));
         sigset_t blocked;
         ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
         EXPECT_EQ(::sigismember(&blocked, SIGPIPE), 0);
@@ -134,11 +181,82 @@ TEST_F(BasicConnection, UsesTlsThroughAFactory) {
     const std::string several_records(100'000, 'x');
     EXPECT_EQ(own.command({"ECHO", several_records}).text(), several_records);
     kill_connections(secure);
+    EXPECT_EQ(own.command({"PING"}).text(), "PONG");
     EXPECT_EQ(held.release(), release_result::released);
 }
 #else
 TEST_F(BasicConnection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
 #endif
+
+class Watch : public basic_fixture {
+protected:
+    Watch() { proxied.command({"WATCH", "balance"}); }
+
+    basic::reply read() { return proxied.command({"GET", "balance"}); }
+    basic::reply write() { return proxied.transaction({{"SET", "balance", "1"}}); }
+
+    void expect_rejected_write(errc reason = errc::try_again) {
+        EXPECT_TRUE(fails_with(reason, "WATCH of \"balance\"", [&] { return write(); }));
+        EXPECT_EQ(raw.exists("balance"), 0);
+    }
+};
+
+TEST_F(Watch, AbortsOneTransactionIfItsConnectionWasClosed) {
+    proxy.reset_connections();
+    expect_rejected_write();
+    EXPECT_NO_THROW(write());
+}
+
+TEST_F(Watch, StaysLostIfAFailedReadIsRepeated) {
+    proxy.reset_connections();
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return read(); }));
+    read();
+    proxied.command({"WATCH", "another key"});
+    expect_rejected_write();
+}
+
+TEST_F(Watch, IsLostIfALockReconnects) {
+    proxy.swallow_reply("SET");
+    EXPECT_EQ(basic::px_lock(proxied, "thing").acquire().release(), release_result::released);
+    expect_rejected_write();
+}
+
+TEST_F(Watch, IsLostInAForkedChild) {
+    child_process child{[&] { expect_rejected_write(); }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
+    EXPECT_NO_THROW(write());
+}
+
+TEST_F(Watch, IsLostToTheExecOfASemaphore) {
+    const auto permit = basic::guarded_semaphore{proxied, "thing", 1}.acquire();
+    expect_rejected_write(errc::invalid_argument);
+}
+
+TEST_F(Watch, CanBeRepeatedAfterAFailure) {
+    proxy.swallow_reply("GET");
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return read(); }));
+    proxied.command({"WATCH", "balance"});
+    EXPECT_NO_THROW(write());
+}
+
+TEST_F(Watch, EndsWithExecDiscardOrUnwatch) {
+    const std::vector<std::vector<basic::connection::arguments>> endings{
+        {{"UNWATCH"}}, {{"MULTI"}, {"EXEC"}}, {{"multi"}, {"discard"}}, {{"MULTI"}, {"NONSENSE"}, {"EXEC"}}};
+    for (const auto& ending : endings) {
+        proxied.command({"WATCH", "balance"});
+        static_cast<void>(proxied.pipeline(ending));
+        proxy.reset_connections();
+        EXPECT_NO_THROW(write());
+    }
+}
+
+TEST_F(BasicConnection, NeverRunsTheRestOfALostMultiOnItsOwn) {
+    proxied.command({"MULTI"});
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "MULTI", [&] { return basic::px_lock(proxied, "a").acquire(); }));
+    proxy.reset_connections();
+    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return proxied.command({"SET", "a", "1"}); }));
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
 
 class BorrowedContext : public basic_fixture {
 protected:

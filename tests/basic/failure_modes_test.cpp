@@ -5,6 +5,7 @@
 namespace tranca::testing {
 namespace {
 
+using basic::atomic_semaphore;
 using basic::clock_semaphore;
 using basic::fair_semaphore;
 using basic::guarded_semaphore;
@@ -94,7 +95,7 @@ protected:
     }
 
     [[nodiscard]] static guarded_semaphore guarded(basic::connection& through) {
-        return {through, "thing", 1, {}, {.ttl = 60s}};
+        return {through, "thing", 1, {}, {.ttl = 60s, .wait = 10ms}};
     }
 };
 
@@ -103,8 +104,32 @@ TEST_F(Overtaking, ExceedsTheLimitOfAFairSemaphore) {
     EXPECT_EQ(holders(guarded(proxied), guarded(redis)), 1);
 }
 
-TEST_F(Overtaking, ExceedsTheLimitOfAGuardedSemaphoreIfItsLockExpires) {
-    EXPECT_EQ(holders(guarded(proxied), guarded(redis), true), 2);
+TEST_F(Overtaking, KeepsTheLimitOfAGuardedSemaphoreEvenIfItsLockExpires) {
+    EXPECT_EQ(holders(guarded(proxied), guarded(redis), true), 1);
+    EXPECT_THAT(raw.keys(), ElementsAre("thing:counter"));
+}
+
+// To the other clients, one that never receives the reply to its first write might as well have crashed.
+TEST_F(FailureMode, GuardedSemaphoreIsBusyAfterACrashDuringAnAttempt) {
+    const auto admits_another = [&](const auto& crashing, const auto& other, const char* first_write) {
+        crashing.acquire().release();
+        proxy.hold_reply(first_write);
+        auto attempt = begin_attempt(crashing);
+        const auto permit = other.try_acquire_for(100ms);
+        proxy.forward_held();
+        return !permit.empty();
+    };
+    EXPECT_FALSE(admits_another(guarded_semaphore{proxied, "thing", 5}, guarded_semaphore{redis, "thing", 5}, "SET"));
+    EXPECT_TRUE(admits_another(atomic_semaphore{proxied, "thing", 5}, atomic_semaphore{redis, "thing", 5}, "EVAL"));
+}
+
+TEST_F(FailureMode, AtomicSemaphoreIsGrantedWhileAPausedHolderIsAboutToAct) {
+    const atomic_semaphore permits{redis, "thing", 1};
+    const auto paused = permits.acquire();
+    const bool decided_to_act = static_cast<bool>(paused);
+    let_expire();
+    const auto next = permits.try_acquire();
+    EXPECT_TRUE(decided_to_act && next);
 }
 
 // The client tier fixes the failure modes of the last lock and the last semaphore.
@@ -131,6 +156,14 @@ TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
     proxy.forget_commands();
     const auto held = permits.acquire();
     EXPECT_EQ(proxy.commands().size(), 1U);
+}
+
+// The release of a basic lock notifies nobody, which a waiter has to infer from the owner token.
+TEST_F(ClientTier, MutexPollsForAPxLock) {
+    auto basic_holder = px_lock{redis, "thing", {60s}}.acquire();
+    EXPECT_THAT(basic_holder.owner_token(), HasSubstr(os::host_name() + ':' + std::to_string(::getpid())));
+    const auto releaser = call_after(500ms, [&] { basic_holder.release(); });
+    EXPECT_TRUE(takes_between(400ms, 1'500ms, [&] { EXPECT_TRUE(mutex(second, "thing").try_acquire_for(10s)); }));
 }
 
 TEST_F(ClientTier, MutexSharesItsKeyWithPxLock) {

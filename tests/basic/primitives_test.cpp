@@ -1,4 +1,4 @@
-// The behavior that all six basic primitives share.
+// The behavior that all basic primitives share.
 #include "basic/basic_fixture.hpp"
 
 namespace tranca::testing {
@@ -20,18 +20,20 @@ protected:
 
     /// Matches the command whose reply tells the next attempt that it has succeeded.
     [[nodiscard]] static command_match grant() {
+        if (is_atomic_semaphore) return matching_regex("ZCOUNT");
         return is_lock ? named("SET|SETNX") : nth(std::is_same_v<Lock, basic::clock_semaphore> ? 1 : 2, "EXEC");
     }
 
     [[nodiscard]] bool is_free() { return raw.exists(lock.main_key()) + raw.exists("thing:owner") == 0; }
 
     static constexpr bool is_lock = std::is_constructible_v<Lock, basic::connection&, std::string>;
+    static constexpr bool is_atomic_semaphore = std::is_same_v<Lock, basic::atomic_semaphore>;
     const Lock lock = make_on(proxied), rival = make_on(redis);
     const std::string quoted_key = '"' + lock.main_key() + '"';
 };
-using all_six = ::testing::Types<basic::naive_lock, basic::timeout_lock, basic::px_lock, basic::clock_semaphore,
-                                 basic::fair_semaphore, basic::guarded_semaphore>;
-TYPED_TEST_SUITE(Primitive, all_six);
+using all_primitives = ::testing::Types<basic::naive_lock, basic::timeout_lock, basic::px_lock, basic::clock_semaphore,
+                                        basic::fair_semaphore, basic::guarded_semaphore, basic::atomic_semaphore>;
+TYPED_TEST_SUITE(Primitive, all_primitives);
 
 TYPED_TEST(Primitive, ExcludesOthersUntilItsGuardIsDestroyed) {
     const auto context = plain_context(this->server.tcp());
@@ -76,7 +78,8 @@ TYPED_TEST(Primitive, LeavesAKeyOfAnotherTypeAlone) {
 TYPED_TEST(Primitive, AcceptsBinaryNames) {
     const auto name = "a b\r\n\0%s{"s;
     const auto held = this->make_on(this->redis, {}, name).acquire();
-    EXPECT_EQ(this->raw.exists((this->is_lock ? "lock:" : "") + name), 1);
+    const auto* const semaphore_prefix = this->is_atomic_semaphore ? "atomic-semaphore:" : "";
+    EXPECT_EQ(this->raw.exists((this->is_lock ? "lock:" : semaphore_prefix) + name), 1);
 }
 
 TYPED_TEST(Primitive, RejectsBadInputBeforeConnecting) {
@@ -105,7 +108,8 @@ TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
     const auto failure = error_of([&] { return this->make_on(impatient).acquire(); });
     EXPECT_EQ(failure.reason(), errc::timeout);
     EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
-    EXPECT_TRUE(failure.in_doubt());
+    const bool starts_with_a_read = std::is_same_v<TypeParam, basic::guarded_semaphore>;
+    EXPECT_EQ(failure.in_doubt(), !starts_with_a_read);
 }
 
 TYPED_TEST(Primitive, IsLostIfTheServerRestarts) {
@@ -123,6 +127,30 @@ TYPED_TEST(Primitive, ReconnectsIfAnIdleConnectionWasClosed) {
     EXPECT_TRUE(held.extend());
     this->proxy.reset_connections();
     EXPECT_EQ(held.release(), release_result::released);
+}
+
+TYPED_TEST(Primitive, ReconnectsIfItsConnectionWasDroppedSilently) {
+    basic::connection own{options_for(this->proxy.where(), 500ms)};
+    const auto drop_silently = [&] { this->proxy.black_hole(direction::to_server, this->proxy.connections_seen()); };
+    this->make_on(own).acquire().release();
+    drop_silently();
+    auto held = this->make_on(own).try_acquire();
+    drop_silently();
+    EXPECT_TRUE(held.extend());
+    drop_silently();
+    EXPECT_EQ(held.release(), release_result::released);
+}
+
+TYPED_TEST(Primitive, BacksOffDuringALongWait) {
+    const auto held = this->rival.acquire();
+    EXPECT_TRUE(this->lock.try_acquire().empty());
+    this->proxy.forget_commands();
+    EXPECT_TRUE(this->lock.try_acquire().empty());
+    const auto commands_per_attempt = this->proxy.commands().size();
+    EXPECT_TRUE(this->lock.try_acquire_for(2s).empty());
+    const auto attempts = this->proxy.commands().size() / commands_per_attempt;
+    EXPECT_GE(attempts, 20U);
+    EXPECT_LE(attempts, 80U);
 }
 
 TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
@@ -159,8 +187,11 @@ TYPED_TEST(Primitive, IsExtendedAndReleasedWhileTheServerIsOutOfMemory) {
 TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
     for (const std::string bytes :
          {"$2\r\nOK\r\n", "+QUEUED\r\n", ":-7\r\n", "*0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n", "?"}) {
+        const auto is_release = [](const seen_command& seen) {
+            return seen.arguments[0] == "EVAL" && !matching_regex("ZCOUNT")(seen);
+        };
         const fake_server fake{
-            [&](const seen_command& seen) { return fake_reply{seen.arguments[0] == "EVAL" ? ":0\r\n" : bytes}; }};
+            [&](const seen_command& seen) { return fake_reply{is_release(seen) ? ":0\r\n" : bytes}; }};
         basic::connection confused{options_for(fake.where())};
         EXPECT_TRUE(fails_with(errc::protocol, [&] { return this->make_on(confused).try_acquire(); })) << bytes;
     }
@@ -169,7 +200,7 @@ TYPED_TEST(Primitive, NeverTakesAnUnexpectedReplyForAGrant) {
 template <class Lock>
 class Lease : public Primitive<Lock> {};
 using with_ttl = ::testing::Types<basic::timeout_lock, basic::px_lock, basic::clock_semaphore, basic::fair_semaphore,
-                                  basic::guarded_semaphore>;
+                                  basic::guarded_semaphore, basic::atomic_semaphore>;
 TYPED_TEST_SUITE(Lease, with_ttl);
 
 TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
@@ -197,6 +228,21 @@ TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
     const auto brief = this->make_on(this->proxied, {.ttl = 10s, .margin = 9'500ms});
     EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return brief.try_acquire(); }));
     EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Lease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {
+    auto held = this->lock.acquire();
+    const fake_server old_master{always_error("READONLY You can't write against a read only replica.")};
+    const auto fail_over = [&] {
+        this->proxy.redirect(old_master.where());
+        this->proxy.reset_connections();
+        EXPECT_TRUE(this->proxied.pipeline({{"PING"}}).front().is_error());
+        this->proxy.redirect(this->server.tcp());
+    };
+    fail_over();
+    EXPECT_TRUE(held.extend());
+    fail_over();
+    EXPECT_EQ(held.release(), release_result::released);
 }
 
 TYPED_TEST(Lease, RejectsBadDurations) {
@@ -231,6 +277,49 @@ TEST_F(BasicGuard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {
     EXPECT_EQ(held.release(), release_result::unknown);
 }
 
+TEST_F(BasicGuard, ReportsAnExpiredLeaseDespiteALostReply) {
+    auto held = make_on(proxied, {500ms}).acquire();
+    const auto next = rival.acquire();
+    proxy.swallow_reply("EVAL");
+    EXPECT_EQ(held.release(), release_result::taken);
+}
+
+TEST_F(BasicGuard, ReportsALostLockDespiteAClosedConnection) {
+    auto held = lock.acquire();
+    raw.del("lock:thing");
+    proxy.reset_connections();
+    EXPECT_EQ(held.release(), release_result::expired);
+}
+
+TEST_F(BasicGuard, ReportsTheOutcomeOfASecondRelease) {
+    for (const bool first_one_arrives : {false, true}) {
+        auto held = lock.acquire();
+        proxy.refuse_connections();
+        if (first_one_arrives) proxy.swallow_reply("EVAL");
+        else proxy.reset_connections();
+        EXPECT_EQ(held.release(), release_result::unknown);
+        proxy.accept_connections();
+        EXPECT_EQ(held.release(), first_one_arrives ? release_result::unknown : release_result::released);
+    }
+}
+
+TEST(BasicBackoff, GrowsToItsMaximumWithJitter) {
+    detail::backoff polling{1ms, 50ms};
+    for (const auto interval : {1ms, 2ms, 4ms, 8ms, 16ms, 32ms})
+        EXPECT_LE(polling.next_pause(1h), interval);
+    std::set<milliseconds> pauses;
+    for (int i = 0; i < 2'000; ++i)
+        pauses.insert(polling.next_pause(1h));
+    EXPECT_EQ(*pauses.begin(), 25ms);
+    EXPECT_EQ(*pauses.rbegin(), 50ms);
+}
+
+TEST(BasicBackoff, IsConstantIfPollIsNotBelowItsMaximum) {
+    detail::backoff polling{200ms, 50ms};
+    for (int i = 0; i < 10; ++i)
+        EXPECT_EQ(polling.next_pause(1h), 200ms);
+}
+
 TEST_F(BasicGuard, StaysWithTheParentAfterFork) {
     auto held = lock.acquire();
     child_process child{[&] {
@@ -255,6 +344,16 @@ TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
         EXPECT_EQ(example.wait(generous_timeout), exited(0));
         EXPECT_THAT(raw.keys(), IsEmpty());
     }
+}
+
+TEST_F(BasicExamples, LimitEachAccountToFiveCalls) {
+    const basic::atomic_semaphore calls{redis, "calls:alice", 5};
+    auto example = process::start({TRANCA_EXAMPLES "/basic_calls_per_account", std::to_string(server.port())});
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return calls.available() == 0; }));
+    std::this_thread::sleep_for(4s);  // Longer than the example's TTL.
+    EXPECT_EQ(raw.checked_command({"ZCARD", calls.main_key()}), 5);
+    EXPECT_EQ(example.wait(generous_timeout), exited(0));
+    EXPECT_THAT(raw.keys(), IsEmpty());
 }
 #endif
 

@@ -1,10 +1,11 @@
-// The semaphores of the basic tier: their counter, crashes, and the helper lock of a guarded_semaphore.
+// The semaphores of the basic tier: their limits, expiry, crashes, and the helper lock of a guarded_semaphore.
 #include "basic/basic_fixture.hpp"
 #include "support/shared_memory.hpp"
 
 namespace tranca::testing {
 namespace {
 
+using basic::atomic_semaphore;
 using basic::clock_semaphore;
 using basic::fair_semaphore;
 using basic::guarded_semaphore;
@@ -44,6 +45,16 @@ TYPED_TEST(Permit, IsGrantedUpToTheLimit) {
     EXPECT_EQ(this->members(), 3);
     held[1].release();
     EXPECT_TRUE(permits.try_acquire());
+}
+
+TYPED_TEST(Permit, IsAvailableOnceItHasExpired) {
+    const auto first = this->of(3).acquire();
+    this->wall += 1s;
+    const auto second = this->of(3).acquire();
+    EXPECT_EQ(this->of(3).available(), 1);
+    EXPECT_EQ(this->of(1).available(), 0);
+    this->wall += permit_ttl - 1s;
+    EXPECT_EQ(this->of(3).available(), 2);
 }
 
 TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
@@ -135,11 +146,12 @@ using HelperLock = basic_fixture;
 
 TEST_F(HelperLock, HasATtlAndIsReleasedAfterAnyOutcome) {
     const guarded_semaphore permits{proxied, "thing", 1};
-    const auto held = permits.acquire();
+    auto held = permits.acquire();
     EXPECT_EQ(proxy.commands(matching_regex("^SET .* NX PX 10000$")), 1u);
     EXPECT_EQ(raw.exists("lock:thing"), 0);
     EXPECT_TRUE(permits.try_acquire().empty());
     EXPECT_EQ(raw.exists("lock:thing"), 0);
+    held.release();
     raw.set("thing:owner", "not a sorted set");
     EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return permits.try_acquire(); }));
     EXPECT_EQ(raw.exists("lock:thing"), 0);
@@ -151,9 +163,108 @@ TEST_F(HelperLock, MakesTheSemaphoreBusyAfterItsWait) {
     EXPECT_TRUE(takes_between(50ms, 1s, [&] { EXPECT_TRUE(permits.try_acquire().empty()); }));
 }
 
+TEST_F(HelperLock, AdmitsABurstOverASlowLink) {
+    proxy.delay_requests(2ms);
+    std::vector<std::future<bool>> callers;
+    for (int i = 0; i < 16; ++i) {
+        callers.push_back(std::async(std::launch::async, [&] {
+            basic::connection own{options_for(proxy.where())};
+            return !guarded_semaphore{own, "thing", 100}.try_acquire().empty();
+        }));
+    }
+    for (auto& is_admitted : callers)
+        EXPECT_TRUE(is_admitted.get());
+}
+
+TEST_F(HelperLock, IsNotTakenWhileTheSemaphoreIsFull) {
+    const guarded_semaphore permits{proxied, "thing", 1};
+    const auto held = permits.acquire();
+    proxy.forget_commands();
+    EXPECT_TRUE(permits.try_acquire_for(100ms).empty());
+    EXPECT_EQ(proxy.commands("ZCOUNT"), proxy.commands().size());
+}
+
+TEST_F(HelperLock, WorksWithinAKeyPatternAndWithoutZcount) {
+    const acl_user user{server,
+                        "app",
+                        {"~app:*", "+eval", "+set", "+get", "+del", "+pexpire", "+multi", "+exec", "+zadd", "+zrank",
+                         "+zrem", "+zremrangebyscore", "+zscore", "+incr", "+zinterstore"}};
+    basic::connection limited{{.port = proxy.where().port, .user = "app", .password = user.password()}};
+    const guarded_semaphore permits{limited, "app:calls", 1, {.now = clock_at(0ms)}, {.prefix = "app:lock:"}};
+    const auto held = permits.acquire();
+    proxy.forget_commands();
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(proxy.commands("SET|ZADD|ZCOUNT"), 0U);
+    wall += permit_ttl;
+    EXPECT_EQ(permits.available(), 1);
+}
+
+TEST_F(HelperLock, IsNotAwaitedBeyondTheCallersDeadline) {
+    raw.set("lock:thing", "another", 60s);
+    const guarded_semaphore permits{redis, "thing", 1, {}, {.wait = 5s}};
+    EXPECT_TRUE(takes_between(50ms, 500ms, [&] { EXPECT_TRUE(permits.try_acquire_for(50ms).empty()); }));
+}
+
+TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
+    raw.set("lock:thing", "another", 1s);
+    EXPECT_TRUE(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire());
+}
+
 TEST_F(HelperLock, RejectsBadOptions) {
-    for (const auto& bad : std::vector<basic::helper_lock_options>{{.ttl = 0ms}, {.wait = -1ms}, {.wait = 10s}})
+    for (const auto& bad : std::vector<basic::helper_lock_options>{{.ttl = 0ms}, {.wait = -1ms}, {.prefix = ""}})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return guarded_semaphore{redis, "thing", 1, {}, bad}; }));
+}
+
+class AtomicSemaphore : public basic_fixture {
+protected:
+    [[nodiscard]] atomic_semaphore with_ttl(milliseconds ttl) { return {proxied, "thing", 2, {ttl}}; }
+
+    const std::string key_name = "atomic-semaphore:thing";
+};
+
+TEST_F(AtomicSemaphore, GrantsUpToItsLimitInOneCommandEach) {
+    const auto permits = with_ttl(10s);
+    const auto first = permits.acquire();
+    EXPECT_EQ(permits.available(), 1);
+    proxy.forget_commands();
+    const auto second = permits.acquire();
+    EXPECT_TRUE(permits.try_acquire().empty());
+    EXPECT_EQ(proxy.commands().size(), 2U);
+    EXPECT_EQ(permits.available(), 0);
+}
+
+TEST_F(AtomicSemaphore, ExpiresEachPermitAfterItsOwnTtl) {
+    auto lasting = with_ttl(1h).acquire();
+    const auto brief = with_ttl(500ms);
+    for (const bool is_extended : {true, false}) {
+        auto crashed = brief.try_acquire();
+        if (is_extended) crashed.extend();
+        EXPECT_TRUE(crashed);
+        crashed.abandon();
+        std::this_thread::sleep_for(600ms);
+        EXPECT_EQ(brief.available(), 1);
+    }
+    EXPECT_EQ(raw.checked_command({"ZCARD", key_name}), 2);
+    EXPECT_EQ(lasting.release(), release_result::released);
+}
+
+TEST_F(AtomicSemaphore, LeavesNoKeyAfterItsLastPermitHasExpired) {
+    with_ttl(500ms).acquire().abandon();
+    EXPECT_GT(raw.pttl(key_name), 0);
+    with_ttl(1h).acquire().release();
+    std::this_thread::sleep_for(600ms);
+    EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(AtomicSemaphore, NeedsOnlyTheDocumentedPermissions) {
+    const acl_user user{server,
+                        "app",
+                        {"~app:*", "+eval", "+time", "+pexpireat", "+zadd", "+zcount", "+zrange", "+zrem",
+                         "+zremrangebyscore", "+zscore"}};
+    basic::connection limited{{.port = server.port(), .user = "app", .password = user.password()}};
+    auto held = atomic_semaphore{limited, "thing", 1, {.prefix = "app:"}}.acquire();
+    EXPECT_TRUE(held.extend());
+    EXPECT_EQ(held.release(), release_result::released);
 }
 
 }  // namespace

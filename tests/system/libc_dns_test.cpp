@@ -3,6 +3,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 
+#include <tranca/basic.hpp>
 #include <tranca/detail/net/connection.hpp>
 
 #include "support/sentinel_fixture.hpp"
@@ -93,6 +94,13 @@ TEST_F(ConnectionAddresses, TimeOutIfAllAreUnreachable) {
     const auto where = endpoint::parse("redis://dead.example?connect_timeout=1s");
     EXPECT_TRUE(takes_between(
         1s, 2s, [&] { EXPECT_EQ(error_of([&] { return connection{where}; }).code(), errc::connect_failed); }));
+}
+
+TEST_F(ConnectionAddresses, AreAllTriedByTheBasicTier) {
+    const full_listener unresponsive;
+    resolve_names_to({static_cast<std::uint16_t>(free_port()), unresponsive.where().port, server.port()});
+    basic::connection redis{{.host = "third-works.example", .connect_timeout = 60s}};
+    EXPECT_TRUE(takes_between(0s, 10s, [&] { EXPECT_EQ(redis.command({"PING"}).text(), "PONG"); }));
 }
 
 class StalledDns : public redis_fixture {

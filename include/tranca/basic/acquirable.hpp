@@ -3,7 +3,6 @@
 /// @file
 /// The interface that all locks and semaphores of the basic tier share.
 
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -12,16 +11,16 @@
 
 #include <tranca/basic/connection.hpp>
 #include <tranca/basic/guard.hpp>
-#include <tranca/detail/basic/random_token.hpp>
+#include <tranca/detail/basic/backoff.hpp>
 
 namespace tranca {
 inline namespace v2_1 {
 namespace basic {
 
-/// The base class of the six basic primitives. Each of them implements one attempt, try_claim(), and this class adds
+/// The base class of all basic primitives. Each of them implements one attempt, try_claim(), and this class adds
 /// waiting, error handling and the guard.
 ///
-/// Waiting clients poll, so they are not served in FIFO order. A busy lock is reported as an empty guard. A failure
+/// Waiting clients poll with exponential backoff, so they are not served in FIFO order. A busy lock is reported as an empty guard. A failure
 /// ends the wait with an error that names the key, and whose in_doubt() is true if the lock may remain taken until its
 /// TTL ends. Locks are not reentrant.
 ///
@@ -38,16 +37,11 @@ public:
     /// @throws error if Redis is unavailable or rejects a command.
     guard acquire() const { return try_acquire_until((clock::time_point::max)()); }
 
-    /// Makes a single attempt, which is repeated once if an owned connection turns out to have been closed.
+    /// Makes a single attempt, which is repeated once if an owned connection turns out to be broken.
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
-    guard try_acquire() const {
-        return store_->with_one_retry("acquire", [this] {
-            prepare_connection();
-            return attempt(detail::random_token());
-        });
-    }
+    guard try_acquire() const { return try_once((milliseconds::max)()); }
 
     /// Calls try_acquire() at least once, and repeats it until it succeeds or `wait` has passed.
     ///
@@ -67,11 +61,12 @@ public:
     /// @throws error if Redis is unavailable or rejects a command.
     template <class Clock, class Duration>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline) const {
+        auto polling = polling_;
         for (;;) {
-            if (auto held = try_acquire(); !held.empty()) return held;
+            guard held = try_once(detail::time_left_until(deadline));
             const auto time_left = detail::time_left_until(deadline);
-            if (time_left <= milliseconds::zero()) return {};
-            std::this_thread::sleep_for((std::min)(poll_, time_left));
+            if (!held.empty() || time_left <= milliseconds::zero()) return held;
+            std::this_thread::sleep_for(polling.next_pause(time_left));
         }
     }
 
@@ -80,43 +75,58 @@ public:
 
 protected:
     /// @cond INTERNAL
-    acquirable(std::shared_ptr<const detail::holder_store> store, milliseconds poll)
-        : store_(std::move(store)), poll_(poll) {
-        detail::require_positive(poll, "poll");
-    }
+    acquirable(std::shared_ptr<const detail::holder_store> holders, detail::backoff polling) noexcept
+        : store_(std::move(holders)), polling_(polling) {}
     acquirable(const acquirable&) = default;
     acquirable& operator=(const acquirable&) = default;
 
-    [[nodiscard]] connection& redis() const noexcept { return store_->redis; }
+    [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
+    [[nodiscard]] detail::session& redis() const noexcept { return store_->redis; }
+
+    /// Calls try_claim() and wraps its result in a guard. Each call has its own owner token, so that a delayed cleanup
+    /// cannot release a later grant.
+    guard claim() const {
+        return store_->with_one_retry([this] { return claim_as(store_->new_owner_token()); });
+    }
     /// @endcond
 
 private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(const std::string& owner) const = 0;
 
-    // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
-    // connection starts by releasing an owner token that holds nothing.
-    void prepare_connection() const try {
-        redis().connect();
-        if (redis().releasable_key_types_.count(store_->key_type()) > 0) return;
-        store_->release(detail::random_token());
-        redis().releasable_key_types_.insert(store_->key_type());
+    /// Makes one attempt. A primitive that has to wait before it can call claim() does so for at most `time_left`.
+    virtual guard attempt(milliseconds /*time_left*/) const { return claim(); }
+
+    guard try_once(milliseconds time_left) const try {
+        store_->query([this] { prepare_connection(); });
+        guard held = attempt(time_left);
+        if (held.empty() || held) return held;
+        const bool may_remain = held.release() == release_result::unknown;
+        throw error(errc::timeout, "the lease had expired by the time it was granted",
+                    may_remain ? effect::in_doubt : effect::none);
     } catch (const error& failure) {
-        throw error(failure.reason(), failure.text(), effect::none);  // Nothing has been claimed yet.
+        throw store_->cannot("acquire", failure);
     }
 
-    // Each attempt has its own owner token, so that a delayed cleanup cannot release a later grant.
-    guard attempt(const std::string& owner) const try {
+    // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
+    // connection starts by releasing an owner token that holds nothing.
+    void prepare_connection() const {
+        redis().connect();
+        auto& checked_kinds = redis().permissions.releasable_kinds;
+        if (checked_kinds.count(store_->kind()) > 0) return;
+        store_->release(store_->new_owner_token());
+        checked_kinds.insert(store_->kind());
+    }
+
+    guard claim_as(const std::string& owner) const try {
         const auto lease_end = store_->new_lease_end();  // Counted from before the request, so it ends before the TTL.
         if (!try_claim(owner)) return {};
-        if (detail::os::time_with_suspensions() >= lease_end)
-            throw error(errc::timeout, "the lease had expired by the time it was granted");
         return guard{store_, owner, lease_end};
     } catch (const error& failure) {
-        if (try_release(owner)) throw;
-        // Reconnecting has not helped, and a retry might wait for the lock that this attempt has left behind.
-        const auto reason = store_->should_retry(failure) ? errc::connect_failed : failure.reason();
-        throw error(reason, failure.text(), effect::in_doubt);
+        const bool is_cleaned_up = try_release(owner);
+        if (is_cleaned_up) throw;
+        // A retry might wait for the lock that this attempt has left behind.
+        throw detail::final_error(failure.reason(), failure.text(), effect::in_doubt);
     }
 
     bool try_release(const std::string& owner) const noexcept try {
@@ -127,7 +137,7 @@ private:
     }
 
     std::shared_ptr<const detail::holder_store> store_;
-    milliseconds poll_;
+    detail::backoff polling_;
 };
 
 }  // namespace basic

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/basic/acquirable.hpp>
+#include <tranca/basic/counting_semaphore.hpp>
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
@@ -25,7 +25,7 @@ namespace basic {
 /// Like its connection, this class is not thread-safe.
 ///
 /// Source: *Redis in Action*, section 6.3.1, listing 6.12.
-class clock_semaphore final : public acquirable {
+class clock_semaphore final : public counting_semaphore {
 public:
     /// Creates a handle to a semaphore, without contacting Redis.
     ///
@@ -36,8 +36,8 @@ public:
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     clock_semaphore(connection& server, std::string_view name, std::int64_t limit,
                     const semaphore_options& options = {})
-        : acquirable(std::make_shared<detail::permit_store>(server, name, options), options.poll),
-          limit_(detail::checked_permit_limit(limit)),
+        : counting_semaphore(std::make_shared<detail::permit_store>(server, name, options), limit,
+                             {options.poll, options.max_poll}),
           clock_(options) {}
 
 private:
@@ -48,13 +48,16 @@ private:
             {"ZRANK", main_key(), owner},
         });
         const auto rank = results[2].integer();
-        if (rank < limit_) return true;
+        if (rank < limit()) return true;
 
         redis().command({"ZREM", main_key(), owner});
         return false;
     }
 
-    std::int64_t limit_;
+    std::int64_t count_holders() const override {
+        return redis().command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
+    }
+
     detail::permit_clock clock_;
 };
 

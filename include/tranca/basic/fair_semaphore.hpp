@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/basic/acquirable.hpp>
+#include <tranca/basic/counting_semaphore.hpp>
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
@@ -25,7 +25,7 @@ namespace basic {
 /// cancels any WATCH on the same connection. Like its connection, this class is not thread-safe.
 ///
 /// Source: *Redis in Action*, section 6.3.2, listing 6.14.
-class fair_semaphore final : public acquirable {
+class fair_semaphore final : public counting_semaphore {
 public:
     /// Creates a handle to a semaphore, without contacting Redis.
     ///
@@ -35,10 +35,10 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     fair_semaphore(connection& server, std::string_view name, std::int64_t limit, const semaphore_options& options = {})
-        : acquirable(std::make_shared<detail::permit_store>(server, name, options, order_key_of(name)), options.poll),
+        : counting_semaphore(std::make_shared<detail::permit_store>(server, name, options, order_key_of(name)), limit,
+                             {options.poll, options.max_poll}),
           order_key_(order_key_of(name)),
           counter_key_(main_key() + ":counter"),
-          limit_(detail::checked_permit_limit(limit)),
           clock_(options) {}
 
 private:
@@ -60,10 +60,28 @@ private:
             {"ZRANK", order_key_, owner},
         });
         const auto rank = ranked[2].integer();
-        if (rank < limit_) return true;
+        if (rank < limit()) return true;
 
         redis().transaction({{"ZREM", main_key(), owner}, {"ZREM", order_key_, owner}});
         return false;
+    }
+
+    std::int64_t count_holders() const override {
+        if (redis().permissions.is_zcount_denied) return count_holders_without_zcount();
+        try {
+            return redis().command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
+        } catch (const error& failure) {
+            if (failure.reason() != errc::no_permission) throw;
+        }
+        const auto holders = count_holders_without_zcount();
+        redis().permissions.is_zcount_denied = true;
+        return holders;
+    }
+
+    // ACLs that were written for version 2.0 lack ZCOUNT, but removing the expired permits also counts the others.
+    std::int64_t count_holders_without_zcount() const {
+        redis().command({"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()});
+        return redis().command({"ZINTERSTORE", order_key_, "2", order_key_, main_key(), "WEIGHTS", "1", "0"}).integer();
     }
 
     static std::string order_key_of(std::string_view name) { return std::string{name} + ":owner"; }
@@ -72,7 +90,6 @@ private:
 
     std::string order_key_;
     std::string counter_key_;
-    std::int64_t limit_;
     detail::permit_clock clock_;
 };
 

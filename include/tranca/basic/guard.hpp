@@ -66,7 +66,8 @@ public:
         return empty() || lease_.is_released || lease_.process != detail::os::cached_process_id();
     }
 
-    /// Returns the random string that identifies this holder in Redis. The guard must not be empty.
+    /// Returns the string that identifies this holder in Redis, which consists of random digits, the host name and the
+    /// process ID. The guard must not be empty.
     [[nodiscard]] const std::string& owner_token() const noexcept { return lease_.owner; }
 
     /// Returns the time at which the guard turns false unless it is extended, or a past time if it is false.
@@ -81,31 +82,34 @@ public:
     ///
     /// @return true on success, or false if the lock has been lost. The guard is then false too.
     /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
-    bool extend() {
+    bool extend() try {
         if (!*this) return false;
-        const auto new_end = store_->new_lease_end();
-        const auto found = store_->with_one_retry("extend", [this] { return store_->extend(lease_.owner); });
-        lease_.end = found == detail::ownership::ours ? new_end : detail::os::time_with_suspensions();
+        store_->with_one_retry([this] {
+            const auto new_end = store_->new_lease_end();
+            const auto found = store_->extend(lease_.owner);
+            lease_.end = found == detail::ownership::ours ? new_end : detail::os::time_with_suspensions();
+        });
         return static_cast<bool>(*this);
+    } catch (const error& failure) {
+        throw store_->cannot("extend", failure);
     }
 
     /// Releases the lock in one round trip. The guard is false afterwards, whatever the outcome.
     ///
     /// @return the outcome. If the request fails, that is release_result::unknown, and the next call or the destructor
-    ///     tries again. Otherwise the lock would remain until its TTL ends.
+    ///     tries again. The result is also unknown if a retry finds the lock gone, and the request whose reply was
+    ///     lost may have released it in time.
     release_result release() noexcept try {
         if (is_released()) return release_result::not_held;
-        const auto now = detail::os::time_with_suspensions();
-        const bool had_expired = std::exchange(lease_.end, now) <= now;
-        int requests = 0;
-        const auto found = store_->with_one_retry("release", [&] {
-            ++requests;
-            return store_->release(lease_.owner);
-        });
+        if (*this) {
+            lease_.was_given_up_in_time = true;
+            lease_.end = detail::os::time_with_suspensions();
+        }
+        const auto found = store_->with_one_retry([this] { return send_release(); });
         lease_.is_released = true;
 
-        if (found == detail::ownership::ours) return had_expired ? release_result::expired : release_result::released;
-        if (requests > 1) return release_result::unknown;  // The first request may have released it.
+        if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
+        if (lease_.was_given_up_in_time && lease_.is_release_in_doubt) return release_result::unknown;
         return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
     } catch (...) {
         return release_result::unknown;
@@ -122,10 +126,21 @@ private:
         std::chrono::nanoseconds end;  // In terms of time_with_suspensions().
         int process;
         bool is_released;
+        bool was_given_up_in_time;  // The lease was still valid at the first call of release().
+        bool is_release_in_doubt;   // A release was sent, but not answered.
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end) noexcept
-        : store_(std::move(store)), lease_{std::move(owner), end, detail::os::cached_process_id(), false} {}
+        : store_(std::move(store)) {
+        lease_.owner = std::move(owner);
+        lease_.end = end;
+        lease_.process = detail::os::cached_process_id();
+    }
+
+    detail::ownership send_release() try { return store_->release(lease_.owner); } catch (const error& failure) {
+        if (failure.in_doubt()) lease_.is_release_in_doubt = true;
+        throw;
+    }
 
     std::shared_ptr<const detail::holder_store> store_;
     lease lease_{};

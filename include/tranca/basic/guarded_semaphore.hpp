@@ -3,9 +3,11 @@
 /// @file
 /// A semaphore whose acquire attempts are serialized by a lock.
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include <tranca/basic/fair_semaphore.hpp>
 #include <tranca/basic/px_lock.hpp>
@@ -14,24 +16,22 @@ namespace tranca {
 inline namespace v2_1 {
 namespace basic {
 
-/// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. This is the
-/// basic semaphore to use in production. An attempt takes four round trips, and also reports the semaphore as busy if
-/// it cannot get the lock in time.
+/// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
+/// acquire takes five round trips. The first checks whether the semaphore is full, so that waiters do not take the lock.
 ///
 /// @code
 /// const tranca::basic::guarded_semaphore calls{connection, "api-calls", 5};
 /// if (auto permit = calls.try_acquire_for(5s)) do_work();
 /// @endcode
 ///
-/// **Failure mode:** if a client is paused during an attempt until that lock expires, the race of fair_semaphore is
-/// possible again. A fast clock also still expires the permits of others. tranca::semaphore fixes both by acquiring in
-/// one script that uses the server's clock.
+/// **Failure mode:** a client that crashes while it holds that lock makes the semaphore busy until the lock expires. A
+/// fast clock also still expires the permits of others. atomic_semaphore fixes both.
 ///
-/// The keys are those of fair_semaphore and lock:NAME. Each attempt cancels any WATCH on the same connection.
+/// The keys are those of fair_semaphore and lock:NAME. An attempt may cancel any WATCH on the same connection.
 /// Like its connection, this class is not thread-safe.
 ///
 /// Source: *Redis in Action*, section 6.3.4, listing 6.17.
-class guarded_semaphore final : public acquirable {
+class guarded_semaphore final : public counting_semaphore {
 public:
     /// Creates a handle to a semaphore, without contacting Redis.
     ///
@@ -39,25 +39,54 @@ public:
     /// @param name The main Redis key, which must not be empty or end in ":owner" or ":counter".
     /// @param limit The number of permits, which must be positive.
     /// @param options The TTL of a permit and related settings.
-    /// @param helper The settings of the lock. Its wait must be shorter than the TTL of a permit.
+    /// @param helper The settings of the lock.
     /// @throws error with errc::invalid_argument for an invalid name, limit or option.
     guarded_semaphore(connection& server, std::string_view name, std::int64_t limit,
                       const semaphore_options& options = {}, const helper_lock_options& helper = {})
-        : guarded_semaphore(fair_semaphore{server, name, limit, options}, helper) {
-        detail::require_not_negative(helper.wait, "wait");
-        if (helper.wait >= options.ttl)
-            detail::reject_duration(helper.wait, "wait", "must be less than the permit's TTL");
-    }
+        : guarded_semaphore(fair_semaphore{server, name, limit, options}, make_lock(server, name, helper),
+                            helper.wait) {}
 
 private:
     // Permits are released and extended exactly as those of the fair semaphore, so the base class is copied from it.
-    guarded_semaphore(const fair_semaphore& permits, const helper_lock_options& helper)
-        : acquirable(permits), permits_(permits), lock_(redis(), main_key(), {helper.ttl}), lock_wait_(helper.wait) {}
-
-    bool try_claim(const std::string& owner) const override {
-        const guard locked = lock_.try_acquire_for(lock_wait_);
-        return locked && permits_.try_claim(owner);
+    guarded_semaphore(const fair_semaphore& permits, const px_lock& lock, milliseconds lock_wait)
+        : counting_semaphore(permits), permits_(permits), lock_(lock), lock_wait_(lock_wait) {
+        detail::require_not_negative(lock_wait, "wait");
     }
+
+    static px_lock make_lock(connection& server, std::string_view name, const helper_lock_options& helper) {
+        if (helper.prefix.empty())
+            throw error(errc::invalid_argument, "the prefix of the helper lock must not be empty");
+        lock_options options{helper.ttl};
+        options.prefix = helper.prefix;
+        return {server, name, options};
+    }
+
+    guard attempt(milliseconds time_left) const override {
+        guard locked = lock_unless_full((std::min)(lock_wait_, time_left));
+        if (locked.empty()) return {};
+        guard permit = claim();
+
+        // If the lock has expired in the meantime, another client may have overtaken this one.
+        if (!locked) return {};
+        const auto unlocked = locked.release();
+        if (unlocked == release_result::expired || unlocked == release_result::taken) return {};
+        return permit;
+    }
+
+    guard lock_unless_full(milliseconds wait) const {
+        const auto deadline = detail::deadline_after(wait);
+        detail::backoff polling{milliseconds{1}, milliseconds{8}};  // The lock is held for only three round trips.
+        while (count_free_permits() > 0) {
+            guard locked = lock_.try_acquire();
+            const auto time_left = detail::time_left_until(deadline);
+            if (!locked.empty() || time_left <= milliseconds::zero()) return locked;
+            std::this_thread::sleep_for(polling.next_pause(time_left));
+        }
+        return {};
+    }
+
+    bool try_claim(const std::string& owner) const override { return permits_.try_claim(owner); }
+    std::int64_t count_holders() const override { return permits_.count_holders(); }
 
     fair_semaphore permits_;
     px_lock lock_;

@@ -31,7 +31,7 @@ public:
     /// @param options The key prefix and the polling interval.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     naive_lock(connection& server, std::string_view name, const naive_lock_options& options = {})
-        : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll) {}
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
 
 private:
     bool try_claim(const std::string& owner) const override {

@@ -21,6 +21,9 @@ namespace basic {
 /// The timeout for connecting and for each round trip, unless another one is configured.
 inline constexpr milliseconds default_timeout{2'000};
 
+/// The longest pause of a waiter, unless another one is configured. With jitter, it allows 20 to 40 attempts per second.
+inline constexpr milliseconds default_max_poll{50};
+
 /// Tells a connection where the server is and how to log in.
 struct connection_options {
     std::string host = "127.0.0.1";  ///< A host name or an IP address.
@@ -35,33 +38,46 @@ struct connection_options {
 
 /// Configures a naive_lock, which has no TTL.
 struct naive_lock_options {
-    std::string prefix = "lock:";    ///< The key is the prefix followed by the name.
-    timespan poll{milliseconds{1}};  ///< The pause between attempts while waiting.
+    std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
+    timespan poll{milliseconds{1}};       ///< The first pause between attempts while waiting.
+    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
 };
 
 /// Configures a timeout_lock or a px_lock.
 struct lock_options {
-    timespan ttl{milliseconds{10'000}};  ///< How long Redis keeps the lock unless guard::extend() is called.
-    std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
-    timespan poll{milliseconds{1}};      ///< The pause between attempts while waiting.
-    std::string prefix = "lock:";        ///< The key is the prefix followed by the name.
+    timespan ttl{milliseconds{10'000}};   ///< How long Redis keeps the lock unless guard::extend() is called.
+    std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
+    timespan poll{milliseconds{1}};       ///< The first pause between attempts while waiting.
+    std::string prefix = "lock:";         ///< The key is the prefix followed by the name.
+    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
 };
 
 /// The clock with which a semaphore timestamps and expires permits. Tests replace it to simulate clock skew.
 using wall_clock = std::function<std::chrono::system_clock::time_point()>;
 
-/// Configures a semaphore. All its clients must use the same TTL, because each one expires the permits of the others.
+/// Configures a clock_semaphore, fair_semaphore or guarded_semaphore. All its clients must use the same TTL, because each one expires the permits of the others.
 struct semaphore_options {
-    timespan ttl{milliseconds{10'000}};  ///< How long a permit lasts unless guard::extend() is called.
-    std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
-    timespan poll{milliseconds{1}};      ///< The pause between attempts while waiting.
-    wall_clock now{};                    ///< The clock to read, or empty for std::chrono::system_clock.
+    timespan ttl{milliseconds{10'000}};   ///< How long a permit lasts unless guard::extend() is called.
+    std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
+    timespan poll{milliseconds{1}};       ///< The first pause between attempts while waiting.
+    wall_clock now{};                     ///< The clock to read, or empty for std::chrono::system_clock.
+    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
 };
 
 /// Configures the lock that a guarded_semaphore holds during each attempt.
 struct helper_lock_options {
-    timespan ttl{milliseconds{10'000}};  ///< The lock's TTL, which should exceed three command timeouts.
-    timespan wait{milliseconds{10}};     ///< How long an attempt waits for the lock. This shortens the permit's lease.
+    timespan ttl{milliseconds{10'000}};  ///< The lock's TTL. An attempt that outlasts it gets no permit.
+    timespan wait{milliseconds{2'000}};  ///< How long an attempt waits for the lock while permits are free.
+    std::string prefix = "lock:";        ///< Precedes the name in the lock's key. All clients must use the same one.
+};
+
+/// Configures an atomic_semaphore.
+struct atomic_semaphore_options {
+    timespan ttl{milliseconds{10'000}};  ///< How long a permit lasts unless guard::extend() is called.
+    std::optional<timespan> margin{};    ///< The guard turns false this long before the TTL ends. Default: ttl / 10.
+    timespan poll{milliseconds{1}};      ///< The first pause between attempts while waiting.
+    std::string prefix = "atomic-semaphore:";  ///< The key is the prefix followed by the name.
+    timespan max_poll{default_max_poll};  ///< The pause doubles up to this limit, but is never shorter than `poll`.
 };
 
 }  // namespace basic

@@ -37,7 +37,7 @@ public:
     /// @param options The TTL and related settings.
     /// @throws error with errc::invalid_argument for an invalid name or option.
     px_lock(connection& server, std::string_view name, const lock_options& options = {})
-        : acquirable(std::make_shared<detail::lock_store>(server, name, options), options.poll),
+        : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
 private:

@@ -212,6 +212,7 @@ void basic_tier() {
     check(clock_semaphore{redis, "4", 1});
     check(fair_semaphore{redis, "5", 1});
     check(guarded_semaphore{redis, "6", 1});
+    check(atomic_semaphore{redis, "7", 1});
 }
 
 // After the next two scenarios, the script checks that the process exited cleanly and released the lock.

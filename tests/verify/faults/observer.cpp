@@ -26,7 +26,8 @@ std::vector<std::string> owners_of(testing::raw_client& connection, const std::s
 std::vector<std::string> main_keys(testing::raw_client& connection) {
     auto keys = connection.keys();
     std::erase_if(keys, [](const std::string& key) {
-        return !(key.starts_with("lock:") || key.starts_with("semaphore:")) || key.find('{') != std::string::npos;
+        const bool is_semaphore = key.starts_with("semaphore:") || key.starts_with("atomic-semaphore:");
+        return !(key.starts_with("lock:") || is_semaphore) || key.find('{') != std::string::npos;
     });
     return keys;
 }

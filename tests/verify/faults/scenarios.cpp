@@ -268,6 +268,7 @@ std::vector<scenario> make_scenarios() {
     add(make_faulty("quorum", "clients", client_faults, for_clients));
     add(make_faulty("quorum", "links", connection_faults, for_servers));
     add(make_faulty("px", "clients", {"kill_client"}, for_clients));
+    add(make_faulty("atomic_semaphore", "clients", {"kill_client"}, for_clients));
     // The semaphore from Redis in Action sets no TTL on its keys.
     auto& guarded = add(make_faulty("guarded_semaphore", "clients", {"kill_client"}, for_clients));
     guarded.may_violate = {"no_leaks"};

@@ -227,7 +227,8 @@ void worker::write_next(const record& entry, bool is_shared) {
 
 // Each name of a multi_mutex protects its own register, but accessing the first is enough.
 std::optional<std::int64_t> worker::access(bool writes, std::int64_t value) {
-    const bool is_plain_semaphore = settings_.kind == "semaphore" || settings_.kind == "guarded_semaphore";
+    const bool is_plain_semaphore =
+        settings_.kind == "semaphore" || settings_.kind == "guarded_semaphore" || settings_.kind == "atomic_semaphore";
     if (is_plain_semaphore || (is_steady() && fence_ == 0))
         return std::nullopt;  // unnumbered permits protect no register
     record requested{.process = ::getpid(), .operation = op::access, .fence = fence_, .writes = writes, .value = value};

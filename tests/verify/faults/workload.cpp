@@ -106,6 +106,10 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
                 quorum_mutex{
                     std::span<const client>{clients_}, name, {.lease = lease, .time_limit = settings_.time_limit}}};
     if (kind == "px") return {{name}, share(basic::px_lock{connection_of_this_thread(), name, {.ttl = settings_.ttl}})};
+    if (kind == "atomic_semaphore") {
+        const basic::atomic_semaphore calls{connection_of_this_thread(), name, settings_.limit, {settings_.ttl}};
+        return {{name}, share(calls), 1};
+    }
     if (kind == "guarded_semaphore")
         return {{name},
                 share(basic::guarded_semaphore{

@@ -4,8 +4,8 @@
 //     const turn next = load.next(random, 0);
 //
 // The kinds of lock are mutex, fair (a FIFO mutex), semaphore, numbered (a semaphore with numbered permits), shared,
-// multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The basic tier adds px
-// and guarded_semaphore and, for the controls, naive and clock_semaphore.
+// multi and quorum. "mixed" uses all of these, but the quorum only if there are several servers. The basic tier adds
+// px, guarded_semaphore, atomic_semaphore and, for the controls, naive and clock_semaphore.
 //
 // With pace::steady the lease options are random, and each thread always uses the same kind.
 #pragma once

@@ -89,14 +89,49 @@ TEST_F(InterleavedBasic, FairSemaphoreAdmitsTooManyIfClientsRaceForTheLastPermit
                      "2 hold it, and the limit is 1");
 }
 
-TEST_F(InterleavedBasic, GuardedSemaphoreKeepsItsLimitUnlessItsHelperLockExpires) {
+TEST_F(InterleavedBasic, GuardedSemaphoreKeepsItsLimitEvenIfItsHelperLockExpires) {
     expect_no_violation(basic_semaphore_scenario("guarded_semaphore", times(3, try_guarded_semaphore)));
     const fault_budget no_pauses{{action::crash, action::lost_reply, action::script_flush}};
     expect_no_violation(
         basic_semaphore_scenario("guarded_semaphore, one fault", times(2, try_guarded_semaphore), no_pauses));
-    expect_violation(
-        basic_semaphore_scenario("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}),
-        "2 hold it, and the limit is 1");
+    expect_no_violation(
+        basic_semaphore_scenario("guarded_semaphore, a pause", times(2, try_guarded_semaphore), {{action::expiry}}));
+}
+
+TEST_F(InterleavedBasic, GuardedSemaphoreIsBusyAfterACrashAlthoughItsPermitIsFree) {
+    auto setup = basic_semaphore_scenario("guarded_semaphore, a crash", {try_guarded_semaphore}, {{action::crash}});
+    setup.violation_at_end = [](testing::raw_client& raw) {
+        return raw.exists("lock:thing") == 1 && raw.exists("thing") == 0 ? "locked without a holder" : "";
+    };
+    expect_violation(setup, "locked without a holder");
+}
+
+scenario atomic_semaphore_scenario(const std::string& name, std::int64_t limit, fault_budget faults) {
+    const auto try_it = [limit](worker& self) {
+        hold_if_free(self, basic::atomic_semaphore{self.basic_connection(), "thing", limit, {long_ttl}}, mode::counted);
+    };
+    const std::string key = "atomic-semaphore:thing";
+    return {.name = "atomic_semaphore, " + name,
+            .clients = times(static_cast<std::size_t>(limit) + 1, try_it),
+            .symmetric = true,
+            .faults = faults,
+            .limit = limit,
+            .permits = key,
+            .is_free = [=](testing::raw_client& raw, std::size_t,
+                           bool) { return std::ssize(live_holders(raw, key)) < limit; },
+            .busy_only_if_held = true,
+            .has_notifications = false};
+}
+
+TEST_F(InterleavedBasic, AtomicSemaphoreKeepsItsLimitAndIsBusyOnlyIfFull) {
+    expect_no_violation(atomic_semaphore_scenario("one fault", 2, one_fault));
+    expect_no_violation_in_a_sample(atomic_semaphore_scenario("two faults", 1, two_faults));
+}
+
+TEST_F(InterleavedBasic, AtomicSemaphoreAdmitsTooManyIfAHolderDoesNotCheckItsGuard) {
+    auto setup = atomic_semaphore_scenario("a holder that does not check its guard", 1, {{action::expiry}});
+    setup.ignores_expiry = true;
+    expect_violation(setup, "2 hold it, and the limit is 1");
 }
 
 }  // namespace

@@ -2,20 +2,15 @@
 
 // Creates and checks the redisContext of a basic::connection.
 
-#include <memory>
 #include <string>
 
 #include <tranca/basic/options.hpp>
 #include <tranca/detail/basic/round_trip.hpp>
+#include <tranca/detail/basic/tcp_connect.hpp>
 
 namespace tranca {
 inline namespace v2_1 {
 namespace detail::hiredis {
-
-struct context_deleter {
-    void operator()(redisContext* context) const noexcept { ::redisFree(context); }
-};
-using context_ptr = std::unique_ptr<redisContext, context_deleter>;
 
 /// Throws errc::invalid_argument for bad options. The message omits the host, which might be a URL with a password.
 inline void validate(const basic::connection_options& options) {
@@ -82,18 +77,22 @@ inline void select_database(redisContext& context, const basic::connection_optio
     if (result.is_error()) throw to_error(result);
 }
 
+[[nodiscard]] inline context_ptr connect_unix(const std::string& path, milliseconds timeout) {
+    context_ptr context{::redisConnectUnixWithTimeout(path.c_str(), os::to_timeval(timeout))};
+    require_usable(context.get(), printable(path));
+    return context;
+}
+
 /// Connects, authenticates and selects the database.
-[[nodiscard]] inline context_ptr open_context(const basic::connection_options& options) {
-    const bool is_tcp = options.unix_socket.empty();
-    const auto timeout = os::to_timeval(options.connect_timeout);
-    context_ptr context{is_tcp ? ::redisConnectWithTimeout(options.host.c_str(), options.port, timeout)
-                               : ::redisConnectUnixWithTimeout(options.unix_socket.c_str(), timeout)};
-    require_usable(context.get(),
-                   printable(is_tcp ? options.host + ':' + std::to_string(options.port) : options.unix_socket));
+[[nodiscard]] inline context_ptr open_context(const basic::connection_options& options) try {
+    auto context = options.unix_socket.empty() ? connect_tcp(options.host, options.port, options.connect_timeout)
+                                               : connect_unix(options.unix_socket, options.connect_timeout);
     check(*context, ::redisSetTimeout(context.get(), os::to_timeval(options.command_timeout)));
     if (!options.password.empty()) authenticate(*context, options);
     if (options.database != 0) select_database(*context, options);
     return context;
+} catch (const error& failure) {
+    throw error(failure.reason(), failure.text(), effect::none);  // The caller's command has not been sent.
 }
 
 }  // namespace detail::hiredis

@@ -15,8 +15,13 @@ namespace detail {
 /// What a release or extension script found. The values are the replies of the scripts.
 enum class ownership { ours = 1, absent = 0, foreign = -1 };
 
+/// A failure that with_one_retry() must not retry, whatever its reason.
+struct final_error : error {
+    using error::error;
+};
+
 /// The keys in which a basic primitive records its holders. A guard releases and extends its lease through this
-/// interface, which lock_store and permit_store implement. Both operations are idempotent.
+/// interface. Both operations are idempotent.
 class holder_store {
 public:
     virtual ~holder_store() = default;
@@ -24,42 +29,56 @@ public:
     virtual ownership release(const std::string& owner) const = 0;
     virtual ownership extend(const std::string& owner) const = 0;
 
-    /// Returns the Redis type of the key, which determines the permissions that the scripts need.
-    [[nodiscard]] virtual const char* key_type() const noexcept = 0;
+    /// Returns a name that is the same for all stores whose scripts need the same ACL permissions.
+    [[nodiscard]] virtual const char* kind() const noexcept = 0;
+
+    [[nodiscard]] virtual std::string new_owner_token() const { return labeled_token(); }
 
     /// Returns until when a holder may rely on a lease that it requests now, in terms of os::time_with_suspensions().
     [[nodiscard]] std::chrono::nanoseconds new_lease_end() const noexcept {
         return usable_ttl_ ? os::time_with_suspensions() + *usable_ttl_ : (std::chrono::nanoseconds::max)();
     }
 
-    /// Returns whether a new connection may succeed at once, because servers and firewalls close idle connections.
-    [[nodiscard]] bool should_retry(const error& failure) const noexcept {
-        return failure.reason() == errc::connection_lost && !redis.is_borrowed();
-    }
-
-    /// Calls `operation`, and calls it again if should_retry() allows. Adds `verb` and the key to the final error.
+    /// Calls `operation`, and calls it once more if a new connection may succeed where the old one has failed.
     template <class Operation>
-    auto with_one_retry(const char* verb, const Operation& operation) const {
+    auto with_one_retry(const Operation& operation) const {
+        const bool was_connected = redis.owns_open_context();
         auto outcome = effect::none;
         for (bool is_retry = false;; is_retry = true) {
             try {
                 return operation();
+            } catch (const final_error&) {
+                throw;
             } catch (const error& failure) {
                 if (failure.in_doubt()) outcome = effect::in_doubt;
-                if (!is_retry && should_retry(failure)) continue;
-                throw error(failure.reason(),
-                            std::string{"cannot "} + verb + " \"" + printable(key) + "\": " + failure.text(), outcome);
+                if (is_retry || !should_retry(failure.reason(), was_connected))
+                    throw error(failure.reason(), failure.text(), outcome);
             }
         }
     }
 
-    basic::connection& redis;
+    /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
+    template <class Operation>
+    auto query(const Operation& operation) const try {
+        if (redis.is_in_multi()) throw error(errc::invalid_argument, "the connection is between MULTI and EXEC");
+        return with_one_retry(operation);
+    } catch (const error& failure) {
+        throw error(failure.reason(), failure.text(), effect::none);
+    }
+
+    /// Adds `verb` and the key to the message of an error.
+    [[nodiscard]] error cannot(const std::string& verb, const error& cause) const {
+        const auto outcome = cause.in_doubt() ? effect::in_doubt : effect::none;
+        return {cause.reason(), "cannot " + verb + " \"" + printable(key) + "\": " + cause.text(), outcome};
+    }
+
+    session& redis;
     const std::string key;
 
 protected:
     holder_store(basic::connection& server, std::string_view prefix, std::string_view name,
                  std::optional<std::chrono::nanoseconds> usable_ttl)
-        : redis(server), key(std::string{prefix}.append(name)), usable_ttl_(usable_ttl) {
+        : redis(server.session_), key(std::string{prefix}.append(name)), usable_ttl_(usable_ttl) {
         constexpr std::size_t max_key_size = 1024 * 1024;
         if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");
         if (key.size() > max_key_size) throw error(errc::invalid_argument, "a key must not be longer than 1 MiB");
@@ -88,6 +107,13 @@ protected:
     }
 
 private:
+    [[nodiscard]] bool should_retry(errc reason, bool was_connected) const noexcept {
+        if (redis.is_borrowed()) return false;
+        // A gateway may have dropped an old connection silently, but a timeout on a new one is the server's fault.
+        if (reason == errc::timeout) return was_connected;
+        return reason == errc::connection_lost || reason == errc::read_only || reason == errc::master_down;
+    }
+
     std::optional<std::chrono::nanoseconds> usable_ttl_;  // Empty if the lease never expires.
 };
 

@@ -35,7 +35,7 @@ return 1
         return run_script({"EVAL", check_and_expire, "1", key, owner, ttl_ms_});
     }
 
-    const char* key_type() const noexcept override { return "string"; }
+    const char* kind() const noexcept override { return "lock"; }
 
 private:
     std::string ttl_ms_;  // Empty for a naive_lock.

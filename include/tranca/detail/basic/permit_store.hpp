@@ -1,7 +1,6 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -31,12 +30,7 @@ private:
     milliseconds ttl_;
 };
 
-[[nodiscard]] inline std::int64_t checked_permit_limit(std::int64_t limit) {
-    if (limit > 0) return limit;
-    throw error(errc::invalid_argument, "limit (" + std::to_string(limit) + ") must be greater than 0");
-}
-
-/// A sorted set of owner tokens that are scored by their last refresh, as all three basic semaphores use.
+/// A sorted set of owner tokens that are scored by their last refresh, as the book's three semaphores use.
 class permit_store final : public holder_store {
 public:
     /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
@@ -77,7 +71,7 @@ return 1
         return run_script({"EVAL", refresh_permit, "1", key, owner, clock_.now()});
     }
 
-    const char* key_type() const noexcept override { return "zset"; }
+    const char* kind() const noexcept override { return "permits"; }
 
 private:
     std::string order_key_;

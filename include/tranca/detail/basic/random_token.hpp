@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <string>
 
 #include <tranca/detail/common/strings.hpp>
+#include <tranca/detail/system/cached_process_id.hpp>
 #include <tranca/detail/system/host.hpp>
 #include <tranca/error.hpp>
 
@@ -21,6 +23,21 @@ namespace detail {
     for (const auto byte : bytes)
         append_hex(digits, byte);
     return digits;
+}
+
+/// Returns the host name without the characters that separate the parts of an owner token in either tier.
+[[nodiscard]] inline std::string host_label() {
+    auto name = printable(os::host_name());
+    const auto is_separator = [](char c) { return std::string_view{" @:/|\\"}.find(c) != std::string_view::npos; };
+    std::replace_if(name.begin(), name.end(), is_separator, '_');
+    return name;
+}
+
+/// Returns "<random token>@<host>:<pid>", from which the CLI identifies a holder. The client tier's separator is "-",
+/// which would make the waiters of a tranca::mutex expect a notification when this lock is released.
+[[nodiscard]] inline std::string labeled_token() {
+    static const auto* const host = new std::string{host_label()};  // Leaked, because destructors may lock at exit.
+    return random_token() + '@' + *host + ':' + std::to_string(os::cached_process_id());
 }
 
 }  // namespace detail

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,17 @@ inline namespace v2_1 {
 namespace detail::hiredis {
 
 using command = std::vector<std::string_view>;
+
+struct context_deleter {
+    void operator()(redisContext* context) const noexcept { ::redisFree(context); }
+};
+using context_ptr = std::unique_ptr<redisContext, context_deleter>;
+
+/// Returns the timeout for one poll() on the way to a deadline, which is zero if that has passed.
+[[nodiscard]] inline milliseconds poll_timeout_until(clock::time_point deadline) noexcept {
+    constexpr milliseconds longest_poll = std::chrono::hours{24};
+    return std::clamp(std::chrono::ceil<milliseconds>(deadline - clock::now()), milliseconds::zero(), longest_poll);
+}
 
 /// Puts the context into its error state, so that nobody can mistake an outstanding reply for that of a later command.
 inline void invalidate(redisContext& context) noexcept {
@@ -85,14 +97,12 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 
 /// Waits for the next reply. It reads once more after the deadline, in case this process was paused.
 [[nodiscard]] inline basic::reply receive(redisContext& context, clock::time_point deadline) {
-    constexpr milliseconds longest_poll = std::chrono::hours{24};
     for (bool is_overdue = false;;) {
         if (auto* const next = take_buffered_reply(context)) return basic::reply{next};
         if (is_overdue) throw error(errc::timeout, "waiting for Redis", effect::in_doubt);
-        const auto time_left = std::chrono::ceil<milliseconds>(deadline - clock::now());
-        is_overdue = time_left <= milliseconds::zero();
-        if (os::wait_until_readable(context.fd, std::clamp(time_left, milliseconds::zero(), longest_poll)))
-            check(context, ::redisBufferRead(&context));
+        const auto timeout = poll_timeout_until(deadline);
+        is_overdue = timeout == milliseconds::zero();
+        if (os::wait_until_readable(context.fd, timeout)) check(context, ::redisBufferRead(&context));
     }
 }
 

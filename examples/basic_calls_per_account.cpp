@@ -1,0 +1,53 @@
+// Limits each account to five concurrent calls, across all threads and processes that share one Redis.
+//
+//     basic_calls_per_account [PORT]
+//
+// Six calls arrive for alice and two for bob. Start a second copy to see it share the limit, or end one with kill -9 to
+// see its permits return within three seconds.
+
+#include <chrono>
+#include <future>
+#include <iostream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <tranca/basic.hpp>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// Streams a response for five seconds. The TTL has to cover only one chunk, because each chunk refreshes the permit.
+std::string handle_call(tranca::basic::connection& redis, const std::string& account) {
+    const tranca::basic::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
+    auto permit = calls.try_acquire();  // Released at the end of the scope.
+    if (!permit) return "429 Too Many Requests";
+
+    for (int chunk = 0; chunk < 10; ++chunk) {
+        std::this_thread::sleep_for(500ms);  // Stands in for sending a chunk.
+        const bool is_still_held = permit.extend();
+        if (!is_still_held) return "aborted, because the permit was lost";
+    }
+    return "200 OK";
+}
+
+void run_worker(int port, const std::string& account) {
+    tranca::basic::connection redis{"127.0.0.1", port};  // Each thread needs its own connection.
+    const auto status = handle_call(redis, account);
+    std::cout << account + ": " + status + '\n' << std::flush;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+    const int port = argc > 1 ? std::stoi(argv[1]) : 6379;
+    std::vector<std::future<void>> workers;
+    for (const char* const account : {"alice", "alice", "alice", "alice", "alice", "alice", "bob", "bob"})
+        workers.push_back(std::async(std::launch::async, run_worker, port, account));
+    for (auto& worker : workers)
+        worker.get();
+} catch (const std::exception& failure) {
+    std::cerr << failure.what() << '\n';
+    return 1;
+}

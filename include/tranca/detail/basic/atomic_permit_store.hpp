@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <tranca/detail/basic/holder_store.hpp>
+
+namespace tranca {
+inline namespace v2_1 {
+namespace detail {
+
+/// The sorted set of an atomic_semaphore. Each owner token is scored by its expiry, in milliseconds on the server's
+/// clock, and the key expires with the highest score.
+class atomic_permit_store final : public holder_store {
+public:
+    atomic_permit_store(basic::connection& server, std::string_view name, std::int64_t limit,
+                        const basic::atomic_semaphore_options& options)
+        : holder_store(server, options.prefix, name, usable_part(options.ttl, options.margin)),
+          limit_(limit),
+          ttl_ms_(std::to_string(options.ttl.count())) {}
+
+    ownership release(const std::string& owner) const override {
+        constexpr std::string_view remove_permit = R"lua(
+local removed = redis.call('ZREM', KEYS[1], ARGV[1])
+local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
+if removed == 1 and last_expiry then redis.call('PEXPIREAT', KEYS[1], last_expiry) end
+return removed
+)lua";
+        return run_script({"EVAL", remove_permit, "1", key, owner});
+    }
+
+    // Removing the expired permits comes first, because a server that is out of memory accepts ZADD only after the
+    // script's first write. A score is never lowered, in case the server's clock was set back.
+    ownership extend(const std::string& owner) const override {
+        constexpr std::string_view refresh_permit = R"lua(
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now)
+local expiry = redis.call('ZSCORE', KEYS[1], ARGV[1])
+if not expiry then return 0 end
+redis.call('ZADD', KEYS[1], math.max(expiry, now + ARGV[2]), ARGV[1])
+local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
+redis.call('PEXPIREAT', KEYS[1], last_expiry)
+return 1
+)lua";
+        return run_script({"EVAL", refresh_permit, "1", key, owner, ttl_ms_});
+    }
+
+    const char* kind() const noexcept override { return "atomic permits"; }
+
+    // The suffix lets the CLI recognize this kind of semaphore and show its limit.
+    std::string new_owner_token() const override { return labeled_token() + '/' + std::to_string(limit_); }
+
+private:
+    std::int64_t limit_;
+    std::string ttl_ms_;
+};
+
+}  // namespace detail
+}  // namespace v2_1
+}  // namespace tranca

@@ -1,0 +1,85 @@
+#pragma once
+
+// Opens a TCP connection to whichever address of a host accepts it first.
+//
+// This does the work of redisConnectWithTimeout(), which gives up if the first address refuses or times out, and in
+// older versions of hiredis also if a signal arrives.
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/basic/round_trip.hpp>
+
+namespace tranca {
+inline namespace v2_1 {
+namespace detail::hiredis {
+
+/// Non-blocking connection attempts that run concurrently.
+class connect_attempts {
+public:
+    void start(const os::numeric_address& address) {
+        context_ptr context{::redisConnectNonBlock(address.host.c_str(), address.port)};
+        if (!context) throw error(errc::no_resources, "cannot create a redisContext");
+        if (context->err != 0) last_failure_ = context->errstr;
+        else pending_.push_back(std::move(context));
+    }
+
+    /// Returns the first context that connects, in blocking mode. Returns null at the deadline or if all have failed.
+    [[nodiscard]] context_ptr wait_until(clock::time_point deadline) {
+        while (!pending_.empty()) {
+            const auto timeout = poll_timeout_until(deadline);
+            const auto finished = os::wait_for_connect(sockets(), timeout);
+            if (!finished && timeout == milliseconds::zero()) break;
+            if (!finished) continue;
+
+            auto context = std::move(pending_[finished->index]);
+            pending_.erase(pending_.begin() + static_cast<std::ptrdiff_t>(finished->index));
+            if (finished->failure) {
+                last_failure_ = finished->failure.message();
+                continue;
+            }
+            os::make_blocking(context->fd);
+            context->flags |= REDIS_BLOCK;
+            return context;
+        }
+        return nullptr;
+    }
+
+    [[nodiscard]] std::string failure() const { return pending_.empty() ? last_failure_ : "Connection timed out"; }
+
+private:
+    [[nodiscard]] std::vector<os::socket_handle> sockets() const {
+        std::vector<os::socket_handle> result;
+        for (const auto& context : pending_)
+            result.push_back(context->fd);
+        return result;
+    }
+
+    std::vector<context_ptr> pending_;
+    std::string last_failure_;
+};
+
+/// Gives each address a head start over the next one, as in RFC 8305, so that an unreachable address does not use up the timeout.
+[[nodiscard]] inline context_ptr connect_tcp(const std::string& host, int port, milliseconds timeout) {
+    const auto server = printable(host + ':' + std::to_string(port));
+    const auto [addresses, dns_failure] = os::resolve_numeric(host, port);
+    if (addresses.empty()) throw error(errc::connect_failed, server + ": " + dns_failure);
+
+    const auto deadline = deadline_after(timeout);
+    const auto head_start = (std::min)(milliseconds{250}, timeout / static_cast<int>(addresses.size()));
+    connect_attempts attempts;
+    for (const auto& address : addresses) {
+        attempts.start(address);
+        const bool is_last = &address == &addresses.back();
+        auto context = attempts.wait_until(is_last ? deadline : deadline_after(head_start));
+        if (context) return context;
+    }
+    throw error(errc::connect_failed, server + ": " + attempts.failure());
+}
+
+}  // namespace detail::hiredis
+}  // namespace v2_1
+}  // namespace tranca
