@@ -26,6 +26,11 @@ namespace tranca::inline v2_1 {
 
 class client;
 
+namespace detail {
+/// The default prefix of basic::atomic_semaphore, repeated here because the tiers do not include each other.
+inline constexpr const char* atomic_semaphore_prefix = "atomic-semaphore:";
+}  // namespace detail
+
 /// The mode in which a lock is held.
 enum class lock_mode {
     shared,     ///< The holder is a reader of a shared_mutex.
@@ -34,7 +39,8 @@ enum class lock_mode {
 
 /// Describes one holder of a lock or semaphore.
 struct lock_holder {
-    /// The holder's label, or empty if the lock was taken by the basic tier or another library.
+    /// The holder's label, which is `host:pid` in the basic tier. It is empty if the lock was taken by another
+    /// library, or by the basic tier before version 2.1.
     std::string label{};
 
     /// The time until the lease expires unless it is renewed, or empty if the key has no TTL.
@@ -60,15 +66,24 @@ struct lock_holder {
 
     /// The holder's raw entry in Redis, which force_release() needs.
     std::string entry{};
+
+    /// The time at which an entry of a book semaphore was added or last extended, by its holder's clock.
+    std::optional<std::chrono::system_clock::time_point> refreshed{};
 };
 
 /// A snapshot of a lock or semaphore, which may already be out of date when you read it.
 struct lock_state {
     /// The type of primitive that a key represents.
     enum class kind {
-        mutex,         ///< Any lock that is a string key, including those of other libraries.
-        semaphore,     ///< A tranca::semaphore.
-        shared_mutex,  ///< A tranca::shared_mutex.
+        mutex,             ///< Any lock that is a string key, including those of other libraries.
+        semaphore,         ///< A tranca::semaphore.
+        shared_mutex,      ///< A tranca::shared_mutex.
+        atomic_semaphore,  ///< A basic::atomic_semaphore.
+
+        /// A key of a semaphore from *Redis in Action*: basic::clock_semaphore, basic::fair_semaphore or
+        /// basic::guarded_semaphore. These store neither their limit nor their TTL, so `holders` lists all entries,
+        /// including expired ones. It is empty for the `:counter` key.
+        book_semaphore,
     };
 
     std::string name;                    ///< The Redis key, including its prefix.
@@ -84,7 +99,9 @@ struct lock_state {
     [[nodiscard]] bool held() const noexcept { return !holders.empty(); }
 
     /// Returns whether the lock is held without a TTL, so that only a release can free it.
-    [[nodiscard]] bool never_expires() const noexcept { return held() && !holders.front().remaining; }
+    [[nodiscard]] bool never_expires() const noexcept {
+        return type != kind::book_semaphore && held() && !holders.front().remaining;
+    }
 
     /// Returns the label of the first holder, or an empty string if there is none.
     [[nodiscard]] std::string label() const { return held() ? holders.front().label : std::string{}; }
@@ -100,12 +117,14 @@ struct lock_state {
 /// This function uses SCAN, so it does not block the server, and takes two round trips per thousand keys.
 ///
 /// @param redis The client to use.
-/// @param pattern A glob pattern for the keys. Any string key that matches is assumed to be a lock.
+/// @param pattern A glob pattern for the keys. Any string key that matches is assumed to be a lock, except
+///                for the counter of a book semaphore.
 /// @return the locks, sorted by key.
 /// @throws error if Redis is unavailable or rejects a command.
 [[nodiscard]] TRANCA_API std::vector<lock_state> find_locks(const client& redis, std::string_view pattern);
 
-/// Lists the held locks and semaphores that use the default key prefixes, sorted by key.
+/// Lists the held locks and semaphores that use the default key prefixes, sorted by key. The keys of
+/// basic::atomic_semaphore are left out unless the ACL user may read all of them.
 /// @throws error if Redis is unavailable or rejects a command.
 [[nodiscard]] TRANCA_API std::vector<lock_state> find_locks(const client& redis);
 
@@ -125,7 +144,7 @@ struct lock_state {
 /// @param lock A result of inspect() or find_locks().
 /// @param holder The element of `lock.holders` to remove.
 /// @return true on success, or false if that holder no longer held the lock.
-/// @throws error if Redis is unavailable or rejects a command.
+/// @throws error if Redis is unavailable or rejects a command, or with errc::wrong_type for a book semaphore.
 TRANCA_API bool force_release(const client& redis, const lock_state& lock, const lock_holder& holder);
 
 /// Checks whether a server can notify waiters through Pub/Sub. If it cannot, they poll.

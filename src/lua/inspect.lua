@@ -17,8 +17,10 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
-if not state then
+-- Every permit begins with an owner token. Any other set is application data, which may be too large to read.
+local first = redis.call('ZRANGE', lock, '0', '0')[1]
+if first and not first:find('^%x%x%x%x%x%x%x%x') then
   return {key_type, waiters, {}, 0, false}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')
-return {key_type, waiters, members, server_time(), redis.call('HGET', state, 'limit')}
+return {key_type, waiters, members, server_time(), state ~= nil and redis.call('HGET', state, 'limit')}

@@ -19,6 +19,7 @@
 #include <tranca/shared_mutex.hpp>
 
 #include "guardian.hpp"
+#include "lookup.hpp"
 #include "nesting.hpp"
 #include "text.hpp"
 
@@ -67,6 +68,10 @@ acquirable lock_of(const client& redis, const job_options& options) {
     return options.is_reader ? acquirable{lock.shared()} : acquirable{lock};
 }
 
+bool is_unreachable(errc reason) {
+    return reason == errc::connect_failed || reason == errc::connection_lost || reason == errc::timeout;
+}
+
 // `tranca run` terminates with `signal` if that is nonzero, and otherwise exits with `code`.
 struct outcome {
     int code = success;
@@ -79,10 +84,12 @@ public:
         : options_(options), guardian_(options, signals_), redis_(server), lock_(lock_of(redis_, options)) {}
 
     outcome run() {
+        const auto timeout = check_key();
+        if (fatal_signal_ != 0) return {.signal = fatal_signal_};
         // Waiting for a lock that is held entirely by ancestors of this process would deadlock.
         const auto enclosing_holders = count_enclosing_holders(redis_, key_of(options_));
         const bool is_nested = enclosing_holders >= std::max<std::int64_t>(options_.limit, 1);
-        if (const int signal = acquire(is_nested ? 0ms : options_.wait)) return {.signal = signal};
+        if (const int signal = acquire(is_nested ? 0ms : timeout)) return {.signal = signal};
         if (held_.empty() && is_nested)
             throw error(errc::invalid_argument,
                         "cannot wait for " + escape(options_.name) + ": an enclosing `tranca run` holds it");
@@ -116,6 +123,25 @@ private:
         for (const auto& signal : signals_.receive())
             handle_signal(signal);
         guardian_.update();
+    }
+
+    // The acquire scripts would mistake the sorted set of a basic semaphore for their own, so the key is checked first.
+    // The check waits through an outage as an acquire does. Returns what is left of --wait.
+    milliseconds check_key() {
+        if (options_.limit == 0 && !options_.is_reader && !options_.is_writer) return options_.wait;
+        const bool has_timeout = options_.wait != milliseconds::max();
+        const auto deadline = detail::deadline_after(options_.wait);
+        while (fatal_signal_ == 0) {
+            try {
+                reject_basic_semaphore(redis_, key_of(options_), options_);
+                break;
+            } catch (const error& failure) {
+                const bool may_retry = has_timeout ? clock::now() < deadline : !is_unreachable(failure.reason());
+                if (!may_retry || failure.code() != error_kind::temporary) throw;
+            }
+            wait(std::min(deadline, clock::now() + 100ms));
+        }
+        return has_timeout ? std::max(0ms, detail::time_left_until(deadline)) : options_.wait;
     }
 
     // Tries to acquire the lock into held_. Returns the signal that interrupted the wait, or 0.

@@ -5,6 +5,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "text.hpp"
 
@@ -14,7 +18,12 @@ namespace {
 
 std::vector<std::string> prefixes_of(const report_options& options) {
     if (!options.prefix.empty()) return {options.prefix};
-    return {mutex_options{}.prefix, semaphore_options{}.prefix};
+    return {mutex_options{}.prefix, semaphore_options{}.prefix, detail::atomic_semaphore_prefix};
+}
+
+// The ACL of the client tier does not cover atomic semaphores, so access is required only if the user asks for them.
+bool is_optional(const std::string& prefix, const report_options& options) {
+    return prefix == detail::atomic_semaphore_prefix && options.prefix.empty() && !options.pattern.starts_with(prefix);
 }
 
 std::string quote_for_glob(std::string_view bytes, std::string_view special = "\\*?[") {
@@ -80,25 +89,81 @@ void require_all_nodes(client& redis, const std::string& prefix) {
                     "this server is a Cluster node that has only some of the keys; use a redis-cluster:// URL");
 }
 
-void add_matches(const client& redis, const std::string& pattern, std::map<std::string, lock_state>& locks) {
+void add_matches(const client& redis, const std::string& pattern, bool may_skip,
+                 std::map<std::string, lock_state>& locks) {
     try {
         for (const auto& lock : find_locks(redis, pattern))
             locks.emplace(lock.name, lock);
     } catch (const error& failure) {
-        if (failure.reason() == errc::no_permission)
+        if (failure.reason() != errc::no_permission) throw;
+        if (!may_skip) {
             print_message("this ACL user can read only some of the keys; use --prefix to select them");
-        throw;
+            throw;
+        }
+        static bool has_warned = false;  // `watch` repeats the search every second.
+        if (!std::exchange(has_warned, true))
+            print_message("skipping " + pattern + ", which this ACL user cannot read");
     }
 }
 
-// A key outside the prefixes may be application data, so it counts as a lock only if it holds a tranca owner token.
-lock_state lock_outside_prefixes(const client& redis, const std::string& key) {
-    try {
-        if (auto lock = inspect(redis, key); lock.held() && lock.holders.front().since) return lock;
-    } catch (const error& failure) {
-        if (failure.reason() != errc::wrong_type && failure.reason() != errc::no_permission) throw;
-    }
+// Reads a key that is only a guess, and so may be application data, too long, or out of this client's reach.
+lock_state try_inspect(const client& redis, const std::string& key,
+                       std::vector<std::string>* unreadable = nullptr) try {
+    return inspect(redis, key);
+} catch (const error& failure) {
+    const auto reason = failure.reason();
+    const bool is_unreadable = reason == errc::no_permission || reason == errc::moved;
+    if (!is_unreadable && reason != errc::wrong_type && reason != errc::invalid_argument) throw;
+    if (is_unreadable && unreadable != nullptr) unreadable->push_back(escape(key));
     return {.name = key};
+}
+
+// Ignores all errors, so that a job does not depend on Cluster nodes other than that of its own key.
+bool is_known_book_key(const client& redis, const std::string& key) try {
+    return is_book(inspect(redis, key));
+} catch (const error&) {
+    return false;
+}
+
+// Turns NAME:owner and NAME:counter into NAME.
+std::string book_name(const std::string& key) {
+    return key.ends_with(":owner") || key.ends_with(":counter") ? key.substr(0, key.rfind(':')) : key;
+}
+
+lock_state resolve_name(const client& redis, const report_options& options) {
+    const auto name = unescape(options.pattern);
+    const auto prefixes = prefixes_of(options);
+    const bool is_key = std::ranges::any_of(prefixes, [&](const auto& prefix) { return name.starts_with(prefix); });
+    std::vector<std::string> unreadable;
+    auto exact = is_key ? inspect(redis, name) : try_inspect(redis, name, &unreadable);
+    if (is_key && exact.held()) return exact;
+    // A key outside the prefixes may be application data, so it counts only if it has one of tranca's formats. Book
+    // semaphores have no prefix, so --prefix does not rule them out.
+    if (!is_book(exact) && (exact.label().empty() || !options.prefix.empty())) exact = {.name = name};
+
+    std::vector<lock_state> held;
+    std::optional<lock_state> counter;
+    for (const auto& prefix : prefixes) {
+        auto lock = is_optional(prefix, options) ? try_inspect(redis, prefix + name, &unreadable)
+                                                 : inspect(redis, prefix + name);
+        if (lock.held()) held.push_back(std::move(lock));
+        else if (is_book(lock)) counter = std::move(lock);
+    }
+    // A book semaphore has no other name to select it by, and its own helper lock must not hide it.
+    if (is_book(exact) && exact.held() && options.prefix.empty()) {
+        for (const auto& lock : held)
+            print_message(escape(lock.name) + " is also held; use that key to select it");
+        return exact;
+    }
+    if (held.size() > 1)
+        throw error(errc::invalid_argument,
+                    "the name is ambiguous; use " + escape(held[0].name) + " or " + escape(held[1].name));
+    if (!held.empty()) return held.front();
+    if (exact.held() || is_book(exact)) return exact;
+    if (!is_key && options.prefix.empty() && !unreadable.empty())
+        print_message(
+            fmt::format("could not check for a basic semaphore: no access to {}", fmt::join(unreadable, " or ")));
+    return counter.value_or(exact);
 }
 
 }  // namespace
@@ -128,9 +193,9 @@ std::vector<lock_state> matching_locks(client& redis, const report_options& opti
     const auto pattern = name_pattern(options.pattern);
     std::map<std::string, lock_state> locks;
     for (const auto& prefix : prefixes) {
-        add_matches(redis, quote_for_glob(prefix) + pattern, locks);
+        add_matches(redis, quote_for_glob(prefix) + pattern, is_optional(prefix, options), locks);
         if (pattern.starts_with(prefix))
-            add_matches(redis, quote_for_glob(prefix) + pattern.substr(prefix.size()), locks);
+            add_matches(redis, quote_for_glob(prefix) + pattern.substr(prefix.size()), false, locks);
     }
     std::vector<lock_state> sorted;
     for (auto& [key, lock] : locks)
@@ -139,19 +204,30 @@ std::vector<lock_state> matching_locks(client& redis, const report_options& opti
 }
 
 lock_state named_lock(const client& redis, const report_options& options) {
-    const auto name = unescape(options.pattern);
-    const auto prefixes = prefixes_of(options);
-    const bool is_key = std::ranges::any_of(prefixes, [&](const auto& prefix) { return name.starts_with(prefix); });
-    if (is_key)
-        if (auto lock = inspect(redis, name); lock.held()) return lock;
-    std::vector<lock_state> locks;
-    for (const auto& prefix : prefixes)
-        if (auto lock = inspect(redis, prefix + name); lock.held()) locks.push_back(std::move(lock));
-    if (locks.size() > 1)
-        throw error(errc::invalid_argument,
-                    "the name is ambiguous; use " + escape(locks[0].name) + " or " + escape(locks[1].name));
-    if (!locks.empty()) return locks.front();
-    return is_key || !options.prefix.empty() ? lock_state{.name = name} : lock_outside_prefixes(redis, name);
+    auto lock = resolve_name(redis, options);
+    if (is_book(lock) && book_name(lock.name) != lock.name)
+        if (auto entries = try_inspect(redis, book_name(lock.name)); is_book(entries)) return entries;
+    return lock;
+}
+
+void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options) {
+    const std::string advice = "`tranca run` cannot share its permits, so use another name";
+    const auto lock = try_inspect(redis, key);
+    if (lock.type == lock_state::kind::atomic_semaphore)
+        throw error(errc::invalid_argument, escape(key) + " is a basic::atomic_semaphore. " + advice);
+    if (is_book(lock)) throw book_semaphore_error(key, advice);
+    if (const auto counter = book_name(key) + ":counter"; !lock.held() && is_known_book_key(redis, counter))
+        throw book_semaphore_error(key, advice + ", or delete " + escape(counter) + " if no program uses it anymore");
+    if (options.limit > 0 && options.prefix.empty() && is_known_book_key(redis, options.name))
+        throw book_semaphore_error(
+            options.name, advice + ", or pass --prefix " + semaphore_options{}.prefix + " for a separate semaphore");
+}
+
+error book_semaphore_error(const std::string& key, const std::string& consequence) {
+    return {errc::invalid_argument, escape(key) +
+                                        " belongs to a basic clock_semaphore, fair_semaphore or guarded_semaphore, "
+                                        "which stores neither its limit nor its TTL. " +
+                                        consequence};
 }
 
 }  // namespace tranca::tool

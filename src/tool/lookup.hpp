@@ -3,6 +3,7 @@
 // Resolves a name or pattern from the command line to locks. Either may include the key prefix, as `list` prints it.
 
 #include <set>
+#include <string>
 #include <vector>
 
 #include <tranca/inspect.hpp>
@@ -15,14 +16,25 @@ namespace tranca::tool {
 /// because twemproxy disconnects when it receives an unsupported command.
 [[nodiscard]] bool is_unsupported(const error& failure);
 
+/// Returns whether the key belongs to one of the three semaphores from *Redis in Action*.
+[[nodiscard]] inline bool is_book(const lock_state& lock) { return lock.type == lock_state::kind::book_semaphore; }
+
 /// Returns the addresses of the masters that serve hash slots.
 [[nodiscard]] std::set<endpoint::address> cluster_masters(client& redis);
 
-/// Returns the held locks that match options.pattern, sorted by key. Throws rather than returning a partial list.
+/// Returns the held locks that match options.pattern, sorted by key. Throws rather than returning a partial list,
+/// except that atomic semaphores which the ACL user cannot read only cause a warning.
 [[nodiscard]] std::vector<lock_state> matching_locks(client& redis, const report_options& options);
 
 /// Returns the state of the lock named by options.pattern, which may be free. Throws if the name is ambiguous, because
-/// both a mutex and a semaphore with that name are held.
+/// locks with that name are held under several prefixes. Each key of a book semaphore resolves to its entries.
 [[nodiscard]] lock_state named_lock(const client& redis, const report_options& options);
+
+/// Throws if acquiring permits in `key` would damage a semaphore of the basic tier, or if the job names a book
+/// semaphore, whose limit it would silently bypass.
+void reject_basic_semaphore(const client& redis, const std::string& key, const job_options& options);
+
+/// Returns the error for a key of a book semaphore, which ends with `consequence`.
+[[nodiscard]] error book_semaphore_error(const std::string& key, const std::string& consequence);
 
 }  // namespace tranca::tool

@@ -25,6 +25,8 @@ using json = nlohmann::ordered_json;
 
 std::string_view name_of(lock_state::kind kind) {
     if (kind == lock_state::kind::semaphore) return "semaphore";
+    if (kind == lock_state::kind::atomic_semaphore) return "atomic_semaphore";
+    if (kind == lock_state::kind::book_semaphore) return "book_semaphore";
     return kind == lock_state::kind::shared_mutex ? "shared" : "mutex";
 }
 
@@ -45,8 +47,10 @@ json as_json(const lock_state& lock) {
     for (const auto& holder : lock.holders) {
         json entry{{"label", escape_unless_utf8(holder.label)}};
         if (holder.since) entry["since"] = std::chrono::system_clock::to_time_t(*holder.since);
-        entry["expires_in_ms"] = holder.remaining ? json(holder.remaining->count()) : json();
-        if (lock.type == lock_state::kind::semaphore) entry["permits"] = holder.permits;
+        if (holder.refreshed) entry["refreshed"] = std::chrono::system_clock::to_time_t(*holder.refreshed);
+        if (!is_book(lock)) entry["expires_in_ms"] = holder.remaining ? json(holder.remaining->count()) : json();
+        if (lock.type == lock_state::kind::semaphore || lock.type == lock_state::kind::atomic_semaphore)
+            entry["permits"] = holder.permits;
         if (lock.type == lock_state::kind::shared_mutex) entry["reader"] = holder.mode == lock_mode::shared;
         object["holders"].push_back(std::move(entry));
     }
@@ -62,11 +66,20 @@ std::string format_age(std::chrono::system_clock::time_point since) {
     return seconds < 7'200 ? std::to_string(seconds / 60) + " min" : std::to_string(seconds / 3'600) + " h";
 }
 
+// Before version 2.1, the owner tokens of the basic tier had no label.
+std::string holder_name(const lock_state& lock, const lock_holder& holder) {
+    if (!holder.label.empty()) return escape(holder.label);
+    const bool is_hex =
+        holder.token.size() == 32 && holder.token.find_first_not_of("0123456789abcdef") == std::string::npos;
+    return is_hex || is_book(lock) ? "owner token " + holder.token : "not a tranca lock";
+}
+
 // Returns a description such as "web-1:4711, held for 42 s, expires in 8.2 s, reader".
 std::string describe_holder(const lock_state& lock, const lock_holder& holder) {
-    auto text = holder.label.empty() ? "not a tranca lock" : escape(holder.label);
+    auto text = holder_name(lock, holder);
     if (holder.since) text += ", held for " + format_age(*holder.since);
-    text += ", " + format_expiry(holder.remaining);
+    if (holder.refreshed) text += ", refreshed " + format_age(*holder.refreshed) + " ago";
+    if (!is_book(lock)) text += ", " + format_expiry(holder.remaining);
     if (holder.permits > 1) text += ", " + std::to_string(holder.permits) + " permits";
     if (lock.type == lock_state::kind::shared_mutex) text += holder.mode == lock_mode::shared ? ", reader" : ", writer";
     return text;
@@ -78,6 +91,9 @@ void print(const lock_state& lock) {
     std::cout << (lock.waiters > 0 ? ", " + std::to_string(lock.waiters) + " waiting)\n" : ")\n");
     for (const auto& holder : lock.holders)
         std::cout << "    " << describe_holder(lock, holder) << '\n';
+    if (is_book(lock))
+        std::cout << (lock.held() ? "    (the limit and TTL are not stored, so these entries may have expired)\n"
+                                  : "    (this key is the semaphore's counter, not a lock)\n");
 }
 
 void print_holders(const lock_state& lock, const std::vector<lock_holder>& holders) {
@@ -141,13 +157,16 @@ int list_locks(client& redis, const report_options& options) {
 int show_lock(client& redis, const report_options& options) {
     const auto lock = named_lock(redis, options);
     if (options.is_json) std::cout << format_json(as_json(lock)) << '\n';
-    else if (lock.held()) print(lock);
+    else if (lock.held() || is_book(lock)) print(lock);
     else std::cout << escape(lock.name) << " is free\n";
     return success;
 }
 
 int break_lock(client& redis, const report_options& options) {
     const auto lock = named_lock(redis, options);
+    if (is_book(lock))
+        throw book_semaphore_error(
+            lock.name, "Breaking it could admit too many holders, and the next acquire removes expired entries anyway");
     auto selected = lock.holders;  // The threads of one process share its label, so several holders may remain.
     std::erase_if(selected, [label = unescape(options.label)](const lock_holder& holder) {
         return !label.empty() && holder.label != label;

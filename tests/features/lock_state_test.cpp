@@ -1,6 +1,8 @@
 // Tests the administrative functions inspect(), find_locks() and force_release().
 #include <unistd.h>
 
+#include <tranca/basic.hpp>
+
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
@@ -153,6 +155,47 @@ TEST_F(LockState, HelperKeysOutliveTheLongestLease) {
     use_briefly();
     EXPECT_GT(milliseconds{raw.pttl(helper_key("semaphore:a", "state"))}, 2h);
     EXPECT_GT(milliseconds{raw.pttl(helper_key("lock:b", "state"))}, 2h);
+}
+
+TEST_F(LockState, FindsAndForceReleasesBasicHolders) {
+    basic::connection connection{{.port = server.port()}};
+    auto permit = basic::atomic_semaphore{connection, "}{", 5}.acquire();
+    auto held = basic::px_lock{connection, "a"}.acquire();
+    const auto found = find_locks(redis);
+    ASSERT_THAT(names_of(found), ElementsAre("atomic-semaphore:}{", "lock:a"));
+    EXPECT_EQ(found[0].type, lock_state::kind::atomic_semaphore);
+    EXPECT_EQ(found[0].limit, 5);
+    const auto user = user_with(server, {"~lock:*", "~semaphore:*", "+@all"});
+    EXPECT_THAT(names_of(find_locks(client{user.url()})), ElementsAre("lock:a"));
+    for (const auto& state : found) {
+        EXPECT_THAT(state.label(), ::testing::EndsWith(":" + std::to_string(::getpid())));
+        EXPECT_GT(state.remaining().value_or(0ms), 0ms);
+        EXPECT_TRUE(force_release(redis, state, state.holders.at(0)));
+        EXPECT_FALSE(force_release(redis, state, state.holders.at(0)));
+    }
+    EXPECT_FALSE(permit.extend());
+    EXPECT_FALSE(held.extend());
+}
+
+TEST_F(LockState, OmitsExpiredPermitsOfAnAtomicSemaphore) {
+    basic::connection connection{{.port = server.port()}};
+    const auto live = basic::atomic_semaphore{connection, "a", 2, {.ttl = 1h, .prefix = "shop:"}}.acquire();
+    basic::atomic_semaphore{connection, "a", 2, {.ttl = 500ms, .prefix = "shop:"}}.acquire().abandon();
+    EXPECT_TRUE(eventually(20s, [&] { return inspect(redis, "shop:a").holders.size() == 1; }));
+}
+
+TEST_F(LockState, BookSemaphoreIsListedOnceAndCannotBeForceReleased) {
+    basic::connection connection{{.port = server.port()}};
+    auto permit = basic::fair_semaphore{connection, "lock:a", 5}.acquire();
+    EXPECT_THAT(names_of(find_locks(redis)), ElementsAre("lock:a"));
+    for (const auto* const name : {"lock:a", "lock:a:owner"}) {
+        const auto state = inspect(redis, name);
+        EXPECT_FALSE(state.never_expires());
+        EXPECT_TRUE(
+            fails_with(errc::wrong_type, name, [&] { return force_release(redis, state, state.holders.at(0)); }));
+    }
+    EXPECT_FALSE(mutex(redis, "a:counter").force_release());
+    EXPECT_TRUE(permit.extend());
 }
 
 using FindLocks = redis_fixture;

@@ -19,9 +19,32 @@ std::int64_t parse_number(std::string_view digits) {
     return value;
 }
 
-// Parses "<owner token>-<label>". Any other value is treated as the opaque token of another lock implementation.
+bool is_hex_token(std::string_view text) {
+    return text.size() == token::size && text.find_first_not_of("0123456789abcdef") == text.npos;
+}
+
+// Returns the label in "<32 hex digits>@<host>:<pid>", an owner token of the basic tier, or else an empty string.
+std::string basic_label(std::string_view owner) {
+    if (!is_hex_token(take_item(owner, "@"))) return {};
+    const auto colon = owner.find(':');
+    return colon != owner.npos && parse_integer<unsigned>(owner.substr(colon + 1)) ? std::string{owner} : "";
+}
+
+// Version 2.0 writes only the digits, and the code of "Redis in Action" writes a UUID.
+bool is_basic_token(std::string owner) {
+    if (!basic_label(owner).empty()) return true;
+    std::erase(owner, '-');
+    return is_hex_token(owner);
+}
+
+// The other keys of a book semaphore cannot confirm this, because they do not exist while it is idle.
+bool is_book_counter(std::string_view name, std::string_view value, std::int64_t time_left) {
+    return name.ends_with(":counter") && time_left < 0 && parse_integer<std::int64_t>(value).has_value();
+}
+
+// Parses "<owner token>-<label>". Any other value is an owner token of the basic tier or of another library.
 lock_holder parse_string_holder(std::string_view value, std::int64_t time_left) {
-    lock_holder holder{.token = std::string{value}, .entry = std::string{value}};
+    lock_holder holder{.label = basic_label(value), .token = std::string{value}, .entry = std::string{value}};
     if (time_left >= 0) holder.remaining = milliseconds{time_left};
     if (value.size() <= token::size + 1 || value[token::size] != '-') return holder;
     holder.label = label_in(value.substr(token::size + 1));
@@ -63,13 +86,43 @@ void read_permits(const reply_view& received, lock_state& state) {
     }
 }
 
+// An atomic_semaphore appends "/<limit>" to its owner tokens and scores them by their expiry. A book semaphore scores
+// them by the second of their last refresh, or by its counter in the ":owner" key.
+void read_basic_permits(const reply_view& received, lock_state& state) {
+    const auto members = received[2];
+    for (std::size_t i = 0; i + 1 < members.size(); i += 2) {
+        const std::string entry{members[i].text()};
+        std::string_view limit = entry;
+        const std::string owner{take_item(limit, "/")};
+        if (!is_basic_token(owner)) continue;
+        const auto score = parse_number(members[i + 1].text());
+        lock_holder holder{.label = basic_label(owner), .token = entry, .entry = entry};
+        if (limit.empty()) {
+            state.type = lock_state::kind::book_semaphore;
+            if (!state.name.ends_with(":owner") && std::in_range<std::uint32_t>(score))
+                holder.refreshed = std::chrono::sys_seconds{std::chrono::seconds{score}};
+        } else {
+            if (holder.label.empty() || score <= received[3].integer()) continue;
+            state.type = lock_state::kind::atomic_semaphore;
+            state.limit = parse_integer<std::int64_t>(limit);
+            holder.remaining = milliseconds{score - received[3].integer()};
+        }
+        state.holders.push_back(std::move(holder));
+    }
+}
+
 // Parses the reply of the inspect script. Returns nullopt if the key has a type that no lock uses.
 std::optional<lock_state> parse_lock_state(std::string_view name, const reply_view& received) {
     if (received.size() == 1) return std::nullopt;
     lock_state state{.name = std::string{name}, .waiters = received[1].integer()};
-    if (received[0].text() != "string") read_permits(received, state);
-    else if (received[2].text() != reserved_for_the_queue)
+    if (received[0].text() != "string") {
+        read_permits(received, state);
+        read_basic_permits(received, state);
+    } else if (is_book_counter(name, received[2].text(), received[3].integer())) {
+        state.type = lock_state::kind::book_semaphore;
+    } else if (received[2].text() != reserved_for_the_queue) {
         state.holders.push_back(parse_string_holder(received[2].text(), received[3].integer()));
+    }
     for (auto& holder : state.holders)
         holder.key = name;
     return state;
@@ -103,8 +156,10 @@ void add_locks(const shared_client& client, std::span<const std::string_view> na
         wait_limit limit{client->where().command_timeout};
         if (!await_call(this_thread, {&client, 1}, *calls[i], limit).get()) throw give_up(*client, *calls[i], begun);
         if (const auto failure = calls[i]->failure()) throw *failure;
-        if (auto state = parse_lock_state(names[i], calls[i]->replies().front()); state && state->held())
-            locks[std::string{names[i]}] = std::move(*state);
+        auto state = parse_lock_state(names[i], calls[i]->replies().front());
+        if (!state || !state->held()) continue;
+        const bool repeats_main_key = state->type == lock_state::kind::book_semaphore && names[i].ends_with(":owner");
+        if (!repeats_main_key) locks[std::string{names[i]}] = std::move(*state);
     }
 }
 
@@ -135,6 +190,10 @@ void scan(const shared_client& client, const std::optional<endpoint::address>& n
 // Names the holder exactly as it is stored, because another version of the library may have written it.
 request release_for(const lock_state& lock, const lock_holder& holder, milliseconds grace) {
     const auto& name = holder.key;
+    if (lock.type == lock_state::kind::book_semaphore)
+        throw error(errc::wrong_type,
+                    "\"" + printable(name) + "\" belongs to a book semaphore, which cannot be force-released");
+    if (lock.type == lock_state::kind::atomic_semaphore) return request{"ZREM", name, holder.entry};
     if (!holder.since) return request{"EVAL", check_and_delete, 1, name, holder.entry};
     if (lock.type == lock_state::kind::mutex)
         return scripts::mutex_release.call(protocol::script_keys(protocol::kind::mutex, name), holder.entry);
@@ -178,6 +237,7 @@ lock_state detail::read_state(const lock_context& lock) {
     }
     std::ranges::stable_sort(state.holders, {},
                              [](const lock_holder& holder) { return holder.remaining.value_or(milliseconds::max()); });
+    if (state.held()) return state;
     // The kind cannot be inferred from a key without holders, so it is taken from the primitive.
     const auto type = lock.commands_of().type();
     if (type == protocol::kind::shared_mutex) state.type = lock_state::kind::shared_mutex;
@@ -229,8 +289,14 @@ std::vector<lock_state> find_locks(const client& redis, std::string_view pattern
 }
 
 std::vector<lock_state> find_locks(const client& redis) {
-    auto locks = find_locks(redis, mutex_options{}.prefix + '*');
-    std::ranges::move(find_locks(redis, semaphore_options{}.prefix + '*'), std::back_inserter(locks));
+    std::vector<lock_state> locks;
+    try {
+        locks = find_locks(redis, std::string{atomic_semaphore_prefix} + '*');
+    } catch (const error& failure) {
+        if (failure.reason() != errc::no_permission) throw;  // The ACL of the client tier does not cover this prefix.
+    }
+    for (const auto& prefix : {mutex_options{}.prefix, semaphore_options{}.prefix})
+        std::ranges::move(find_locks(redis, prefix + '*'), std::back_inserter(locks));
     return locks;
 }
 

@@ -22,7 +22,7 @@ redis.call('HSET', resource, 'fence', fence, 'value', value)
 return 1
 )lua"};
 
-constinit const script inspect{"cd095771038716bcaafdbc361c0562c4f2512a3f",
+constinit const script inspect{"54f4f6471bda95f0607896da8d991dde7b037c52",
 R"lua(local function server_time()
   local time = redis.call('TIME')
   return time[1] * 1000 + math.floor(time[2] / 1000)
@@ -36,11 +36,12 @@ local waiters = state and redis.call('ZCARD', mutex_queue) + redis.call('ZCARD',
 if key_type == 'string' then
   return {key_type, waiters, redis.call('GET', lock), redis.call('PTTL', lock)}
 end
-if not state then
+local first = redis.call('ZRANGE', lock, '0', '0')[1]
+if first and not first:find('^%x%x%x%x%x%x%x%x') then
   return {key_type, waiters, {}, 0, false}
 end
 local members = redis.call('ZRANGE', lock, '0', '-1', 'WITHSCORES')
-return {key_type, waiters, members, server_time(), redis.call('HGET', state, 'limit')}
+return {key_type, waiters, members, server_time(), state ~= nil and redis.call('HGET', state, 'limit')}
 )lua"};
 
 constinit const script leader_announce{"5a58e715ca11a6d7abda4d018bc68dfa777788b7",
