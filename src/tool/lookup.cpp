@@ -119,10 +119,10 @@ lock_state try_inspect(const client& redis, const std::string& key,
 }
 
 // Ignores all errors, so that a job does not depend on Cluster nodes other than that of its own key.
-bool is_known_book_key(const client& redis, const std::string& key) try {
-    return is_book(inspect(redis, key));
+lock_state inspect_if_possible(const client& redis, const std::string& key) try {
+    return inspect(redis, key);
 } catch (const error&) {
-    return false;
+    return {.name = key};
 }
 
 // Turns NAME:owner and NAME:counter into NAME.
@@ -130,6 +130,17 @@ std::string book_name(const std::string& key) {
     return key.ends_with(":owner") || key.ends_with(":counter") ? key.substr(0, key.rfind(':')) : key;
 }
 
+bool has_counter(const client& redis, const std::string& key) {
+    return is_book(inspect_if_possible(redis, book_name(key) + ":counter"));
+}
+
+// An application's set of UUIDs looks like the permits of an older client, so it takes a label or a counter to be sure.
+bool is_certainly_book(const client& redis, const lock_state& lock) {
+    return is_book(lock) && (!lock.label().empty() || has_counter(redis, lock.name));
+}
+
+// A name stands for the first of these that is held: a key with one of the prefixes, a book semaphore, the name after
+// one of the prefixes, or any other key in one of tranca's formats.
 lock_state resolve_name(const client& redis, const report_options& options) {
     const auto name = unescape(options.pattern);
     const auto prefixes = prefixes_of(options);
@@ -150,7 +161,7 @@ lock_state resolve_name(const client& redis, const report_options& options) {
         else if (is_book(lock)) counter = std::move(lock);
     }
     // A book semaphore has no other name to select it by, and its own helper lock must not hide it.
-    if (is_book(exact) && exact.held() && options.prefix.empty()) {
+    if (exact.held() && options.prefix.empty() && is_certainly_book(redis, exact)) {
         for (const auto& lock : held)
             print_message(escape(lock.name) + " is also held; use that key to select it");
         return exact;
@@ -216,11 +227,19 @@ void reject_basic_semaphore(const client& redis, const std::string& key, const j
     if (lock.type == lock_state::kind::atomic_semaphore)
         throw error(errc::invalid_argument, escape(key) + " is a basic::atomic_semaphore. " + advice);
     if (is_book(lock)) throw book_semaphore_error(key, advice);
-    if (const auto counter = book_name(key) + ":counter"; !lock.held() && is_known_book_key(redis, counter))
-        throw book_semaphore_error(key, advice + ", or delete " + escape(counter) + " if no program uses it anymore");
-    if (options.limit > 0 && options.prefix.empty() && is_known_book_key(redis, options.name))
+    if (!lock.held() && has_counter(redis, key))
         throw book_semaphore_error(
-            options.name, advice + ", or pass --prefix " + semaphore_options{}.prefix + " for a separate semaphore");
+            key, advice + ", or delete " + escape(book_name(key)) + ":counter if no program uses it anymore");
+    if (options.limit == 0 || !options.prefix.empty()) return;
+
+    // These keys are separate from the job's, but its user probably means to share them.
+    const auto alternative = advice + ", or pass --prefix " + semaphore_options{}.prefix + " for a separate semaphore";
+    for (const auto& namesake : {options.name, detail::atomic_semaphore_prefix + options.name}) {
+        const auto other = inspect_if_possible(redis, namesake);
+        if (is_certainly_book(redis, other)) throw book_semaphore_error(namesake, alternative);
+        if (other.type == lock_state::kind::atomic_semaphore)
+            throw error(errc::invalid_argument, escape(namesake) + " is a basic::atomic_semaphore. " + alternative);
+    }
 }
 
 error book_semaphore_error(const std::string& key, const std::string& consequence) {

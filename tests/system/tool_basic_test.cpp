@@ -107,8 +107,22 @@ TEST_F(ToolOnBasicTier, BreaksLocksOfOtherProgramsButNotTheirData) {
         output_of({"break", "--yes", name});
     raw.set("message", "0123456789abcdef0123456789abcdef@example.com");
     output_of({"break", "--yes", "message"}, 1);
-    raw.checked_command({"ZADD", "a", "1", "player"});
-    output_of({"run", "-n1", "a", "--", "true"});
+}
+
+TEST_F(ToolOnBasicTier, DoesNotMistakeASetOfIdsForASemaphore) {
+    raw.checked_command({"ZADD", "jobs", "1", "01234567-89ab-cdef-0123-456789abcdef"});
+    raw.set("lock:jobs", "theirs");
+    output_of({"break", "--yes", "jobs"});
+    output_of({"run", "-n1", "jobs", "--", "true"});
+    raw.checked_command(
+        {"EVAL", "for i = 1, 2000 do redis.call('ZADD', 'jobs', i, string.format('%032x', i)) end", "0"});
+    EXPECT_EQ(output_of({"show", "jobs"}), "jobs is free\n");
+}
+
+TEST_F(ToolOnBasicTier, RunRejectsTheNameOfAnAtomicSemaphore) {
+    const auto held = basic::atomic_semaphore{redis, "a", 1}.acquire();
+    for (const auto* const name : {"a", "atomic-semaphore:a"})
+        EXPECT_THAT(output_of({"run", "-n1", name, "--", "true"}, 64), HasSubstr("cannot share"));
 }
 
 TEST_F(ToolOnBasicTier, RunLeavesTheKeysOfBasicSemaphoresAlone) {
