@@ -1,13 +1,9 @@
 #include "support/raw_client.hpp"
 
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <sstream>
 
-#include <tranca/basic/connection.hpp>
-
-#include "support/signals.hpp"
+#include <tranca/detail/basic/context.hpp>
 
 namespace tranca::testing {
 namespace {
@@ -33,12 +29,6 @@ redis_value convert(const redisReply& reply) {
     return value;
 }
 
-bool is_closed(int socket) {
-    char byte = 0;
-    const ssize_t size = ::recv(socket, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
-    return size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR);
-}
-
 std::int64_t calls_of(const std::string& statistics) {  // "calls=3,usec=..."
     const auto first = statistics.find('=');
     return first == std::string::npos ? 0 : std::stoll(statistics.substr(first + 1));
@@ -46,8 +36,9 @@ std::int64_t calls_of(const std::string& statistics) {  // "calls=3,usec=..."
 
 }  // namespace
 
-struct raw_client::session : basic::connection {
-    using connection::connection;
+struct raw_client::session {
+    detail::hiredis::context_ptr context;
+    pid_t process = ::getpid();
 };
 
 raw_client::raw_client(raw_client&&) noexcept = default;
@@ -59,22 +50,26 @@ raw_client::raw_client(address server, options settings) : server_{std::move(ser
 }
 
 void raw_client::reconnect() try {
-    const signals_blocked quiet;  // A signal would make hiredis give up connecting.
-    connection_ = std::make_unique<session>(basic::connection_options{.host = server_.host,
-                                                                      .port = server_.port,
-                                                                      .unix_socket = server_.path,
-                                                                      .password = settings_.password,
-                                                                      .connect_timeout = settings_.timeout,
-                                                                      .command_timeout = settings_.timeout});
-    connection_->connect();
+    connection_.reset();
+    auto context = detail::hiredis::open_context({.host = server_.host,
+                                                  .port = server_.port,
+                                                  .unix_socket = server_.path,
+                                                  .password = settings_.password,
+                                                  .connect_timeout = settings_.timeout,
+                                                  .command_timeout = settings_.timeout});
+    detail::os::close_on_exec(context->fd);
     // An ACL user without permission for this stays unnamed.
-    if (!settings_.name.empty()) static_cast<void>(connection_->pipeline({{"CLIENT", "SETNAME", settings_.name}}));
+    if (!settings_.name.empty())
+        static_cast<void>(
+            detail::hiredis::round_trip(*context, {{"CLIENT", "SETNAME", settings_.name}}, settings_.timeout));
+    connection_ = std::make_unique<session>(session{std::move(context)});
 } catch (const error& failure) {
     fail(failure);
 }
 
 raw_client::session& raw_client::open_connection() {
-    if (!connection_ || is_closed(connection_->connect().fd)) reconnect();
+    if (!connection_ || connection_->process != ::getpid() || detail::os::is_closed_by_peer(connection_->context->fd))
+        reconnect();
     return *connection_;
 }
 
@@ -84,14 +79,15 @@ void raw_client::fail(const std::exception& failure) {
 }
 
 redis_value raw_client::command(const command_args& words) try {
-    const basic::connection::arguments arguments(words.begin(), words.end());
-    return convert(open_connection().pipeline({arguments}).front().native_handle());
+    const detail::hiredis::command arguments(words.begin(), words.end());
+    const auto replies = detail::hiredis::round_trip(*open_connection().context, {arguments}, settings_.timeout);
+    return convert(replies.front().native_handle());
 } catch (const error& failure) {
     fail(failure);
 }
 
 void raw_client::send(const command_args& words) try {
-    auto& context = open_connection().connect();
+    auto& context = *open_connection().context;
     const detail::os::sigpipe_guard no_sigpipe{context.fd};
     detail::hiredis::append(context, {words.begin(), words.end()});
     detail::hiredis::flush(context, clock::now() + settings_.timeout);
@@ -101,7 +97,7 @@ void raw_client::send(const command_args& words) try {
 
 redis_value raw_client::receive() try {
     if (!connection_) throw raw_error{server_.text() + ": the connection has failed"};
-    return convert(detail::hiredis::receive(connection_->connect(), clock::now() + settings_.timeout).native_handle());
+    return convert(detail::hiredis::receive(*connection_->context, clock::now() + settings_.timeout).native_handle());
 } catch (const error& failure) {
     fail(failure);
 }

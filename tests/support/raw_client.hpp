@@ -1,4 +1,4 @@
-// A direct connection with which a test inspects and modifies a server. It is built on basic::connection.
+// A direct connection with which a test inspects and modifies a server. It accepts any command.
 //
 //     raw_client raw{server.tcp()};
 //     raw.set("lock:a", "foreign");
@@ -113,7 +113,7 @@ public:
     std::int64_t id();  // CLIENT ID
 
 private:
-    struct session;  // A basic::connection, hidden so that a change to the basic tier does not recompile every test.
+    struct session;  // A redisContext, hidden so that a change to the basic tier does not recompile every test.
 
     void reconnect();
     [[nodiscard]] session& open_connection();
