@@ -18,7 +18,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Streams a response for five seconds. The TTL has to cover only one chunk, because each chunk refreshes the permit.
+// Streams a response for five seconds. Each chunk refreshes the permit, so the TTL has to cover only one chunk and
+// two command timeouts, in case the refresh needs a retry.
 std::string handle_call(tranca::basic::connection& redis, const std::string& account) {
     const tranca::basic::atomic_semaphore calls{redis, "calls:" + account, 5, {3s}};
     auto permit = calls.try_acquire();  // Released at the end of the scope.
@@ -33,7 +34,10 @@ std::string handle_call(tranca::basic::connection& redis, const std::string& acc
 }
 
 void run_worker(int port, const std::string& account) {
-    tranca::basic::connection redis{"127.0.0.1", port};  // Each thread needs its own connection.
+    tranca::basic::connection_options options;
+    options.port = port;
+    options.command_timeout = 1s;
+    tranca::basic::connection redis{options};  // Each thread needs its own connection.
     const auto status = handle_call(redis, account);
     std::cout << account + ": " + status + '\n' << std::flush;
 }

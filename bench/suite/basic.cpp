@@ -29,7 +29,8 @@ private:
     }
 };
 
-// Base class of the baselines for the book's semaphores. They run uncontended, so they need not handle a full semaphore.
+// Base class of the baselines for the book's semaphores. They run uncontended, so they need not handle a full
+// semaphore.
 class semaphore_baseline : public lock {
 public:
     semaphore_baseline(raw_connection& redis, const std::string& name, const client_settings& settings)

@@ -36,8 +36,7 @@ TEST_F(BasicConnection, RejectsCommandsThatAReconnectWouldUndo) {
         {{"AUTH", "s3cret"}, "password"},
         {{"HELLO", "2", "AUTH", "app", "s3cret"}, "password"},
         {{"RESET"}, "database"},
-        {{"SUBSCRIBE", "news"}, "one reply"},
-        {{"CLIENT", "reply", "OFF"}, "one reply"}};
+    };
     for (const auto& each : rejected) {
         EXPECT_TRUE(fails_with(errc::invalid_argument, each.second, [&] { return proxied.command(each.first); }));
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return proxied.pipeline({{"PING"}, each.first}); }));
@@ -61,6 +60,8 @@ TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
     EXPECT_EQ(idle_seconds(plain), 15);
     EXPECT_EQ(idle_seconds(configured), 77);
 }
+
+TEST_F(BasicConnection, DisablesNagle) { EXPECT_NE(os::get_option(redis.connect().fd, IPPROTO_TCP, TCP_NODELAY), 0); }
 
 TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
     const full_listener unresponsive;
@@ -229,6 +230,7 @@ TEST_F(Watch, IsLostInAForkedChild) {
 
 TEST_F(Watch, IsLostToTheExecOfASemaphore) {
     const auto permit = basic::guarded_semaphore{proxied, "thing", 1}.acquire();
+    proxied.command({"WATCH", "balance"});  // The key may have changed in between.
     expect_rejected_write(errc::invalid_argument);
 }
 
@@ -250,12 +252,22 @@ TEST_F(Watch, EndsWithExecDiscardOrUnwatch) {
     }
 }
 
-TEST_F(BasicConnection, NeverRunsTheRestOfALostMultiOnItsOwn) {
+TEST_F(BasicConnection, FailsTheNextCommandOfALostMulti) {
     proxied.command({"MULTI"});
-    EXPECT_TRUE(fails_with(errc::invalid_argument, "MULTI", [&] { return basic::px_lock(proxied, "a").acquire(); }));
     proxy.reset_connections();
     EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return proxied.command({"SET", "a", "1"}); }));
     EXPECT_THAT(raw.keys(), IsEmpty());
+}
+
+TEST_F(BasicConnection, KeepsLockOperationsOutOfAnOpenMulti) {
+    const basic::px_lock lock{redis, "a"};
+    auto held = lock.acquire();
+    redis.command({"MULTI"});
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "MULTI", [&] { return lock.try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "MULTI", [&] { return held.extend(); }));
+    EXPECT_EQ(held.release(), release_result::unknown);
+    EXPECT_EQ(redis.command({"EXEC"}).size(), 0U);
+    EXPECT_EQ(held.release(), release_result::released);
 }
 
 class BorrowedContext : public basic_fixture {

@@ -1,4 +1,6 @@
 // The behavior that all basic primitives share.
+#include <fstream>
+
 #include "basic/basic_fixture.hpp"
 
 namespace tranca::testing {
@@ -134,6 +136,9 @@ TYPED_TEST(Primitive, ReconnectsIfItsConnectionWasDroppedSilently) {
     const auto drop_silently = [&] { this->proxy.black_hole(direction::to_server, this->proxy.connections_seen()); };
     this->make_on(own).acquire().release();
     drop_silently();
+    if (std::is_same_v<TypeParam, basic::naive_lock>) {  // Its SETNX could still arrive, and would never expire.
+        EXPECT_TRUE(error_of([&] { return this->make_on(own).try_acquire(); }).in_doubt());
+    }
     auto held = this->make_on(own).try_acquire();
     drop_silently();
     EXPECT_TRUE(held.extend());
@@ -347,12 +352,16 @@ TEST_F(BasicExamples, WaitForTheLockAndReleaseIt) {
 }
 
 TEST_F(BasicExamples, LimitEachAccountToFiveCalls) {
-    const basic::atomic_semaphore calls{redis, "calls:alice", 5};
-    auto example = process::start({TRANCA_EXAMPLES "/basic_calls_per_account", std::to_string(server.port())});
-    EXPECT_TRUE(eventually(generous_timeout, [&] { return calls.available() == 0; }));
-    std::this_thread::sleep_for(4s);  // Longer than the example's TTL.
-    EXPECT_EQ(raw.checked_command({"ZCARD", calls.main_key()}), 5);
+    const temporary_directory directory;
+    const auto log = directory.path() / "output";
+    auto example =
+        process::start({TRANCA_EXAMPLES "/basic_calls_per_account", std::to_string(server.port())}, {.output = log});
     EXPECT_EQ(example.wait(generous_timeout), exited(0));
+    std::ifstream output{log};
+    std::map<std::string, int> lines;
+    for (std::string line; std::getline(output, line);)
+        ++lines[line];
+    EXPECT_EQ(lines, (decltype(lines){{"alice: 200 OK", 5}, {"alice: 429 Too Many Requests", 1}, {"bob: 200 OK", 2}}));
     EXPECT_THAT(raw.keys(), IsEmpty());
 }
 #endif

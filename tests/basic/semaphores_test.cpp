@@ -205,6 +205,19 @@ TEST_F(HelperLock, IsNotAwaitedBeyondTheCallersDeadline) {
     EXPECT_TRUE(takes_between(50ms, 500ms, [&] { EXPECT_TRUE(permits.try_acquire_for(50ms).empty()); }));
 }
 
+TEST_F(HelperLock, IsPolledWithBackoffAfterItsWait) {
+    raw.set("lock:thing", "crashed", 60s);
+    EXPECT_TRUE(guarded_semaphore(proxied, "thing", 1, {}, {.wait = 100ms}).try_acquire_for(3s).empty());
+    EXPECT_LE(proxy.commands("SET"), 130U);
+}
+
+TEST_F(HelperLock, FailsAnAttemptThatOutlastsItsTtl) {
+    proxy.delay_replies(300ms, "EXEC");
+    const guarded_semaphore permits{proxied, "thing", 1, {}, {.ttl = 500ms}};
+    EXPECT_TRUE(fails_with(errc::timeout, "helper lock", [&] { return permits.try_acquire(); }));
+    EXPECT_EQ(permits.available(), 1);
+}
+
 TEST_F(HelperLock, DoesNotUseUpThePermitsTtl) {
     raw.set("lock:thing", "another", 1s);
     EXPECT_TRUE(guarded_semaphore(redis, "thing", 1, {500ms}).try_acquire());

@@ -20,9 +20,9 @@ namespace basic {
 /// The base class of all basic primitives. Each of them implements one attempt, try_claim(), and this class adds
 /// waiting, error handling and the guard.
 ///
-/// Waiting clients poll with exponential backoff, so they are not served in FIFO order. A busy lock is reported as an empty guard. A failure
-/// ends the wait with an error that names the key, and whose in_doubt() is true if the lock may remain taken until its
-/// TTL ends. Locks are not reentrant.
+/// Waiting clients poll with exponential backoff, so they are not served in FIFO order. A busy lock is reported as an
+/// empty guard. A failure ends the wait with an error that names the key, and whose in_doubt() is true if the lock may
+/// remain taken until its TTL ends. Locks are not reentrant.
 ///
 /// A primitive is cheap to create and copy, and holds nothing itself. It is not thread-safe, because its connection
 /// is not.
@@ -41,9 +41,9 @@ public:
     ///
     /// @return a guard that holds the lock, or an empty guard if it is busy.
     /// @throws error if Redis is unavailable or rejects a command.
-    guard try_acquire() const { return try_once((milliseconds::max)()); }
+    guard try_acquire() const { return checked_attempt((milliseconds::max)()); }
 
-    /// Calls try_acquire() at least once, and repeats it until it succeeds or `wait` has passed.
+    /// Makes at least one attempt, and repeats it until it succeeds or `wait` has passed.
     ///
     /// @param wait The timeout, which is rounded up to milliseconds.
     /// @return a guard that holds the lock, or an empty guard if it stayed busy.
@@ -53,7 +53,7 @@ public:
         return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)));
     }
 
-    /// Calls try_acquire() at least once, and repeats it until it succeeds or `deadline` has passed. An attempt that
+    /// Makes at least one attempt, and repeats it until it succeeds or `deadline` has passed. An attempt that
     /// has started is completed, so a slow server delays the return.
     ///
     /// @param deadline The time at which to give up, on any clock.
@@ -62,12 +62,14 @@ public:
     template <class Clock, class Duration>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline) const {
         auto polling = polling_;
-        for (;;) {
-            guard held = try_once(detail::time_left_until(deadline));
+        guard held = checked_attempt(detail::time_left_until(deadline));
+        while (held.empty()) {
             const auto time_left = detail::time_left_until(deadline);
-            if (!held.empty() || time_left <= milliseconds::zero()) return held;
+            if (time_left <= milliseconds::zero()) break;
             std::this_thread::sleep_for(polling.next_pause(time_left));
+            held = checked_attempt(milliseconds::zero());  // From now on, this loop does all the waiting.
         }
+        return held;
     }
 
     /// Returns the Redis key that records the holders.
@@ -85,8 +87,8 @@ protected:
 
     /// Calls try_claim() and wraps its result in a guard. Each call has its own owner token, so that a delayed cleanup
     /// cannot release a later grant.
-    guard claim() const {
-        return store_->with_one_retry([this] { return claim_as(store_->new_owner_token()); });
+    guard claim_with_retry() const {
+        return store_->with_one_retry([this] { return claim_or_clean_up(store_->new_owner_token()); });
     }
     /// @endcond
 
@@ -94,12 +96,13 @@ private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
     virtual bool try_claim(const std::string& owner) const = 0;
 
-    /// Makes one attempt. A primitive that has to wait before it can call claim() does so for at most `time_left`.
-    virtual guard attempt(milliseconds /*time_left*/) const { return claim(); }
+    /// Makes one attempt. A primitive that has to wait before it can call claim_with_retry() does so for at most
+    /// `max_wait`.
+    virtual guard attempt(milliseconds /*max_wait*/) const { return claim_with_retry(); }
 
-    guard try_once(milliseconds time_left) const try {
+    guard checked_attempt(milliseconds max_wait) const try {
         store_->query([this] { prepare_connection(); });
-        guard held = attempt(time_left);
+        guard held = attempt(max_wait);
         if (held.empty() || held) return held;
         const bool may_remain = held.release() == release_result::unknown;
         throw error(errc::timeout, "the lease had expired by the time it was granted",
@@ -111,21 +114,22 @@ private:
     // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
     // connection starts by releasing an owner token that holds nothing.
     void prepare_connection() const {
-        redis().connect();
+        redis().connect_outside_transaction();
         auto& checked_kinds = redis().permissions.releasable_kinds;
         if (checked_kinds.count(store_->kind()) > 0) return;
         store_->release(store_->new_owner_token());
         checked_kinds.insert(store_->kind());
     }
 
-    guard claim_as(const std::string& owner) const try {
+    guard claim_or_clean_up(const std::string& owner) const try {
         const auto lease_end = store_->new_lease_end();  // Counted from before the request, so it ends before the TTL.
         if (!try_claim(owner)) return {};
         return guard{store_, owner, lease_end};
     } catch (const error& failure) {
         const bool is_cleaned_up = try_release(owner);
-        if (is_cleaned_up) throw;
-        // A retry might wait for the lock that this attempt has left behind.
+        const bool may_claim_forever = failure.reason() == errc::timeout && !store_->has_ttl();  // If it arrives late.
+        if (is_cleaned_up && !may_claim_forever) throw;
+        // A retry would hide that this attempt may leave a lock behind, and might even wait for it.
         throw detail::final_error(failure.reason(), failure.text(), effect::in_doubt);
     }
 

@@ -30,10 +30,10 @@ namespace basic {
 /// server.command({"SET", "greeting", "hello"});
 /// @endcode
 ///
-/// Every request has a timeout, and none raises SIGPIPE. An owned context uses TCP keepalive. It is opened on first use,
-/// and again after a failure, after fork(), or if the server has closed it. Because that would silently undo SELECT,
-/// AUTH and HELLO, they are rejected in favor of connection_options. If it discards a WATCH or an open MULTI, your next
-/// command fails, and so does the transaction that relied on the WATCH.
+/// Every request has a timeout, and none raises SIGPIPE. An owned context uses TCP keepalive. It is opened on first
+/// use, and again after a failure, after fork(), or if the server has closed it. Because that would silently undo
+/// SELECT, AUTH and HELLO, they are rejected in favor of connection_options. If it discards a WATCH or an open MULTI,
+/// your next command fails, and so does the transaction that relied on the WATCH.
 ///
 /// Like a redisContext, a connection is not thread-safe. It must outlive the locks and guards that use it.
 class connection {

@@ -21,7 +21,7 @@ public:
     /// Returns the number of permits that was passed to the constructor.
     [[nodiscard]] std::int64_t limit() const noexcept { return limit_; }
 
-    /// Counts the free permits in one round trip, for example for a metric. Other clients may take them at any time.
+    /// Counts the free permits, for example for a metric. Other clients may take them at any time.
     ///
     /// @return a number from zero to limit().
     /// @throws error if Redis is unavailable or rejects a command.

@@ -17,7 +17,9 @@ inline namespace v2_1 {
 namespace basic {
 
 /// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
-/// acquire takes five round trips. The first checks whether the semaphore is full, so that waiters do not take the lock.
+/// acquire takes five round trips. The first checks whether the semaphore is full, so that waiters do not take the
+/// lock. A very short try_acquire_for() may give up on that lock although permits are free, whereas try_acquire() waits
+/// for it.
 ///
 /// @code
 /// const tranca::basic::guarded_semaphore calls{connection, "api-calls", 5};
@@ -61,13 +63,13 @@ private:
         return {server, name, options};
     }
 
-    guard attempt(milliseconds time_left) const override {
-        guard locked = lock_unless_full((std::min)(lock_wait_, time_left));
+    guard attempt(milliseconds max_wait) const override {
+        guard locked = lock_unless_full((std::min)(lock_wait_, max_wait));
         if (locked.empty()) return {};
-        guard permit = claim();
+        guard permit = claim_with_retry();
 
         // If the lock has expired in the meantime, another client may have overtaken this one.
-        if (!locked) return {};
+        if (!locked) throw error(errc::timeout, "the attempt took longer than the TTL of the helper lock");
         const auto unlocked = locked.release();
         if (unlocked == release_result::expired || unlocked == release_result::taken) return {};
         return permit;

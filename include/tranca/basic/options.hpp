@@ -21,7 +21,8 @@ namespace basic {
 /// The timeout for connecting and for each round trip, unless another one is configured.
 inline constexpr milliseconds default_timeout{2'000};
 
-/// The longest pause of a waiter, unless another one is configured. With jitter, it allows 20 to 40 attempts per second.
+/// The longest pause of a waiter, unless another one is configured. With jitter, it allows 20 to 40 attempts per
+/// second.
 inline constexpr milliseconds default_max_poll{50};
 
 /// Tells a connection where the server is and how to log in.
@@ -55,7 +56,8 @@ struct lock_options {
 /// The clock with which a semaphore timestamps and expires permits. Tests replace it to simulate clock skew.
 using wall_clock = std::function<std::chrono::system_clock::time_point()>;
 
-/// Configures a clock_semaphore, fair_semaphore or guarded_semaphore. All its clients must use the same TTL, because each one expires the permits of the others.
+/// Configures a clock_semaphore, fair_semaphore or guarded_semaphore. All its clients must use the same TTL, because
+/// each one expires the permits of the others.
 struct semaphore_options {
     timespan ttl{milliseconds{10'000}};   ///< How long a permit lasts unless guard::extend() is called.
     std::optional<timespan> margin{};     ///< The guard turns false this long before the TTL ends. Default: ttl / 10.

@@ -18,34 +18,28 @@ namespace detail {
 /// Throws errc::invalid_argument if the command would change what later commands on its connection mean.
 inline void require_stateless(const std::vector<std::string_view>& command) {
     const auto name = command.front();
-    const auto argument = command.size() > 1 ? command[1] : std::string_view{};
     const auto reject = [&](const char* reason) { throw error(errc::invalid_argument, std::string{name} + reason); };
     if (is_one_of(name, {"SELECT"}))
         reject(" would be lost on reconnecting; set connection_options::database, or send it in a context factory");
-    if (is_one_of(name, {"AUTH"}) || (is_one_of(name, {"HELLO"}) && !argument.empty()))
+    if (is_one_of(name, {"AUTH"}) || (is_one_of(name, {"HELLO"}) && command.size() > 1))
         reject(
             " would be lost on reconnecting; set connection_options::user and password, or send it in a context "
             "factory");
     if (is_one_of(name, {"RESET"}))
         reject(" would undo connection_options::database and user; send DISCARD or UNWATCH");
-
-    const bool starts_a_stream = is_one_of(name, {"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR"});
-    const bool suppresses_replies = is_one_of(name, {"CLIENT"}) && is_one_of(argument, {"REPLY"});
-    if (starts_a_stream || suppresses_replies)
-        reject(" needs its own redisContext, because locks expect one reply per command");
 }
 
 /// Follows the application's WATCH and MULTI commands, so that a transaction never runs after its WATCH was lost.
 ///
 /// A lost WATCH is treated as Redis treats a changed key: the next transaction fails, unless the application starts
-/// over with UNWATCH or by watching the same keys again.
+/// over with UNWATCH or, once it has seen the connection fail, by watching the same keys again.
 class transaction_state {
 public:
     /// Throws if the application must not send this command.
     void before_sending(const std::vector<std::string_view>& command) {
         const auto name = command.front();
+        if (is_one_of(name, {"UNWATCH"}) && !is_in_multi_) forget_loss();
         const bool must_report = std::exchange(has_unreported_loss_, false);
-        if (is_one_of(name, {"UNWATCH"})) lost_keys_.clear();
         if (is_one_of(name, {"MULTI"}) && !lost_keys_.empty()) reject_transaction();
         if (must_report) throw error(errc::connection_lost, "the connection was closed after WATCH or MULTI");
         if (is_one_of(name, {"WATCH"})) watch(command);  // A MULTI may follow in the same pipeline.
@@ -88,8 +82,13 @@ private:
     void watch(const std::vector<std::string_view>& command) {
         for (std::size_t i = 1; i < command.size(); ++i) {
             watched_keys_.emplace(command[i]);
-            lost_keys_.erase(std::string{command[i]});
+            if (!was_canceled_) lost_keys_.erase(std::string{command[i]});
         }
+    }
+
+    void forget_loss() noexcept {
+        lost_keys_.clear();
+        has_unreported_loss_ = was_canceled_ = false;
     }
 
     void lose_watches() noexcept {
@@ -99,9 +98,9 @@ private:
 
     [[noreturn]] void reject_transaction() {
         const auto subject = "the WATCH of \"" + printable(*lost_keys_.begin()) + '"';
-        lost_keys_.clear();
-        if (!was_canceled_) throw error(errc::try_again, subject + " was lost with its connection");
-        was_canceled_ = false;
+        const bool is_temporary = !was_canceled_;
+        forget_loss();
+        if (is_temporary) throw error(errc::try_again, subject + " was lost with its connection");
         throw error(errc::invalid_argument, subject + " was canceled by a semaphore; acquire the permit before WATCH");
     }
 

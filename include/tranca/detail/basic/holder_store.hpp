@@ -34,6 +34,8 @@ public:
 
     [[nodiscard]] virtual std::string new_owner_token() const { return labeled_token(); }
 
+    [[nodiscard]] bool has_ttl() const noexcept { return usable_ttl_.has_value(); }
+
     /// Returns until when a holder may rely on a lease that it requests now, in terms of os::time_with_suspensions().
     [[nodiscard]] std::chrono::nanoseconds new_lease_end() const noexcept {
         return usable_ttl_ ? os::time_with_suspensions() + *usable_ttl_ : (std::chrono::nanoseconds::max)();
@@ -60,7 +62,6 @@ public:
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
     template <class Operation>
     auto query(const Operation& operation) const try {
-        if (redis.is_in_multi()) throw error(errc::invalid_argument, "the connection is between MULTI and EXEC");
         return with_one_retry(operation);
     } catch (const error& failure) {
         throw error(failure.reason(), failure.text(), effect::none);

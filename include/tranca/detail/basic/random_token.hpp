@@ -27,9 +27,12 @@ namespace detail {
 
 /// Returns the host name without the characters that separate the parts of an owner token in either tier.
 [[nodiscard]] inline std::string host_label() {
-    auto name = printable(os::host_name());
-    const auto is_separator = [](char c) { return std::string_view{" @:/|\\"}.find(c) != std::string_view::npos; };
-    std::replace_if(name.begin(), name.end(), is_separator, '_');
+    const auto is_unusual = [](char c) {
+        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        return !is_letter && (c < '0' || c > '9') && c != '.' && c != '-';
+    };
+    auto name = os::host_name();
+    std::replace_if(name.begin(), name.end(), is_unusual, '_');
     return name;
 }
 

@@ -43,7 +43,6 @@ public:
 
     [[nodiscard]] bool is_borrowed() const noexcept { return borrowed_ != nullptr; }
     [[nodiscard]] bool owns_open_context() const noexcept { return owned_ != nullptr; }
-    [[nodiscard]] bool is_in_multi() const noexcept { return !is_borrowed() && transaction_.is_in_multi(); }
 
     redisContext& connect() {
         const bool is_inherited = process_ != os::cached_process_id();
@@ -54,6 +53,13 @@ public:
         }
         if (!owned_ || owned_->err != 0 || is_inherited || os::is_closed_by_peer(owned_->fd)) reconnect();
         return *owned_;
+    }
+
+    /// Like connect(), but throws if the library's commands would become part of the application's transaction.
+    redisContext& connect_outside_transaction() {
+        auto& context = connect();
+        if (is_borrowed() || !transaction_.is_in_multi()) return context;  // A borrowed context has the ECHO check.
+        throw error(errc::invalid_argument, "the connection is between MULTI and EXEC");
     }
 
     basic::reply command(const hiredis::command& name_and_arguments, sender from = sender::library) {
@@ -79,7 +85,7 @@ public:
     }
 
     [[nodiscard]] std::vector<basic::reply> pipeline(const std::vector<hiredis::command>& commands, sender from) {
-        if (from == sender::library) return round_trip(connect(), commands, from);
+        if (from == sender::library) return round_trip(connect_outside_transaction(), commands, from);
 
         for (const auto& each : commands) {
             if (each.empty()) throw error(errc::invalid_argument, "a command must not be empty");

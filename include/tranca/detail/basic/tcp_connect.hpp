@@ -42,6 +42,7 @@ public:
                 continue;
             }
             os::make_blocking(context->fd);
+            os::disable_nagle(context->fd);  // Newer versions of hiredis do this only for a blocking connect.
             context->flags |= REDIS_BLOCK;
             return context;
         }
@@ -62,7 +63,8 @@ private:
     std::string last_failure_;
 };
 
-/// Gives each address a head start over the next one, as in RFC 8305, so that an unreachable address does not use up the timeout.
+/// Gives each address a head start over the next one, as in RFC 8305, so that an unreachable address does not use up
+/// the timeout.
 [[nodiscard]] inline context_ptr connect_tcp(const std::string& host, int port, milliseconds timeout) {
     const auto server = printable(host + ':' + std::to_string(port));
     const auto [addresses, dns_failure] = os::resolve_numeric(host, port);

@@ -91,7 +91,7 @@ std::error_code connect_result(int descriptor) noexcept {
 }
 
 void set_tcp_limits(int descriptor, const tcp_limits& limits) noexcept {
-    set_option(native_socket(descriptor), IPPROTO_TCP, TCP_NODELAY, 1);
+    disable_nagle(native_socket(descriptor));
     enable_keepalive(native_socket(descriptor), limits.idle, limits.between_probes);
 #ifdef TRANCA_SYSTEM_LINUX
     set_option(descriptor, IPPROTO_TCP, TCP_USER_TIMEOUT, limits.unacknowledged.count());

@@ -38,6 +38,8 @@ inline void set_option(socket_handle socket, int level, int option, std::int64_t
     ::setsockopt(socket, level, option, reinterpret_cast<const char*>(&value), sizeof value);
 }
 
+inline void disable_nagle(socket_handle socket) noexcept { set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1); }
+
 [[nodiscard]] inline bool has_keepalive(socket_handle socket) noexcept {
     return get_option(socket, SOL_SOCKET, SO_KEEPALIVE) != 0;
 }
