@@ -140,9 +140,9 @@ struct TRANCA_API endpoint {
     /// command_timeout, whichever is longer.
     timespan sentinel_timeout{milliseconds{500}};
 
-    /// How long a route stays trusted without a reply. After that, an acquire first confirms it with the sentinels,
-    /// the Cluster or DNS. A client that is in use also polls its sentinels at this interval, and a Cluster or DNS at
-    /// five times this interval. With 0, the client looks for its server only after a failure or for a new connection.
+    /// How often a client polls its sentinels in the background. It polls a Cluster or DNS at five times this interval,
+    /// and stops once it has been unused for client_options::max_idle_time. With 0, the client looks for its server
+    /// only after a failure or for a new connection.
     timespan check_every{milliseconds{1'000}};
 
     /// A file whose first line replaces `sentinel_password`. It is read for each new connection.

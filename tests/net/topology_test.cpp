@@ -101,14 +101,91 @@ TEST_F(Topology, ReusedAddressNeitherEndsALeaseNorGrantsOne) {
     EXPECT_EQ(unrelated.raw().dbsize(), 0);
 }
 
-TEST_F(Topology, IdleClientDoesNotPollButConfirmsItsRouteBeforeAnAcquire) {
-    mutex{redis, "thing"}.acquire().release();
-    sentinel.reply_with([port = new_master.port()](const seen_command&) {
-        return fake_reply{.bytes = master_address_reply(port), .after = 80ms};
-    });
-    std::this_thread::sleep_for(20s);
-    EXPECT_EQ(rounds(), 1U);
-    const auto held = mutex{redis, "thing"}.try_acquire();
+TEST_F(Topology, HungSentinelDoesNotDelayAMostlyIdleClient) {
+    const client impatient{url + "?command_timeout=200ms"};
+    mutex{impatient, "thing"}.acquire().release();
+    sentinel.reply_with(never_replying());
+    for (int i = 0; i < 4; ++i) {
+        std::this_thread::sleep_for(1'700ms);
+        EXPECT_TRUE(takes_between(0ms, 150ms, [&] { EXPECT_TRUE(mutex(impatient, "thing").try_acquire()); }));
+    }
+}
+
+TEST_F(Topology, PollAsksOnlyForTheAddressUntilThatChanges) {
+    const auto full_rounds = [&] { return sentinel.commands(matching_regex("SENTINEL SENTINELS")); };
+    const auto held = mutex{redis, "thing"}.acquire();
+    std::this_thread::sleep_for(5s);
+    EXPECT_GE(rounds(), 5U);
+    EXPECT_EQ(full_rounds(), 1U);
+    switch_master();
+    EXPECT_GE(full_rounds(), 2U);
+}
+
+TEST_F(Topology, ClientsSpreadTheirSubscriptionsOverTheSentinels) {
+    const tcp_proxy first{sentinel.where()}, second{sentinel.where()};
+    for (int i = 0; i < 30; ++i) {
+        const client another{endpoint_with_sentinels({first.where().port, second.where().port})};
+        const auto held = mutex{another, "thing"}.acquire();
+        std::this_thread::sleep_for(20ms);
+    }
+    EXPECT_GT(first.commands("SUBSCRIBE"), 0U);
+    EXPECT_GT(second.commands("SUBSCRIBE"), 0U);
+}
+
+// The sentinel that the client follows stalls, and the failover is announced before it has subscribed to another.
+TEST_F(Topology, FindsAFailoverThatPrecedesItsNewSubscription) {
+    std::array<tcp_proxy, 3> seeds{tcp_proxy{sentinel.where()}, tcp_proxy{sentinel.where()},
+                                   tcp_proxy{sentinel.where()}};
+    auto where = endpoint_with_sentinels({seeds[0].where().port, seeds[1].where().port, seeds[2].where().port});
+    where.check_every = 3s;
+    const client following{where};
+    const auto keeps_polling = mutex{following, "other"}.acquire();
+    std::this_thread::sleep_for(500ms);
+    for (auto& seed : seeds) {
+        if (seed.commands("SUBSCRIBE") > 0) seed.black_hole(direction::to_client);
+        seed.hold("SUBSCRIBE");
+    }
+    const auto is_subscribing = [](tcp_proxy& seed) { return seed.wait_until_held(0ms); };
+    ASSERT_TRUE(eventually(5s, [&] { return std::ranges::any_of(seeds, is_subscribing); }));
+    report_master(new_master.port());
+    for (auto& seed : seeds)
+        seed.forward_held();
+    std::this_thread::sleep_for(200ms);
+    const auto held = mutex{following, "thing"}.try_acquire();
+    EXPECT_EQ(new_master.raw().exists(lock_key), 1);
+}
+
+TEST_F(Topology, RefusedExtraConnectionDoesNotStopAcquires) {
+    client own{url};
+    const auto held = mutex{own, "thing"}.acquire();
+    sentinel.reply_with(always_closing(ending::reset));
+    link.refuse_connections();
+    EXPECT_TRUE(fails_with(errc::connect_failed, [&] { own.command("PING"); }));
+    EXPECT_TRUE(mutex(own, "other").try_acquire());
+}
+
+TEST_F(Topology, ShortWaitKeepsItsDeadlineWhileDiscoveryHangs) {
+    const client patient{url + "?command_timeout=5s&sentinel_timeout=5s"};
+    auto held = mutex{patient, "thing"}.acquire();
+    sentinel.reply_with(never_replying());
+    link.swallow_reply();
+    EXPECT_TRUE(held.extend());  // This opens a connection that may not serve acquires yet.
+    const mutex other{patient, "other"};
+    EXPECT_TRUE(takes_between(50ms, 500ms, [&] {
+        EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return other.try_acquire_for(50ms); }));
+    }));
+}
+
+TEST_F(Topology, UnusedClientCostsNothingButConfirmsItsRouteBeforeAnAcquire) {
+    const client unused{url, {.max_idle_time = 3s}};
+    mutex{unused, "thing"}.acquire().release();
+    std::this_thread::sleep_for(4'500ms);
+    EXPECT_EQ(sentinel.connections_open() + link.connections_open(), 0U);
+    const auto rounds_before = rounds();
+    report_master(new_master.port());
+    std::this_thread::sleep_for(10s);
+    EXPECT_EQ(rounds(), rounds_before);
+    const auto held = mutex{unused, "thing"}.try_acquire();
     EXPECT_EQ(new_master.raw().exists(lock_key), 1);
 }
 

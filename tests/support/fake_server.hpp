@@ -24,6 +24,7 @@ public:
     }
 
     using tcp_proxy::commands;
+    using tcp_proxy::connections_open;
     using tcp_proxy::connections_seen;
     using tcp_proxy::reply_with;
     using tcp_proxy::tls_url;  // The server does not support TLS, so this URL is for testing failed handshakes.

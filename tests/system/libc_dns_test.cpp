@@ -167,6 +167,18 @@ TEST_F(DnsChange, MovesAClientOnlyWhenItsAddressHasDisappeared) {
     EXPECT_EQ(green.raw().exists(lock_key), 1);
 }
 
+TEST_F(DnsChange, ToAnUnusableAddressKeepsTheWorkingConnection) {
+    const fake_server full{always_error("ERR max number of clients reached")};
+    const mutex lock{following, "thing"};
+    lock.acquire().release();
+    resolve_names_to({full.where().port});
+    EXPECT_TRUE(eventually(generous_timeout, [&] { return events.count(event::kind::discovery_failed) == 1; }));
+    EXPECT_TRUE(lock.try_acquire());
+    resolve_names_to({static_cast<std::uint16_t>(free_port())});
+    EXPECT_TRUE(throughout(500ms, [&] { return !lock.try_acquire().empty(); }));
+    EXPECT_EQ(events.count(event::kind::topology_changed), 0U);
+}
+
 TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
     const tcp_proxy other_address{server.tcp()};
     const client direct{server.url()};

@@ -16,14 +16,14 @@ protected:
         EXPECT_TRUE(starts_discovery());
         EXPECT_FALSE(table->on_discovered({slot_map{first}, std::move(resolved)}, 0, now))
             << "the first result is not a topology change";
-        last_reply = now;
+        has_connection = true;
     }
 
     [[nodiscard]] route_decision acquire() { return acquire_waiting_since(now); }
     [[nodiscard]] route_decision acquire_waiting_since(clock::time_point since) {
-        return table->decide({0, true, since, last_reply}, now);
+        return table->decide({0, true, since, has_connection}, now);
     }
-    [[nodiscard]] route_decision renew() { return table->decide({0, false, now, last_reply}, now); }
+    [[nodiscard]] route_decision renew() { return table->decide({0, false, now, has_connection}, now); }
 
     [[nodiscard]] bool starts_discovery(bool is_in_use = false) {
         return now >= table->next_time() && table->on_timer(is_in_use, now);
@@ -39,7 +39,7 @@ protected:
 
     const endpoint::address first{"10.0.0.1", 6379}, second{"10.0.0.2", 6379};
     clock::time_point now{1'000h};
-    std::optional<clock::time_point> last_reply;
+    bool has_connection = false;
     std::optional<route_table> table;
 };
 
@@ -50,7 +50,6 @@ TEST_F(RouteTable, BusyClientNeverWaitsAndRefreshesInTheBackground) {
         for (int i = 0; i < 100; ++i) {
             now += 100ms;
             EXPECT_EQ(acquire(), send);
-            last_reply = now;
             if (!starts_discovery()) continue;
             ++rounds;
             EXPECT_FALSE(table->on_discovered({slot_map{first}}, 0, now));
@@ -61,10 +60,10 @@ TEST_F(RouteTable, BusyClientNeverWaitsAndRefreshesInTheBackground) {
 
 TEST_F(RouteTable, IdleClientStopsPolling) {
     EXPECT_EQ(acquire(), send);
-    for (int i = 0; i < 2; ++i) {
-        now += 1s;
-        EXPECT_FALSE(starts_discovery());
-    }
+    now += 1s;
+    discover(first);
+    now += 1s;
+    EXPECT_FALSE(starts_discovery());
     EXPECT_EQ(table->next_time(), clock::time_point::max());
 }
 
@@ -86,13 +85,85 @@ TEST_F(RouteTable, StaleRouteDelaysAnAcquireButNotARenewal) {
     const auto change = discover(second).value();
     EXPECT_EQ(change.former_masters, std::vector{first});
     EXPECT_THAT(change.description, HasSubstr("removed 10.0.0.1:6379; added 10.0.0.2:6379"));
-    last_reply.reset();
+    has_connection = false;
     EXPECT_EQ(acquire(), send);
 }
 
-TEST_F(RouteTable, OneReplyAfterALongPauseConfirmsNothing) {
-    last_reply = now += 1h;
+TEST_F(RouteTable, SlowOrFailingPollsDelayNoAcquire) {
+    for (const auto* const url : {"redis-sentinel://s/main", "redis-cluster://n", "redis://cache"}) {
+        start_with(url);
+        for (int round = 0; round < 20; ++round) {
+            now = table->next_time();
+            ASSERT_TRUE(starts_discovery(true));
+            now += 2s;
+            EXPECT_EQ(acquire(), send) << url;
+            table->on_discovery_failed(error{errc::timeout, "it hangs"}, 0, now);
+        }
+    }
+}
+
+TEST_F(RouteTable, OverduePollDelaysAcquiresUntilItEnds) {
+    now += 2s;
+    ASSERT_TRUE(starts_discovery(true));
+    EXPECT_EQ(table->cause(), discovery_cause::doubt);
+    now += 100ms;
     EXPECT_EQ(acquire(), wait);
+}
+
+TEST_F(RouteTable, NewSubscriptionDelaysAcquiresBrieflyAndNeverFailsThem) {
+    now += 1s;
+    ASSERT_TRUE(starts_discovery(true));
+    table->on_subscribed(now);
+    EXPECT_FALSE(table->on_discovered({slot_map{first}}, 0, now));
+    EXPECT_EQ(acquire(), wait) << "that round began before the subscription";
+    EXPECT_EQ(renew(), send);
+    fail_discovery();
+    EXPECT_EQ(acquire(), send);
+
+    table->on_subscribed(now);
+    ASSERT_TRUE(starts_discovery(true));
+    EXPECT_EQ(acquire(), wait);
+    now += 50ms;
+    EXPECT_EQ(table->next_time(), now);
+    EXPECT_EQ(acquire(), send);
+}
+
+TEST_F(RouteTable, OmittedAddressServesOnlyOpenConnections) {
+    start_with("redis://cache", first);
+    now += 5s;
+    ASSERT_TRUE(starts_discovery(true));
+    EXPECT_FALSE(table->on_discovered({slot_map{first}, first, true}, 0, now));
+    EXPECT_EQ(table->next_time(), now + 1s);
+    EXPECT_EQ(acquire(), send);
+    has_connection = false;
+    EXPECT_EQ(acquire(), wait);
+}
+
+TEST_F(RouteTable, BackoffForOneShardDoesNotDelayAnother) {
+    start_with("redis-cluster://n");
+    table->on_moved({redirect::kinds::moved, 1, second}, now);
+    for (int round = 0; round < 20; ++round) {
+        table->on_server_failure(second, now);
+        now = table->next_time();
+        ASSERT_TRUE(starts_discovery(true));
+        static_cast<void>(table->on_discovered(table->current(), 0, now));
+    }
+    table->on_server_failure(second, now);
+    now += 60ms;
+    EXPECT_EQ(table->decide({.slot = 1, .since = now}, now), wait);
+    EXPECT_FALSE(starts_discovery());
+    EXPECT_EQ(table->decide({.slot = 0, .since = now}, now), wait);
+    EXPECT_TRUE(starts_discovery());
+}
+
+TEST_F(RouteTable, RefusedConnectionToAHostNameNeverWaitsForAPause) {
+    start_with("redis://cache", first);
+    table->on_server_failure(first, now);
+    for (int round = 0; round < 20; ++round, now += 60ms) {
+        EXPECT_EQ(acquire(), wait);
+        fail_discovery();
+        EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return acquire(); }));
+    }
 }
 
 TEST_F(RouteTable, EstablishedConnectionServesAcquiresWithoutAnySource) {
@@ -104,9 +175,9 @@ TEST_F(RouteTable, EstablishedConnectionServesAcquiresWithoutAnySource) {
 
 TEST_F(RouteTable, ConnectionThatARenewalOpenedDoesNotServeAcquires) {
     now += 100ms;
-    last_reply.reset();
+    has_connection = false;
     EXPECT_EQ(renew(), send_unconfirmed);
-    last_reply = now;
+    has_connection = true;
     EXPECT_EQ(acquire(), wait);
     fail_discovery();
     EXPECT_TRUE(fails_with(errc::connect_failed, "no sentinel", [&] { return acquire(); }));
@@ -138,12 +209,12 @@ TEST_F(RouteTable, ResultThatWaitedThroughAProcessPauseIsStale) {
 
 TEST_F(RouteTable, SlowDnsDelaysAnAcquireOnlyBriefly) {
     start_with("redis://cache", first);
-    const auto since = now += 2s;
+    const auto since = now += 10s;
     EXPECT_EQ(acquire(), wait);
     ASSERT_TRUE(starts_discovery());
     now = table->next_time();
     EXPECT_EQ(now - since, 500ms);
-    EXPECT_EQ(table->decide({0, true, since, last_reply, 25ms}, since + 25ms), send)
+    EXPECT_EQ(table->decide({0, true, since, has_connection, 25ms}, since + 25ms), send)
         << "a quorum request has a shorter timeout";
     EXPECT_EQ(acquire_waiting_since(since), send);
     EXPECT_EQ(table->on_discovered({slot_map{first}, second}, 0, now).value().former_masters.size(), 1U);

@@ -24,17 +24,30 @@ cluster_answer read_cluster_answer(std::span<const reply> replies, const discove
     return {std::move(map), info.type() == reply_view::kind::text && contains_words(info.text(), "cluster_state:fail")};
 }
 
+// Before its message statistics, CLUSTER INFO lists the state, size and epochs, which change with every failover. A
+// proxy that only imitates a Cluster has no such statistics, and its reply may never change.
+change_probe cluster_probe() {
+    const auto summarize = [](const reply& info) {
+        if (info.type() != reply_view::kind::text) return std::string{};
+        const auto statistics = info.text().find("cluster_stats_messages_ping");
+        return statistics == std::string_view::npos ? std::string{} : std::string{info.text().substr(0, statistics)};
+    };
+    return {request{"CLUSTER", "INFO"}, 1, summarize};
+}
+
 class cluster_discovery final : public discovery {
 public:
     explicit cluster_discovery(const std::shared_ptr<connector>& nodes)
         : timeout_(discovery_timeout(nodes->where())),
           policy_(nodes->where()),
-          runner_(nodes, cluster_commands(), read_cluster_answer, timeout_) {}
+          runner_(nodes, cluster_commands(), read_cluster_answer, cluster_probe(), timeout_) {}
 
-    topology discover(const std::vector<endpoint::address>& failed) override {
-        policy_.begin_round(failed, clock::now());
-        return {policy_.conclude(runner_.run(policy_, deadline_after(timeout_)))};
+    topology discover(const discovery_request& wanted) override {
+        policy_.begin_round(wanted.failed, clock::now());
+        return {policy_.conclude(runner_.run(policy_, wanted.cause, deadline_after(timeout_)))};
     }
+
+    void disconnect() noexcept override { runner_.disconnect(); }
 
 private:
     const milliseconds timeout_;

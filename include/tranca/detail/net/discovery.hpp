@@ -6,6 +6,8 @@
 #include <memory>
 
 #include <tranca/detail/net/connector.hpp>
+#include <tranca/detail/net/failover_listener.hpp>
+#include <tranca/detail/protocol/token.hpp>
 #include <tranca/detail/topology/route_table.hpp>
 
 namespace tranca::inline v2_1::detail {
@@ -15,17 +17,24 @@ public:
     virtual ~discovery() = default;
 
     /// Runs one round. It blocks, so the router calls it on a background thread, one call at a time.
-    /// @param failed the masters that have failed since the last successful round.
     /// @throws error listing the addresses that were tried.
-    [[nodiscard]] virtual topology discover(const std::vector<endpoint::address>& failed) = 0;
+    [[nodiscard]] virtual topology discover(const discovery_request& wanted) = 0;
+
+    /// Closes the connections that are kept between rounds. Requires that no round is running.
+    virtual void disconnect() noexcept = 0;
 };
 
-/// @param on_failover is called on another thread when a sentinel announces a new master. It must not block.
+/// @param on_event is called on another thread, and must not block.
 [[nodiscard]] std::unique_ptr<discovery> make_sentinel_discovery(std::shared_ptr<connector> servers,
                                                                  std::function<credentials()> sentinel_credentials,
-                                                                 std::function<void()> on_failover);
+                                                                 sentinel_callback on_event);
 [[nodiscard]] std::unique_ptr<discovery> make_cluster_discovery(std::shared_ptr<connector> nodes);
-[[nodiscard]] std::unique_ptr<discovery> make_dns_discovery(const endpoint& where);
+[[nodiscard]] std::unique_ptr<discovery> make_dns_discovery(std::shared_ptr<connector> server);
+
+/// Returns a different number for each client, with which it spreads out its queries.
+[[nodiscard]] inline std::uint32_t random_seed() {
+    return static_cast<std::uint32_t>(std::hash<std::string_view>{}(token::generate().text()));
+}
 
 /// Returns the settings for connections to the sentinels of `where`.
 [[nodiscard]] endpoint sentinel_endpoint(const endpoint& where);

@@ -1,9 +1,8 @@
-// Follows the DNS name of a single server. All connections use one of its addresses, for as long as that address works
-// and the name still has it.
+// Follows the DNS name of a single server. topology/dns_policy.hpp makes the decisions.
 
 #include <tranca/detail/net/discovery.hpp>
 
-#include <algorithm>
+#include <tranca/detail/topology/dns_policy.hpp>
 
 namespace tranca::inline v2_1::detail {
 
@@ -11,29 +10,40 @@ namespace {
 
 class dns_discovery final : public discovery {
 public:
-    explicit dns_discovery(endpoint where) : where_(std::move(where)) {}
+    explicit dns_discovery(std::shared_ptr<connector> server) : connector_(std::move(server)) {}
 
-    topology discover(const std::vector<endpoint::address>& failed) override {
-        const auto deadline = deadline_after(where_.connect_timeout);
-        auto addresses = resolve(where_, deadline);
-        // One broken connection is no reason to move, so the current address gets a second chance.
-        const auto listed = std::ranges::find(addresses, current_);
-        failures_ = failed.empty() ? 0 : failures_ + 1;
-        if (listed != addresses.end())
-            std::rotate(addresses.begin(), failures_ > 1 ? listed + 1 : listed, addresses.end());
-        if (listed == addresses.end() || failures_ > 0)
-            current_ = addresses.size() == 1 ? addresses.front() : first_reachable(where_, addresses, deadline);
-        return {slot_map{address_of(where_)}, current_};
+    topology discover(const discovery_request& wanted) override {
+        const auto candidates = policy_.on_answer(resolve(where_, deadline_after(where_.connect_timeout)), wanted);
+        if (!candidates.empty()) {
+            const auto reachable = first_reachable(where_, candidates, deadline_after(where_.connect_timeout));
+            const bool may_leave_working_connection = policy_.current() && wanted.failed.empty();
+            if (may_leave_working_connection) require_reply(reachable);
+            policy_.on_reached(reachable);
+        }
+        return {slot_map{address_of(where_)}, policy_.current(), policy_.was_omitted()};
     }
 
+    void disconnect() noexcept override {}
+
 private:
-    const endpoint where_;
-    endpoint::address current_;
-    unsigned failures_ = 0;  // In consecutive rounds.
+    // A server at maxclients and a load balancer without a backend both accept TCP connections.
+    void require_reply(const endpoint::address& candidate) const {
+        const auto deadline = deadline_after(discovery_timeout(where_));
+        auto redis = connector_->open_source({address_of(where_), candidate}, deadline);
+        const auto pong = std::move(redis.round_trip(request{"PING"}, deadline).front());
+        if (pong.is_error() && is_server_state(reason_in(pong)))
+            throw error(reason_in(pong), redis.where().printable() + ": " + printable(pong.text(), 500));
+    }
+
+    const std::shared_ptr<connector> connector_;
+    const endpoint& where_ = connector_->where();
+    dns_policy policy_;
 };
 
 }  // namespace
 
-std::unique_ptr<discovery> make_dns_discovery(const endpoint& where) { return std::make_unique<dns_discovery>(where); }
+std::unique_ptr<discovery> make_dns_discovery(std::shared_ptr<connector> server) {
+    return std::make_unique<dns_discovery>(std::move(server));
+}
 
 }  // namespace tranca::inline v2_1::detail

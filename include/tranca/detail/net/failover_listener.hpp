@@ -10,20 +10,25 @@
 
 namespace tranca::inline v2_1::detail {
 
+enum class sentinel_event { failover, subscribed, subscription_lost };
+using sentinel_callback = std::function<void(sentinel_event)>;
+
 class failover_listener {
 public:
-    /// @param on_failover is called on the subscription's thread.
-    failover_listener(std::shared_ptr<connector> sentinels, std::function<void()> on_failover)
-        : connector_(std::move(sentinels)), on_failover_(std::move(on_failover)) {}
+    /// @param on_event is called on the subscription's thread.
+    failover_listener(std::shared_ptr<connector> sentinels, sentinel_callback on_event)
+        : connector_(std::move(sentinels)), on_event_(std::move(on_event)) {}
 
     /// Ensures that there is a subscription to one of these sentinels, unless the last attempt was too recent.
     void follow_one_of(const std::vector<discovery_source>& sentinels);
+
+    void unsubscribe() noexcept { subscription_.reset(); }
 
 private:
     void listen(const discovery_source& sentinel) const;
 
     const std::shared_ptr<connector> connector_;
-    const std::function<void()> on_failover_;
+    const sentinel_callback on_event_;
     endpoint::address followed_;
     clock::time_point next_attempt_ = clock::time_point::min();
     std::optional<background_task<std::monostate>> subscription_;

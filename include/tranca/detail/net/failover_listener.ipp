@@ -27,7 +27,7 @@ void failover_listener::follow_one_of(const std::vector<discovery_source>& senti
 
 // The sentinel that leads a failover publishes +switch-master only at its end, but +promoted-slave at once. The
 // messages are "<master name> <old address> <new address>" and "slave <address> @ <master name> <old address>".
-void failover_listener::listen(const discovery_source& sentinel) const {
+void failover_listener::listen(const discovery_source& sentinel) const try {
     auto redis = connector_->open_source(sentinel, clock::time_point::max());
     redis.command(request{"SUBSCRIBE", "+switch-master"});
     redis.queue(request{"SUBSCRIBE", "+promoted-slave"});  // Separately, because an ACL may deny this channel.
@@ -35,14 +35,21 @@ void failover_listener::listen(const discovery_source& sentinel) const {
     const auto name = connector_->where().master_name + " ";
     for (;;) {
         while (const auto received = redis.next_reply()) {
-            if (received->is_error() || (*received)[0].text() != "message") continue;
+            if (received->is_error() || (*received)[0].text() != "message") {
+                on_event_(sentinel_event::subscribed);  // This is the reply to the second SUBSCRIBE.
+                continue;
+            }
             const auto message = (*received)[2].text();
-            if (message.starts_with(name) || message.find("@ " + name) != message.npos) on_failover_();
+            if (message.starts_with(name) || message.find("@ " + name) != message.npos)
+                on_event_(sentinel_event::failover);
         }
         redis.require_reply_below(max_lock_reply_size);
         sleep_until_readable(redis.descriptor());
         redis.read_available();
     }
+} catch (const error& failure) {
+    if (failure.reason() == errc::connection_lost) on_event_(sentinel_event::subscription_lost);
+    throw;
 }
 
 }  // namespace tranca::inline v2_1::detail

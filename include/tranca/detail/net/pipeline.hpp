@@ -64,9 +64,6 @@ public:
     /// Returns whether a command of the application is in flight, which cannot be repeated.
     [[nodiscard]] bool runs_user_command() const noexcept;
 
-    /// Returns when the connection last replied, or nothing if there is no usable one and none is being opened.
-    [[nodiscard]] std::optional<clock::time_point> last_reply() const noexcept;
-
     [[nodiscard]] os::poll_entry poll_entry() const noexcept;
 
     /// Returns when write() or require_progress() must run even if no input arrives.
@@ -77,6 +74,7 @@ public:
     [[nodiscard]] bool has_backlog() const noexcept { return connection_ && !queued_.empty(); }
     [[nodiscard]] bool is_connected() const noexcept { return connection_.has_value(); }
     [[nodiscard]] bool is_connecting() const noexcept { return !connection_ && (connecting_ || !queued_.empty()); }
+    [[nodiscard]] bool is_retired() const noexcept { return is_retired_; }
     [[nodiscard]] bool is_dedicated() const noexcept { return is_dedicated_; }
     [[nodiscard]] const endpoint& server() const noexcept { return server_; }
     [[nodiscard]] const endpoint::address& address() const noexcept { return *address_; }

@@ -206,11 +206,6 @@ bool pipeline::runs_user_command() const noexcept {
     return is_dedicated_ && !in_flight_.empty() && !in_flight_.front().options_.is_idempotent;
 }
 
-std::optional<clock::time_point> pipeline::last_reply() const noexcept {
-    if (is_retired_ || (!is_connected() && !is_connecting())) return std::nullopt;
-    return is_connected() ? last_reply_at_ : clock::time_point{};
-}
-
 bool pipeline::has_release_for(unsigned slot) const noexcept {
     const auto matches = [slot](const call& sent) { return sent.options_.is_release && sent.options_.slot == slot; };
     return connection_ && (std::ranges::any_of(in_flight_, matches) || std::ranges::any_of(to_resend_, matches) ||

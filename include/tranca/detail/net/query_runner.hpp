@@ -4,14 +4,25 @@
 //
 // The query for a seed with a DNS name resolves that name, and is then replaced by one query for each address.
 // A query may outlast its round. Its answer is then ignored, but its connection or addresses serve the next round.
+//
+// A poll sends only a change_probe over a connection that is still open, and reuses the source's previous answer if the
+// reply is the same. The policies therefore always see complete answers.
 
 #include <map>
+#include <random>
 #include <span>
 
-#include <tranca/detail/net/connector.hpp>
+#include <tranca/detail/net/discovery.hpp>
 #include <tranca/detail/topology/query.hpp>
 
 namespace tranca::inline v2_1::detail {
+
+/// The one command of a query that is enough to detect a change.
+struct change_probe {
+    request command;
+    std::size_t index;                       ///< Its position in the full query.
+    std::string (*summarize)(const reply&);  ///< Returns what to compare, or an empty string if the reply is useless.
+};
 
 template <class Answer>
 class query_runner {
@@ -22,11 +33,20 @@ public:
     using parser = Answer (*)(std::span<const reply> replies, const discovery_source& source);
 
     /// @param timeout for each query, including connecting.
-    query_runner(std::shared_ptr<connector> opener, request commands, parser parse, milliseconds timeout)
-        : connector_(std::move(opener)), commands_(std::move(commands)), parse_(parse), timeout_(timeout) {}
+    query_runner(std::shared_ptr<connector> opener, request commands, parser parse, change_probe probe,
+                 milliseconds timeout)
+        : connector_(std::move(opener)),
+          commands_(std::move(commands)),
+          parse_(parse),
+          probe_(std::move(probe)),
+          timeout_(timeout) {
+        std::ranges::shuffle(seeds_, random_);  // Spreads the clients over the sources.
+    }
 
     /// Runs one round, until the policy ends it or the deadline has passed.
-    [[nodiscard]] query_list run(const auto& policy, clock::time_point deadline) {
+    [[nodiscard]] query_list run(const auto& policy, discovery_cause cause, clock::time_point deadline) {
+        is_full_round_ = cause != discovery_cause::poll || clock::now() >= full_round_at_;
+        if (is_full_round_) full_round_at_ = deadline_after(full_round_factor * connector_->where().check_every);
         begin_round(policy.learned_sources(), deadline);
         for (;;) {
             on_task_done_->clear();
@@ -41,20 +61,31 @@ public:
         return std::move(queries_);
     }
 
+    void disconnect() noexcept { peers_.clear(); }
+
 private:
+    static constexpr int full_round_factor = 30;
     static constexpr std::chrono::seconds max_address_age{30};
+
+    // A connection to a source, and the last answer that has arrived on it.
+    struct source_link {
+        connection redis;
+        Answer answer{};
+        std::string summary{};
+    };
 
     struct task_result {
         std::vector<endpoint::address> resolved{};
         std::optional<Answer> answer{};
-        std::shared_ptr<connection> redis{};
+        std::shared_ptr<source_link> link{};
+        bool has_changed = false;
     };
 
     // What is remembered about an address from one round to the next.
     struct peer {
         std::optional<background_task<task_result>> task;
         std::uint64_t task_round = 0;
-        std::shared_ptr<connection> redis;
+        std::shared_ptr<source_link> link;
         bool has_failed = false;
         clock::time_point task_started_at{};
         std::vector<endpoint::address> late_addresses;  // Saved for the next round if DNS resolution was slow.
@@ -65,7 +96,7 @@ private:
         deadline_ = deadline;
         queries_.clear();
         collect_results();
-        for (const auto& seed : connector_->where().seeds)
+        for (const auto& seed : seeds_)
             add_query({.name = seed, .is_seed = true, .needs_resolving = !os::is_ip_address(seed.host)});
         for (const auto& source : learned)
             add_query(source);
@@ -99,26 +130,40 @@ private:
         const auto deadline = std::min(deadline_, deadline_after(timeout_, sent.sent_at));
         target.task_round = round_;
         target.task_started_at = sent.sent_at;
-        target.task.emplace(
-            std::bind_front(&query_runner::perform, this, sent.source, std::move(target.redis), deadline),
-            on_task_done_);
+        target.task.emplace(std::bind_front(&query_runner::perform, this, sent.source, std::move(target.link),
+                                            is_full_round_, deadline),
+                            on_task_done_);
     }
 
     // Runs on the thread of its task.
-    [[nodiscard]] task_result perform(const discovery_source& source, std::shared_ptr<connection> redis,
+    [[nodiscard]] task_result perform(const discovery_source& source, std::shared_ptr<source_link> link, bool is_full,
                                       clock::time_point deadline) const {
         if (source.needs_resolving) return {.resolved = resolve(connector_->endpoint_of(source), deadline)};
-        const auto run_query = [&] {
-            return task_result{.answer = parse_(redis->round_trip(commands_, deadline), source), .redis = redis};
-        };
         try {
-            if (redis && clock::now() < redis->replace_at && !redis->is_stale()) return run_query();
+            const bool is_open = link && clock::now() < link->redis.replace_at && !link->redis.is_stale();
+            if (is_open) return is_full ? ask_in_full(source, link, deadline) : ask_if_changed(source, link, deadline);
         } catch (const error& failure) {
             // The connection may have been half-open, or its credentials may have expired.
             if (failure.reason() != errc::connection_lost && failure.reason() != errc::authentication) throw;
         }
-        redis = std::make_shared<connection>(connector_->open_source(source, deadline));
-        return run_query();
+        link = std::make_shared<source_link>(source_link{connector_->open_source(source, deadline)});
+        return ask_in_full(source, link, deadline);
+    }
+
+    [[nodiscard]] task_result ask_if_changed(const discovery_source& source, const std::shared_ptr<source_link>& link,
+                                             clock::time_point deadline) const {
+        if (link->summary.empty()) return ask_in_full(source, link, deadline);
+        const auto replies = link->redis.round_trip(probe_.command, deadline);
+        if (probe_.summarize(replies.front()) != link->summary) return ask_in_full(source, link, deadline);
+        return {.answer = link->answer, .link = link};
+    }
+
+    [[nodiscard]] task_result ask_in_full(const discovery_source& source, const std::shared_ptr<source_link>& link,
+                                          clock::time_point deadline) const {
+        const auto replies = link->redis.round_trip(commands_, deadline);
+        link->answer = parse_(replies, source);
+        const auto previous = std::exchange(link->summary, probe_.summarize(replies[probe_.index]));
+        return {.answer = link->answer, .link = link, .has_changed = !previous.empty() && previous != link->summary};
     }
 
     void collect_results() {
@@ -132,7 +177,10 @@ private:
                 failure = thrown;
             }
             target.task.reset();
-            target.redis = std::move(result.redis);
+            target.link = std::move(result.link);
+            // A failover or a replacement of sources may be in progress.
+            if (result.has_changed || target.has_failed != failure.has_value())
+                full_round_at_ = clock::time_point::min();
             target.has_failed = failure.has_value();
 
             const auto sent = find_query(address);
@@ -149,13 +197,14 @@ private:
         if (result.resolved.empty()) return;
         const auto name = sent->source.name;
         queries_.erase(sent);
+        std::ranges::shuffle(result.resolved, random_);
         for (const auto& address : result.resolved)
             add_query({.name = name, .resolved = address, .is_seed = true});
     }
 
     void close_unused_connections() {
         for (auto& [address, target] : peers_)
-            if (target.task_round != round_) target.redis.reset();
+            if (target.task_round != round_) target.link.reset();
         std::erase_if(peers_, [this](const auto& entry) {
             return !entry.second.task && find_query(entry.first) == queries_.end();
         });
@@ -164,9 +213,14 @@ private:
     const std::shared_ptr<connector> connector_;
     const request commands_;
     const parser parse_;
+    const change_probe probe_;
     const milliseconds timeout_;
     const std::shared_ptr<interrupt> on_task_done_ = std::make_shared<interrupt>();
 
+    std::minstd_rand random_{random_seed()};
+    std::vector<endpoint::address> seeds_ = connector_->where().seeds;
+    clock::time_point full_round_at_ = clock::time_point::min();
+    bool is_full_round_ = true;
     std::uint64_t round_ = 0;
     clock::time_point deadline_{};
     query_list queries_;

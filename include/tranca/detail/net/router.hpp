@@ -49,7 +49,7 @@ public:
     void on_timer(bool is_in_use, clock::time_point now) noexcept;
 
 private:
-    void on_failover_announced() noexcept;
+    void on_sentinel_event(sentinel_event reported) noexcept;
     [[nodiscard]] double jitter() noexcept { return std::uniform_real_distribution{}(random_); }
 
     const std::shared_ptr<connector> connector_;

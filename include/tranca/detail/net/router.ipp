@@ -1,7 +1,5 @@
 #include <tranca/detail/net/router.hpp>
 
-#include <tranca/detail/protocol/token.hpp>
-
 namespace tranca::inline v2_1::detail {
 
 router::router(std::shared_ptr<connector> opener, const client_options& options,
@@ -9,14 +7,14 @@ router::router(std::shared_ptr<connector> opener, const client_options& options,
     : connector_(std::move(opener)),
       on_discovery_done_(std::move(on_discovery_done)),
       request_poll_(std::move(request_poll)),
-      random_(static_cast<std::uint32_t>(std::hash<std::string_view>{}(token::generate().text()))),
+      random_(random_seed()),
       table_(connector_->where()) {
     switch (connector_->where().servers) {
-    case endpoint::deployment::single: discovery_ = make_dns_discovery(connector_->where()); break;
+    case endpoint::deployment::single: discovery_ = make_dns_discovery(connector_); break;
     case endpoint::deployment::cluster: discovery_ = make_cluster_discovery(connector_); break;
     case endpoint::deployment::sentinel:
-        discovery_ =
-            make_sentinel_discovery(connector_, options.sentinel_credentials, [this] { on_failover_announced(); });
+        discovery_ = make_sentinel_discovery(connector_, options.sentinel_credentials,
+                                             std::bind_front(&router::on_sentinel_event, this));
         break;
     }
 }
@@ -57,10 +55,17 @@ void router::refresh_by(clock::time_point when) noexcept {
     table_.refresh_by(when);
 }
 
-void router::on_failover_announced() noexcept {
+void router::on_sentinel_event(sentinel_event reported) noexcept {
+    const auto now = clock::now();
     std::unique_lock lock{mutex_};
-    for (const auto& master : table_.current().map.masters())
-        table_.on_server_failure(master, clock::now());
+    switch (reported) {
+    case sentinel_event::failover:
+        for (const auto& master : table_.current().map.masters())
+            table_.on_server_failure(master, now);
+        break;
+    case sentinel_event::subscribed: table_.on_subscribed(now); break;
+    case sentinel_event::subscription_lost: table_.refresh_by(now + route_table::discovery_pause); break;
+    }
     lock.unlock();
     request_poll_();
 }
@@ -71,11 +76,16 @@ clock::time_point router::next_time() const noexcept {
 }
 
 void router::on_timer(bool is_in_use, clock::time_point now) noexcept {
-    const std::lock_guard lock{mutex_};
-    if (!table_.on_timer(is_in_use, now)) return;
+    std::unique_lock lock{mutex_};
+    const bool starts_discovery = table_.on_timer(is_in_use, now);
+    if (table_.is_dormant()) {
+        lock.unlock();  // The subscription's thread, which is joined next, may be waiting for the mutex.
+        discovery_->disconnect();
+    }
+    if (!starts_discovery) return;
     try {
-        running_.emplace([this, failed = table_.failed_servers()] { return discovery_->discover(failed); },
-                         on_discovery_done_);
+        const discovery_request wanted{table_.cause(), table_.failed_servers()};
+        running_.emplace([this, wanted] { return discovery_->discover(wanted); }, on_discovery_done_);
     } catch (const std::bad_alloc&) {
         table_.on_discovery_failed(no_memory(), jitter(), now);
         on_discovery_done_->raise();

@@ -65,22 +65,33 @@ sentinel_answer read_sentinel_answer(std::span<const reply> replies, const disco
             .peers = read_peers(replies[3])};
 }
 
+change_probe sentinel_probe(const std::string& master_name) {
+    const auto summarize = [](const reply& received) { return printable(read_master(received)); };
+    return {request{"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master_name}, 1, summarize};
+}
+
 class sentinel_discovery final : public discovery {
 public:
     sentinel_discovery(std::shared_ptr<connector> servers, const std::shared_ptr<connector>& sentinels,
-                       std::function<void()> on_failover)
+                       sentinel_callback on_event)
         : servers_(std::move(servers)),
-          on_failover_(std::move(on_failover)),
-          runner_(sentinels, sentinel_commands(where_.master_name), read_sentinel_answer, where_.sentinel_timeout),
-          listener_(sentinels, on_failover_) {}
+          on_event_(std::move(on_event)),
+          runner_(sentinels, sentinel_commands(where_.master_name), read_sentinel_answer,
+                  sentinel_probe(where_.master_name), where_.sentinel_timeout),
+          listener_(sentinels, on_event_) {}
 
-    topology discover(const std::vector<endpoint::address>& failed) override {
-        policy_.begin_round(!failed.empty());
-        const auto queries = runner_.run(policy_, deadline_after(discovery_timeout(where_)));
-        if (failed.empty() && policy_.disputes_master(queries)) on_failover_();
+    topology discover(const discovery_request& wanted) override {
+        policy_.begin_round(!wanted.failed.empty());
+        const auto queries = runner_.run(policy_, wanted.cause, deadline_after(discovery_timeout(where_)));
+        if (wanted.failed.empty() && policy_.disputes_master(queries)) on_event_(sentinel_event::failover);
         const auto result = policy_.conclude(queries, std::bind_front(&sentinel_discovery::check_role, this));
         if (where_.check_every > milliseconds::zero()) listener_.follow_one_of(result.supporters);
         return {slot_map{result.master}};
+    }
+
+    void disconnect() noexcept override {
+        listener_.unsubscribe();
+        runner_.disconnect();
     }
 
 private:
@@ -94,7 +105,7 @@ private:
     }
 
     const std::shared_ptr<connector> servers_;
-    const std::function<void()> on_failover_;
+    const sentinel_callback on_event_;
     const endpoint& where_ = servers_->where();
     sentinel_policy policy_{where_};
     query_runner<sentinel_answer> runner_;
@@ -119,10 +130,10 @@ endpoint sentinel_endpoint(const endpoint& where) {
 
 std::unique_ptr<discovery> make_sentinel_discovery(std::shared_ptr<connector> servers,
                                                    std::function<credentials()> sentinel_credentials,
-                                                   std::function<void()> on_failover) {
+                                                   sentinel_callback on_event) {
     const auto sentinels =
         std::make_shared<connector>(sentinel_endpoint(servers->where()), std::move(sentinel_credentials));
-    return std::make_unique<sentinel_discovery>(std::move(servers), sentinels, std::move(on_failover));
+    return std::make_unique<sentinel_discovery>(std::move(servers), sentinels, std::move(on_event));
 }
 
 }  // namespace tranca::inline v2_1::detail

@@ -136,8 +136,9 @@ private:
     void apply_discovery(clock::time_point now) noexcept;
     void leave_masters(const std::vector<endpoint::address>& former, clock::time_point now) noexcept;
     [[nodiscard]] std::optional<endpoint::address> route_for(call& outgoing, clock::time_point now);
-    [[nodiscard]] std::optional<clock::time_point> last_reply_from(const endpoint::address& server,
-                                                                   clock::time_point now) noexcept;
+    [[nodiscard]] bool is_in_use(clock::time_point now) noexcept;
+    [[nodiscard]] bool check_connection_to(const endpoint::address& server, clock::time_point now) noexcept;
+    [[nodiscard]] std::ptrdiff_t count_connecting_to(const endpoint::address& server) const noexcept;
     void route_all(clock::time_point now);
     void add_first(call_list& from, pipeline& target, clock::time_point now) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);

@@ -12,8 +12,12 @@ using namespace std::chrono_literals;
 // Bounds memory use during an outage. Calls beyond this limit fail instead of being retried.
 constexpr std::size_t max_delayed_calls = 10'000;
 
-// Each connection attempt needs a thread, so calls beyond this limit wait until a dedicated pipeline is free.
+// Each connection attempt needs a thread, so calls beyond this limit per server wait until a dedicated pipeline is
+// free.
 constexpr std::ptrdiff_t max_connecting = 16;
+
+// Bounds the discovery rate while a server keeps refusing additional connections.
+constexpr milliseconds refresh_delay{400};
 
 // The I/O thread waits this long before reading replies that nobody awaits, as the next caller often reads them first.
 constexpr milliseconds unattended_time{20};
@@ -193,7 +197,7 @@ clock::time_point transport::prepare(std::vector<os::poll_entry>& entries) {
     take_due_retries(now);
     close_idle_pipelines(now);
     route_all(now);
-    bool is_connecting = !unrouted_.empty() && std::ranges::none_of(pipelines_, &pipeline::is_connected);
+    bool is_connecting = !keys_awaiting_route_.empty();
     for (auto& target : pipelines_) {
         run_and_collect(target, now, [&] { target.write(now, interrupt_); });
         entries.push_back(target.poll_entry());
@@ -224,7 +228,14 @@ void transport::apply_discovery(clock::time_point now) noexcept {
     if (result.outage) owner_.on_discovery_outage(*result.outage);
     if (result.change && result.change->may_have_lost_data) leave_masters(result.change->former_masters, now);
     if (result.change) owner_.on_topology_change(*result.change);
-    if (now >= router_->next_time()) router_->on_timer(subscriber_.has_listeners() || owner_.holds_leases(), now);
+    if (now >= router_->next_time()) router_->on_timer(is_in_use(now), now);
+}
+
+// An acquire on an open connection does not wait for discovery, so polling goes on for as long as one may be reused.
+bool transport::is_in_use(clock::time_point now) noexcept {
+    if (has_unfinished_calls() || subscriber_.has_listeners() || owner_.holds_leases()) return true;
+    const bool is_connected = std::ranges::any_of(pipelines_, &pipeline::is_connected);
+    return is_connected && now < deadline_after(max_idle_time_, replied_at_.load());
 }
 
 static error master_replaced() noexcept try {
@@ -326,10 +337,11 @@ std::optional<endpoint::address> transport::route_for(call& outgoing, clock::tim
         keys_awaiting_route_.contains(hash_of_key(outgoing.commands_)))
         return std::nullopt;
     auto server = router_->known(options.slot);
+    const bool is_connected = check_connection_to(server, now);
     const auto decision = router_->decide({.slot = options.slot,
                                            .needs_confirmation = !options.allows_unconfirmed_route,
                                            .since = *outgoing.awaits_route_since_,
-                                           .last_reply = last_reply_from(server, now),
+                                           .has_connection = is_connected || count_connecting_to(server) > 0,
                                            .max_stale_wait = outgoing.max_stale_wait_},
                                           now);
     outgoing.is_route_unconfirmed_ = decision == route_decision::send_unconfirmed;
@@ -338,18 +350,22 @@ std::optional<endpoint::address> transport::route_for(call& outgoing, clock::tim
     return std::nullopt;
 }
 
-// Any open connection shows that the address still leads to the same server process.
-std::optional<clock::time_point> transport::last_reply_from(const endpoint::address& server,
-                                                            clock::time_point now) noexcept {
-    const auto last_reply = [&](const pipeline& target) {
-        return target.address() == server ? target.last_reply() : std::nullopt;
-    };
-    for (;;) {
-        const auto freshest = std::ranges::max_element(pipelines_, {}, last_reply);
-        if (freshest == pipelines_.end() || !last_reply(*freshest)) return std::nullopt;
-        freshest->close_if_stale(now);
-        if (const auto time = freshest->last_reply()) return time;
+// Returns whether any connection is still open, which shows that the address still leads to the same server process.
+// The shared connection comes first, because checking it rarely needs a system call.
+bool transport::check_connection_to(const endpoint::address& server, clock::time_point now) noexcept {
+    for (const bool is_dedicated : {false, true}) {
+        for (auto& target : pipelines_) {
+            if (target.is_dedicated() != is_dedicated || target.address() != server || target.is_retired()) continue;
+            target.close_if_stale(now);
+            if (target.is_connected()) return true;
+        }
     }
+    return false;
+}
+
+std::ptrdiff_t transport::count_connecting_to(const endpoint::address& server) const noexcept {
+    return std::ranges::count_if(
+        pipelines_, [&](const pipeline& target) { return target.is_connecting() && target.address() == server; });
 }
 
 pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedicated) {
@@ -359,7 +375,7 @@ pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedica
         if (!is_dedicated || (target.is_idle() && target.is_connected())) return &target;
         if (target.is_idle() && unconnected == nullptr) unconnected = &target;
     }
-    if (is_dedicated && std::ranges::count_if(pipelines_, &pipeline::is_connecting) >= max_connecting) return nullptr;
+    if (is_dedicated && count_connecting_to(server) >= max_connecting) return nullptr;
     if (unconnected != nullptr) return unconnected;
     const bool has_sentinels = where_.servers == endpoint::deployment::sentinel;
     return &pipelines_.emplace_back(connector_, server, has_sentinels ? server_role::master : server_role::any,
@@ -486,11 +502,11 @@ void transport::on_pipeline_failure(pipeline& target, const error& failure, cloc
     if (is_server_state(failure.reason())) replied_at_ = now;  // This error came from the server.
     failed_at_ = clock::now();
     if (has_failed_to_connect) connect_failed_at_ = failed_at_.load();
-    close_idle_dedicated(target.address(), now);
+    if (failure.reason() != errc::max_clients) close_idle_dedicated(target.address(), now);
     if (router_) {
-        // A blocking command that times out says little about a server that still has other connections.
-        if (target.is_dedicated() && !has_failed_to_connect && last_reply_from(target.address(), now))
-            router_->refresh_by(now);
+        // A refused extra connection, or a blocking command that times out, says little about the open connections.
+        const bool has_other_connection = check_connection_to(target.address(), now);
+        if (target.is_dedicated() && has_other_connection) router_->refresh_by(now + refresh_delay);
         else router_->on_server_failure(target.address(), now);
     }
     const bool may_be_replaced = has_failed_to_connect && router_ && may_differ_elsewhere(failure.reason());

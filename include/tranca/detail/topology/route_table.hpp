@@ -2,12 +2,12 @@
 
 // The state machine that decides where a request may go, and when discovery runs.
 //
-// An acquire needs a recently confirmed route, because any other server would grant a lock that is already held. A
+// An acquire needs a confirmed route, because any other server would grant a lock that is already held. A
 // renewal or release carries an owner token, so it may use the last known route until discovery names another master.
 //
 //     Route       Cause                                      An acquire
-//     confirmed   recent discovery, or recent replies        is sent
-//     stale       neither for `stale_after`                  waits for discovery, and is sent even if that fails
+//     confirmed   an open connection, and background polls   is sent, even if those polls are slow or fail
+//     stale       a poll is overdue, as after a pause        waits for discovery, and is sent even if that fails
 //     suspect     a failure, a failover, a new connection    waits for discovery, and fails if that fails
 //
 // It performs no I/O and reads no clock; net/router.hpp drives it. Not thread-safe.
@@ -26,6 +26,18 @@ namespace tranca::inline v2_1::detail {
 struct topology {
     slot_map map{};
     std::optional<endpoint::address> resolved{};  ///< The IP address that all connections to a single DNS name use.
+    bool is_provisional = false;  ///< DNS has omitted that address, so it is kept only for the open connections.
+};
+
+enum class discovery_cause {
+    poll,   ///< Nothing suggests a change, so it is enough to check for one.
+    hint,   ///< Something may have changed, but all routes are still confirmed.
+    doubt,  ///< A route is stale, suspect or missing.
+};
+
+struct discovery_request {
+    discovery_cause cause = discovery_cause::doubt;
+    std::vector<endpoint::address> failed{};  ///< See route_table::failed_servers().
 };
 
 struct topology_change {
@@ -40,10 +52,8 @@ struct topology_change {
 struct route_request {
     unsigned slot = 0;
     bool needs_confirmation = true;
-    clock::time_point since{};  ///< When the request began to wait for a route.
-
-    /// When the server last replied on a connection that is open or being opened. Empty if there is no such connection.
-    std::optional<clock::time_point> last_reply{};
+    clock::time_point since{};    ///< When the request began to wait for a route.
+    bool has_connection = false;  ///< A connection to the server is open or being opened.
 
     milliseconds max_stale_wait = milliseconds::max();  ///< After this time, a stale route is used without discovery.
 };
@@ -55,7 +65,7 @@ public:
     using address = endpoint::address;
     using time_point = clock::time_point;
 
-    /// Discovery never runs more often than this, because a failover takes longer. An outage lengthens the pause.
+    /// The pause between rounds, which grows during an outage. Only a first failure or a new subscription skips it.
     static constexpr milliseconds discovery_pause{50};
 
     explicit route_table(const endpoint& where);
@@ -75,6 +85,10 @@ public:
 
     void on_moved(const redirect& moved, time_point now);
 
+    /// Records a new subscription to a sentinel, which may have announced a failover just before. Discovery starts at
+    /// once, and acquires briefly wait for it.
+    void on_subscribed(time_point now) noexcept;
+
     /// Brings the next background discovery forward, without making any request wait.
     void refresh_by(time_point when) noexcept;
 
@@ -82,8 +96,14 @@ public:
     [[nodiscard]] time_point next_time() const noexcept;
 
     /// Call this at next_time(). Returns whether to start discovery, which must end in one of the two calls below.
-    /// @param is_in_use whether the client has locks or waiters.
+    /// @param is_in_use whether the client has locks, waiters or a connection that it may reuse.
     [[nodiscard]] bool on_timer(bool is_in_use, time_point now) noexcept;
+
+    /// Returns why the running discovery was started.
+    [[nodiscard]] discovery_cause cause() const noexcept { return cause_; }
+
+    /// Returns whether polling has stopped until the next request.
+    [[nodiscard]] bool is_dormant() const noexcept { return is_dormant_; }
 
     /// @param jitter from 0 to 1, so that clients that started together do not poll together.
     [[nodiscard]] std::optional<topology_change> on_discovered(topology found, double jitter, time_point now);
@@ -103,18 +123,22 @@ private:
     [[nodiscard]] bool is_suspect(const suspicion& state) const noexcept {
         return state.until_round > confirmed_round_;
     }
+    [[nodiscard]] route_decision wait_at_most_until(time_point end, const route_request& wanted,
+                                                    time_point now) noexcept;
+    [[nodiscard]] discovery_cause cause_at(time_point now) const noexcept;
     [[nodiscard]] bool is_stale(const route_request& wanted) const noexcept;
     [[nodiscard]] bool has_recent_result(const route_request& wanted) const noexcept;
     [[nodiscard]] std::optional<topology_change> change_to(const topology& found) const;
     void suspect(suspicion& state, time_point now) noexcept;
-    void request_discovery() noexcept { is_requested_ = !is_discovering_; }
+    void request_discovery(bool is_for_failed_route) noexcept;
     void end_discovery(double jitter, time_point now) noexcept;
 
     const std::string name_;
-    const milliseconds stale_after_;
+    const bool follows_dns_;
+    const milliseconds check_every_;
     const milliseconds refresh_every_;
     const milliseconds longest_stale_wait_;
-    const milliseconds discovery_timeout_;
+    const milliseconds longest_round_;
 
     topology current_;
     std::map<address, suspicion> suspicions_;  // One for each master, so that recording a failure cannot fail.
@@ -128,10 +152,17 @@ private:
     time_point pause_ends_at_ = time_point::min();
     unsigned outage_rounds_ = 0;  // Consecutive rounds that followed a failure and changed nothing.
     bool is_discovering_ = false;
-    bool is_requested_ = false;
+    discovery_cause cause_ = discovery_cause::doubt;
 
-    time_point refresh_at_ = time_point::max();    // From then on, any request starts a background discovery.
-    time_point check_use_at_ = time_point::max();  // Locks and waiters start one then, even without a request.
+    std::uint64_t subscription_round_ = 0;  // The first round that starts after the latest subscription.
+    time_point subscription_wait_ends_at_ = time_point::min();
+
+    // The next round starts at the earliest of these times.
+    time_point poll_at_ = time_point::max();
+    time_point refresh_at_ = time_point::max();
+    time_point requested_at_ = time_point::max();  // Set while a request waits.
+
+    bool is_dormant_ = true;
     time_point stale_wait_ends_at_ = time_point::max();
     bool was_used_ = false;  // Since the last call of on_timer().
 };

@@ -15,6 +15,11 @@ namespace {
 // CLUSTER SLOTS is expensive and DNS answers are cached, so both are polled less often than sentinels.
 constexpr int slow_refresh_factor = 5;
 
+// A poll that starts this late shows that the process was paused, or had stopped polling.
+constexpr milliseconds max_poll_delay{500};
+
+constexpr milliseconds max_subscription_wait{50};
+
 // A slow resolver must not fail acquires on a working connection.
 milliseconds longest_stale_wait(const endpoint& where) {
     return where.servers == endpoint::deployment::single ? where.command_timeout / 2 : milliseconds::max();
@@ -44,38 +49,53 @@ bool needs_discovery(const endpoint& where) noexcept {
 
 route_table::route_table(const endpoint& where)
     : name_(where.printable()),
-      stale_after_(where.check_every > milliseconds::zero() ? milliseconds{where.check_every} : milliseconds::max()),
+      follows_dns_(where.servers == endpoint::deployment::single),
+      check_every_(where.check_every),
       refresh_every_(refresh_interval(where)),
       longest_stale_wait_(longest_stale_wait(where)),
-      discovery_timeout_(discovery_timeout(where)) {}
+      longest_round_(3 * discovery_timeout(where)) {}
 
 // Ages are measured at `wanted.since` rather than `now`, so that one discovery satisfies a request however slow it is.
 route_decision route_table::decide(const route_request& wanted, time_point now) {
     was_used_ = true;
-    if (wanted.since >= refresh_at_) request_discovery();
+    is_dormant_ = false;
     const auto* const master = current_.map.master_of(wanted.slot);
     if (master == nullptr) return decide_without_master(wanted);
 
     // A new connection may reach another server that has taken over the address.
     auto& state = suspicions_.at(*master);
-    if (!wanted.last_reply && !is_suspect(state) && (failure_ || !has_recent_result(wanted))) suspect(state, now);
+    const bool may_connect = !failure_ && !current_.is_provisional && has_recent_result(wanted);
+    if (!wanted.has_connection && !may_connect && !is_suspect(state)) suspect(state, now);
     if (!wanted.needs_confirmation) return is_suspect(state) ? route_decision::send_unconfirmed : route_decision::send;
     if (is_suspect(state)) {
         if (failure_ && has_recent_result(wanted)) throw *failure_;
-        request_discovery();
+        request_discovery(state.has_failed || failure_.has_value());
         return route_decision::wait;
     }
-    const auto wait_ends_at = deadline_after(std::min(longest_stale_wait_, wanted.max_stale_wait), wanted.since);
-    if (!is_stale(wanted) || now >= wait_ends_at) return route_decision::send;
-    request_discovery();
-    stale_wait_ends_at_ = std::min(stale_wait_ends_at_, wait_ends_at);
+    if (is_stale(wanted)) return wait_at_most_until(deadline_after(longest_stale_wait_, wanted.since), wanted, now);
+    return wait_at_most_until(subscription_wait_ends_at_, wanted, now);
+}
+
+// The discovery that the request waits for is already due or running.
+route_decision route_table::wait_at_most_until(time_point end, const route_request& wanted, time_point now) noexcept {
+    end = std::min(end, deadline_after(wanted.max_stale_wait, wanted.since));
+    if (now >= end) return route_decision::send;
+    stale_wait_ends_at_ = std::min(stale_wait_ends_at_, end);
     return route_decision::wait;
+}
+
+// The backoff protects the sentinels and nodes during an outage. It does not apply to a request for a healthy shard, or
+// to DNS, where a round costs no more than the connection attempt that it precedes.
+void route_table::request_discovery(bool is_for_failed_route) noexcept {
+    const bool backs_off = is_for_failed_route && !follows_dns_;
+    requested_at_ = std::min(requested_at_, pause_ends_at_);
+    if (!backs_off) requested_at_ = std::min(requested_at_, ended_at_ + discovery_pause);
 }
 
 route_decision route_table::decide_without_master(const route_request& wanted) {
     lacks_slot_ = !current_.map.empty();
     if (!has_recent_result(wanted)) {
-        request_discovery();
+        request_discovery(/*is_for_failed_route=*/true);
         return route_decision::wait;
     }
     if (failure_) throw *failure_;
@@ -86,11 +106,12 @@ bool route_table::has_recent_result(const route_request& wanted) const noexcept 
     return wanted.since < ended_at_ + discovery_pause;
 }
 
-// A former master replies too, so replies keep a route fresh only while background discovery keeps up.
+// A round that has started on time may be slow, but none takes longer than longest_round_ unless the process is paused.
 bool route_table::is_stale(const route_request& wanted) const noexcept {
-    const auto oldest_proof = deadline_after(-stale_after_, wanted.since);
-    if (ended_at_ >= oldest_proof || has_recent_result(wanted)) return false;
-    return wanted.last_reply < oldest_proof || deadline_after(discovery_timeout_, refresh_at_) < oldest_proof;
+    const auto overdue_at = deadline_after(max_poll_delay, poll_at_);
+    if (wanted.since <= overdue_at) return false;
+    const bool has_started_on_time = is_discovering_ && started_at_ <= overdue_at;
+    return !has_started_on_time || wanted.since > deadline_after(longest_round_, started_at_);
 }
 
 void route_table::on_server_failure(const address& server, time_point now) noexcept {
@@ -98,6 +119,13 @@ void route_table::on_server_failure(const address& server, time_point now) noexc
     if (entry == suspicions_.end()) return;
     entry->second.has_failed = true;
     suspect(entry->second, now);
+    if (outage_rounds_ == 0) pause_ends_at_ = std::min(pause_ends_at_, now);
+}
+
+void route_table::on_subscribed(time_point now) noexcept {
+    subscription_round_ = round_ + 1;
+    subscription_wait_ends_at_ = now + max_subscription_wait;
+    requested_at_ = std::min(requested_at_, now);
 }
 
 void route_table::suspect(suspicion& state, time_point now) noexcept {
@@ -115,14 +143,13 @@ void route_table::on_moved(const redirect& moved, time_point now) {
     refresh_by(now);  // Other slots have often moved as well.
 }
 
-void route_table::refresh_by(time_point when) noexcept {
-    refresh_at_ = std::min(refresh_at_, when);
-    check_use_at_ = std::min(check_use_at_, when);
-}
+void route_table::refresh_by(time_point when) noexcept { refresh_at_ = std::min(refresh_at_, when); }
 
 route_table::time_point route_table::next_time() const noexcept {
     if (is_discovering_) return stale_wait_ends_at_;
-    return std::max(pause_ends_at_, is_requested_ ? time_point::min() : check_use_at_);
+    if (is_dormant_) return time_point::max();
+    const auto background_round_at = std::max(pause_ends_at_, std::min(poll_at_, refresh_at_));
+    return std::min(requested_at_, background_round_at);
 }
 
 bool route_table::on_timer(bool is_in_use, time_point now) noexcept {
@@ -132,12 +159,23 @@ bool route_table::on_timer(bool is_in_use, time_point now) noexcept {
         return false;
     }
     // A recent request may be about to produce a lock, so the client counts as idle only after a quiet interval.
-    check_use_at_ = std::exchange(was_used_, false) ? deadline_after(refresh_every_, now) : time_point::max();
-    if (!std::exchange(is_requested_, false) && !is_in_use) return false;
+    is_dormant_ = !is_in_use && !was_used_;
+    was_used_ = false;
+    if (is_dormant_) return false;
+    cause_ = cause_at(now);
     is_discovering_ = true;
     started_at_ = now;
     ++round_;
     return true;
+}
+
+discovery_cause route_table::cause_at(time_point now) const noexcept {
+    const bool has_suspect_route =
+        std::ranges::any_of(suspicions_, [this](const auto& entry) { return is_suspect(entry.second); });
+    if (has_suspect_route || current_.map.empty() || lacks_slot_ || is_stale({.since = now}))
+        return discovery_cause::doubt;
+    const bool has_hint = refresh_at_ != time_point::max() || failure_;
+    return has_hint ? discovery_cause::hint : discovery_cause::poll;
 }
 
 std::optional<topology_change> route_table::on_discovered(topology found, double jitter, time_point now) {
@@ -171,11 +209,16 @@ void route_table::end_discovery(double jitter, time_point now) noexcept {
     assert(is_discovering_ && jitter >= 0 && jitter <= 1);
     is_discovering_ = false;
     // If discovery took far longer than it may, the process was paused and the result is already old.
-    ended_at_ = std::min(now, deadline_after(3 * discovery_timeout_, started_at_));
+    ended_at_ = std::min(now, deadline_after(longest_round_, started_at_));
     const auto backoff = discovery_pause * (1 << std::min(outage_rounds_ / 4, 3U));  // Doubles every 4 rounds, 3 times.
     pause_ends_at_ = ended_at_ + std::max(discovery_pause, jittered(backoff, jitter));
-    refresh_at_ = check_use_at_ = stale_wait_ends_at_ = time_point::max();
-    if (refresh_every_ != milliseconds::max()) refresh_by(deadline_after(jittered(refresh_every_, jitter), ended_at_));
+    poll_at_ = refresh_at_ = requested_at_ = stale_wait_ends_at_ = time_point::max();
+    const auto interval = current_.is_provisional && !failure_ ? check_every_ : refresh_every_;
+    if (interval != milliseconds::max())
+        poll_at_ = std::max(pause_ends_at_, deadline_after(jittered(interval, jitter), ended_at_));
+
+    if (subscription_round_ > round_) requested_at_ = now;
+    else subscription_wait_ends_at_ = time_point::min();
     const auto is_newer = [this](const auto& entry) { return entry.second.until_round > round_; };
     if (std::ranges::any_of(suspicions_, is_newer) || !newer_moves_.empty()) refresh_by(now);
     newer_moves_.clear();
