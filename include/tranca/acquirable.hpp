@@ -110,8 +110,8 @@ public:
 
     /// Reads the current holders and the number of waiters, in one round trip per key.
     ///
-    /// @return a snapshot of the lock. It combines all names of a multi_mutex, and shows a quorum_mutex as held if a
-    ///     majority of the masters has a holder.
+    /// @return a snapshot of the lock. It combines all names of a multi_mutex, and shows a quorum_mutex as held only
+    ///     if a majority of all masters responds and names the same holder.
     /// @throws error if Redis is unavailable, or with errc::wrong_type if the key does not hold a lock.
     [[nodiscard]] lock_state inspect() const;
 

@@ -208,7 +208,17 @@ lock_state read_key(const shared_client& client, std::string_view key) {
     return std::move(*state);
 }
 
-// The lock is held if a majority of the masters has a holder. Waiters queue on one of them.
+// Labels cannot tell holders apart, because all threads of a process share the default one.
+bool have_same_holder(const lock_state& left, const lock_state& right) {
+    if (!left.held() || !right.held()) return false;
+    const auto& first = left.holders.front();
+    const auto& second = right.holders.front();
+    const bool are_from_client_tier = first.since && second.since;
+    if (!are_from_client_tier) return first.entry == second.entry;
+    return token::from_string(first.token).stem() == token::from_string(second.token).stem();
+}
+
+// The lock is held if a majority of the masters names the same holder. Waiters queue on one of them.
 lock_state read_quorum(const lock_context& lock) {
     std::vector<lock_state> states;
     for (std::size_t index = 0; index < lock.key_count(); ++index) {
@@ -218,8 +228,11 @@ lock_state read_quorum(const lock_context& lock) {
             if (index + 1 - states.size() > lock.key_count() - lock.keys_needed()) throw;
         }
     }
-    std::stable_partition(states.begin(), states.end(), std::mem_fn(&lock_state::held));
-    auto result = states[lock.keys_needed() - 1];
+    lock_state result{.name = states.front().name};
+    for (const auto& candidate : states) {
+        const auto agrees = [&](const lock_state& other) { return have_same_holder(candidate, other); };
+        if (std::cmp_greater_equal(std::ranges::count_if(states, agrees), lock.keys_needed())) result = candidate;
+    }
     result.waiters = std::ranges::max(states, {}, &lock_state::waiters).waiters;
     return result;
 }

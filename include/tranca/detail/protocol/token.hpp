@@ -32,6 +32,16 @@ public:
         return result;
     }
 
+    /// Generates another token for the same acquisition, with the same stem() and 64 new random bits.
+    [[nodiscard]] token successor() const {
+        auto next = generate();
+        std::ranges::copy(stem(), next.digits_.begin());
+        return next;
+    }
+
+    /// Returns the first half, by which inspect() recognizes a holder whose tokens differ between a quorum's masters.
+    [[nodiscard]] std::string_view stem() const noexcept { return text().substr(0, size / 2); }
+
     /// Derives a number from 0 to 1 from the random bits, so that competing clients do not retry together.
     [[nodiscard]] double jitter() const noexcept {
         unsigned number = 0;

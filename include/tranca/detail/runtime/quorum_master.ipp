@@ -102,7 +102,7 @@ std::shared_ptr<call> quorum_master::release_and_replace_token() {
     if (!needs_release_) return nullptr;
     auto sent = release();
     listener_.reset();
-    owner_ = token::generate();
+    owner_ = owner_.successor();
     return sent;
 }
 
