@@ -40,7 +40,9 @@ lease_options lease_of(const job_options& options) {
     if (*lease.margin > options.ttl * 3 / 4)
         throw error(errc::invalid_argument,
                     "--grace must be at most 55% of --ttl, so that the command can be killed before the lock expires");
-    lease.renew_every = std::min(options.ttl / 3, (options.ttl - *lease.margin) / 2);
+    // An outage may begin just before a renewal, and must end within the other three quarters. With the default grace
+    // period, those are at least 47% of the TTL, which covers the documented 40% and a retry.
+    lease.renew_every = (options.ttl - *lease.margin) / 4;
     return lease;
 }
 

@@ -91,7 +91,7 @@ struct program {
         add_duration("--ttl", job.ttl, "Lease TTL, after which the lock of a crashed holder expires (default: 30s)");
         add_duration("--grace", job.grace,
                      "Delay from SIGTERM to SIGKILL, and time to wait for leftover processes "
-                     "(default: 5s, or half the TTL if that is less)");
+                     "(default: 5s, or a sixth of the TTL if that is less)");
         add_duration("--at-least", job.at_least,
                      "Keep the lock for at least this long; implies --try unless --wait is given");
         add_duration("--max", job.max_run_time, "Terminate the command after this long, and exit with code 124");
@@ -108,7 +108,7 @@ struct program {
             "The command's environment contains TRANCA_LOCK (the lock name), TRANCA_FENCE\n"
             "(the fencing token) and, with --limit, TRANCA_PERMIT (the permit number).");
         run->callback([this, run] {
-            if (run->count("--grace") == 0) job.grace = std::min(job.grace, job.ttl / 2);
+            if (run->count("--grace") == 0) job.grace = std::min(job.grace, job.ttl / 6);
             if (job.command.empty()) throw CLI::RequiredError("a command after --");
             // A short job that many machines start must run once, so a late machine must not wait for the lock.
             const bool runs_once = job.at_least > milliseconds{0};
