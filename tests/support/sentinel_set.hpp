@@ -80,6 +80,7 @@ public:
     // Sends a command to one sentinel.
     redis_value sentinel_command(std::size_t index, const command_args& words);
     void resume_sentinel(std::size_t index) { sentinels_.at(index).running.resume(); }
+    [[nodiscard]] process& sentinel_process(std::size_t index) { return sentinels_.at(index).running; }
 
 private:
     struct sentinel {

@@ -36,3 +36,9 @@ endforeach()
 # Runs every scenario once. The checkers measure real time, so no other test may run in parallel.
 tranca_add_check(fault_injection tranca_faults --keep "${PROJECT_BINARY_DIR}/fault-histories")
 set_tests_properties(fault_injection PROPERTIES RUN_SERIAL ON)
+
+# The availability scenarios interpose getaddrinfo(), which ThreadSanitizer also intercepts.
+if(NOT TRANCA_SANITIZE STREQUAL "thread")
+  tranca_add_tests(availability_test availability.cpp availability_test.cpp SHARDS 2)
+  target_link_libraries(availability_test PRIVATE ${CMAKE_DL_LIBS})
+endif()
