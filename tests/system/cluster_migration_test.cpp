@@ -50,6 +50,24 @@ TEST_F(ClusterMigration, HoldersSurvive) {
     EXPECT_EQ(to->raw().exists("lock:" + name), 0);
 }
 
+TEST_F(ClusterMigration, WaitForReplicasFollowsAsk) {
+    const mutex lock{redis, name, {.fencing = fencing::off, .replicas = {.count = 1, .within = 3s}}};
+    lock.acquire().release();
+    set.begin_move(slot, *from, *to);
+    auto held = lock.try_acquire();
+    EXPECT_EQ(held.replicas(), 1);
+    EXPECT_TRUE(held.extend(1min));
+    EXPECT_EQ(to->raw().calls("wait"), 2);
+}
+
+TEST_F(ClusterMigration, ReplicasOfBothNodesAcknowledgeASplitMultiMutex) {
+    auto held = multi_mutex{redis, {name + "a", name + "b"}, {.replicas = {.count = 1, .within = 3s}}}.acquire();
+    set.begin_move(slot, *from, *to);
+    set.move_keys(slot, *from, *to, "lock:" + name + "b");
+    EXPECT_TRUE(held.extend(1min));
+    EXPECT_EQ(to->raw().calls("wait"), 1);
+}
+
 // The old node aborts a script that uses a key after deleting it. That must not cost a holder its lock.
 TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
     const lease_options lease{.ttl = 60s};

@@ -46,6 +46,10 @@ struct call_options {
     bool is_retry = false;              ///< The call does not shorten the reconnect backoff.
     bool needs_own_connection = false;  ///< The call may block, so it gets a dedicated connection.
     bool allows_long_replies = false;   ///< Raises the reply size limit from 4 MB to 1 GB.
+
+    /// The last command is WAIT or WAITAOF, which has no key and is resent with the others if they are all redirected.
+    /// If only some are, the call fails with their redirect, so that the sender can split it.
+    bool ends_with_wait = false;
 };
 
 class call {

@@ -56,7 +56,8 @@ bool call::prepare_resend(bool follows_redirects) {
     }
     const auto has_redirect = [](const reply& received) { return is_redirect(reason_in(received)); };
     const auto redirected = std::ranges::find_if(replies_, has_redirect);
-    const bool is_partly_executed = !is_transaction(commands_) && !std::ranges::all_of(replies_, has_redirect);
+    const auto with_keys = std::span{replies_}.first(replies_.size() - (options_.ends_with_wait ? 1 : 0));
+    const bool is_partly_executed = !is_transaction(commands_) && !std::ranges::all_of(with_keys, has_redirect);
     if (redirected == replies_.end() || is_partly_executed || !follows_redirects || options_.node) return false;
     redirect_ = parse_redirect(redirected->text(), *server_);
     return redirect_ && redirects_++ < max_redirects;
@@ -69,6 +70,7 @@ std::optional<clock::time_point> call::next_attempt(errc reason, clock::time_poi
         (reason == errc::try_again || reason == errc::cluster_down) && !has_bad_redirect && !is_in_doubt();
     if (is_canceled() || is_permanent(reason) || !(options_.is_idempotent || was_rejected_by_cluster))
         return std::nullopt;
+    if (options_.ends_with_wait && is_redirect(reason)) return std::nullopt;
     redirects_ = 0;
     if (failures_++ == 0 && may_be_stale(reason)) return now;
     retry_at_ = now + retry_delay(reason, failures_ / 4);  // The delay doubles every four failures.

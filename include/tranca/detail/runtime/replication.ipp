@@ -25,17 +25,23 @@ std::int64_t read_acknowledgments(const replicas& wanted, call& answered) {
 }
 
 // WAIT blocks its connection, so it needs a dedicated one. Because it covers only the writes of that connection,
-// `commands` must renew the keys there first.
-task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& lock, std::size_t index,
-                                  request commands, replicas wanted) {
+// the keys with these indexes are renewed there first.
+task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& lock, std::span<const holder_id> holders,
+                                  std::span<const std::size_t> indexes, milliseconds ttl, replicas wanted) {
+    request commands;
+    for (const auto index : indexes)
+        commands.add_request(script::with_text(lock.commands_of(index).extend(holders[index], ttl)));
     if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
     else commands.add("WAIT", wanted.count, wanted.within);
     const auto begun = clock::now();
     const auto timeout = wanted.within + lock.command_timeout();
     wait_limit limit{timeout};
-    const call_options options{
-        .is_idempotent = true, .retry_until = limit.end(), .timeout = timeout, .needs_own_connection = true};
-    const auto sent = start_call(requester, lock, index, std::move(commands), options);
+    const call_options options{.is_idempotent = true,
+                               .retry_until = limit.end(),
+                               .timeout = timeout,
+                               .needs_own_connection = true,
+                               .ends_with_wait = true};
+    const auto sent = start_call(requester, lock, indexes.front(), std::move(commands), options);
     const bool is_done = co_await await_call(requester, lock.clients, *sent, limit);
     if (!is_done) sent->cancel();
     if (const auto failure = sent->failure())
@@ -61,11 +67,19 @@ task<std::int64_t> await_replicas(wait_context& requester, const lock_context& l
         keys_by_server[lock.client().address_for(lock.name(index).bytes())].push_back(index);
     auto fewest = std::numeric_limits<std::int64_t>::max();
     for (const auto& entry : keys_by_server) {
-        request renewals;
-        for (const auto index : entry.second)
-            renewals.add_request(script::with_text(lock.commands_of(index).extend(holders[index], ttl)));
-        const auto count = co_await renew_and_wait(requester, lock, entry.second.front(), std::move(renewals), wanted);
-        fewest = std::min(fewest, count);
+        const std::span<const std::size_t> indexes{entry.second};
+        try {
+            const auto count = co_await renew_and_wait(requester, lock, holders, indexes, ttl, wanted);
+            fewest = std::min(fewest, count);
+            continue;
+        } catch (const error& failure) {
+            if (!is_redirect(failure.reason()) || indexes.size() == 1) throw;
+        }
+        // A slot migration has separated the keys, so each must follow its own redirect.
+        for (std::size_t i = 0; i < indexes.size(); ++i) {
+            const auto count = co_await renew_and_wait(requester, lock, holders, indexes.subspan(i, 1), ttl, wanted);
+            fewest = std::min(fewest, count);
+        }
     }
     co_return fewest;
 }
