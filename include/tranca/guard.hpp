@@ -108,10 +108,11 @@ public:
     [[nodiscard]] std::int64_t replicas() const noexcept;
 
     /// Resets the lease to its full TTL, but never shortens it. This takes one round trip, for which a quorum_mutex
-    /// waits up to quorum_options::time_limit.
+    /// waits up to quorum_options::time_limit. With replicas::renewals, a second one waits up to replicas::within.
     ///
     /// @return true on success, or false if the lock is no longer held.
-    /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
+    /// @throws error if Redis is unavailable, or with errc::too_few_replicas if the extension is not acknowledged. The
+    ///     current lease then stays valid until it expires, although the key may last longer on the master.
     bool extend();
 
     /// Extends the lease once by a longer TTL, for example before a step that may freeze the process. If the holder

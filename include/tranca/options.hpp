@@ -57,7 +57,7 @@ struct lease_options {
 /// is released, and the wait continues at the back of the queue.
 ///
 /// A failover can still lose the lock, because a different replica may be promoted and renewals do not wait for
-/// replicas. Only a resource that checks fencing tokens is safe from two holders.
+/// replicas by default. Only a resource that checks fencing tokens is safe from two holders.
 struct replicas {
     /// The number of replicas that must acknowledge a grant, from 0 to 1,000.
     std::int64_t count = 0;
@@ -67,6 +67,15 @@ struct replicas {
 
     /// Whether the master and those replicas must also sync the grant to their append-only files. Requires Redis 7.2.
     bool on_disk = false;
+
+    /// Whether a renewal or guard::extend() must also be acknowledged before it moves guard::safe_until(). A holder
+    /// whose master is cut off from its replicas then loses the lock before it expires on a replica that acknowledged
+    /// it. Since any replica may be promoted, `count` should cover all of them.
+    ///
+    /// A background renewal waits for as long as the lease lasts, regardless of `within`, so the lock is also lost if
+    /// too few replicas are available for that long. Downgrades, guard::hand_off() and guard::release_after() do not
+    /// wait. This field has no effect unless `count` or `on_disk` is set.
+    bool renewals = false;
 };
 
 /// Selects whether each acquisition is issued a fencing token.

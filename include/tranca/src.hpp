@@ -76,6 +76,7 @@
 #include <tranca/detail/runtime/quorum_driver.ipp>
 #include <tranca/detail/runtime/quorum_master.ipp>
 #include <tranca/detail/runtime/renewal.ipp>
+#include <tranca/detail/runtime/renewal_replicator.ipp>
 #include <tranca/detail/runtime/replication.ipp>
 #include <tranca/detail/runtime/round_trip.ipp>
 #include <tranca/detail/runtime/server_check.ipp>

@@ -1,4 +1,4 @@
-// Tests grants that replicas must acknowledge. If too few of them do, the lock is released.
+// Tests grants and renewals that replicas must acknowledge.
 #include "support/sleeping_thread.hpp"
 
 namespace tranca::testing {
@@ -286,6 +286,144 @@ TEST_F(Replicas, CompetingAdoptersThatFailLeaveTheOffer) {
     EXPECT_TRUE(mutex(other, "thing", {.replicas = one_within_50ms}).adopt(text).empty());
     EXPECT_TRUE(first.get());
     EXPECT_GT(lock.inspect().remaining(), 59min);
+}
+
+class ReplicatedRenewals : public Replicas {
+protected:
+    static constexpr replicas with_renewals{.count = 1, .renewals = true};
+
+    [[nodiscard]] guard acquire(const std::string& name = "thing") const {
+        return mutex{redis, name, {.replicas = with_renewals}}.acquire();
+    }
+
+    [[nodiscard]] static bool is_renewed_again(const guard& held) {
+        const auto end = held.safe_until() + 100ms;
+        return eventually(30s, [&] { return held.safe_until() > end || !held; }) && held;
+    }
+};
+
+TEST_F(ReplicatedRenewals, EndOnAnIsolatedMasterBeforeTheReplicaFreesTheLock) {
+    std::vector<guard> guards;
+    for (const auto& title : replicated_primitives)
+        guards.push_back(make_replicated(title, redis, with_renewals).acquire());
+    const auto without_option = mutex{redis, "other", {.lease = {.ttl = 1s}, .replicas = {.count = 1}}}.acquire();
+    std::this_thread::sleep_for(12s);
+    for (const auto& held : guards)
+        EXPECT_GT(held.safe_until(), clock::now() + 20s);
+    pair.stop_replication();
+    const client promoted{pair.replica().url()};
+    const auto rival = make_replicated("mutex", promoted, {}).acquire();
+    for (const auto& held : guards)
+        EXPECT_FALSE(held);
+    EXPECT_TRUE(without_option);
+}
+
+TEST_F(ReplicatedRenewals, AThousandLocksSurviveAGapOfThreeSeconds) {
+    std::vector<guard> guards(1'000);
+    for (std::size_t i = 0; i < guards.size(); ++i)
+        guards[i] = acquire(std::to_string(i));
+    pair.proxy().forget_commands();
+    auto lag = frozen(pair.replica());
+    ASSERT_TRUE(is_one_blocked());
+    std::this_thread::sleep_for(3s);
+    lag.end();
+    std::this_thread::sleep_for(7s);
+    EXPECT_TRUE(std::ranges::all_of(guards, [](const guard& held) { return static_cast<bool>(held); }));
+    EXPECT_LE(pair.proxy().connections_seen(), 3U);
+    EXPECT_LT(pair.proxy().commands(named("WAIT")), 100U);
+}
+
+TEST_F(ReplicatedRenewals, RepeatOnlyTheWaitAndCountFromTheWrite) {
+    const auto held = acquire();
+    auto lag = frozen(pair.replica());
+    ASSERT_TRUE(is_one_blocked());
+    const auto written_by = clock::now();
+    pair.proxy().forget_commands();
+    std::this_thread::sleep_for(2500ms);
+    EXPECT_GE(pair.proxy().commands(named("WAIT")), 1U);
+    EXPECT_EQ(pair.proxy().commands(named("EVAL|EVALSHA")), 0U);
+    lag.end();
+    EXPECT_TRUE(eventually(1s, [&] { return held.safe_until() > written_by + 8s; }));
+    EXPECT_LT(held.safe_until(), written_by + 9s);
+}
+
+// A destroyed client closes a connection as soon as it is idle, and WAIT succeeds at once on a new one.
+TEST_F(ReplicatedRenewals, IgnoreAWaitOnAnotherConnection) {
+    std::optional<client> temporary{pair.url()};
+    const auto held = mutex{*temporary, "thing", {.replicas = with_renewals}}.acquire();
+    temporary.reset();
+    ASSERT_TRUE(is_renewed_again(held));
+    const auto lag = frozen(pair.replica());
+    EXPECT_FALSE(is_renewed_again(held));
+}
+
+TEST_F(ReplicatedRenewals, SurviveALostReplyToWait) {
+    const auto held = acquire();
+    for (const auto how : {ending::reset, ending::keep_open}) {
+        pair.proxy().swallow_reply(named("WAIT"), how);
+        EXPECT_TRUE(is_renewed_again(held));
+        EXPECT_TRUE(pair.proxy().wait_until_swallowed(0ms));
+    }
+}
+
+TEST_F(ReplicatedRenewals, NeedNoNewConnection) {
+    auto held = acquire();
+    const auto full = too_many_clients(pair.master());
+    pair.proxy().refuse_connections();
+    EXPECT_TRUE(is_renewed_again(held));
+    EXPECT_TRUE(held.extend());
+}
+
+TEST_F(ReplicatedRenewals, AreNotDelayedByALockThatNeedsMoreReplicas) {
+    redis_server second;
+    second.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(pair.master().port())});
+    const auto demanding = mutex{redis, "a", {.replicas = {.count = 2, .renewals = true}}}.acquire();
+    const auto modest = mutex{redis, "b", {.lease = {.ttl = 1s}, .replicas = with_renewals}}.acquire();
+    const auto lag = frozen(second);
+    EXPECT_FALSE(is_renewed_again(demanding));
+    EXPECT_TRUE(modest);
+}
+
+TEST_F(ReplicatedRenewals, NoticeARejectionWhileWaiting) {
+    auto held = acquire();
+    ASSERT_TRUE(held.extend(1h));
+    const auto lag = frozen(pair.replica());
+    ASSERT_TRUE(is_one_blocked());
+    pair.master().checked_command({"DEL", "lock:thing"});
+    EXPECT_TRUE(eventually(4s, [&] { return !held; }));
+}
+
+TEST_F(ReplicatedRenewals, UnacknowledgedExtensionLeavesTheDeadline) {
+    auto held = acquire();
+    const auto end = held.safe_until();
+    auto lag = frozen(pair.replica());
+    std::this_thread::sleep_for(1s);
+    expect_too_few([&] { held.extend(); });
+    expect_too_few([&] { held.extend(1h); });
+    EXPECT_LT(held.safe_until(), end + 100ms);
+    lag.end();
+    EXPECT_TRUE(held.extend());
+    EXPECT_THAT(held.safe_until(), AllOf(::testing::Gt(end + 1s), ::testing::Lt(end + 1min)));
+}
+
+TEST_F(ReplicatedRenewals, DoNotApplyToDowngradesAndTransfers) {
+    const shared_mutex lock{redis, "sides", {.replicas = with_renewals}};
+    auto writer = lock.acquire();
+    auto held = acquire();
+    const auto lag = frozen(pair.replica());
+    pair.proxy().forget_commands();
+    EXPECT_TRUE(lock.downgrade(writer));
+    EXPECT_EQ(writer.release_after(1min), release_result::released);
+    EXPECT_FALSE(held.hand_off(1min).empty());
+    EXPECT_EQ(pair.proxy().commands(named("WAIT")), 0U);
+}
+
+TEST_F(ReplicatedRenewals, DoNotQueueLocallyBehindAHolderWithoutThem) {
+    auto held = mutex{redis, "thing", {.replicas = {.count = 1}}}.acquire();
+    auto waiter = std::async(std::launch::async, [&] { return acquire(); });
+    EXPECT_TRUE(eventually(5s, [raw = pair.master().raw()]() mutable { return subscribed_waiters(raw) == 1; }));
+    held.release();
+    EXPECT_TRUE(waiter.get());
 }
 
 }  // namespace

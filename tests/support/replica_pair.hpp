@@ -58,6 +58,9 @@ public:
         master_.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(replica_.port())});
     }
 
+    // Promotes the replica behind a partition. Existing connections stay with the old master, which accepts writes.
+    void isolate_master() { promote(); }
+
 private:
     void promote() {
         replica_.checked_command({"REPLICAOF", "NO", "ONE"});

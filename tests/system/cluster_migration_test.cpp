@@ -68,6 +68,21 @@ TEST_F(ClusterMigration, ReplicasOfBothNodesAcknowledgeASplitMultiMutex) {
     EXPECT_EQ(to->raw().calls("wait"), 1);
 }
 
+TEST_F(ClusterMigration, RenewalsAreAcknowledgedWhereTheKeyIs) {
+    constexpr replicas wanted{.count = 1, .within = 3s, .renewals = true};
+    const auto split =
+        multi_mutex{redis, {name + "a", name + "b"}, {.lease = renewed_often, .replicas = wanted}}.acquire();
+    const auto permit = semaphore{redis, name, 1, {.lease = renewed_often, .replicas = wanted}}.acquire();
+    set.begin_move(slot, *from, *to);
+    set.move_keys(slot, *from, *to, "lock:" + name + "b");
+    EXPECT_TRUE(is_renewed(split) && is_renewed(permit));
+    set.move_keys(slot, *from, *to);
+    EXPECT_TRUE(is_renewed(split) && is_renewed(permit));
+    EXPECT_GT(to->raw().calls("wait"), 0);
+    set.end_move(slot, *from, *to);
+    EXPECT_TRUE(is_renewed(split) && is_renewed(permit));
+}
+
 // The old node aborts a script that uses a key after deleting it. That must not cost a holder its lock.
 TEST_F(ClusterMigration, OldNodeKeepsALockThatIsExtended) {
     const lease_options lease{.ttl = 60s};

@@ -18,8 +18,8 @@ struct scripted_client {
     }
 
     any_guard acquire() { return acquire({.ttl = settings.ttl}); }
-    any_guard acquire(const lease_options& lease) {
-        auto held = steps.acquire(load.exclusive_turn(lease), settings.wait);
+    any_guard acquire(const lease_options& lease, const replicas& wanted = {}) {
+        auto held = steps.acquire(load.exclusive_turn(lease, wanted), settings.wait);
         if (held.empty())
             throw std::runtime_error{"client " + std::to_string(settings.client) + " did not acquire the lock"};
         return held;
@@ -57,6 +57,19 @@ void lose_held_lock(test_environment& env, const std::string& fault) {
     first.write(first_value + 1);
     second.write(second_value + 1);
     first.steps.release(stale);
+    second.steps.release(held);
+}
+
+void isolate_holder(test_environment& env, bool replicates_renewals) {
+    scripted_client first{env, 0};
+    auto isolated = first.acquire({.ttl = 3s, .renew_every = 200ms}, {.count = 1, .renewals = replicates_renewals});
+    std::this_thread::sleep_for(500ms);  // some renewals reach the replica
+    env.inject("isolate_master");
+
+    scripted_client second{env, 1};
+    auto held = second.acquire();
+    first.steps.check_guard(isolated);
+    first.steps.release(isolated);
     second.steps.release(held);
 }
 

@@ -259,6 +259,7 @@ const std::map<std::string, std::function<void(test_environment&)>> faults{
     {"cut_power_before_sync", [](test_environment& env) { cut_power(env, 0); }},
     {"promote_replica", [](test_environment& env) { env.pair().fail_over(); }},
     {"fail_over", fail_over},
+    {"isolate_master", [](test_environment& env) { env.pair().isolate_master(); }},
     // Notifications.
     {"lose_notifications", lose_notifications},
     {"delay_notifications", delay_notifications},

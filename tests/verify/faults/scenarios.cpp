@@ -227,6 +227,18 @@ std::vector<scenario> make_gray_scenarios() {
     return table;
 }
 
+// The control runs the same script without replicas::renewals.
+void add_isolated_master(std::vector<scenario>& table, const std::string& kind) {
+    const auto add = [&](const std::string& title, bool replicates_renewals, names must_violate) {
+        const auto script = [=](test_environment& env) { controls::isolate_holder(env, replicates_renewals); };
+        auto& added = table.emplace_back(make_control(kind, title, script, std::move(must_violate)));
+        added.environment.kind = deployment::replica_pair;
+    };
+    add("isolated_master", true, {});
+    add("unacknowledged_renewals", false,
+        {kind == "numbered" ? "permit_limit" : "mutual_exclusion", "truthful_results"});
+}
+
 std::vector<scenario> make_scenarios() {
     auto table = make_gray_scenarios();
     const auto add = [&](scenario result) -> scenario& { return table.emplace_back(std::move(result)); };
@@ -300,6 +312,8 @@ std::vector<scenario> make_scenarios() {
     // A master that restarts empty may vote for a second holder.
     add(make_data_loss("quorum", "restart_empty", "restart_server", exclusion));
 
+    for (const std::string kind : {"mutex", "shared", "multi", "numbered"})
+        add_isolated_master(table, kind);
     add_controls(table);
     return table;
 }

@@ -23,7 +23,7 @@ struct scenario {
     milliseconds time{1'500};                         // how long faults are injected
     milliseconds pause{60};                           // the longest pause between two faults
     milliseconds cool_down{0};                        // after the last fault, so that a dead client's lease can expire
-    std::function<void(test_environment&)> script{};  // set only for a control
+    std::function<void(test_environment&)> script{};  // replaces the random faults, as in a control
     environment_settings environment{};
 };
 

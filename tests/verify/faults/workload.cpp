@@ -118,16 +118,17 @@ turn workload::make_turn(const std::string& kind, const std::string& name, const
     throw std::runtime_error{"unknown kind of lock: " + kind};
 }
 
-turn workload::exclusive_turn(const lease_options& lease) const {
+turn workload::exclusive_turn(const lease_options& lease, const replicas& wanted) const {
     const auto& kind = settings_.kind;
     const std::string name = "thing";
     const auto turn_on = [&](auto lock, std::int64_t permits = 0) {
         return turn{.names = {name}, .from = std::move(lock), .permits = permits, .lease = lease};
     };
-    if (kind == "mutex") return turn_on(mutex{redis(), name, {.lease = lease}});
-    if (kind == "shared") return turn_on(shared_mutex{redis(), name, {.lease = lease}});
+    if (kind == "mutex") return turn_on(mutex{redis(), name, {.lease = lease, .replicas = wanted}});
+    if (kind == "shared") return turn_on(shared_mutex{redis(), name, {.lease = lease, .replicas = wanted}});
     if (kind == "naive") return turn_on(share(basic::naive_lock{connection_of_this_thread(), name}));
-    if (kind == "numbered") return turn_on(semaphore{redis(), name, 1, {.lease = lease, .numbered = true}}, 1);
+    if (kind == "numbered")
+        return turn_on(semaphore{redis(), name, 1, {.lease = lease, .numbered = true, .replicas = wanted}}, 1);
     if (kind == "clock_semaphore") {
         const auto wall_clock = [lag = 5min * settings_.client] { return std::chrono::system_clock::now() - lag; };
         return turn_on(
@@ -136,7 +137,9 @@ turn workload::exclusive_turn(const lease_options& lease) const {
     }
     if (kind != "multi") throw std::runtime_error{"unknown kind of lock: " + kind};
     const std::vector<std::string> names{name + ".a", name + ".b"};
-    return {.names = names, .from = multi_mutex{redis(), std::span{names}, {.lease = lease}}, .lease = lease};
+    return {.names = names,
+            .from = multi_mutex{redis(), std::span{names}, {.lease = lease, .replicas = wanted}},
+            .lease = lease};
 }
 
 }  // namespace tranca::faults_test

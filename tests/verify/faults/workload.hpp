@@ -109,7 +109,7 @@ public:
 
     [[nodiscard]] turn next(std::mt19937_64& random, std::int64_t thread) const;
     /// Returns a turn that only one client can hold at a time. Semaphores have a single permit.
-    [[nodiscard]] turn exclusive_turn(const lease_options& lease) const;
+    [[nodiscard]] turn exclusive_turn(const lease_options& lease, const replicas& wanted = {}) const;
     [[nodiscard]] std::vector<std::string> kinds() const;
     [[nodiscard]] client& redis() const { return clients_.front(); }
 

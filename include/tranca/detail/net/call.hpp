@@ -50,6 +50,9 @@ struct call_options {
     /// The last command is WAIT or WAITAOF, which has no key and is resent with the others if they are all redirected.
     /// If only some are, the call fails with their redirect, so that the sender can split it.
     bool ends_with_wait = false;
+
+    /// Calls with the same nonzero number share a connection per server that is reserved for them.
+    unsigned reservation = 0;
 };
 
 class call {
@@ -97,6 +100,9 @@ public:
     [[nodiscard]] clock::time_point sent_at() const noexcept { return sent_at_; }
     [[nodiscard]] const endpoint::address& server() const noexcept { return *server_; }
 
+    /// Identifies the connection that carried the last attempt. No two connections have the same ID.
+    [[nodiscard]] std::uint64_t connection_id() const noexcept { return connection_id_; }
+
     /// Returns whether the call was executed ahead of an earlier request that had to be resent.
     [[nodiscard]] bool has_overtaken() const noexcept { return has_overtaken_; }
 
@@ -121,6 +127,7 @@ private:
     std::vector<reply> replies_;
     std::shared_ptr<const endpoint::address> server_;
     std::optional<redirect> redirect_;  // Where the next attempt goes.
+    std::uint64_t connection_id_ = 0;
     clock::time_point sent_at_{};
     clock::time_point retry_at_{};
     std::size_t key_hash_ = 0;  // The hash of the first key, set while the call waits for a retry.

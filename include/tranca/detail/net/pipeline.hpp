@@ -15,13 +15,15 @@ namespace tranca::inline v2_1::detail {
 
 class pipeline {
 public:
-    /// A dedicated pipeline serves one call at a time. See call_options::needs_own_connection.
-    pipeline(std::shared_ptr<connector> opener, const endpoint::address& server, server_role role, bool is_dedicated)
+    /// A dedicated pipeline serves one call at a time. See call_options::needs_own_connection and reservation.
+    pipeline(std::shared_ptr<connector> opener, const endpoint::address& server, server_role role, bool is_dedicated,
+             unsigned reservation)
         : connector_(std::move(opener)),
           server_(connector_->where().at(server)),
           address_(std::make_shared<const endpoint::address>(server)),
           role_(role),
-          is_dedicated_(is_dedicated) {}
+          is_dedicated_(is_dedicated),
+          reservation_(reservation) {}
 
     /// Queues the first call of `from`.
     void add(call_list& from, clock::time_point now) noexcept;
@@ -76,6 +78,7 @@ public:
     [[nodiscard]] bool is_connecting() const noexcept { return !connection_ && (connecting_ || !queued_.empty()); }
     [[nodiscard]] bool is_retired() const noexcept { return is_retired_; }
     [[nodiscard]] bool is_dedicated() const noexcept { return is_dedicated_; }
+    [[nodiscard]] unsigned reservation() const noexcept { return reservation_; }
     [[nodiscard]] const endpoint& server() const noexcept { return server_; }
     [[nodiscard]] const endpoint::address& address() const noexcept { return *address_; }
 
@@ -96,8 +99,10 @@ private:
     const std::shared_ptr<const endpoint::address> address_;  // Shared with the calls.
     const server_role role_;
     const bool is_dedicated_;
+    const unsigned reservation_;
 
     std::optional<connection> connection_;
+    std::uint64_t connection_id_ = 0;
     std::optional<background_task<connection>> connecting_;
     replacement replacement_;
     bool is_retired_ = false;

@@ -15,6 +15,11 @@ constexpr std::size_t max_in_flight = 256;
 // Large batches are written in chunks, so that the server can work on one while the next is prepared.
 constexpr std::size_t bytes_per_write = 64 * 1'024;
 
+static std::uint64_t new_connection_id() noexcept {
+    static std::atomic<std::uint64_t> last = 0;
+    return ++last;
+}
+
 void pipeline::add(call_list& from, clock::time_point now) noexcept {
     close_if_stale(now);
     auto& added = from.front();
@@ -65,6 +70,7 @@ void pipeline::connect(clock::time_point now, const std::shared_ptr<interrupt>& 
     last_failed_connect_ = now;
     first_failed_connect_ = first_failed_connect_.value_or(now);
     connection_ = attempt.take();  // Throws if the attempt failed, which leaves the backoff state set.
+    connection_id_ = new_connection_id();
     first_failed_connect_.reset();
     last_reply_at_ = {};
 }
@@ -75,7 +81,9 @@ void pipeline::replace_if_due(clock::time_point now, const std::shared_ptr<inter
         replacement_.start(
             [opener = connector_, server = *address_, role = role_] { return opener->open_replacement(server, role); },
             connected);
-    if (replacement_.is_done() && in_flight_.empty()) replacement_.apply(*connection_, now);
+    if (!replacement_.is_done() || !in_flight_.empty()) return;
+    replacement_.apply(*connection_, now);
+    connection_id_ = new_connection_id();
 }
 
 // The backoff grows with the length of the outage.
@@ -97,6 +105,7 @@ void pipeline::write_queued(clock::time_point now) {
             queued_.pop();
             continue;
         }
+        next.connection_id_ = connection_id_;
         in_flight_.push(queued_.pop());
         const bool is_asking = next.redirect_ && next.redirect_->kind == redirect::kinds::ask;
         if (is_asking) connection_->queue(with_asking(next.commands_));

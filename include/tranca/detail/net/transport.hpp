@@ -8,7 +8,7 @@
 //     else { prepare(); begin_sleep(); poll(); if (end_sleep()) { receive(); end_polling(); } }
 //
 // Each server has one shared pipeline and one Pub/Sub subscription. Calls are executed in the order of send(), unless
-// they are urgent or have to be retried. A call that may block gets a dedicated pipeline.
+// they are urgent or have to be retried. A call that may block gets a dedicated or a reserved pipeline.
 //
 // The transport has no thread of its own, but is driven by the current poller (see poller_role.hpp). If there is work
 // and no poller, it requests the I/O thread from its owner.
@@ -142,7 +142,7 @@ private:
     void route_all(clock::time_point now);
     void add_first(call_list& from, pipeline& target, clock::time_point now) noexcept;
     [[nodiscard]] pipeline* pipeline_for(call& outgoing, clock::time_point now);
-    [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, bool is_dedicated);
+    [[nodiscard]] pipeline* pipeline_to(const endpoint::address& server, const call_options& options);
     void close_idle_pipelines(clock::time_point now) noexcept;
     void plan_idle_check(clock::time_point now) noexcept;
 

@@ -310,16 +310,16 @@ pipeline* transport::pipeline_for(call& outgoing, clock::time_point now) {
     if (redirected && redirected->kind == redirect::kinds::moved) router_->on_moved(*redirected, now);
     pipeline* target = nullptr;
     if (redirected || options.node) {
-        target = pipeline_to(redirected ? redirected->to : *options.node, options.needs_own_connection);
+        target = pipeline_to(redirected ? redirected->to : *options.node, options);
     } else if (!router_) {
-        target = pipeline_to(single_server_, options.needs_own_connection);
+        target = pipeline_to(single_server_, options);
     } else if (const auto server = route_for(outgoing, now)) {
         if (options.expected_server && options.expected_server != server)
             throw error(errc::moved, "its server has been replaced");
-        target = pipeline_to(*server, options.needs_own_connection);
+        target = pipeline_to(*server, options);
     }
     const bool is_routed_by_slot = where_.servers == endpoint::deployment::cluster && !options.node;
-    if (target == nullptr || target->is_dedicated() || !is_routed_by_slot) return target;
+    if (target == nullptr || target->is_dedicated() || options.reservation != 0 || !is_routed_by_slot) return target;
     // After its hash slot has moved, an acquire must not overtake a release that the old node has not answered yet.
     last_route_.resize(cluster_slots);
     auto& last = last_route_[options.slot];
@@ -368,10 +368,12 @@ std::ptrdiff_t transport::count_connecting_to(const endpoint::address& server) c
         pipelines_, [&](const pipeline& target) { return target.is_connecting() && target.address() == server; });
 }
 
-pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedicated) {
+pipeline* transport::pipeline_to(const endpoint::address& server, const call_options& options) {
+    const bool is_dedicated = options.needs_own_connection;
     pipeline* unconnected = nullptr;
     for (auto& target : pipelines_) {
         if (target.is_dedicated() != is_dedicated || target.address() != server) continue;
+        if (target.reservation() != options.reservation) continue;
         if (!is_dedicated || (target.is_idle() && target.is_connected())) return &target;
         if (target.is_idle() && unconnected == nullptr) unconnected = &target;
     }
@@ -379,7 +381,7 @@ pipeline* transport::pipeline_to(const endpoint::address& server, bool is_dedica
     if (unconnected != nullptr) return unconnected;
     const bool has_sentinels = where_.servers == endpoint::deployment::sentinel;
     return &pipelines_.emplace_back(connector_, server, has_sentinels ? server_role::master : server_role::any,
-                                    is_dedicated);
+                                    is_dedicated, options.reservation);
 }
 
 // Dedicated connections beyond max_idle_connections stay for a second, since another caller may need one soon.

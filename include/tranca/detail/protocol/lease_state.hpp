@@ -92,6 +92,10 @@ public:
     /// Handles the reply to an extension. `rejection` is why the server did not extend the lease, or null on success.
     [[nodiscard]] bool on_extension(const char* rejection, lease_time sent, lease_time now) noexcept;
 
+    /// Handles a successful renewal that does not count until the replicas have it. The master is still asked at the
+    /// usual interval meanwhile, so that a rejection is noticed.
+    void on_unacknowledged_renewal(lease_time sent, lease_time now) noexcept;
+
     /// Schedules a check that the new master has the lease. That is an early renewal, unless the lease must not be
     /// extended. It is repeated until a request that was sent after the change has succeeded.
     void on_master_change(lease_time now) noexcept { master_changed_at_ = verify_at_ = now; }

@@ -84,6 +84,12 @@ bool lease_state::on_extension(const char* rejection, lease_time sent, lease_tim
     return false;
 }
 
+void lease_state::on_unacknowledged_renewal(lease_time sent, lease_time now) noexcept {
+    record_possible_ttl(renewal_ttl(sent), now);
+    renew_at_ = std::min(renew_at_, sent + times_->renew_every());
+    on_verified(sent);
+}
+
 void lease_state::renew_soon(lease_time now) noexcept {
     renew_at_ = std::min(renew_at_, now + std::max(times_->renew_every() / 8, milliseconds{5}));
 }

@@ -96,6 +96,11 @@ private:
 /// Returns whether the option requires waiting for replication or persistence.
 [[nodiscard]] inline bool is_wanted(const replicas& option) noexcept { return option.count > 0 || option.on_disk; }
 
+/// Returns whether renewals and extensions count only once they are acknowledged.
+[[nodiscard]] inline bool covers_renewals(const replicas& option) noexcept {
+    return option.renewals && is_wanted(option);
+}
+
 /// Requires `count` to be from 0 to 1000 and `within` to be positive. If is_wanted(), `within` must be below the TTL.
 void require_replicas(const replicas& wanted, milliseconds ttl);
 

@@ -12,6 +12,7 @@
 #include <tranca/detail/protocol/lease_state.hpp>
 #include <tranca/detail/runtime/event_dispatcher.hpp>
 #include <tranca/detail/runtime/lease_registry.hpp>
+#include <tranca/detail/runtime/renewal_replicator.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
@@ -128,6 +129,7 @@ public:
     void forget(lease& ended) noexcept;
 
     [[nodiscard]] lease_registry& leases() noexcept { return leases_; }
+    [[nodiscard]] renewal_replicator& replicator() noexcept { return replicator_; }
 
     std::atomic<std::ptrdiff_t> renewed_leases = 0;  ///< Counts the renewed leases with a key on this client's servers.
 
@@ -172,6 +174,7 @@ private:
     // Only the I/O thread uses these.
     timer_queue<async_context, time_point> suspended_;
     bool is_uncongested_ = true;
+    renewal_replicator replicator_;
 
     std::mutex mutex_;  // Guards the members below.
     std::optional<time_point> stopped_at_;

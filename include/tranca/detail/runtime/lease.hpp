@@ -162,7 +162,11 @@ public:
     /// `result` is a result code from result_of().
     void on_renewal(std::int64_t result, lease_time sent) noexcept;
     void on_verified(lease_time sent) noexcept;
+    void on_unacknowledged_renewal(lease_time sent) noexcept;
     void on_renewal_failed(const error& failure) noexcept;
+
+    /// Records why a renewal has not succeeded, for the report of a loss, without scheduling a retry.
+    void record_failure(const error& failure) noexcept;
 
     /// Requests the lock from a quorum master that does not have it, and schedules an early renewal.
     void restore_key(std::size_t index);
@@ -187,6 +191,7 @@ private:
     [[nodiscard]] bool apply_extension(std::int64_t result, lease_time sent) noexcept;
     void renew_helper_keys_if_due(lease_time now) noexcept;
     void conclude_extension(std::int64_t result, lease_time sent);
+    [[nodiscard]] std::int64_t replicate_extension(milliseconds ttl);
     void prolong(milliseconds ttl, lease_time sent);
 
     [[nodiscard]] bool lose_if_expired() noexcept;

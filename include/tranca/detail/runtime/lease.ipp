@@ -175,15 +175,24 @@ void lease::on_renewal(std::int64_t result, lease_time sent) noexcept {
     else if (result == 1 && held()) context_->client().report(event::kind::renewed, context_->name(), {}, {}, begun_);
 }
 
+void lease::on_unacknowledged_renewal(lease_time sent) noexcept {
+    change_state([&](lease_time now) { state_.on_unacknowledged_renewal(sent, now); });
+    io_.reschedule(*this);
+}
+
 void lease::on_renewal_failed(const error& failure) noexcept {
-    const bool is_new = change_state([&](lease_time now) {
-        state_.renew_soon(now);
+    change_state([&](lease_time now) { state_.renew_soon(now); });
+    io_.reschedule(*this);
+    record_failure(failure);
+}
+
+void lease::record_failure(const error& failure) noexcept {
+    const bool is_new = change_state([&] {
         const bool differs = !last_failure_ || last_failure_->reason() != failure.reason();
         // A timeout does not replace an earlier, more informative error, because the last retries have hardly any time.
         if (!last_failure_ || failure.reason() != errc::timeout) last_failure_.reset(new (std::nothrow) error{failure});
         return differs;
     });
-    io_.reschedule(*this);
     if (is_new && is_permanent(failure.reason())) report(event::kind::renewal_refused, failure.what());
 }
 
@@ -259,8 +268,13 @@ bool lease::extend(milliseconds ttl) {
     if (outcome.failure) throw context_->wrap_error("extend", *outcome.failure);
 
     const auto sent = outcome.value == 1 ? offset.lease_time_of(outcome.sent) : begun;
-    conclude_extension(outcome.value, sent);
-    if (held() && ttl > context_->times.ttl()) prolong(ttl, sent);
+    // The master's reply suffices for the lock's own TTL, unless renewals must be acknowledged too.
+    const bool is_conclusive = outcome.value != 1 || !covers_renewals(context_->replicas) || !held();
+    if (is_conclusive) conclude_extension(outcome.value, sent);
+    const bool is_longer = ttl > context_->times.ttl();
+    const bool needs_replicas = !is_conclusive || (is_longer && is_wanted(context_->replicas));
+    if (held() && needs_replicas) conclude_extension(replicate_extension(ttl_to_send), sent);
+    if (held() && is_longer) prolong(ttl, sent);
     return held();
 }
 
@@ -274,18 +288,21 @@ void lease::record_possible_ttl(milliseconds ttl) noexcept {
     change_state([&](lease_time now) { state_.record_possible_ttl(ttl, now); });
 }
 
-// The server has accepted a longer TTL. The guard relies on it only once the replicas have it, too.
+// Returns 1 once the replicas have the extension, or 0 if the lock is gone.
+std::int64_t lease::replicate_extension(milliseconds ttl) try {
+    const scope_exit after_renewals{[&] { record_possible_ttl(ttl); }};  // WAIT follows another renewal.
+    blocking_context this_thread;
+    auto holders = acquired_.holders();
+    holders.front().is_writer = is_writer();
+    static_cast<void>(await_replicas(this_thread, *context_, holders, ttl, context_->replicas.within).get());
+    return 1;
+} catch (const error& failure) {
+    if (failure.reason() != errc::lease_lost) throw context_->wrap_error("extend", failure);
+    return 0;
+}
+
+// Starts to rely on a longer TTL.
 void lease::prolong(milliseconds ttl, lease_time sent) {
-    try {
-        blocking_context this_thread;
-        auto holders = acquired_.holders();
-        holders.front().is_writer = is_writer();
-        if (is_wanted(context_->replicas))
-            static_cast<void>(await_replicas(this_thread, *context_, holders, ttl, context_->replicas.within).get());
-    } catch (const error& failure) {
-        if (failure.reason() != errc::lease_lost) throw context_->wrap_error("extend", failure);
-        return conclude_extension(0, sent);
-    }
     change_state([&](lease_time now) { state_.prolong(ttl, sent, now); });
     io_.reschedule(*this);
     // The helper keys must last as long, even if this process freezes next. After a failure, a renewal catches up.

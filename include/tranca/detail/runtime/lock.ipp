@@ -25,7 +25,7 @@ lock::lock(lock_context context) : context_(std::make_shared<const lock_context>
 
 void add_local_queue(lock_context& context, std::string_view label, std::size_t options) {
     const auto all_options = hash_of(std::hash<std::string_view>{}(label), options, context.times.hash(),
-                                     context.replicas.count, context.replicas.on_disk);
+                                     context.replicas.count, context.replicas.on_disk, context.replicas.renewals);
     context.queues = context.client().queues().find(context.commands.front(), all_options);
 }
 

@@ -31,14 +31,22 @@ struct renewal {
     tally votes{.keys = held->context().key_count(), .needed = held->context().keys_needed()};
     std::vector<std::size_t> missing_keys{};
     bool is_decided = false;
+    bool needs_replicas = covers_renewals(held->context().replicas);
+    renewal_replicator::server_map servers{};  // Only filled if needs_replicas is set.
 
     void decide() {
         const auto result = votes.result();
         if (is_decided || (!result && !votes.is_complete())) return;
         is_decided = true;
         if (result == 1 && is_verification) held->on_verified(begun);
+        else if (result == 1 && needs_replicas) replicate();
         else if (result) held->on_renewal(*result, begun);
         else held->on_renewal_failed(*votes.failure);
+    }
+
+    void replicate() const {
+        held->on_unacknowledged_renewal(begun);
+        held->context().client().io().replicator().add(held, servers, begun);
     }
 
     // Sets the lock again on the masters of a quorum that do not have it, once a majority has confirmed it.
@@ -63,6 +71,12 @@ struct key_renewal {
         parent->votes.add(result_or_error);
         parent->decide();
         parent->restore_missing_keys();
+    }
+
+    void add_reply(std::int64_t result, const call& answered) const {
+        if (result != 1) parent->missing_keys.push_back(index);
+        if (parent->needs_replicas) parent->servers[index] = answered.server();
+        add_result(result);
     }
 };
 
@@ -95,9 +109,7 @@ milliseconds renewal_timeout_for(const batch& keys) {
 void start_renewal(batch keys);
 
 void apply_single_result(const key_renewal& renewed, call& answered) try {
-    const auto result = read_result(renewed.lock(), answered);
-    if (result != 1) renewed.parent->missing_keys.push_back(renewed.index);
-    renewed.add_result(result);
+    renewed.add_reply(read_result(renewed.lock(), answered), answered);
 } catch (const error& failure) {
     renewed.add_result(failure);
 }
@@ -116,7 +128,7 @@ void apply_batch_results(const batch& keys, call& answered) {
     };
     for (std::size_t i = 0; i < keys.size(); ++i) {
         if (concerns_all_keys) keys[i].add_result(*failure);
-        else if (!failure && has_succeeded(i)) keys[i].add_result(std::int64_t{1});
+        else if (!failure && has_succeeded(i)) keys[i].add_reply(1, answered);
         else start_renewal({keys[i]});
     }
 }

@@ -6,6 +6,18 @@
 
 namespace tranca::inline v2_1::detail {
 
+/// Returns the WAIT or WAITAOF command for this option.
+[[nodiscard]] request wait_request(const replicas& wanted);
+
+/// Reads the reply to wait_request(), and returns how many replicas have acknowledged. Throws errc::too_few_replicas.
+std::int64_t require_acknowledgments(const replicas& wanted, const reply& copies);
+
+/// Returns the call_options::reservation for renewals with this option. Each requirement has its own connection, so
+/// that a WAIT that cannot be satisfied does not delay locks that ask for less.
+[[nodiscard]] inline unsigned reservation_for(const replicas& wanted) noexcept {
+    return 2 * static_cast<unsigned>(wanted.count) + (wanted.on_disk ? 1 : 0);
+}
+
 /// Renews every key for `ttl`, and waits once for its replicas. Returns how many of them have acknowledged it.
 /// Throws errc::too_few_replicas, errc::lease_lost if the server no longer has the lock, or the error of a request.
 [[nodiscard]] task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock,

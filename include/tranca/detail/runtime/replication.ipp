@@ -15,13 +15,7 @@ std::int64_t read_acknowledgments(const replicas& wanted, call& answered) {
     const auto replies = answered.replies();
     for (const auto& renewal : replies.first(replies.size() - 1))
         if (result_of(renewal) != 1) throw lease_lost("the lock was gone before the replicas had acknowledged it");
-    const auto& copies = replies.back();
-    const auto count = wanted.on_disk ? copies[1].integer() : copies.integer();
-    const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
-    if (!lacks_disk && count >= wanted.count) return count;
-    throw error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
-                                                    lacks_disk ? "not on the server's disk, and " : "", count,
-                                                    wanted.count, wanted.within.count()));
+    return require_acknowledgments(wanted, replies.back());
 }
 
 // WAIT blocks its connection, so it needs a dedicated one. Because it covers only the writes of that connection,
@@ -31,8 +25,7 @@ task<std::int64_t> renew_and_wait(wait_context& requester, const lock_context& l
     request commands;
     for (const auto index : indexes)
         commands.add_request(script::with_text(lock.commands_of(index).extend(holders[index], ttl)));
-    if (wanted.on_disk) commands.add("WAITAOF", 1, wanted.count, wanted.within);
-    else commands.add("WAIT", wanted.count, wanted.within);
+    commands.add_request(wait_request(wanted));
     const auto begun = clock::now();
     const auto timeout = wanted.within + lock.command_timeout();
     wait_limit limit{timeout};
@@ -55,7 +48,45 @@ milliseconds timeout_for_wait(clock::time_point deadline, milliseconds within) {
     return std::min(within, std::max(ceil_milliseconds(deadline - clock::now()), min_replica_wait));
 }
 
+// Opens the connections that renewals will need, because the server may have reached maxclients by then.
+broadcast reserve_connections(wait_context& requester, const lock_context& lock, clock::time_point until) {
+    if (!covers_renewals(lock.replicas) || lock.times.renew_every() == milliseconds::zero()) return {};
+    const call_options options{
+        .is_idempotent = true, .retry_until = until, .reservation = reservation_for(lock.replicas)};
+    return start_broadcast(requester, lock, options, [](std::size_t) { return request{"TIME"}; });
+}
+
+// Any reply shows that the connection is open. The request is TIME because the documented ACL does not permit PING.
+std::int64_t accept_any_reply(const lock_context&, call&) { return 1; }
+
+// The reservation adds no round trip, because it runs alongside the WAIT.
+task<std::int64_t> reserve_and_await_replicas(wait_context& requester, const lock_context& lock,
+                                              std::span<const holder_id> holders, milliseconds within) {
+    const wait_limit limit{within + lock.command_timeout()};
+    const auto reservations = reserve_connections(requester, lock, limit.end());
+    const scope_exit end_retries{[&] { std::ranges::for_each(reservations, &call::cancel); }};
+    const auto count = co_await await_replicas(requester, lock, holders, lock.times.ttl(), within);
+    if (reservations.empty()) co_return count;
+    const auto reserved = co_await await_broadcast(requester, lock, reservations, limit, accept_any_reply);
+    if (reserved.failure) throw *reserved.failure;
+    co_return count;
+}
+
 }  // namespace
+
+request wait_request(const replicas& wanted) {
+    if (wanted.on_disk) return request{"WAITAOF", 1, wanted.count, wanted.within};
+    return request{"WAIT", wanted.count, wanted.within};
+}
+
+std::int64_t require_acknowledgments(const replicas& wanted, const reply& copies) {
+    const auto count = wanted.on_disk ? copies[1].integer() : copies.integer();
+    const bool lacks_disk = wanted.on_disk && copies[0].integer() < 1;
+    if (!lacks_disk && count >= wanted.count) return count;
+    throw error(errc::too_few_replicas, fmt::format("{}{} of {} replicas acknowledged it within {} ms",
+                                                    lacks_disk ? "not on the server's disk, and " : "", count,
+                                                    wanted.count, wanted.within.count()));
+}
 
 // Every key is renewed, because after a failover the new master may have only some of them.
 task<std::int64_t> await_replicas(wait_context& requester, const lock_context& lock, std::span<const holder_id> holders,
@@ -93,7 +124,7 @@ task<replicated_grant> replicate_grant(wait_context& requester, const lock_conte
         try {
             const auto begun = lease_now();
             const auto within = timeout_for_wait(retries.deadline, lock.replicas.within);
-            const auto count = co_await await_replicas(requester, lock, holders, lock.times.ttl(), within);
+            const auto count = co_await reserve_and_await_replicas(requester, lock, holders, within);
             lock.times.require_in_time(begun, lease_now());
             co_return replicated_grant{count, begun};
         } catch (const error& thrown) {
