@@ -13,7 +13,7 @@ public:
     explicit dns_discovery(std::shared_ptr<connector> server) : connector_(std::move(server)) {}
 
     topology discover(const discovery_request& wanted) override {
-        const auto candidates = policy_.on_answer(resolve(where_, deadline_after(where_.connect_timeout)), wanted);
+        const auto candidates = policy_.on_answer(latest_answer(wanted.cause), wanted);
         if (!candidates.empty()) {
             const auto reachable = first_reachable(where_, candidates, deadline_after(where_.connect_timeout));
             const bool may_leave_working_connection = policy_.current() && wanted.failed.empty();
@@ -26,6 +26,16 @@ public:
     void disconnect() noexcept override {}
 
 private:
+    // A DNS outage just after a switch must not keep the client on the old server.
+    [[nodiscard]] const std::vector<endpoint::address>& latest_answer(discovery_cause cause) {
+        try {
+            answer_ = resolve(where_, deadline_after(where_.connect_timeout));
+        } catch (const error&) {
+            if (!policy_.was_omitted() || cause == discovery_cause::doubt) throw;
+        }
+        return answer_;
+    }
+
     // A server at maxclients and a load balancer without a backend both accept TCP connections.
     void require_reply(const endpoint::address& candidate) const {
         const auto deadline = deadline_after(discovery_timeout(where_));
@@ -38,6 +48,7 @@ private:
     const std::shared_ptr<connector> connector_;
     const endpoint& where_ = connector_->where();
     dns_policy policy_;
+    std::vector<endpoint::address> answer_;
 };
 
 }  // namespace

@@ -40,7 +40,7 @@ public:
           parse_(parse),
           probe_(std::move(probe)),
           timeout_(timeout) {
-        std::ranges::shuffle(seeds_, random_);  // Spreads the clients over the sources.
+        shuffle_sentinels(seeds_);
     }
 
     /// Runs one round, until the policy ends it or the deadline has passed.
@@ -90,6 +90,12 @@ private:
         clock::time_point task_started_at{};
         std::vector<endpoint::address> late_addresses;  // Saved for the next round if DNS resolution was slow.
     };
+
+    // Spreads the subscriptions of many clients. Cluster seeds keep their order, because a new client believes the
+    // first answer, so that any seed whose address was reused would lead some clients to another Cluster.
+    void shuffle_sentinels(std::vector<endpoint::address>& sources) {
+        if (connector_->where().servers == endpoint::deployment::sentinel) std::ranges::shuffle(sources, random_);
+    }
 
     void begin_round(const std::vector<discovery_source>& learned, clock::time_point deadline) {
         ++round_;
@@ -197,7 +203,7 @@ private:
         if (result.resolved.empty()) return;
         const auto name = sent->source.name;
         queries_.erase(sent);
-        std::ranges::shuffle(result.resolved, random_);
+        shuffle_sentinels(result.resolved);
         for (const auto& address : result.resolved)
             add_query({.name = name, .resolved = address, .is_seed = true});
     }

@@ -213,7 +213,7 @@ void route_table::end_discovery(double jitter, time_point now) noexcept {
     const auto backoff = discovery_pause * (1 << std::min(outage_rounds_ / 4, 3U));  // Doubles every 4 rounds, 3 times.
     pause_ends_at_ = ended_at_ + std::max(discovery_pause, jittered(backoff, jitter));
     poll_at_ = refresh_at_ = requested_at_ = stale_wait_ends_at_ = time_point::max();
-    const auto interval = current_.is_provisional && !failure_ ? check_every_ : refresh_every_;
+    const auto interval = current_.is_provisional ? check_every_ : refresh_every_;
     if (interval != milliseconds::max())
         poll_at_ = std::max(pause_ends_at_, deadline_after(jittered(interval, jitter), ended_at_));
 
