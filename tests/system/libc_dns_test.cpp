@@ -6,6 +6,7 @@
 #include <tranca/basic.hpp>
 #include <tranca/detail/net/connection.hpp>
 
+#include "support/documented_acl.hpp"
 #include "support/sentinel_fixture.hpp"
 
 namespace {
@@ -242,6 +243,43 @@ TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
     EXPECT_TRUE(first.get());
     EXPECT_TRUE(second.get());
 }
+
+// The user that docs/acl.md recommends may run neither PING nor ROLE.
+class DnsChangeForAclUser : public ::testing::Test {
+protected:
+    DnsChangeForAclUser() {
+        add_documented_user(blue, {});
+        add_documented_user(green, {});
+        resolve_names_to({blue.port()});
+    }
+
+    void expect_move_only_after(fault on_green) {
+        const counters events;
+        const client redis{"redis://app:password@cache.example?check_every=20ms&command_timeout=20s",
+                           {.on_event = events}};
+        const auto has_refused = [&] { return events.count(event::kind::discovery_failed) > 0; };
+        const auto has_moved = [&] { return events.count(event::kind::topology_changed) > 0; };
+        const mutex lock{redis, "thing"};
+        lock.acquire().release();
+
+        resolve_names_to({green.port()});
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return has_refused() || has_moved(); }));
+        ASSERT_FALSE(has_moved());
+        EXPECT_TRUE(lock.try_acquire());
+
+        on_green.end();
+        ASSERT_TRUE(eventually(generous_timeout, has_moved));
+        const auto held = lock.try_acquire_for(generous_timeout);
+        EXPECT_EQ(green.raw().exists("lock:thing"), 1);
+    }
+
+    redis_server blue;
+    redis_server green;
+};
+
+TEST_F(DnsChangeForAclUser, ToAReplicaIsFollowedOnceThatIsPromoted) { expect_move_only_after(demoted(green)); }
+
+TEST_F(DnsChangeForAclUser, ToABusyServerIsFollowedOnceThatIsReady) { expect_move_only_after(busy_script(green)); }
 
 TEST(SeedName, ExpandsToAllOfItsAddresses) {
     const fake_server hung{never_replying()}, blank{always("*-1\r\n")},

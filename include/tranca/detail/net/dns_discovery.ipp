@@ -8,9 +8,25 @@ namespace tranca::inline v2_1::detail {
 
 namespace {
 
+// Redis checks permissions before its own state, so a denied PING says nothing. Every user of locks may run scripts.
+void require_ready(connection& redis, clock::time_point deadline) {
+    auto received = std::move(redis.round_trip(request{"PING"}, deadline).front());
+    if (reason_in(received) == errc::no_permission)
+        received = std::move(redis.round_trip(request{"EVAL", "return 1", "0"}, deadline).front());
+    if (!received.is_error()) return;
+    const auto reason = reason_in(received);
+    if (is_server_state(reason) || reason == errc::authentication)
+        throw error(reason, redis.where().printable() + ": " + printable(received.text(), 500));
+}
+
 // A proxy may reject ROLE or close the connection, and must still be followed.
 bool reports_being_replica(connection& redis, clock::time_point deadline) try {
     const auto role = std::move(redis.round_trip(request{"ROLE"}, deadline).front());
+    if (reason_in(role) == errc::no_permission) {
+        // ROLE is in @dangerous, whereas no ACL rule applies to HELLO.
+        const auto properties = std::move(redis.round_trip(request{"HELLO"}, deadline).front());
+        return field_of(properties, "role") == "replica";
+    }
     return !role.is_error() && role[0].text() == "slave";
 } catch (const error&) {
     return false;
@@ -49,9 +65,7 @@ private:
     void require_usable(const endpoint::address& candidate, discovery_cause cause) const {
         const auto deadline = deadline_after(discovery_timeout(where_));
         auto redis = connector_->open_source({address_of(where_), candidate}, deadline);
-        const auto pong = std::move(redis.round_trip(request{"PING"}, deadline).front());
-        if (pong.is_error() && (is_server_state(reason_in(pong)) || reason_in(pong) == errc::authentication))
-            throw error(reason_in(pong), redis.where().printable() + ": " + printable(pong.text(), 500));
+        require_ready(redis, deadline);
         // Without a confirmed route there may be nowhere to stay, and a replica can at least serve reads.
         if (cause == discovery_cause::doubt) return;
         const bool is_replica = reports_being_replica(redis, deadline);

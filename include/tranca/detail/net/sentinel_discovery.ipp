@@ -20,20 +20,6 @@ request sentinel_commands(const std::string& master_name) {
     return commands;
 }
 
-std::string_view text_or_empty(const reply_view& received) {
-    return received.type() == reply_view::kind::text ? received.text() : std::string_view{};
-}
-
-std::size_t size_or_zero(const reply_view& received) {
-    return received.type() == reply_view::kind::array ? received.size() : 0;
-}
-
-std::string_view field_of(const reply_view& fields, std::string_view name) {
-    for (std::size_t i = 0; i + 1 < size_or_zero(fields); i += 2)
-        if (text_or_empty(fields[i]) == name) return text_or_empty(fields[i + 1]);
-    return {};
-}
-
 endpoint::address read_master(const reply_view& received) {
     if (received.is_error()) throw error(reason_in(received), printable(received.text(), 500));
     if (received.is_nil()) throw error(errc::unknown_master, "it does not monitor this master");
