@@ -68,6 +68,15 @@ TEST_F(ConnectionHandshake, TakesOneRoundTrip) {
     EXPECT_EQ(connecting.get().command(request{"PING"}).text(), "PONG");
 }
 
+TEST_F(ConnectionHandshake, RecognizesAReplicaEvenIfRoleIsDenied) {
+    const auto user = user_without(server, {"role"});
+    const auto where = endpoint::parse(user.url() + "?connect_timeout=20s");
+    const auto connect_to_master = [&] { return connection{where, server_role::master}; };
+    EXPECT_NO_THROW(connect_to_master());
+    const auto replica = demoted(server);
+    EXPECT_TRUE(fails_with(errc::connect_failed, "is not a master", connect_to_master));
+}
+
 // The outcome is certain because a command is not sent until the handshake has finished.
 TEST(ConnectionHandshakeTimeout, IsNotInDoubt) {
     const fake_server frozen{never_replying()};

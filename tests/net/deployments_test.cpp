@@ -26,7 +26,7 @@ void expect_hand_over(redis_server& master, const std::string& url, const mutex_
 TEST(Sentinel, HandsALockOverOnTheMaster) {
     sentinel_set set;
     set.set_down_after(1min);  // Prevents a spurious failover on a busy machine.
-    add_documented_user(set.master(), {"+role", "+wait"});
+    add_documented_user(set.master(), {"+wait"});
     expect_hand_over(set.master(), set.url("app:password@"), {.replicas = {.count = 1, .within = 5s}});
 }
 

@@ -207,6 +207,14 @@ TEST_F(DnsChange, ToAReplicaIsFollowedOnceThatIsPromoted) {
     EXPECT_TRUE(reports(event::kind::topology_changed));
 }
 
+TEST_F(DnsChange, ToAReplicaWithoutTheRoleCommandIsNotFollowed) {
+    const redis_server green{{.arguments = {"--rename-command", "ROLE", "", "--replicaof", "127.0.0.1", "1"}}};
+    mutex{following, "thing"}.acquire().release();
+    resolve_names_to({green.port()});
+    ASSERT_TRUE(reports(event::kind::discovery_failed));
+    EXPECT_TRUE(mutex(following, "thing").try_acquire());
+}
+
 TEST_F(DnsChange, ToAProxyWithoutTheRoleCommandIsFollowed) {
     const fake_server proxy{after_handshake(always_closing(ending::close))};
     mutex{following, "thing"}.acquire().release();
@@ -244,7 +252,6 @@ TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
     EXPECT_TRUE(second.get());
 }
 
-// The user that docs/acl.md recommends may run neither PING nor ROLE.
 class DnsChangeForAclUser : public ::testing::Test {
 protected:
     DnsChangeForAclUser() {
@@ -253,33 +260,45 @@ protected:
         resolve_names_to({blue.port()});
     }
 
-    void expect_move_only_after(fault on_green) {
-        const counters events;
-        const client redis{"redis://app:password@cache.example?check_every=20ms&command_timeout=20s",
-                           {.on_event = events}};
-        const auto has_refused = [&] { return events.count(event::kind::discovery_failed) > 0; };
-        const auto has_moved = [&] { return events.count(event::kind::topology_changed) > 0; };
+    void deny(const std::string& command) { green.checked_command({"ACL", "SETUSER", "app", "-" + command}); }
+
+    void expect_move_is_delayed_by(fault on_green, const std::string& reason) {
+        event_log failures;
+        const client redis{
+            "redis://app:password@cache.example?check_every=20ms&command_timeout=20s"
+            "&connect_timeout=20s",
+            failures.options()};
         const mutex lock{redis, "thing"};
-        lock.acquire().release();
+        const auto acquires_on = [&](redis_server& expected) {
+            const auto held = lock.try_acquire_for(generous_timeout);
+            return held && expected.raw().exists("lock:thing") == 1;
+        };
+        ASSERT_TRUE(acquires_on(blue));
 
         resolve_names_to({green.port()});
-        ASSERT_TRUE(eventually(generous_timeout, [&] { return has_refused() || has_moved(); }));
-        ASSERT_FALSE(has_moved());
-        EXPECT_TRUE(lock.try_acquire());
+        ASSERT_TRUE(eventually(generous_timeout, [&] { return failures.count(event::kind::discovery_failed) > 0; }));
+        EXPECT_THAT(failures.text(), HasSubstr(reason));
+        EXPECT_TRUE(acquires_on(blue));
 
         on_green.end();
-        ASSERT_TRUE(eventually(generous_timeout, has_moved));
-        const auto held = lock.try_acquire_for(generous_timeout);
-        EXPECT_EQ(green.raw().exists("lock:thing"), 1);
+        EXPECT_TRUE(eventually(generous_timeout, [&] { return acquires_on(green); }));
     }
 
     redis_server blue;
     redis_server green;
 };
 
-TEST_F(DnsChangeForAclUser, ToAReplicaIsFollowedOnceThatIsPromoted) { expect_move_only_after(demoted(green)); }
+TEST_F(DnsChangeForAclUser, AvoidsAServerWithADiskError) { expect_move_is_delayed_by(disk_error(green), "MISCONF"); }
 
-TEST_F(DnsChangeForAclUser, ToABusyServerIsFollowedOnceThatIsReady) { expect_move_only_after(busy_script(green)); }
+TEST_F(DnsChangeForAclUser, AvoidsABusyServerEvenIfPingIsDenied) {
+    deny("ping");
+    expect_move_is_delayed_by(busy_script(green), "BUSY");
+}
+
+TEST_F(DnsChangeForAclUser, AvoidsAReplicaEvenIfRoleIsDenied) {
+    deny("role");
+    expect_move_is_delayed_by(demoted(green), "is a replica");
+}
 
 TEST(SeedName, ExpandsToAllOfItsAddresses) {
     const fake_server hung{never_replying()}, blank{always("*-1\r\n")},

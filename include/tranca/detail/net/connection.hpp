@@ -32,7 +32,7 @@ inline constexpr std::size_t max_reply_size = 1U << 30, max_lock_reply_size = 4U
 class connection {
 public:
     /// Resolves the host, connects, starts TLS, and sends AUTH, SELECT and CLIENT SETNAME as configured. If a master is
-    /// expected, ROLE verifies that unless an ACL denies it. Gives up after connect_timeout or at `until`.
+    /// expected, role_of() must not report another role. Gives up after connect_timeout or at `until`.
     /// @throws error with connect_failed (also for a replica), tls_failed, authentication, or the server's error reply.
     ///         The error is never in doubt.
     explicit connection(const endpoint& where, server_role expected = server_role::any,
@@ -86,6 +86,13 @@ private:
 };
 
 [[nodiscard]] inline endpoint::address address_of(const endpoint& where) { return {where.host, where.port}; }
+
+/// Returns the server's role, given its reply to ROLE. If that is an error, sends HELLO, which needs no permission
+/// except in the first releases of Redis 6.2. A replica is a "slave" for ROLE and a "replica" for HELLO.
+/// @return nothing if the server rejects both commands.
+/// @throws error, which is never in doubt.
+[[nodiscard]] std::optional<std::string> role_of(connection& redis, const reply_view& role_reply,
+                                                 clock::time_point deadline);
 
 /// Returns a hint to append to the error message if the server has never replied.
 [[nodiscard]] std::string_view hint_for_no_reply(const endpoint& where, errc reason) noexcept;

@@ -4,6 +4,7 @@
 
 #include <tranca/detail/protocol/failure.hpp>
 #include <tranca/detail/protocol/key.hpp>
+#include <tranca/detail/protocol/reply_fields.hpp>
 #include <tranca/detail/protocol/script.hpp>
 
 namespace tranca::inline v2_1::detail {
@@ -52,11 +53,22 @@ connection::connection(const endpoint& where, server_role expected, clock::time_
     for (std::size_t i = 0; i < replies.size(); ++i)
         if (replies[i].is_error() && (i < required || reason_in(replies[i]) != errc::no_permission))
             throw not_in_doubt(error_of(replies[i], commands, i, where));
-    if (expected == server_role::any || replies.back().is_error()) return;
-    const auto role = replies.back()[0].text();
-    if (role != "master")
+    if (expected == server_role::any) return;
+    const auto role = role_of(*this, replies.back(), deadline);
+    if (role && *role != "master")
         throw error(errc::connect_failed,
-                    fmt::format("{} is not a master (its role is {})", where.printable(), printable(role, 20)));
+                    fmt::format("{} is not a master (its role is {})", where.printable(), printable(*role, 20)));
+}
+
+std::optional<std::string> role_of(connection& redis, const reply_view& role_reply, clock::time_point deadline) try {
+    if (!role_reply.is_error()) return std::string{role_reply[0].text()};
+    // Without arguments, HELLO leaves the protocol unchanged.
+    const auto properties = std::move(redis.round_trip(request{"HELLO"}, deadline).front());
+    const auto role = field_of(properties, "role");
+    if (role.empty()) return std::nullopt;
+    return std::string{role};
+} catch (const error& failure) {
+    throw not_in_doubt(failure);
 }
 
 std::vector<reply> connection::round_trip(const request& commands, std::optional<clock::time_point> deadline) {

@@ -8,7 +8,8 @@ namespace tranca::inline v2_1::detail {
 
 namespace {
 
-// Redis checks permissions before its own state, so a denied PING says nothing. Every user of locks may run scripts.
+// Redis checks permissions before its own state, so a denied PING says nothing. A script then detects LOADING and
+// BUSY, although not MISCONF.
 void require_ready(connection& redis, clock::time_point deadline) {
     auto received = std::move(redis.round_trip(request{"PING"}, deadline).front());
     if (reason_in(received) == errc::no_permission)
@@ -21,13 +22,9 @@ void require_ready(connection& redis, clock::time_point deadline) {
 
 // A proxy may reject ROLE or close the connection, and must still be followed.
 bool reports_being_replica(connection& redis, clock::time_point deadline) try {
-    const auto role = std::move(redis.round_trip(request{"ROLE"}, deadline).front());
-    if (reason_in(role) == errc::no_permission) {
-        // ROLE is in @dangerous, whereas no ACL rule applies to HELLO.
-        const auto properties = std::move(redis.round_trip(request{"HELLO"}, deadline).front());
-        return field_of(properties, "role") == "replica";
-    }
-    return !role.is_error() && role[0].text() == "slave";
+    const auto received = std::move(redis.round_trip(request{"ROLE"}, deadline).front());
+    const auto role = role_of(redis, received, deadline);
+    return role == "slave" || role == "replica";
 } catch (const error&) {
     return false;
 }

@@ -4,6 +4,7 @@
 
 #include <tranca/detail/net/failover_listener.hpp>
 #include <tranca/detail/net/query_runner.hpp>
+#include <tranca/detail/protocol/reply_fields.hpp>
 #include <tranca/detail/topology/sentinel_policy.hpp>
 
 namespace tranca::inline v2_1::detail {
