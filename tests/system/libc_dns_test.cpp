@@ -252,6 +252,24 @@ TEST_F(DnsChange, ToTheSameDataKeepsLeasesAndQueuePositions) {
     EXPECT_TRUE(second.get());
 }
 
+TEST(DnsChangeDuringAPause, ToAReplicaKeepsTheWorkingConnection) {
+    SKIP_BUSY_FORK_UNDER_THREAD_SANITIZER();
+    const redis_server blue;
+    const redis_server green{{.arguments = {"--replicaof", "127.0.0.1", "1"}}};
+    auto child = process::fork([&] {
+        resolve_names_to({blue.port()});
+        const client redis{"redis://cache.example?check_every=20ms&command_timeout=20s&connect_timeout=20s"};
+        const mutex lock{redis, "thing"};
+        lock.acquire().release();
+        resolve_names_to({green.port()});
+        auto pause = process::start({"sh", "-c", "kill -STOP $PPID && sleep 1 && kill -CONT $PPID"});
+        if (pause.wait(generous_timeout) != exit_status{}) return 2;
+        const auto held = lock.try_acquire();
+        return held ? 0 : 1;
+    });
+    EXPECT_EQ(child.wait(60s), exit_status{});
+}
+
 class DnsChangeForAclUser : public ::testing::Test {
 protected:
     DnsChangeForAclUser() {

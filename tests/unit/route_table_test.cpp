@@ -110,6 +110,15 @@ TEST_F(RouteTable, OverduePollDelaysAcquiresUntilItEnds) {
     EXPECT_EQ(acquire(), wait);
 }
 
+TEST_F(RouteTable, StaleRouteIsUsableButASuspectOneIsNot) {
+    now += 2s;
+    ASSERT_TRUE(starts_discovery(true));
+    EXPECT_TRUE(table->has_usable_routes());
+    has_connection = false;
+    EXPECT_EQ(acquire(), wait);
+    EXPECT_FALSE(table->has_usable_routes());
+}
+
 TEST_F(RouteTable, NewSubscriptionDelaysAcquiresBrieflyAndNeverFailsThem) {
     now += 1s;
     ASSERT_TRUE(starts_discovery(true));

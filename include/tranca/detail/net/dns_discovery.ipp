@@ -38,7 +38,7 @@ public:
         if (!candidates.empty()) {
             const auto reachable = first_reachable(where_, candidates, deadline_after(where_.connect_timeout));
             const bool may_leave_working_connection = policy_.current() && wanted.failed.empty();
-            if (may_leave_working_connection) require_usable(reachable, wanted.cause);
+            if (may_leave_working_connection) require_usable(reachable, wanted);
             policy_.on_reached(reachable);
         }
         return {slot_map{address_of(where_)}, policy_.current(), policy_.was_omitted()};
@@ -59,12 +59,12 @@ private:
     }
 
     // A server at maxclients and a load balancer without a backend both accept TCP connections.
-    void require_usable(const endpoint::address& candidate, discovery_cause cause) const {
+    void require_usable(const endpoint::address& candidate, const discovery_request& wanted) const {
         const auto deadline = deadline_after(discovery_timeout(where_));
         auto redis = connector_->open_source({address_of(where_), candidate}, deadline);
         require_ready(redis, deadline);
-        // Without a confirmed route there may be nowhere to stay, and a replica can at least serve reads.
-        if (cause == discovery_cause::doubt) return;
+        // Without a usable route there is nowhere to stay, and a replica can at least serve reads.
+        if (!wanted.has_usable_routes) return;
         const bool is_replica = reports_being_replica(redis, deadline);
         if (is_replica) throw error(errc::read_only, redis.where().printable() + " is a replica");
     }

@@ -89,7 +89,7 @@ void router::on_timer(bool is_in_use, clock::time_point now) noexcept {
     }
     if (!starts_discovery) return;
     try {
-        const discovery_request wanted{table_.cause(), table_.failed_servers()};
+        const discovery_request wanted{table_.cause(), table_.failed_servers(), table_.has_usable_routes()};
         running_.emplace([this, wanted] { return discovery_->discover(wanted); }, on_discovery_done_);
     } catch (const std::bad_alloc&) {
         table_.on_discovery_failed(no_memory(), jitter(), now);

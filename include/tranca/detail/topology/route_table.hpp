@@ -40,6 +40,7 @@ enum class discovery_cause {
 struct discovery_request {
     discovery_cause cause = discovery_cause::doubt;
     std::vector<endpoint::address> failed{};  ///< See route_table::failed_servers().
+    bool has_usable_routes = false;           ///< See route_table::has_usable_routes().
 };
 
 struct topology_change {
@@ -103,6 +104,9 @@ public:
 
     /// Returns why the running discovery was started.
     [[nodiscard]] discovery_cause cause() const noexcept { return cause_; }
+
+    /// Returns whether all routes are confirmed or merely stale, so that acquires are sent even if discovery fails.
+    [[nodiscard]] bool has_usable_routes() const noexcept;
 
     /// Returns whether polling has stopped until the next request.
     [[nodiscard]] bool is_dormant() const noexcept { return is_dormant_; }

@@ -170,11 +170,14 @@ bool route_table::on_timer(bool is_in_use, time_point now) noexcept {
     return true;
 }
 
-discovery_cause route_table::cause_at(time_point now) const noexcept {
+bool route_table::has_usable_routes() const noexcept {
     const bool has_suspect_route =
         std::ranges::any_of(suspicions_, [this](const auto& entry) { return is_suspect(entry.second); });
-    if (has_suspect_route || current_.map.empty() || lacks_slot_ || is_stale({.since = now}))
-        return discovery_cause::doubt;
+    return !has_suspect_route && !current_.map.empty() && !lacks_slot_;
+}
+
+discovery_cause route_table::cause_at(time_point now) const noexcept {
+    if (!has_usable_routes() || is_stale({.since = now})) return discovery_cause::doubt;
     const bool has_hint = refresh_at_ != time_point::max() || failure_;
     return has_hint ? discovery_cause::hint : discovery_cause::poll;
 }
