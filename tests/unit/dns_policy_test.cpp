@@ -29,6 +29,7 @@ TEST_F(DnsPolicy, MovesAfterThreeOmissionsButOnlyToAReachableAddress) {
 
 TEST_F(DnsPolicy, NeverReconnectsToAnOmittedAddress) {
     EXPECT_THAT(policy.on_answer({b}, {discovery_cause::doubt}), ElementsAre(b));
+    EXPECT_THAT(policy.on_answer({b}, poll), ElementsAre(b)) << "a move that has failed is retried in the next round";
 }
 
 TEST_F(DnsPolicy, GivesAFailedAddressOneMoreChance) {

@@ -137,6 +137,16 @@ TEST_F(RouteTable, NewSubscriptionDelaysAcquiresBrieflyAndNeverFailsThem) {
     EXPECT_EQ(acquire(), send);
 }
 
+TEST_F(RouteTable, RefusedDnsChangeIsRetriedAtTheShortInterval) {
+    start_with("redis://cache", first);
+    now += 10s;
+    for (int round = 0; round < 3; ++round) {
+        ASSERT_TRUE(starts_discovery(true)) << round;
+        table->on_discovery_failed(error{errc::read_only, "it is a replica"}, 0, now);
+        now += 1s;
+    }
+}
+
 TEST_F(RouteTable, OmittedAddressServesOnlyOpenConnections) {
     start_with("redis://cache", first);
     now += 5s;

@@ -25,7 +25,8 @@ public:
         omissions_ = listed == addresses.end() ? omissions_ + 1 : 0;
         if (omissions_ > 0) {
             // Without a working connection, the address may already belong to another server.
-            const bool may_stay = wanted.cause != discovery_cause::doubt && omissions_ < omissions_before_move;
+            if (wanted.cause == discovery_cause::doubt) omissions_ = omissions_before_move;
+            const bool may_stay = omissions_ < omissions_before_move;
             return may_stay ? std::vector<address>{} : addresses;
         }
         if (failures_ == 0) return {};

@@ -217,7 +217,9 @@ void route_table::end_discovery(double jitter, time_point now) noexcept {
     const auto backoff = discovery_pause * (1 << std::min(outage_rounds_ / 4, 3U));  // Doubles every 4 rounds, 3 times.
     pause_ends_at_ = ended_at_ + std::max(discovery_pause, jittered(backoff, jitter));
     poll_at_ = requested_at_ = stale_wait_ends_at_ = time_point::max();
-    const auto interval = current_.is_provisional ? check_every_ : refresh_every_;
+    // A failed round may have refused a new address, which other clients will use as soon as it is ready.
+    const bool may_move_soon = current_.is_provisional || (follows_dns_ && failure_.has_value());
+    const auto interval = may_move_soon ? check_every_ : refresh_every_;
     if (interval != milliseconds::max())
         poll_at_ = std::max(pause_ends_at_, deadline_after(jittered(interval, jitter), ended_at_));
 
