@@ -44,6 +44,18 @@ TEST_F(TlsFiles, CaFileIsReloadedWhenItChanges) {
     EXPECT_TRUE(fails_with(errc::tls_failed, [&] { return redis.command("PING"); }));
 }
 
+// OpenSSL finishes parsing a CA certificate during the first handshake that uses it, so each round installs it anew.
+TEST_F(TlsFiles, ConcurrentHandshakesShareANewlyLoadedCa) {
+    redis_server server{{.tls = &certificates()}};
+    const auto ping = [&] { EXPECT_EQ(client{server.tls_url() + ca_option}.command("PING").text(), "PONG"); };
+    for (int round = 0; round < 20; ++round) {
+        install(certificates().ca(), "ca.crt");
+        std::vector<std::jthread> threads;
+        for (int i = 0; i < 4; ++i)
+            threads.emplace_back(ping);
+    }
+}
+
 TEST_F(TlsFiles, LockSurvivesClientCertificateRotation) {
     redis_server server{{.tls = &certificates(), .tls_client_certificate = true}};
     const tls_certificates next;

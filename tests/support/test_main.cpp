@@ -9,6 +9,10 @@
 // Some tests start threads in forked children, which ThreadSanitizer treats as fatal by default.
 extern "C" const char* __tsan_default_options() { return "die_after_fork=0"; }  // NOLINT: a sanitizer hook
 
+// OpenSSL caches a CA's key identifier on first use and publishes it with an atomic flag. ThreadSanitizer cannot see
+// that flag in an uninstrumented libcrypto, so it reports a race when another handshake compares the identifier.
+extern "C" const char* __tsan_default_suppressions() { return "race:^ASN1_STRING_cmp$"; }  // NOLINT: a sanitizer hook
+
 int main(int argc, char** argv) {
     ::testing::InitGoogleMock(&argc, argv);
     if (!::testing::GTEST_FLAG(list_tests))
