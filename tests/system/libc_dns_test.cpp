@@ -163,7 +163,8 @@ protected:
     }
 
     const counters events;
-    const client following{"redis://cache.example?check_every=20ms&command_timeout=20s", {.on_event = events}};
+    const client following{"redis://cache.example?check_every=20ms&command_timeout=20s&connect_timeout=20s",
+                           {.on_event = events}};
 };
 
 TEST_F(DnsChange, MovesAClientOnlyWhenItsAddressHasDisappeared) {
@@ -213,6 +214,29 @@ TEST_F(DnsChange, ToAReplicaWithoutTheRoleCommandIsNotFollowed) {
     resolve_names_to({green.port()});
     ASSERT_TRUE(reports(event::kind::discovery_failed));
     EXPECT_TRUE(mutex(following, "thing").try_acquire());
+}
+
+TEST_F(DnsChange, SkipsUnusableAddressesWithinOneRound) {
+    const fake_server full{always_error("ERR max number of clients reached")};
+    const fake_server replica{after_handshake(always("*1\r\n$5\r\nslave\r\n"))};
+    const redis_server green;
+    mutex{following, "thing"}.acquire().release();
+    resolve_names_to({full.where().port, replica.where().port, green.port()});
+    ASSERT_TRUE(reports(event::kind::topology_changed));
+    EXPECT_EQ(events.count(event::kind::discovery_failed), 0U);
+    const auto held = mutex{following, "thing"}.try_acquire();
+    EXPECT_EQ(green.raw().exists(lock_key), 1);
+}
+
+TEST_F(DnsChange, SkipsAnAddressThatNeverReplies) {
+    const fake_server hung{never_replying()};
+    const redis_server green;
+    const client redis{"redis://cache.example?check_every=20ms", {.on_event = events}};
+    ASSERT_TRUE(mutex(redis, "before").try_acquire_for(generous_timeout));
+    resolve_names_to({hung.where().port, green.port()});
+    ASSERT_TRUE(reports(event::kind::topology_changed));
+    const auto held = mutex{redis, "thing"}.try_acquire_for(generous_timeout);
+    EXPECT_EQ(green.raw().exists(lock_key), 1);
 }
 
 TEST_F(DnsChange, ToAProxyWithoutTheRoleCommandIsFollowed) {
@@ -293,7 +317,7 @@ protected:
         };
         ASSERT_TRUE(acquires_on(blue));
 
-        resolve_names_to({green.port()});
+        resolve_names_to({green.port(), free_port()});  // An unreachable address must not hide the reason.
         ASSERT_TRUE(eventually(generous_timeout, [&] { return failures.count(event::kind::discovery_failed) > 0; }));
         EXPECT_THAT(failures.text(), HasSubstr(reason));
         EXPECT_TRUE(acquires_on(blue));

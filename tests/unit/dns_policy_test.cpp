@@ -32,6 +32,15 @@ TEST_F(DnsPolicy, NeverReconnectsToAnOmittedAddress) {
     EXPECT_THAT(policy.on_answer({b}, poll), ElementsAre(b)) << "a move that has failed is retried in the next round";
 }
 
+TEST_F(DnsPolicy, ProbesTheMostRecentlyRejectedAddressLast) {
+    const discovery_request in_doubt{discovery_cause::doubt};
+    policy.on_rejected(b);
+    EXPECT_THAT(policy.on_answer({b, c}, in_doubt), ElementsAre(c, b));
+    policy.on_rejected(c);
+    EXPECT_THAT(policy.on_answer({c, b}, in_doubt), ElementsAre(b, c));
+    EXPECT_THAT(policy.on_answer({c}, in_doubt), ElementsAre(c)) << "an address that DNS omits is not probed";
+}
+
 TEST_F(DnsPolicy, GivesAFailedAddressOneMoreChance) {
     EXPECT_THAT(policy.on_answer({b, a}, after_failure), ElementsAre(a, b));
     EXPECT_THAT(policy.on_answer({a, b}, after_failure), ElementsAre(b, a));

@@ -36,10 +36,11 @@ public:
     topology discover(const discovery_request& wanted) override {
         const auto candidates = policy_.on_answer(latest_answer(wanted.cause), wanted);
         if (!candidates.empty()) {
-            const auto reachable = first_reachable(where_, candidates, deadline_after(where_.connect_timeout));
+            const auto deadline = deadline_after(where_.connect_timeout);
             const bool may_leave_working_connection = policy_.current() && wanted.failed.empty();
-            if (may_leave_working_connection) require_usable(reachable, wanted);
-            policy_.on_reached(reachable);
+            const auto chosen = may_leave_working_connection ? first_usable(candidates, wanted, deadline)
+                                                             : first_reachable(where_, candidates, deadline);
+            policy_.on_reached(chosen);
         }
         return {slot_map{address_of(where_)}, policy_.current(), policy_.was_omitted()};
     }
@@ -56,6 +57,27 @@ private:
             if (!policy_.was_omitted() || cause == discovery_cause::doubt) throw;
         }
         return answer_;
+    }
+
+    // Starts no check after the deadline. Throws the first failure, so that an address that is always unreachable, as
+    // IPv6 often is, does not hide why another one was rejected.
+    [[nodiscard]] endpoint::address first_usable(std::vector<endpoint::address> candidates,
+                                                 const discovery_request& wanted, clock::time_point deadline) {
+        std::optional<error> first_failure;
+        do {
+            std::optional<endpoint::address> reachable;
+            try {
+                reachable = first_reachable(where_, candidates, deadline);
+                require_usable(*reachable, wanted);
+                return *reachable;
+            } catch (const error& failure) {
+                if (!first_failure) first_failure = failure;
+            }
+            if (!reachable) break;
+            policy_.on_rejected(*reachable);
+            std::erase(candidates, *reachable);
+        } while (!candidates.empty() && clock::now() < deadline);
+        throw *first_failure;
     }
 
     // A server at maxclients and a load balancer without a backend both accept TCP connections.

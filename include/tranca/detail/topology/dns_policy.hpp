@@ -15,8 +15,8 @@ class dns_policy {
 public:
     using address = endpoint::address;
 
-    /// Returns the addresses to probe, of which the first reachable one is passed to on_reached(). Returns none if
-    /// current() needs no probe.
+    /// Returns the addresses to probe, in order. The caller reports each result to on_reached() or on_rejected().
+    /// Returns none if current() needs no probe.
     [[nodiscard]] std::vector<address> on_answer(std::vector<address> addresses, const discovery_request& wanted) {
         assert(!addresses.empty());
         if (!current_ && addresses.size() == 1) current_ = addresses.front();
@@ -27,7 +27,7 @@ public:
             // Without a working connection, the address may already belong to another server.
             if (wanted.cause == discovery_cause::doubt) omissions_ = omissions_before_move;
             const bool may_stay = omissions_ < omissions_before_move;
-            return may_stay ? std::vector<address>{} : addresses;
+            return may_stay ? std::vector<address>{} : with_rejected_last(addresses);
         }
         if (failures_ == 0) return {};
         // One broken connection is no reason to move, so the current address gets a second chance.
@@ -38,6 +38,15 @@ public:
     void on_reached(const address& reachable) {
         current_ = reachable;
         omissions_ = 0;
+        rejected_.clear();
+    }
+
+    /// Records that an address accepts connections but is not usable. Later rounds probe it last, because a server
+    /// that never replies takes up a whole round.
+    void on_rejected(const address& unusable) {
+        std::erase(rejected_, unusable);
+        rejected_.push_back(unusable);
+        if (rejected_.size() > max_rejected) rejected_.erase(rejected_.begin());
     }
 
     [[nodiscard]] const std::optional<address>& current() const noexcept { return current_; }
@@ -46,8 +55,18 @@ public:
 private:
     // A load balancer may answer with a different subset of its addresses each time.
     static constexpr unsigned omissions_before_move = 3;
+    static constexpr std::size_t max_rejected = 64;  // Bounds the memory if the addresses keep changing.
+
+    [[nodiscard]] std::vector<address> with_rejected_last(std::vector<address> addresses) const {
+        for (const auto& rejected : rejected_) {
+            const auto erased_count = std::erase(addresses, rejected);
+            if (erased_count > 0) addresses.push_back(rejected);
+        }
+        return addresses;
+    }
 
     std::optional<address> current_;
+    std::vector<address> rejected_;          // The most recent one is last.
     unsigned failures_ = 0, omissions_ = 0;  // In consecutive rounds.
 };
 
