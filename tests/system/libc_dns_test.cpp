@@ -109,6 +109,20 @@ TEST_F(ConnectionAddresses, AreAllTriedByTheBasicTier) {
     EXPECT_TRUE(takes_between(0s, 10s, [&] { EXPECT_EQ(redis.command({"PING"}).text(), "PONG"); }));
 }
 
+TEST_F(ConnectionAddresses, AreTriedByAClientThatStartsOnAHungServer) {
+    const fake_server hung{never_replying()};
+    resolve_names_to({hung.where().port, server.port()});
+    client redis{"redis://hung-first.example?command_timeout=500ms"};
+    EXPECT_TRUE(eventually(generous_timeout, [&] {
+        std::this_thread::sleep_for(100ms);  // Long enough that the next connection needs its own discovery round.
+        try {
+            return redis.command("PING").text() == "PONG";
+        } catch (const error&) {
+            return false;
+        }
+    }));
+}
+
 class StalledDns : public redis_fixture {
 protected:
     StalledDns() { resolve_names_to({server.port()}); }
@@ -228,6 +242,19 @@ TEST_F(DnsChange, SkipsUnusableAddressesWithinOneRound) {
     EXPECT_EQ(green.raw().exists(lock_key), 1);
 }
 
+TEST_F(DnsChange, ReportsWhyEachAddressFailed) {
+    const fake_server replica{after_handshake(always("*1\r\n$5\r\nslave\r\n"))};
+    const fake_server locked{always_error("NOAUTH Authentication required.")};
+    event_log failures;
+    const client redis{"redis://cache.example?check_every=20ms&connect_timeout=20s", failures.options()};
+    ASSERT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));
+    resolve_names_to({replica.where().port, locked.where().port, free_port()});
+    ASSERT_TRUE(eventually(generous_timeout, [&] { return failures.count(event::kind::discovery_failed) > 0; }));
+    for (const auto* reason : {"is a replica", "NOAUTH", "Connection refused"})
+        EXPECT_THAT(failures.text(), HasSubstr(reason));
+}
+
+// The next tests wait for a timeout, so they cannot use the long ones of the fixture's client.
 TEST_F(DnsChange, SkipsAnAddressThatNeverReplies) {
     const fake_server hung{never_replying()};
     const redis_server green;
@@ -237,6 +264,19 @@ TEST_F(DnsChange, SkipsAnAddressThatNeverReplies) {
     ASSERT_TRUE(reports(event::kind::topology_changed));
     const auto held = mutex{redis, "thing"}.try_acquire_for(generous_timeout);
     EXPECT_EQ(green.raw().exists(lock_key), 1);
+}
+
+TEST_F(DnsChange, ToAPromotedReplicaIsNotDelayedByAHungAddress) {
+    fake_server green{after_handshake(always("*1\r\n$5\r\nslave\r\n"))};
+    const fake_server hung{never_replying()};
+    const fake_server also_hung{never_replying()};
+    const client redis{"redis://cache.example?check_every=20ms&command_timeout=60s&connect_timeout=3s",
+                       {.on_event = events}};
+    ASSERT_TRUE(mutex(redis, "thing").try_acquire_for(generous_timeout));
+    resolve_names_to({green.where().port, hung.where().port, also_hung.where().port});
+    ASSERT_TRUE(reports(event::kind::discovery_failed));
+    green.reply_with(after_handshake(always("*1\r\n$6\r\nmaster\r\n")));
+    EXPECT_TRUE(reports(event::kind::topology_changed));
 }
 
 TEST_F(DnsChange, ToAProxyWithoutTheRoleCommandIsFollowed) {
@@ -317,7 +357,7 @@ protected:
         };
         ASSERT_TRUE(acquires_on(blue));
 
-        resolve_names_to({green.port(), free_port()});  // An unreachable address must not hide the reason.
+        resolve_names_to({green.port()});
         ASSERT_TRUE(eventually(generous_timeout, [&] { return failures.count(event::kind::discovery_failed) > 0; }));
         EXPECT_THAT(failures.text(), HasSubstr(reason));
         EXPECT_TRUE(acquires_on(blue));

@@ -22,7 +22,7 @@ TEST_F(DnsPolicy, MovesAfterThreeOmissionsButOnlyToAReachableAddress) {
     for (int round = 1; round <= 5; ++round)
         EXPECT_EQ(policy.on_answer({b}, poll).empty(), round < 3);
     EXPECT_EQ(policy.current(), a);
-    policy.on_reached(b);
+    policy.on_chosen(b);
     EXPECT_EQ(policy.current(), b);
     EXPECT_FALSE(policy.was_omitted());
 }
@@ -32,11 +32,11 @@ TEST_F(DnsPolicy, NeverReconnectsToAnOmittedAddress) {
     EXPECT_THAT(policy.on_answer({b}, poll), ElementsAre(b)) << "a move that has failed is retried in the next round";
 }
 
-TEST_F(DnsPolicy, ProbesTheMostRecentlyRejectedAddressLast) {
+TEST_F(DnsPolicy, ProbesAddressesThatTimedOutLast) {
     const discovery_request in_doubt{discovery_cause::doubt};
-    policy.on_rejected(b);
+    policy.on_timed_out(b);
     EXPECT_THAT(policy.on_answer({b, c}, in_doubt), ElementsAre(c, b));
-    policy.on_rejected(c);
+    policy.on_timed_out(c);
     EXPECT_THAT(policy.on_answer({c, b}, in_doubt), ElementsAre(b, c));
     EXPECT_THAT(policy.on_answer({c}, in_doubt), ElementsAre(c)) << "an address that DNS omits is not probed";
 }
@@ -44,6 +44,25 @@ TEST_F(DnsPolicy, ProbesTheMostRecentlyRejectedAddressLast) {
 TEST_F(DnsPolicy, GivesAFailedAddressOneMoreChance) {
     EXPECT_THAT(policy.on_answer({b, a}, after_failure), ElementsAre(a, b));
     EXPECT_THAT(policy.on_answer({a, b}, after_failure), ElementsAre(b, a));
+}
+
+TEST_F(DnsPolicy, RemembersAFailureAcrossAReconnect) {
+    EXPECT_THAT(policy.on_answer({a, b}, after_failure), ElementsAre(a, b));
+    EXPECT_THAT(policy.on_answer({a, b}, {discovery_cause::doubt}), IsEmpty());
+    EXPECT_THAT(policy.on_answer({a, b}, after_failure), ElementsAre(b, a));
+}
+
+TEST_F(DnsPolicy, ForgetsTimeoutsAfterAMove) {
+    policy.on_timed_out(c);
+    EXPECT_THAT(policy.on_answer({c, b}, after_failure), ElementsAre(b, c));
+    policy.on_chosen(b);
+    EXPECT_THAT(policy.on_answer({c, a}, after_failure), ElementsAre(c, a));
+}
+
+TEST_F(DnsPolicy, ForgetsAFailureAtTheNextPoll) {
+    EXPECT_THAT(policy.on_answer({a, b}, after_failure), ElementsAre(a, b));
+    EXPECT_THAT(policy.on_answer({a, b}, poll), IsEmpty());
+    EXPECT_THAT(policy.on_answer({a, b}, after_failure), ElementsAre(a, b));
 }
 
 }  // namespace

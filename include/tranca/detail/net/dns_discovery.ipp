@@ -29,6 +29,8 @@ bool reports_being_replica(connection& redis, clock::time_point deadline) try {
     return false;
 }
 
+error joined(const error& first, const error& second) { return {first.reason(), first.text() + "; " + second.text()}; }
+
 class dns_discovery final : public discovery {
 public:
     explicit dns_discovery(std::shared_ptr<connector> server) : connector_(std::move(server)) {}
@@ -38,9 +40,9 @@ public:
         if (!candidates.empty()) {
             const auto deadline = deadline_after(where_.connect_timeout);
             const bool may_leave_working_connection = policy_.current() && wanted.failed.empty();
-            const auto chosen = may_leave_working_connection ? first_usable(candidates, wanted, deadline)
+            const auto chosen = may_leave_working_connection ? choose_usable(candidates, wanted, deadline)
                                                              : first_reachable(where_, candidates, deadline);
-            policy_.on_reached(chosen);
+            policy_.on_chosen(chosen);
         }
         return {slot_map{address_of(where_)}, policy_.current(), policy_.was_omitted()};
     }
@@ -59,30 +61,33 @@ private:
         return answer_;
     }
 
-    // Starts no check after the deadline. Throws the first failure, so that an address that is always unreachable, as
-    // IPv6 often is, does not hide why another one was rejected.
-    [[nodiscard]] endpoint::address first_usable(std::vector<endpoint::address> candidates,
-                                                 const discovery_request& wanted, clock::time_point deadline) {
-        std::optional<error> first_failure;
-        do {
+    // Checks one candidate after another, and starts no check after the deadline. If none passes, throws an error
+    // that lists all failures.
+    [[nodiscard]] endpoint::address choose_usable(std::vector<endpoint::address> candidates,
+                                                  const discovery_request& wanted, clock::time_point deadline) {
+        std::optional<error> failures;
+        for (;;) {
+            // The first candidate may be ready soon, so a later one must not delay the next round for long.
+            const auto timeout = failures ? milliseconds{where_.connect_timeout} : discovery_timeout(where_);
             std::optional<endpoint::address> reachable;
             try {
                 reachable = first_reachable(where_, candidates, deadline);
-                require_usable(*reachable, wanted);
+                require_usable(*reachable, wanted, deadline_after(timeout));
                 return *reachable;
             } catch (const error& failure) {
-                if (!first_failure) first_failure = failure;
+                failures = failures ? joined(*failures, failure) : failure;
             }
-            if (!reachable) break;
-            policy_.on_rejected(*reachable);
+            if (!reachable) throw *failures;
+            const bool has_timed_out = clock::now() >= deadline;
+            if (has_timed_out) policy_.on_timed_out(*reachable);
             std::erase(candidates, *reachable);
-        } while (!candidates.empty() && clock::now() < deadline);
-        throw *first_failure;
+            if (has_timed_out || candidates.empty()) throw *failures;
+        }
     }
 
     // A server at maxclients and a load balancer without a backend both accept TCP connections.
-    void require_usable(const endpoint::address& candidate, const discovery_request& wanted) const {
-        const auto deadline = deadline_after(discovery_timeout(where_));
+    void require_usable(const endpoint::address& candidate, const discovery_request& wanted,
+                        clock::time_point deadline) const {
         auto redis = connector_->open_source({address_of(where_), candidate}, deadline);
         require_ready(redis, deadline);
         // Without a usable route there is nowhere to stay, and a replica can at least serve reads.

@@ -15,38 +15,39 @@ class dns_policy {
 public:
     using address = endpoint::address;
 
-    /// Returns the addresses to probe, in order. The caller reports each result to on_reached() or on_rejected().
+    /// Returns the addresses to probe, in order. The caller passes the first one that works to on_chosen().
     /// Returns none if current() needs no probe.
     [[nodiscard]] std::vector<address> on_answer(std::vector<address> addresses, const discovery_request& wanted) {
         assert(!addresses.empty());
         if (!current_ && addresses.size() == 1) current_ = addresses.front();
         const auto listed = std::find(addresses.begin(), addresses.end(), current_);
-        failures_ = wanted.failed.empty() ? 0 : failures_ + 1;
+        // The round before a reconnect reports no failure either, but that does not mean that the address works.
+        if (!wanted.failed.empty()) ++failures_;
+        else if (wanted.cause == discovery_cause::poll) failures_ = 0;
         omissions_ = listed == addresses.end() ? omissions_ + 1 : 0;
         if (omissions_ > 0) {
             // Without a working connection, the address may already belong to another server.
             if (wanted.cause == discovery_cause::doubt) omissions_ = omissions_before_move;
             const bool may_stay = omissions_ < omissions_before_move;
-            return may_stay ? std::vector<address>{} : with_rejected_last(addresses);
+            return may_stay ? std::vector<address>{} : with_timed_out_last(addresses);
         }
-        if (failures_ == 0) return {};
+        if (wanted.failed.empty()) return {};
         // One broken connection is no reason to move, so the current address gets a second chance.
         std::rotate(addresses.begin(), failures_ > 1 ? listed + 1 : listed, addresses.end());
         return addresses;
     }
 
-    void on_reached(const address& reachable) {
-        current_ = reachable;
+    void on_chosen(const address& chosen) {
+        current_ = chosen;
         omissions_ = 0;
-        rejected_.clear();
+        timed_out_.clear();
     }
 
-    /// Records that an address accepts connections but is not usable. Later rounds probe it last, because a server
-    /// that never replies takes up a whole round.
-    void on_rejected(const address& unusable) {
-        std::erase(rejected_, unusable);
-        rejected_.push_back(unusable);
-        if (rejected_.size() > max_rejected) rejected_.erase(rejected_.begin());
+    /// Records that checking an address used up the round. Until the move succeeds, that address is probed last.
+    void on_timed_out(const address& slow) {
+        std::erase(timed_out_, slow);
+        timed_out_.push_back(slow);
+        if (timed_out_.size() > max_timed_out) timed_out_.erase(timed_out_.begin());
     }
 
     [[nodiscard]] const std::optional<address>& current() const noexcept { return current_; }
@@ -55,19 +56,20 @@ public:
 private:
     // A load balancer may answer with a different subset of its addresses each time.
     static constexpr unsigned omissions_before_move = 3;
-    static constexpr std::size_t max_rejected = 64;  // Bounds the memory if the addresses keep changing.
+    static constexpr std::size_t max_timed_out = 64;  // Bounds the memory if the addresses keep changing.
 
-    [[nodiscard]] std::vector<address> with_rejected_last(std::vector<address> addresses) const {
-        for (const auto& rejected : rejected_) {
-            const auto erased_count = std::erase(addresses, rejected);
-            if (erased_count > 0) addresses.push_back(rejected);
+    [[nodiscard]] std::vector<address> with_timed_out_last(std::vector<address> addresses) const {
+        for (const auto& timed_out : timed_out_) {
+            const auto erased_count = std::erase(addresses, timed_out);
+            if (erased_count > 0) addresses.push_back(timed_out);
         }
         return addresses;
     }
 
     std::optional<address> current_;
-    std::vector<address> rejected_;          // The most recent one is last.
-    unsigned failures_ = 0, omissions_ = 0;  // In consecutive rounds.
+    std::vector<address> timed_out_;  // The most recent one is last.
+    unsigned failures_ = 0;           // Since the last poll.
+    unsigned omissions_ = 0;          // In consecutive rounds.
 };
 
 }  // namespace tranca::inline v2_1::detail
