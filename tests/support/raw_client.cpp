@@ -127,12 +127,20 @@ std::int64_t raw_client::pttl(std::string_view key) { return checked_command({"P
 std::int64_t raw_client::expires_at(std::string_view key) {
     const auto reply = command({"PEXPIRETIME", std::string{key}});
     if (!reply.is_error()) return reply.integer;
-    // Redis 6.2 does not have PEXPIRETIME.
-    return checked_command({"EVAL",
-                            "local left, time = redis.call('PTTL', KEYS[1]), redis.call('TIME') "
-                            "return left < 0 and left or left + time[1] * 1000 + math.floor(time[2] / 1000)",
-                            "1", std::string{key}})
-        .integer;
+    // Redis 6.2 does not have PEXPIRETIME. Its clock advances during a script, and a tick between TIME and PTTL would
+    // look like a change of the expiry.
+    const std::string script = R"(
+        local function now()
+            local time = redis.call('TIME')
+            return time[1] * 1000 + math.floor(time[2] / 1000)
+        end
+        while true do
+            local before = now()
+            local left = redis.call('PTTL', KEYS[1])
+            if left < 0 then return left end
+            if now() == before then return before + left end
+        end)";
+    return checked_command({"EVAL", script, "1", std::string{key}}).integer;
 }
 std::int64_t raw_client::dbsize() { return checked_command({"DBSIZE"}).integer; }
 void raw_client::flush() { checked_command({"FLUSHALL"}); }
