@@ -16,7 +16,7 @@
 #include <tranca/inspect.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 class lock;
@@ -142,4 +142,4 @@ private:
     std::shared_ptr<void> event_scope_;  // See client_state::open_event_scope().
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -30,18 +30,18 @@
 
 #if !defined(TRANCA_BOOST_ASIO) && __has_include(<asio.hpp>)
 #include <asio.hpp>
-namespace tranca::inline v2_1::detail::net {
+namespace tranca::inline TRANCA_ABI::detail::net {
 using namespace ::asio;
 }
 #else
 #include <boost/asio.hpp>
-namespace tranca::inline v2_1::detail::net {
+namespace tranca::inline TRANCA_ABI::detail::net {
 using namespace ::boost::asio;
 using ::boost::system::system_error;
-}  // namespace tranca::inline v2_1::detail::net
+}  // namespace tranca::inline TRANCA_ABI::detail::net
 #endif
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 
@@ -293,4 +293,4 @@ void async_with(const recursive_mutex&, timespan, auto&&) = delete;
 
 #endif  // coroutines
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -38,7 +38,7 @@
 /// The client's destructor posts all pending completions, except those of acquires and repeated releases that start
 /// after destruction has begun. It also waits for up to endpoint::command_timeout until background releases have been
 /// sent. Destroy guards before their client, because a guard that outlives it has to block in the same way.
-namespace tranca::inline v2_1::async {
+namespace tranca::inline TRANCA_ABI::async {
 
 /// A function that schedules its argument on the application's event loop.
 ///
@@ -202,4 +202,4 @@ private:
     std::shared_ptr<state> state_;
 };
 
-}  // namespace tranca::inline v2_1::async
+}  // namespace tranca::inline TRANCA_ABI::async

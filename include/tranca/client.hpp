@@ -19,7 +19,7 @@
 #include <tranca/events.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 class client_state;
@@ -187,4 +187,4 @@ private:
     std::shared_ptr<void> event_scope_;  // See client_state::open_event_scope().
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

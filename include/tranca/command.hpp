@@ -18,7 +18,7 @@
 
 struct redisReply;
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 class script;
@@ -207,4 +207,4 @@ private:
     std::unique_ptr<redisReply, hiredis_deleter> memory_;
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -15,7 +15,7 @@
 #include <tranca/mutex.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -126,4 +126,4 @@ private:
     std::string announcements_;  // The key of the stream in which leaders announce themselves.
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

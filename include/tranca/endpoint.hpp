@@ -14,7 +14,7 @@
 
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 /// Configures TLS. All files are in PEM format, and a new connection reloads them if they have changed.
 struct tls_options {
@@ -170,4 +170,4 @@ struct TRANCA_API endpoint {
     [[nodiscard]] std::string printable() const;
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

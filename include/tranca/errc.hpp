@@ -8,7 +8,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 
 /// Groups error codes by how the caller should react. Every errc belongs to exactly one kind, which you test with an
 /// expression such as `failure.code() == tranca::error_kind::temporary`.
@@ -60,7 +60,7 @@ enum class errc {
     internal = 34,          ///< An unexpected exception occurred inside the library; what() includes its message.
 };
 
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca
 
 /// Makes tranca::errc implicitly convertible to std::error_code.

@@ -14,7 +14,7 @@
 #include <tranca/errc.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 
 // The next two functions are exported so that a program and its shared libraries use the same category objects.
 
@@ -114,5 +114,5 @@ public:
     explicit lease_lost(const std::string& text) : error(errc::lease_lost, text) {}
 };
 
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

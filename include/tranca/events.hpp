@@ -15,7 +15,7 @@
 
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 /// An event that a client reports to client_options::on_event. Its string views are valid only during that call.
 ///
@@ -159,4 +159,4 @@ private:
     std::vector<std::shared_ptr<group>> groups_;  // One per name, followed by one for all other keys.
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -12,7 +12,7 @@
 
 #include <tranca/version.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -68,4 +68,4 @@ struct fenced_value {
 /// @throws error as fenced_write() does.
 [[nodiscard]] TRANCA_API fenced_value fenced_read(const client& redis, std::string_view resource, std::uint64_t fence);
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

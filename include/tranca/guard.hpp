@@ -19,7 +19,7 @@
 #include <tranca/options.hpp>
 #include <tranca/release_result.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 class lease;
@@ -247,4 +247,4 @@ private:
     std::atomic<clock::time_point> dropped_at_{(clock::time_point::max)()};
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

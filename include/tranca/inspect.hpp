@@ -22,7 +22,7 @@
 #include <tranca/endpoint.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -154,4 +154,4 @@ TRANCA_API bool force_release(const client& redis, const lock_state& lock, const
 /// @throws error if SUBSCRIBE, or PUBLISH from a script, fails for a channel of this library.
 TRANCA_API void check_notifications(const endpoint& server);
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -16,7 +16,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class shared_mutex;
 
@@ -138,4 +138,4 @@ private:
     std::vector<holder> holders_;  // Ordered from newest to oldest.
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -13,7 +13,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -64,4 +64,4 @@ public:
     multi_mutex(const client&&, std::span<const std::string>, const multi_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -11,7 +11,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -88,4 +88,4 @@ public:
     bool force_release() const;
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -19,7 +19,7 @@
 
 #include <tranca/events.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 
@@ -144,4 +144,4 @@ private:
                            std::make_shared<detail::opentelemetry_instruments>());
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

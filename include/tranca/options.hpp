@@ -21,7 +21,7 @@
 #include <tranca/detail/common/durations.hpp>
 #include <tranca/time.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 /// Configures the duration and renewal of a lease.
 struct lease_options {
@@ -199,4 +199,4 @@ struct quorum_options {
     std::string label{};
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

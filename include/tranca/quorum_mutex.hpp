@@ -16,7 +16,7 @@
 #include <tranca/client.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 template <class Container>
@@ -89,4 +89,4 @@ public:
     quorum_mutex(const Container&&, std::string_view, const quorum_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

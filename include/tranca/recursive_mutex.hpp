@@ -10,7 +10,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -52,4 +52,4 @@ public:
     recursive_mutex(const client&&, std::string_view, const mutex_options& = {}) = delete;
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -6,7 +6,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 
 /// The outcome of releasing a guard, in both tiers.
 enum class release_result {
@@ -17,5 +17,5 @@ enum class release_result {
     not_held,  ///< The guard is empty, was already released, or belongs to the parent process.
 };
 
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

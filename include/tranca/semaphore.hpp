@@ -11,7 +11,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 class client;
 
@@ -95,4 +95,4 @@ private:
     explicit semaphore(std::shared_ptr<const detail::lock> impl) noexcept : acquirable(std::move(impl)) {}
 };
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -12,7 +12,7 @@
 #include <tranca/acquirable.hpp>
 
 /// Helpers for testing programs that use tranca.
-namespace tranca::testing::inline v2_1 {
+namespace tranca::testing::inline TRANCA_ABI {
 
 /// An in-memory lock for unit tests of code that takes a `const tranca::acquirable&`. It needs no server, and simulates
 /// rare failures on demand.
@@ -105,4 +105,4 @@ private:
     int pid_ = -1;
 };
 
-}  // namespace tranca::testing::inline v2_1
+}  // namespace tranca::testing::inline TRANCA_ABI

@@ -9,7 +9,7 @@
 #include <tranca/version.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 
 /// The clock of all leases and deadlines.
 using clock = std::chrono::steady_clock;
@@ -48,5 +48,5 @@ private:
     }
 };
 
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -16,15 +16,18 @@
 /// The version as one number for preprocessor conditions. For example, version 2.1.3 is 20103.
 #define TRANCA_VERSION (TRANCA_VERSION_MAJOR * 10000 + TRANCA_VERSION_MINOR * 100 + TRANCA_VERSION_PATCH)
 
+/// The name of the inline namespace, which changes with the ABI so that two versions can share a program.
+#define TRANCA_ABI v3_0
+
 /// Distributed locks and semaphores backed by Redis. All names are in a versioned inline namespace, so do not
 /// forward-declare them.
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 // Gives the implementation access to the private members of the public classes; see detail/util/internals.hpp.
 struct internals;
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -14,7 +14,7 @@
 #include <tranca/acquirable.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace detail {
 struct scope_end {
@@ -65,4 +65,4 @@ decltype(auto) with(const acquirable& primitive, Body&& body, std::stop_token st
     }
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

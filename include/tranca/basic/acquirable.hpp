@@ -14,7 +14,7 @@
 #include <tranca/detail/basic/backoff.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// The base class of all basic primitives. Each of them implements one attempt, try_claim(), and this class adds
@@ -195,5 +195,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

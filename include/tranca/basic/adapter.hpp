@@ -12,7 +12,7 @@
 #include <tranca/detail/basic/pooled_request.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Runs one command through the application's client, and returns its reply.
@@ -64,5 +64,5 @@ template <class Take, class GiveBack>
 }
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/detail/basic/atomic_permit_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 7: a semaphore that counts its holders and adds one in a single Lua script, using the server's clock. It needs
@@ -79,5 +79,5 @@ return redis.call('ZCOUNT', KEYS[1], now + 1, '+inf')
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 4: a counting semaphore that is a sorted set of timestamps. A client adds itself with the time of its own
@@ -62,5 +62,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -20,7 +20,7 @@
 #include <tranca/detail/basic/forwarding_session.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 class holder_store;
 }
@@ -162,5 +162,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -10,7 +10,7 @@
 #include <tranca/basic/acquirable.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// The base class of the four basic semaphores, which admit a limited number of holders at a time.
@@ -52,5 +52,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/detail/basic/permit_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 5: a clock_semaphore that ranks its clients by a counter on the server. Clocks now only expire permits, so
@@ -95,5 +95,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

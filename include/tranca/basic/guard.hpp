@@ -15,7 +15,7 @@
 #include <tranca/release_result.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Holds a lock or a semaphore permit, and releases it at the end of the scope.
@@ -244,5 +244,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -15,7 +15,7 @@
 #include <tranca/basic/px_lock.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 6: a fair_semaphore whose attempts run under a px_lock, so that no client can overtake another. An
@@ -102,5 +102,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -11,7 +11,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 1: a lock that is a single SETNX. Whoever creates the key holds the lock until they delete it.
@@ -42,5 +42,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

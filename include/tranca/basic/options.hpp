@@ -17,7 +17,7 @@
 #include <tranca/time.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// The timeout for connecting and for each round trip, unless another one is configured.
@@ -117,5 +117,5 @@ struct atomic_semaphore_options {
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -11,7 +11,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 3: the two steps of timeout_lock as one atomic SET NX PX. This is the basic lock to use in production, and
@@ -52,5 +52,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

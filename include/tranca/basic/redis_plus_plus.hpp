@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/redis_plus_plus_request.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Adapts a client of redis-plus-plus, whose pool, TLS, Sentinel and Cluster support then apply to the locks.
@@ -32,5 +32,5 @@ template <class Client>
 }
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -11,7 +11,7 @@
 #include <tranca/detail/basic/lock_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace basic {
 
 /// Stage 2: the SETNX of naive_lock followed by PEXPIRE, so that the lock of a crashed holder expires.
@@ -49,5 +49,5 @@ private:
 };
 
 }  // namespace basic
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

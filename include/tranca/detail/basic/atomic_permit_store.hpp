@@ -7,7 +7,7 @@
 #include <tranca/detail/basic/holder_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The sorted set of an atomic_semaphore. Each owner token is scored by its expiry, in milliseconds on the server's
@@ -63,5 +63,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -7,7 +7,7 @@
 #include <tranca/detail/system/host.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Exponential backoff with jitter. The interval doubles after each attempt, and a pause lasts from half of it to all
@@ -37,5 +37,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Throws errc::invalid_argument if the command would change what later commands on its connection mean.
@@ -112,5 +112,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/tcp_connect.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
 /// Throws errc::invalid_argument for bad options. The message omits the host, which might be a URL with a password.
@@ -96,5 +96,5 @@ inline void select_database(redisContext& context, const basic::connection_optio
 }
 
 }  // namespace detail::hiredis
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -15,7 +15,7 @@
 #include <tranca/detail/basic/session.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A session on one redisContext, which it owns or borrows. Threads take turns, one request or acquire attempt at a
@@ -217,5 +217,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -5,8 +5,10 @@
 #include <mutex>
 #include <thread>
 
+#include <tranca/version.hpp>
+
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A recursive mutex that serves threads in the order of their arrival. With a standard mutex, a busy thread could keep
@@ -46,5 +48,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -12,7 +12,7 @@
 #include <tranca/detail/common/scripted_transaction.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A session on the application's pool or client. It has no mutable state, and therefore no mutex.
@@ -104,5 +104,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/detail/common/scripted_transaction.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The request behind guard::transaction() and guard::commit().
@@ -58,5 +58,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

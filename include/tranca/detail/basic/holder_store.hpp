@@ -10,7 +10,7 @@
 #include <tranca/detail/common/ownership.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The keys in which a basic primitive records its holders. A guard releases and extends its lease through this
@@ -123,5 +123,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -7,7 +7,7 @@
 #include <tranca/detail/common/check_and_delete.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A string key that holds the owner token, as all three basic locks use.
@@ -42,5 +42,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

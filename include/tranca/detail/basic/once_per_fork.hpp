@@ -6,7 +6,7 @@
 #include <tranca/detail/system/cached_process_id.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Works like std::call_once in each forked child, and does nothing in the process that has created it. It cannot use a
@@ -32,5 +32,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -7,7 +7,7 @@
 #include <tranca/detail/basic/holder_store.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Produces the scores of permits, which are seconds since 1970 as in *Redis in Action*.
@@ -81,5 +81,5 @@ private:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -10,7 +10,7 @@
 #include <tranca/detail/basic/context.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
 template <class Borrow>
@@ -46,5 +46,5 @@ template <class Borrow>
 }
 
 }  // namespace detail::hiredis
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

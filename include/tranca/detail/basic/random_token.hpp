@@ -10,7 +10,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Returns 128 random bits as hexadecimal digits. It keeps no state, so a forked child never repeats its parent.
@@ -47,5 +47,5 @@ namespace detail {
 [[nodiscard]] inline std::string labeled_token() { return random_token() + '@' + process_label(); }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

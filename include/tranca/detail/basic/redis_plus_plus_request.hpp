@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/round_trip.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Runs one command through redis-plus-plus, at most once.
@@ -129,5 +129,5 @@ basic::reply run_on_redis_plus_plus(Client& client, const hiredis::command& word
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

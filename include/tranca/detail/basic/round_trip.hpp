@@ -19,7 +19,7 @@
 #include <tranca/detail/system/blocking_socket.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The origin of a command. Only the application's commands can depend on an earlier WATCH or MULTI.
@@ -191,5 +191,5 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 }
 
 }  // namespace detail::hiredis
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

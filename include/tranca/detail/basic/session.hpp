@@ -9,7 +9,7 @@
 #include <tranca/detail/basic/round_trip.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// A failure that holder_store::with_one_retry() must not retry, whatever its reason.
@@ -73,5 +73,5 @@ public:
 };
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

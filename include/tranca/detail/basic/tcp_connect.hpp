@@ -14,7 +14,7 @@
 #include <tranca/detail/basic/round_trip.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::hiredis {
 
 /// Non-blocking connection attempts that run concurrently.
@@ -83,5 +83,5 @@ private:
 }
 
 }  // namespace detail::hiredis
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -2,8 +2,10 @@
 
 #include <string_view>
 
+#include <tranca/version.hpp>
+
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Deletes the lock KEYS[1], unless it holds another owner token than ARGV[1]. This replaces the WATCH loop of
@@ -15,5 +17,5 @@ return redis.call('DEL', KEYS[1])
 )lua";
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

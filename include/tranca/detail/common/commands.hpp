@@ -10,7 +10,7 @@
 #include <tranca/detail/common/strings.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The name of a command, followed by its arguments.
@@ -99,5 +99,5 @@ using command_words = std::vector<std::string_view>;
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -9,7 +9,7 @@
 #include <tranca/time.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// The longest TTL or timeout that is accepted, about 100 years.
@@ -68,5 +68,5 @@ template <class Clock, class Duration>
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

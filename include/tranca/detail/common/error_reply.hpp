@@ -12,7 +12,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// While a hash slot moves, a Cluster node aborts a script with this text if it uses a key that it has just deleted.
@@ -155,5 +155,5 @@ template <class Replies>
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

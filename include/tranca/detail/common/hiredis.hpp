@@ -22,7 +22,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 // hiredis cannot report its version at run time, but only 1.x parses RESP3.
@@ -49,5 +49,5 @@ inline void require_matching_hiredis() {
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -5,7 +5,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// What a release, extension or transfer found on the server. The values are the replies of the scripts.
@@ -22,5 +22,5 @@ enum class ownership {
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

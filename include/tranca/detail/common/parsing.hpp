@@ -7,8 +7,10 @@
 #include <optional>
 #include <string_view>
 
+#include <tranca/version.hpp>
+
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Removes and returns the prefix before the first delimiter in `ends`, or the whole string if it has no delimiter.
@@ -35,5 +37,5 @@ template <class Number>
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

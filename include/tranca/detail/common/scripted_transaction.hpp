@@ -14,7 +14,7 @@
 #include <tranca/error.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 /// Throws errc::invalid_argument unless a script can run the command. Unlike EXEC, a script would find that out only
@@ -137,5 +137,5 @@ void require_all_succeeded(const Reply& replies, const std::vector<command_words
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

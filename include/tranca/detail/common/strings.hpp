@@ -7,8 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include <tranca/version.hpp>
+
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 [[nodiscard]] inline bool starts_with(std::string_view text, std::string_view prefix) noexcept {
@@ -62,5 +64,5 @@ inline void append_hex(std::string& text, unsigned char byte) {
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -13,7 +13,7 @@
 #include <tranca/detail/common/parsing.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail {
 
 enum class url_target { server, unix_socket, sentinels, cluster };
@@ -194,5 +194,5 @@ inline void parse_query(url_parts& parts, std::string_view query) {
 }
 
 }  // namespace detail
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/lock.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -53,4 +53,4 @@ lock_state acquirable::inspect() const { return read_state(impl_->context()); }
 
 const key& acquirable::main_key() const noexcept { return impl_->context().name(); }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

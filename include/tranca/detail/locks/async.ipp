@@ -5,7 +5,7 @@
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
-namespace tranca::inline v2_1::async {
+namespace tranca::inline TRANCA_ABI::async {
 
 namespace {
 
@@ -179,4 +179,4 @@ executor event_queue::executor() const {
     };
 }
 
-}  // namespace tranca::inline v2_1::async
+}  // namespace tranca::inline TRANCA_ABI::async

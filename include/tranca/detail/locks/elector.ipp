@@ -3,7 +3,7 @@
 #include <tranca/detail/runtime/io_loop.hpp>
 #include <tranca/detail/runtime/lock.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -132,4 +132,4 @@ void elector::watch(const std::stop_token& stop,
     }
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -12,7 +12,7 @@
 
 #include <tranca/detail/protocol/key.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 std::string_view to_string(event::kind type) noexcept {
     switch (type) {
@@ -266,4 +266,4 @@ std::string counters::prometheus(std::string_view prefix) const {
     return page;
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

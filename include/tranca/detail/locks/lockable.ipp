@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/thread_leases.hpp>
 #include <tranca/shared_mutex.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 lockable::lockable(const shared_mutex& primitive) : exclusive_(primitive), shared_(primitive.shared()) {}
 
@@ -98,4 +98,4 @@ void lockable::require() const {
         throw lease_lost("\"" + exclusive_.main_key().printable() + "\" was required but is not held");
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/lock.hpp>
 #include <tranca/recursive_mutex.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -49,4 +49,4 @@ bool mutex::force_release() const {
            release_holder(detail::lock_of(*this)->context().clients.front(), state, state.holders.front());
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/lock.hpp>
 #include <tranca/detail/system/host.hpp>
 
-namespace tranca::testing::inline v2_1 {
+namespace tranca::testing::inline TRANCA_ABI {
 
 // The in-memory stand-in for Redis, shared by a fake lock and its leases.
 struct fake_lock::memory final : detail::lease_backend {
@@ -129,4 +129,4 @@ void temporary_redis::end() noexcept {
     std::filesystem::remove_all(directory_, ignored);
 }
 
-}  // namespace tranca::testing::inline v2_1
+}  // namespace tranca::testing::inline TRANCA_ABI

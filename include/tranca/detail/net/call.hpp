@@ -17,7 +17,7 @@
 #include <tranca/detail/util/shared_list.hpp>
 #include <tranca/detail/util/threads.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 struct call_options {
     unsigned slot = 0;                        ///< The hash slot of the keys. Only used with Cluster.
@@ -148,4 +148,4 @@ private:
 
 using call_list = shared_list<call>;
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

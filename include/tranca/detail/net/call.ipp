@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/script.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 void call::add_waker(std::weak_ptr<waker> to_wake) {
     const std::lock_guard lock{mutex_};
@@ -93,4 +93,4 @@ void call::finish() noexcept {
         if (const auto to_wake = weak.lock()) to_wake->wake();
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

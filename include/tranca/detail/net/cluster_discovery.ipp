@@ -5,7 +5,7 @@
 #include <tranca/detail/net/query_runner.hpp>
 #include <tranca/detail/topology/cluster_policy.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -61,4 +61,4 @@ std::unique_ptr<discovery> make_cluster_discovery(std::shared_ptr<connector> nod
     return std::make_unique<cluster_discovery>(nodes);
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

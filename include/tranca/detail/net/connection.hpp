@@ -20,7 +20,7 @@
 #include <tranca/detail/protocol/failure.hpp>
 #include <tranca/detail/protocol/reply_parser.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// The role that a new connection requires of its server. With Sentinel, a known master may have become a replica.
 enum class server_role { any, master };
@@ -101,4 +101,4 @@ private:
 [[nodiscard]] std::optional<error> first_error_in(std::span<const reply> replies, const request& commands,
                                                   const endpoint& where);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

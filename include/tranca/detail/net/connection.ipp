@@ -7,7 +7,7 @@
 #include <tranca/detail/protocol/reply_fields.hpp>
 #include <tranca/detail/protocol/script.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -152,4 +152,4 @@ std::optional<error> first_error_in(std::span<const reply> replies, const reques
     return std::nullopt;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

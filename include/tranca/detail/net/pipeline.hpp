@@ -11,7 +11,7 @@
 #include <tranca/detail/net/connector.hpp>
 #include <tranca/detail/net/replacement.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class pipeline {
 public:
@@ -126,4 +126,4 @@ private:
     call_list queued_, in_flight_, answered_, to_resend_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -5,7 +5,7 @@
 
 #include <tranca/detail/protocol/script.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using namespace std::chrono_literals;
 
@@ -235,4 +235,4 @@ os::poll_entry pipeline::poll_entry() const noexcept {
             static_cast<short>(connection_->has_unsent() ? os::readable | os::writable : os::readable), 0};
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -15,7 +15,7 @@
 #include <tranca/detail/net/discovery.hpp>
 #include <tranca/detail/topology/query.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// The one command of a query that is enough to detect a change.
 struct change_probe {
@@ -233,4 +233,4 @@ private:
     std::map<endpoint::address, peer> peers_;  // Last, because its tasks use the members above.
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

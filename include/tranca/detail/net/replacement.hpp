@@ -4,7 +4,7 @@
 
 #include <tranca/detail/net/connection.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class replacement {
 public:
@@ -40,4 +40,4 @@ private:
     std::optional<background_task<connection>> opening_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -9,7 +9,7 @@
 
 #include <tranca/detail/net/discovery.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class router {
 public:
@@ -66,4 +66,4 @@ private:
     std::optional<background_task<topology>> running_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -1,6 +1,6 @@
 #include <tranca/detail/net/router.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 router::router(std::shared_ptr<connector> opener, const client_options& options,
                std::shared_ptr<interrupt> on_discovery_done, std::function<void()> request_poll)
@@ -114,4 +114,4 @@ router::result router::take_result(clock::time_point now) noexcept {
     }
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

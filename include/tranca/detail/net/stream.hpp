@@ -8,7 +8,7 @@
 #include <tranca/detail/util/threads.hpp>
 #include <tranca/endpoint.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class stream {
 public:
@@ -57,4 +57,4 @@ private:
 /// @throws error like the constructor of stream, or with errc::tls_failed, which includes builds without OpenSSL.
 [[nodiscard]] std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point deadline);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

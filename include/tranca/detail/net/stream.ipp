@@ -8,7 +8,7 @@
 
 #include <tranca/detail/protocol/key.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -201,4 +201,4 @@ std::string_view stream::receive(std::span<char> buffer, clock::time_point deadl
 
 bool stream::readable_or_closed() const noexcept { return os::peek(descriptor_) >= 0 || !os::would_block(); }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

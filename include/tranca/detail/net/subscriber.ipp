@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/scripts.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using namespace std::chrono_literals;
 
@@ -226,4 +226,4 @@ void subscriber::unsubscribe_if_unused() noexcept {
     lingering_.reset();
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -15,7 +15,7 @@
 
 #include <fmt/format.h>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -214,7 +214,7 @@ std::unique_ptr<stream> open_tls_stream(const endpoint& where, clock::time_point
     return std::make_unique<tls_stream>(where, deadline);
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail
 
 #else
 

@@ -23,7 +23,7 @@
 #include <tranca/detail/net/router.hpp>
 #include <tranca/detail/net/subscriber.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// What a transport needs from the layer above it. None of these functions may block.
 class transport_owner {
@@ -197,4 +197,4 @@ private:
     std::optional<router> router_;  // Declared last because its threads call request_poll().
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

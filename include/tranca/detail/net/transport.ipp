@@ -6,7 +6,7 @@
 #include <tranca/detail/net/send_order.hpp>
 #include <tranca/detail/protocol/protocol.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using namespace std::chrono_literals;
 
@@ -570,4 +570,4 @@ void transport::retry_or_finish_first(call_list& failed, clock::time_point now) 
     delayed_.push(failed.pop());
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

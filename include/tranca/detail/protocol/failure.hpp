@@ -7,7 +7,7 @@
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Returns a copy of the error, marked as in doubt if an earlier attempt got no reply (`is_unconfirmed`).
 [[nodiscard]] inline error in_doubt_if(const error& failure, bool is_unconfirmed) {
@@ -70,4 +70,4 @@ struct retry_policy {
     void on_success() noexcept { failures = 0; }
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

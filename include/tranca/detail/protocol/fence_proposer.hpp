@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/fence.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Returns the smallest fencing token whose stream ID is larger than `id`.
 [[nodiscard]] inline std::uint64_t fence_after(std::string_view id) {
@@ -50,4 +50,4 @@ private:
     clock::time_point seen_at_{};
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

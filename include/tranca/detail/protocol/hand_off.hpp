@@ -8,7 +8,7 @@
 #include <tranca/detail/protocol/protocol.hpp>
 #include <tranca/detail/util/sha1.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 struct hand_off_offer {
     token owner;
@@ -34,4 +34,4 @@ struct hand_off_offer {
     return {token::from_string(owner), *weight};
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -11,7 +11,7 @@
 #include <tranca/endpoint.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Returns the key `prefix` + `name`. Throws errc::invalid_argument for an empty name, even with a prefix.
 [[nodiscard]] key prefixed_key(std::string_view prefix, std::string_view name);
@@ -38,4 +38,4 @@ void require_proper_hash_tag(std::string_view name);
 /// Formats an address for messages, as in "n1:6379" or "[::1]:6379".
 [[nodiscard]] std::string printable(const endpoint::address& server);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

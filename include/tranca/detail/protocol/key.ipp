@@ -7,7 +7,7 @@
 #include <tranca/detail/protocol/token.hpp>
 #include <tranca/detail/system/host.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 key::key(std::string bytes) : bytes_(std::move(bytes)) {
     if (bytes_.empty()) throw error(errc::invalid_argument, "a key must not be empty");
@@ -84,4 +84,4 @@ token token::generate() {
 
 }  // namespace detail
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/failure.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 constexpr milliseconds verification_retry_delay{500};
 
@@ -151,4 +151,4 @@ bool lease_state::end(lease_time now) noexcept {
     return true;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -18,7 +18,7 @@
 #include <tranca/error.hpp>
 #include <tranca/options.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// The validated timing settings of a lease. Immutable, and therefore thread-safe.
 class lease_times {
@@ -116,4 +116,4 @@ void require_replicas(const replicas& wanted, milliseconds ttl);
 /// Returns the label, or "<host>:<process ID>" if it is empty.
 [[nodiscard]] const std::string& label_or_default(const std::string& label);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

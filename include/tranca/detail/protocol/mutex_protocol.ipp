@@ -1,6 +1,6 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 std::string mutex_protocol::value_for(const holder_id& holder) const {
     const auto label = holder.label(label_);
@@ -76,4 +76,4 @@ request mutex_protocol::probe(const token& nobody) const {
     return commands;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -6,7 +6,7 @@
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 struct notification {
     token owner;
@@ -24,4 +24,4 @@ struct notification {
     return notification{token::from_string(owner), *stamp, std::string{fence}};
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -7,7 +7,7 @@
 #include <tranca/detail/system/host.hpp>
 #include <tranca/detail/util/threads.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 const std::string& checked_label(const std::string& label) {
     if (label_in(label) != label) throw error(errc::invalid_argument, "label: must not contain a line feed");
@@ -62,4 +62,4 @@ error lease_times::late_grant(clock::duration took) const {
                                        ttl_.count(), ceil_milliseconds(took).count())};
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -5,7 +5,7 @@
 #include <tranca/detail/common/hiredis.hpp>
 #include <tranca/detail/util/internals.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -68,9 +68,9 @@ reply detail::parse_reply(std::string_view bytes) {
     return std::move(*parsed_reply);
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -130,4 +130,4 @@ std::optional<reply> reply_parser::next() {
     return std::nullopt;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

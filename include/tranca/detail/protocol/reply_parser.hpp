@@ -8,7 +8,7 @@
 
 struct redisReader;
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// An incremental RESP parser.
 class reply_parser {
@@ -29,4 +29,4 @@ private:
 /// Parses a buffer that contains exactly one reply. Throws errc::protocol otherwise.
 [[nodiscard]] reply parse_reply(std::string_view bytes);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

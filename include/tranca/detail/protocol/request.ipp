@@ -10,7 +10,7 @@
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -133,4 +133,4 @@ bool detail::changes_connection(const request& commands) {
     return std::ranges::any_of(split_commands(commands), changes_state);
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/protocol/script.hpp>
 
-namespace tranca::inline v2_1::detail::scripts {
+namespace tranca::inline TRANCA_ABI::detail::scripts {
 
 extern const script fenced_read;
 extern const script fenced_write;
@@ -37,4 +37,4 @@ extern const script shared_downgrade;
 extern const script shared_release;
 extern const script shared_upgrade;
 
-}  // namespace tranca::inline v2_1::detail::scripts
+}  // namespace tranca::inline TRANCA_ABI::detail::scripts

@@ -3,7 +3,7 @@
 #include <tranca/detail/common/ownership.hpp>
 #include <tranca/detail/protocol/failure.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Combines the per-key results of a release or extension, of which `needed` must succeed. See result_of().
 struct tally {
@@ -28,4 +28,4 @@ struct tally {
     [[nodiscard]] std::optional<ownership> result() const noexcept;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

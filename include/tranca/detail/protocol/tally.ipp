@@ -2,7 +2,7 @@
 
 #include <cassert>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 void tally::add(ownership result) noexcept {
     assert(!is_complete());
@@ -34,4 +34,4 @@ std::optional<ownership> tally::result() const noexcept {
     return has_foreign_key ? ownership::foreign : ownership::absent;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

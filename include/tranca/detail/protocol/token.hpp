@@ -9,7 +9,7 @@
 
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// An owner token, which identifies one acquisition. It consists of a 32-bit Unix timestamp and 96 random bits.
 ///
@@ -66,4 +66,4 @@ private:
     std::array<char, size> digits_{};
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

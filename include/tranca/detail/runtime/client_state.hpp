@@ -7,7 +7,7 @@
 #include <tranca/detail/net/transport.hpp>
 #include <tranca/detail/util/internals.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class io_loop;
 class queue_registry;
@@ -86,4 +86,4 @@ private:
     per_process<process_state> state_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -11,7 +11,7 @@
 #include <tranca/detail/runtime/round_trip.hpp>
 #include <tranca/detail/runtime/ticket_limiter.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Says who else uses the driver's owner token, which determines how the driver may recover from failures.
 enum class token_use : std::uint8_t {
@@ -105,4 +105,4 @@ private:
     bool has_reported_outage_ = false;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

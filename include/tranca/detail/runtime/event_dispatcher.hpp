@@ -10,7 +10,7 @@
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/events.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using event_handler = std::function<void(const event&)>;
 
@@ -44,4 +44,4 @@ private:
     bool is_closed_ = false;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/util/scope_exit.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 bool is_failure(event::kind type) noexcept {
     switch (type) {
@@ -21,9 +21,9 @@ bool is_failure(event::kind type) noexcept {
     }
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 void event_dispatcher::deliver(const event& reported) noexcept try {
     const auto self = shared_from_this();  // The handler may destroy the client.
@@ -61,4 +61,4 @@ void event_dispatcher::close() noexcept {
     handler_returned_.wait(lock, [&] { return std::ranges::all_of(running_on_, is_this_thread); });
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

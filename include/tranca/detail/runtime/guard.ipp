@@ -3,7 +3,7 @@
 #include <tranca/detail/common/scripted_transaction.hpp>
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 guard::guard(std::shared_ptr<detail::lease> held) noexcept
     : lease_(std::move(held)), event_scope_(lease_ ? lease_->context().client().event_scope() : nullptr) {}
@@ -120,4 +120,4 @@ std::string guard::hand_off(timespan wait) {
     return lease_->hand_off(wait);
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

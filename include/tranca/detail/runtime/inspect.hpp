@@ -5,9 +5,9 @@
 #include <tranca/detail/runtime/lock_context.hpp>
 #include <tranca/inspect.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 [[nodiscard]] lock_state read_state(const lock_context& lock);
 bool release_holder(const std::shared_ptr<client_state>& client, const lock_state& lock, const lock_holder& holder);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

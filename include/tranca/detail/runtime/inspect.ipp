@@ -4,7 +4,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -314,4 +314,4 @@ std::vector<lock_state> find_locks(const client& redis) {
     return locks;
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

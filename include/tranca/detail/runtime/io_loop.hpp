@@ -17,7 +17,7 @@
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class lease;
 class io_loop;
@@ -200,4 +200,4 @@ struct due_lease {
 /// on any master that has lost it. Must be called on the I/O thread.
 void renew(const std::vector<due_lease>& due, lease_time now);
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -15,7 +15,7 @@
 #include <tranca/detail/util/callback_queue.hpp>
 #include <tranca/detail/util/timer_queue.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// The result of a successful acquisition, from which a lease is constructed.
 struct holding {
@@ -263,4 +263,4 @@ private:
     std::optional<delayed_release> delayed_release_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -15,7 +15,7 @@
 #include <tranca/command.hpp>
 #include <tranca/detail/runtime/wait_context.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class lease;
 class protocol;
@@ -110,4 +110,4 @@ private:
     std::size_t created_since_cleanup_ = 0;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -4,7 +4,7 @@
 
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 std::shared_ptr<per_process<local_queue>> queue_registry::find(const std::shared_ptr<const protocol>& commands,
                                                                std::size_t options) {
@@ -151,4 +151,4 @@ void local_queue::on_lease_ended(const lease& holder) noexcept {
     assign_turn(std::move(lock));
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

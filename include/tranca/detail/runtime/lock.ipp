@@ -6,7 +6,7 @@
 #include <tranca/detail/runtime/replication.hpp>
 #include <tranca/detail/runtime/thread_leases.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -237,4 +237,4 @@ std::shared_ptr<lease> lock::start_lease(holding&& acquired) const {
     return held;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -10,7 +10,7 @@
 #include <tranca/detail/runtime/client_state.hpp>
 #include <tranca/detail/runtime/local_queue.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class lease_backend;
 
@@ -65,4 +65,4 @@ struct lock_context {
     }
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

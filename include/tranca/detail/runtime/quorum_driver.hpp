@@ -7,7 +7,7 @@
 #include <tranca/detail/protocol/fence_proposer.hpp>
 #include <tranca/detail/runtime/quorum_master.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class quorum_driver {
 public:
@@ -54,4 +54,4 @@ private:
     bool has_reported_outage_ = false;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

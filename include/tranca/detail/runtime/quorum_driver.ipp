@@ -5,7 +5,7 @@
 #include <tranca/detail/runtime/driver.hpp>
 #include <tranca/detail/runtime/server_check.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using namespace std::chrono_literals;
 
@@ -237,4 +237,4 @@ std::vector<quorum_vote> quorum_driver::votes() const {
     return result;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

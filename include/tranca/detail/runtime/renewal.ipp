@@ -7,7 +7,7 @@
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 #include <tranca/detail/runtime/lease.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -186,4 +186,4 @@ void renew(const std::vector<due_lease>& due, lease_time now) {
         if (!keys.empty()) start_renewal(std::move(keys));
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

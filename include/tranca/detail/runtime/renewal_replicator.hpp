@@ -13,7 +13,7 @@
 #include <tranca/detail/util/lease_clock.hpp>
 #include <tranca/detail/util/task.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class async_context;
 class lease;
@@ -45,4 +45,4 @@ private:
     std::map<destination, std::vector<pending_key>> queues_;  // An entry exists for as long as serve() runs for it.
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -3,7 +3,7 @@
 #include <limits>
 #include <map>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -143,4 +143,4 @@ task<replicated_grant> replicate_grant(wait_context& requester, const lock_conte
     }
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

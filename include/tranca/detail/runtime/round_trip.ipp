@@ -1,6 +1,6 @@
 #include <tranca/detail/runtime/round_trip.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using namespace std::chrono_literals;
 
@@ -140,4 +140,4 @@ reply run_on_own_connection(const std::shared_ptr<client_state>& client, request
     return last_reply_of(*run_call(client, std::move(commands), options, wait_limit::with_connecting(where)));
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -1,6 +1,6 @@
 #include <tranca/detail/runtime/server_check.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -139,4 +139,4 @@ bool allows_plain_fences(const lock_context& lock, std::size_t index) {
     return !needs_fence_test(lock, index) || lock.client(index).checks().allows_plain_fences();
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -13,7 +13,7 @@
 #include <tranca/detail/runtime/wait_context.hpp>
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// All members are thread-safe.
 class ticket_limiter {
@@ -79,4 +79,4 @@ private:
     std::shared_ptr<const error> failure_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -5,7 +5,7 @@
 #include <tranca/detail/protocol/failure.hpp>
 #include <tranca/detail/protocol/protocol.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 ticket_limiter::place::place(ticket_limiter& limiter, std::string_view key, wait_context& requester,
                              clock::time_point deadline)
@@ -95,4 +95,4 @@ void ticket_limiter::place::admit_waiters() noexcept {
     }
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

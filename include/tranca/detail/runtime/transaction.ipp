@@ -5,7 +5,7 @@
 #include <tranca/detail/common/scripted_transaction.hpp>
 #include <tranca/detail/protocol/mutex_protocol.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -94,4 +94,4 @@ void lease::on_released_by_transaction(bool is_unfinished) noexcept {
     end_release({.value = ownership::ours});
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -12,7 +12,7 @@
 #include <tranca/detail/util/task.hpp>
 #include <tranca/detail/util/threads.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class client_state;
 class transport;
@@ -107,4 +107,4 @@ private:
     std::optional<stop_listener<wake_function>> listener_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

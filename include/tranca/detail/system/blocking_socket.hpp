@@ -28,7 +28,7 @@
 #include <tranca/detail/system/socket_options.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::os {
 
 [[nodiscard]] inline timeval to_timeval(std::chrono::milliseconds time) noexcept {
@@ -225,5 +225,5 @@ private:
 #endif
 
 }  // namespace detail::os
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

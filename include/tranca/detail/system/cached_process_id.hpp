@@ -7,7 +7,7 @@
 #include <tranca/detail/system/host.hpp>
 
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::os {
 
 /// Returns process_id() without a system call, because the basic tier checks for fork() five times per lock.
@@ -22,5 +22,5 @@ namespace detail::os {
 }
 
 }  // namespace detail::os
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -8,7 +8,7 @@
 
 #include <tranca/detail/system/socket_options.hpp>
 
-namespace tranca::inline v2_1::detail::os {
+namespace tranca::inline TRANCA_ABI::detail::os {
 
 namespace {
 
@@ -131,4 +131,4 @@ void wake_flag::wait_until(std::chrono::steady_clock::time_point when) noexcept 
 
 #endif
 
-}  // namespace tranca::inline v2_1::detail::os
+}  // namespace tranca::inline TRANCA_ABI::detail::os

@@ -25,8 +25,10 @@
 #include <string>
 #include <system_error>
 
+#include <tranca/version.hpp>
+
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::os {
 
 /// Reads a monotonic clock that keeps running while the machine is suspended, if the platform has one.
@@ -83,5 +85,5 @@ inline void start_sockets() noexcept {
 }
 
 }  // namespace detail::os
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

@@ -19,7 +19,7 @@
 #include <ctime>
 #include <memory>
 
-namespace tranca::inline v2_1::detail::os {
+namespace tranca::inline TRANCA_ABI::detail::os {
 
 std::string file_version(const std::string& path) {
     struct stat file {};
@@ -188,6 +188,6 @@ int open_socket(int family) noexcept {
 
 #endif
 
-}  // namespace tranca::inline v2_1::detail::os
+}  // namespace tranca::inline TRANCA_ABI::detail::os
 
 #endif

@@ -14,8 +14,10 @@
 #include <chrono>
 #include <cstdint>
 
+#include <tranca/version.hpp>
+
 namespace tranca {
-inline namespace v2_1 {
+inline namespace TRANCA_ABI {
 namespace detail::os {
 
 #ifdef _WIN32
@@ -61,5 +63,5 @@ inline void enable_keepalive(socket_handle socket, std::chrono::seconds idle,
 }
 
 }  // namespace detail::os
-}  // namespace v2_1
+}  // namespace TRANCA_ABI
 }  // namespace tranca

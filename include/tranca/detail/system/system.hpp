@@ -32,7 +32,9 @@
 #define TRANCA_SYSTEM_LINUX 1
 #endif
 
-namespace tranca::inline v2_1::detail::os {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail::os {
 
 // The machine and the process.
 
@@ -192,4 +194,4 @@ void set_tcp_limits(int descriptor, const tcp_limits& limits) noexcept;
 [[nodiscard]] std::ptrdiff_t receive(int descriptor, std::span<char> buffer) noexcept;
 [[nodiscard]] std::ptrdiff_t peek(int descriptor) noexcept;
 
-}  // namespace tranca::inline v2_1::detail::os
+}  // namespace tranca::inline TRANCA_ABI::detail::os

@@ -15,7 +15,7 @@
 
 #include <tranca/detail/topology/query.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 struct cluster_answer {
     slot_map map;
@@ -57,4 +57,4 @@ private:
     std::map<address, clock::time_point> demoted_until_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -7,7 +7,7 @@
 #include <tranca/detail/protocol/lease_times.hpp>
 #include <tranca/detail/system/system.hpp>
 
-namespace tranca::inline v2_1 {
+namespace tranca::inline TRANCA_ABI {
 
 namespace {
 
@@ -222,4 +222,4 @@ std::string detail::printable(const endpoint::address& server) {
     return fmt::format("{}:{}", is_ipv6 ? "[" + server.host + "]" : detail::printable(server.host), server.port);
 }
 
-}  // namespace tranca::inline v2_1
+}  // namespace tranca::inline TRANCA_ABI

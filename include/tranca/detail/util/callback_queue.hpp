@@ -14,7 +14,7 @@
 #include <tranca/detail/util/shared_list.hpp>
 #include <tranca/detail/util/threads.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 class callback {
 public:
@@ -90,4 +90,4 @@ private:
     bool is_stopped_ = false;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

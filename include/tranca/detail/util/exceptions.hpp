@@ -6,7 +6,7 @@
 
 #include <tranca/error.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Throws errc::invalid_argument with a formatted message.
 template <class... Values>
@@ -38,4 +38,4 @@ template <class... Values>
     return no_memory();
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -9,7 +9,9 @@
 #include <memory>
 #include <mutex>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Records which process created an object. Each copy of the library in a process, as in a plugin, counts forks
 /// separately, so a mark points to the counter of the copy that created it.
@@ -75,4 +77,4 @@ private:
 [[nodiscard]] int open_socket(int family);
 void close_socket(int descriptor) noexcept;
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -7,7 +7,7 @@
 #include <tranca/detail/system/system.hpp>
 #include <tranca/detail/util/scope_exit.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 namespace {
 
@@ -61,4 +61,4 @@ void close_socket(int descriptor) noexcept {
     os::close(descriptor);
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -6,7 +6,9 @@
 #include <functional>
 #include <string_view>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Combines several integers into one hash.
 [[nodiscard]] std::size_t hash_of(std::integral auto... numbers) noexcept {
@@ -14,4 +16,4 @@ namespace tranca::inline v2_1::detail {
     return std::hash<std::string_view>{}({reinterpret_cast<const char*>(words.data()), sizeof words});
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

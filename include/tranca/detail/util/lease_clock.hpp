@@ -4,7 +4,7 @@
 
 #include <tranca/time.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 using lease_time = std::chrono::time_point<struct lease_clock, clock::duration>;
 
@@ -28,4 +28,4 @@ private:
 /// Converts a lease time to the steady clock. A later suspension makes the result too late.
 [[nodiscard]] clock::time_point steady_time_of(lease_time time) noexcept;
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

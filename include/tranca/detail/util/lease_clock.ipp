@@ -4,7 +4,7 @@
 
 #include <tranca/detail/system/host.hpp>
 
-namespace tranca::inline v2_1::detail {
+namespace tranca::inline TRANCA_ABI::detail {
 
 lease_time lease_now() noexcept { return lease_time{os::time_with_suspensions()}; }
 
@@ -25,4 +25,4 @@ clock::time_point steady_time_of(lease_time time) noexcept {
     return clock::time_point{time.time_since_epoch() - time_suspended()};
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

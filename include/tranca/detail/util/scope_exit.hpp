@@ -3,7 +3,9 @@
 #include <exception>
 #include <utility>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Calls a function at the end of the scope.
 template <class Action>
@@ -32,4 +34,4 @@ private:
     int exceptions_before_ = std::uncaught_exceptions();
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -7,7 +7,9 @@
 #include <cstdint>
 #include <string_view>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// Returns the SHA-1 digest (RFC 3174) as 40 hexadecimal digits.
 [[nodiscard]] constexpr std::array<char, 40> sha1_of(std::string_view text) noexcept {
@@ -39,4 +41,4 @@ namespace tranca::inline v2_1::detail {
     return digits;
 }
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

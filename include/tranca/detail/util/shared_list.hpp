@@ -4,7 +4,9 @@
 #include <memory>
 #include <utility>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// An intrusive queue of shared objects. They are linked through their `next_in_list` member, so adding one never
 /// allocates, and an object can be in only one list at a time.
@@ -84,4 +86,4 @@ private:
     std::size_t size_ = 0;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

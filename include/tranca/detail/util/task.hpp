@@ -10,7 +10,9 @@
 #include <optional>
 #include <utility>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// The part of a task's promise that stores the return value.
 template <class T>
@@ -91,4 +93,4 @@ struct detached {
     std::coroutine_handle<> frame;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail

@@ -12,7 +12,9 @@
 #include <map>
 #include <utility>
 
-namespace tranca::inline v2_1::detail {
+#include <tranca/version.hpp>
+
+namespace tranca::inline TRANCA_ABI::detail {
 
 /// The base class of an object in a timer_queue. The object must be removed before it is destroyed.
 template <class Time>
@@ -64,4 +66,4 @@ private:
     typename timer<Time>::map_type timers_;
 };
 
-}  // namespace tranca::inline v2_1::detail
+}  // namespace tranca::inline TRANCA_ABI::detail
