@@ -43,12 +43,23 @@ function(tranca_test_flags target)
             $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>)
 endfunction()
 
-# Configures a target of tests or fixtures, whose sources implicitly include support/internals.hpp.
+# Configures a target of tests or fixtures, whose sources implicitly include support/internals.hpp. With BASIC_TIER, the
+# target is compiled as that C++ standard, does not depend on the client tier, and includes only support/common.hpp.
+#
+#   tranca_test_code(TARGET [BASIC_TIER 17|20])
 function(tranca_test_code target)
-  target_link_libraries(${target} PRIVATE tranca::tranca fmt::fmt tranca_test_support)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "BASIC_TIER" "")
+  if(arg_BASIC_TIER)
+    set_target_properties(${target} PROPERTIES CXX_STANDARD ${arg_BASIC_TIER} CXX_STANDARD_REQUIRED ON)
+    # tranca/basic.hpp is left out, so that editing it does not recompile gmock.
+    target_precompile_headers(${target} PRIVATE <gmock/gmock.h> <support/common.hpp>)
+  else()
+    target_link_libraries(${target} PRIVATE tranca::tranca fmt::fmt)
+    target_precompile_headers(${target} REUSE_FROM tranca_test_headers)
+  endif()
+  target_link_libraries(${target} PRIVATE tranca_test_support)
   tranca_warnings(${target})
   tranca_test_flags(${target})
-  target_precompile_headers(${target} REUSE_FROM tranca_test_headers)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 12)
 endfunction()
 
@@ -81,13 +92,13 @@ endfunction()
 
 # Builds a GoogleTest program from all files that match the patterns, and runs it. NAME must end in _test.
 #
-#   tranca_add_tests(NAME pattern... [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
+#   tranca_add_tests(NAME pattern... [BASIC_TIER 17|20] [SHARDS count] [REAL_TIME] [PROPERTIES name value...])
 function(tranca_add_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "REAL_TIME" "SHARDS" "PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "REAL_TIME" "BASIC_TIER;SHARDS" "PROPERTIES")
   file(GLOB sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
   add_executable(${name} ${sources})
-  tranca_test_code(${name})
-  tranca_run_in_shards(${name} ${name} ${ARGN}) # which ignores the patterns
+  tranca_test_code(${name} ${ARGN}) # Each of these two ignores the arguments that it does not know.
+  tranca_run_in_shards(${name} ${name} ${ARGN})
 endfunction()
 
 # Adds any command as a test. Exit status 77 means that a tool is missing. The timeout serves only to end a hang.
@@ -121,8 +132,15 @@ if(TARGET tranca_tool AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 
 add_subdirectory(support)
-tranca_add_test_directories(unit basic contract features net)
+tranca_add_test_directories(basic)
 if(TRANCA_EXTENDED_TESTS)
   include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")
-  tranca_add_test_directories(system redis_plus_plus docs timing verify)
+  tranca_add_test_directories(redis_plus_plus)
+endif()
+
+if(TRANCA_BUILD_CLIENT)
+  tranca_add_test_directories(unit contract features net)
+  if(TRANCA_EXTENDED_TESTS)
+    tranca_add_test_directories(system docs timing verify)
+  endif()
 endif()

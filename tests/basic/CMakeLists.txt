@@ -1,5 +1,6 @@
-# The basic tier.
-tranca_add_tests(basic_test *_test.cpp SHARDS 2)
+# The basic tier. These tests also build without the client tier, and those in contract are compiled as C++17.
+tranca_add_tests(basic_test *_test.cpp BASIC_TIER 20 SHARDS 2)
+tranca_add_tests(basic_cxx17_test contract/*_test.cpp BASIC_TIER 17 SHARDS 2)
 
 if(TRANCA_BUILD_EXAMPLES)
   add_dependencies(basic_test tranca_example_basic_lock tranca_example_basic_borrowed_context tranca_example_basic_calls_per_account)
@@ -9,7 +10,8 @@ endif()
 # hiredis has had TLS since version 1.0, in an optional library.
 get_filename_component(hiredis_directory "${HIREDIS_LIBRARY}" DIRECTORY)
 find_library(HIREDIS_SSL_LIBRARY hiredis_ssl PATHS "${hiredis_directory}" NO_DEFAULT_PATH)
-if(HIREDIS_SSL_LIBRARY AND TRANCA_HAS_TLS)
+find_package(OpenSSL QUIET)
+if(HIREDIS_SSL_LIBRARY AND OpenSSL_FOUND AND TRANCA_WITH_TLS)
   target_link_libraries(basic_test PRIVATE "${HIREDIS_SSL_LIBRARY}" OpenSSL::SSL)
   target_compile_definitions(basic_test PRIVATE TRANCA_TEST_HIREDIS_SSL=1)
 endif()

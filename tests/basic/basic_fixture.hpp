@@ -1,4 +1,5 @@
 // The fixture of the basic tier: an empty server, a direct connection, and one through a proxy that can fail.
+// This header must be valid C++17.
 #pragma once
 
 #include <tranca/basic.hpp>
@@ -7,12 +8,22 @@ namespace tranca::testing {
 
 [[nodiscard]] inline basic::connection_options options_for(const address& server,
                                                            milliseconds timeout = generous_timeout) {
-    return {.host = server.host, .port = server.port, .unix_socket = server.path, .command_timeout = timeout};
+    basic::connection_options options;
+    options.host = server.host;
+    options.port = server.port;
+    options.unix_socket = server.path;
+    options.command_timeout = timeout;
+    return options;
 }
 
+struct context_free {
+    void operator()(redisContext* context) const noexcept { ::redisFree(context); }
+};
+using unique_context = std::unique_ptr<redisContext, context_free>;
+
 /// Connects as an application would, with plain hiredis and no timeout.
-[[nodiscard]] inline hiredis::context_ptr plain_context(const address& server) {
-    return hiredis::context_ptr{::redisConnect(server.host.c_str(), server.port)};
+[[nodiscard]] inline unique_context plain_context(const address& server) {
+    return unique_context{::redisConnect(server.host.c_str(), server.port)};
 }
 
 /// An application's pool, which lends its contexts in rotation and replaces those that have failed.
@@ -46,11 +57,11 @@ private:
     const address server_;
     std::mutex mutex_;
     std::condition_variable returned_;
-    std::deque<hiredis::context_ptr> idle_;
+    std::deque<unique_context> idle_;
 };
 
 inline void run_on_threads(int count, const std::function<void()>& work) {
-    std::vector<std::jthread> threads;
+    std::vector<joining_thread> threads;
     for (int i = 0; i < count; ++i)
         threads.emplace_back(work);
 }

@@ -24,23 +24,6 @@ TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
     EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), "app");
 }
 
-TEST_F(BasicConnection, AcceptsTheSameAddressesAsTheClientTier) {
-    const acl_user user{server, "app", {"~*", "+@all"}};
-    const auto tcp = server.tcp().text();
-    for (const auto& url : {tcp, "redis://%61pp:" + user.password() + "@" + tcp + "/3?command_timeout=5s",
-                            "unix://" + server.unix_socket().path + "?db=4"}) {
-        basic::connection own{url};
-        client other{url};
-        own.command({"SET", "url", url});
-        EXPECT_EQ(other.command("GET", "url").text(), url);
-        EXPECT_EQ(own.command({"ACL", "WHOAMI"}).text(), other.command("ACL", "WHOAMI").text());
-    }
-    EXPECT_EQ(client("127.0.0.1", server.port()).command("GET", "url").text(), tcp);
-    EXPECT_EQ(client(tcp, {}).where().port, server.port());
-    EXPECT_TRUE(fails_with(errc::invalid_argument, "port", [] { return client{"localhost", 70'000}; }));
-    EXPECT_EQ(basic::connection_options::parse("redis://[::1]?connect_timeout=7s").connect_timeout, 7s);
-}
-
 TEST_F(BasicConnection, ExplainsAUrlThatNeedsTheClientTier) {
     for (const char* const url : {"rediss://:s3cret@a", "redis-sentinel://:s3cret@a,b/m", "redis-cluster://:s3cret@a",
                                   "redis://:s3cret@a?check_every=1s"})
@@ -301,7 +284,7 @@ protected:
         return basic::reply{static_cast<redisReply*>(::redisCommand(context.get(), command))};
     }
 
-    const hiredis::context_ptr context = plain_context(proxy.where());
+    const unique_context context = plain_context(proxy.where());
     basic::connection borrowed{*context};
     const basic::px_lock lock{borrowed, "thing"};
 };
@@ -373,7 +356,7 @@ TEST_F(BorrowedContext, CanBeReplacedWhileALockIsHeld) {
 TEST_F(BorrowedContext, IsRejectedAfterForkOrIfItDoesNotBlock) {
     child_process child{[&] { EXPECT_TRUE(fails_with(errc::forked, [&] { return lock.try_acquire(); })); }};
     EXPECT_EQ(child.wait(generous_timeout), exited(0));
-    const hiredis::context_ptr nonblocking{::redisConnectNonBlock("127.0.0.1", server.port())};
+    const unique_context nonblocking{::redisConnectNonBlock("127.0.0.1", server.port())};
     borrowed.reset(*nonblocking);
     EXPECT_TRUE(fails_with(errc::invalid_argument, "blocking", [&] { return lock.try_acquire(); }));
 }

@@ -132,48 +132,5 @@ TEST_F(FailureMode, AtomicSemaphoreIsGrantedWhileAPausedHolderIsAboutToAct) {
     EXPECT_TRUE(decided_to_act && next);
 }
 
-// The client tier fixes the failure modes of the last lock and the last semaphore.
-class ClientTier : public basic_fixture {
-protected:
-    void SetUp() override {
-        if (raw.info("redis_version").starts_with("6.0.")) GTEST_SKIP() << "the client tier needs Redis 6.2";
-    }
-
-    const client first{proxy.url()}, second{server.url()};
-};
-
-TEST_F(ClientTier, RejectsTheWriteOfAPausedHolder) {
-    const auto paused = mutex{first, "thing"}.acquire();
-    raw.del("lock:thing");
-    const auto next = mutex{second, "thing"}.acquire();
-    EXPECT_TRUE(fenced_write(second, "ledger", *next.fence(), "next"));
-    EXPECT_FALSE(fenced_write(first, "ledger", *paused.fence(), "paused"));
-}
-
-TEST_F(ClientTier, SemaphoreHasNoSecondStepToOvertake) {
-    const semaphore permits{first, "thing", 1};
-    permits.acquire().release();
-    proxy.forget_commands();
-    const auto held = permits.acquire();
-    EXPECT_EQ(proxy.commands().size(), 1U);
-}
-
-// The release of a basic lock notifies nobody, which a waiter has to infer from the owner token.
-TEST_F(ClientTier, MutexPollsForAPxLock) {
-    auto basic_holder = px_lock{redis, "thing", {60s}}.acquire();
-    EXPECT_THAT(basic_holder.owner_token(), HasSubstr(os::host_name() + ':' + std::to_string(::getpid())));
-    const auto releaser = call_after(500ms, [&] { basic_holder.release(); });
-    EXPECT_TRUE(takes_between(400ms, 1'500ms, [&] { EXPECT_TRUE(mutex(second, "thing").try_acquire_for(10s)); }));
-}
-
-TEST_F(ClientTier, MutexSharesItsKeyWithPxLock) {
-    auto basic_holder = px_lock{redis, "thing"}.acquire();
-    EXPECT_TRUE(mutex(second, "thing").try_acquire().empty());
-    basic_holder.release();
-    const auto held = mutex{second, "thing"}.try_acquire();
-    EXPECT_TRUE(held);
-    EXPECT_TRUE(px_lock(redis, "thing").try_acquire().empty());
-}
-
 }  // namespace
 }  // namespace tranca::testing

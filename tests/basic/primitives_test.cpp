@@ -144,7 +144,7 @@ TYPED_TEST(Primitive, AcceptsBinaryNames) {
 }
 
 TYPED_TEST(Primitive, RejectsBadInputBeforeConnecting) {
-    for (const auto& name : {""s, std::string(key::max_size + 1, 'x')})
+    for (const auto& name : {""s, std::string(1024 * 1024 + 1, 'x')})
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return this->make_on(this->proxied, {}, name); }));
     EXPECT_TRUE(
         fails_with(errc::invalid_argument, "poll", [&] { return this->make_on(this->proxied, {.poll = 0ms}); }));

@@ -9,7 +9,7 @@ protected:
     [[nodiscard]] bool is_redis_6() { return masters.front().raw.info("redis_version").starts_with("6."); }
 
     /// Ends the fault from another thread after a short delay.
-    [[nodiscard]] static std::jthread end_soon(fault& state) {
+    [[nodiscard]] static joining_thread end_soon(fault& state) {
         return call_after(30ms, [&state] { state.end(); });
     }
 

@@ -1,4 +1,4 @@
-# Servers, proxies and child processes for tests. The compiled part does not use the client tier.
+# Servers, proxies and child processes for tests. The compiled part uses neither tier, and its headers are valid C++17.
 add_library(
   tranca_test_support STATIC
   cluster_set.cpp
@@ -15,7 +15,7 @@ add_library(
   socket.cpp
   tcp_proxy.cpp
   test_main.cpp)
-target_compile_features(tranca_test_support PUBLIC cxx_std_20)
+target_compile_features(tranca_test_support PRIVATE cxx_std_20)
 target_compile_options(tranca_test_support PUBLIC ${TRANCA_SYSTEM_CFLAGS}) # for std::jthread in libc++
 target_compile_definitions(tranca_test_support PRIVATE "TRANCA_ACL_PAGE=\"${PROJECT_SOURCE_DIR}/docs/acl.md\"")
 target_include_directories(tranca_test_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}/..")
@@ -27,12 +27,14 @@ tranca_test_flags(tranca_test_support)
 tranca_warnings(tranca_test_support)
 tranca_sanitize(tranca_test_support)
 
-# Precompiles the headers that every test includes.
-add_library(tranca_test_headers OBJECT headers.cpp)
-target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca_test_support)
-tranca_warnings(tranca_test_headers)
-tranca_test_flags(tranca_test_headers)
-target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/tranca.hpp> <support/internals.hpp>)
+# Precompiles the headers that every test of the client tier includes.
+if(TRANCA_BUILD_CLIENT)
+  add_library(tranca_test_headers OBJECT headers.cpp)
+  target_link_libraries(tranca_test_headers PRIVATE tranca::tranca fmt::fmt tranca_test_support)
+  tranca_warnings(tranca_test_headers)
+  tranca_test_flags(tranca_test_headers)
+  target_precompile_headers(tranca_test_headers PRIVATE <gmock/gmock.h> <tranca/tranca.hpp> <support/internals.hpp>)
+endif()
 
 if(TRANCA_VIRTUAL_TIME)
   add_subdirectory(virtual_time)

@@ -5,19 +5,21 @@
 //     TEST_F(ClusterSlots, AreFound) { const mutex lock{redis, name_at(1)}; ... }
 #pragma once
 
-#include <tranca/detail/topology/slot_map.hpp>
-
 #include "support/cluster_set.hpp"
 
 namespace tranca::testing {
 
-/// The interval is short so that tests see renewals quickly, and the TTL is long enough to survive a busy machine.
-inline constexpr lease_options renewed_often{.ttl = 10s, .renew_every = 150ms};
-
-/// Waits for two renewals, because one may already have been in flight. Returns false if the lock is lost first.
-[[nodiscard]] inline bool is_renewed(const guard& held) {
-    const auto end = held.safe_until() + 200ms;
-    return eventually(20s, [&] { return held.safe_until() > end || !held; }) && held;
+/// Returns the hash slot of a key, like CLUSTER KEYSLOT. The tests of the basic tier cannot use the library's function.
+[[nodiscard]] inline unsigned key_slot(std::string_view key) {
+    const auto open = key.find('{'), close = key.find('}', open);
+    if (close != key.npos && close > open + 1) key = key.substr(open + 1, close - open - 1);
+    unsigned crc = 0;  // CRC-16/XMODEM
+    for (const char byte : key) {
+        crc ^= unsigned{static_cast<unsigned char>(byte)} << 8;
+        for (int bit = 0; bit < 8; ++bit)
+            crc = crc << 1 ^ ((crc & 0x8000) != 0 ? 0x1021U : 0U);
+    }
+    return crc % cluster_set::slots;
 }
 
 class cluster_fixture : public ::testing::Test {
@@ -33,14 +35,14 @@ protected:
             if (&owner_of(name) == &owner) return name;
         }
     }
-    [[nodiscard]] redis_server& owner_of(const std::string& name) { return set.owner_of(hash_slot(name)); }
+    [[nodiscard]] redis_server& owner_of(const std::string& name) { return set.owner_of(key_slot(name)); }
 
     [[nodiscard]] redis_server& master_other_than(const redis_server& owner) {
         const auto first = set.master_indices().at(0);
         return set.server(&set.server(first) == &owner ? set.master_indices().at(1) : first);
     }
     void move_elsewhere(const std::string& name) {
-        set.move_slot(hash_slot(name), set.index_of(master_other_than(owner_of(name))));
+        set.move_slot(key_slot(name), set.index_of(master_other_than(owner_of(name))));
     }
 
     [[nodiscard]] static bool has_a_waiter(const redis_server& server) {
@@ -64,7 +66,7 @@ protected:
     explicit slot_fixture(int salt = 0) : name{name_at(0, salt)} {}
 
     const std::string name;
-    const unsigned slot = hash_slot(name);
+    const unsigned slot = key_slot(name);
     redis_server* const from = &owner_of(name);
     redis_server* const to = &master_other_than(*from);
 };

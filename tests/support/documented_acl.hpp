@@ -19,7 +19,8 @@ namespace tranca::testing {
 /// Creates the ACL user "app" with the password "password" and the documented_rules(). The user is never deleted.
 inline void add_documented_user(redis_server& server, const std::vector<std::string>& additions) {
     command_args words{"ACL", "SETUSER", "app", "on", ">password"};
-    std::ranges::copy(documented_rules(additions), std::back_inserter(words));
+    for (const auto& rule : documented_rules(additions))
+        words.push_back(rule);
     server.checked_command(words);
 }
 

@@ -8,7 +8,8 @@
 namespace tranca::testing {
 
 /// Returns the error that `body` throws, if any.
-[[nodiscard]] std::optional<error> thrown_by(const auto& body) {
+template <typename Body>
+[[nodiscard]] std::optional<error> thrown_by(const Body& body) {
     try {
         static_cast<void>(body());
     } catch (const error& failure) {
@@ -18,14 +19,16 @@ namespace tranca::testing {
 }
 
 /// Returns the error that `body` throws, and fails the test if there is none.
-[[nodiscard]] error error_of(const auto& body) {
+template <typename Body>
+[[nodiscard]] error error_of(const Body& body) {
     const auto failure = thrown_by(body);
     if (!failure) ADD_FAILURE() << "nothing was thrown";
     return failure.value_or(error{errc{}, "nothing was thrown"});
 }
 
 /// Succeeds if `body` throws an error with this reason whose what() contains `text`.
-[[nodiscard]] ::testing::AssertionResult fails_with(errc reason, const std::string& text, const auto& body) {
+template <typename Body>
+[[nodiscard]] ::testing::AssertionResult fails_with(errc reason, const std::string& text, const Body& body) {
     const auto failure = thrown_by(body);
     if (!failure) return ::testing::AssertionFailure() << "nothing was thrown";
     const std::string what = failure->what();
@@ -33,7 +36,8 @@ namespace tranca::testing {
     return ::testing::AssertionFailure() << "threw instead: " << what;
 }
 
-[[nodiscard]] ::testing::AssertionResult fails_with(errc reason, const auto& body) {
+template <typename Body>
+[[nodiscard]] ::testing::AssertionResult fails_with(errc reason, const Body& body) {
     return fails_with(reason, "", body);
 }
 

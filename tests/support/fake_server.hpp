@@ -33,7 +33,7 @@ public:
 };
 
 [[nodiscard]] inline responder always(std::string bytes, ending then = ending::keep_open) {
-    return [bytes = std::move(bytes), then](const seen_command&) { return fake_reply{.bytes = bytes, .then = then}; };
+    return [bytes = std::move(bytes), then](const seen_command&) { return fake_reply{bytes, then}; };
 }
 
 [[nodiscard]] inline responder always_error(const std::string& text) { return always("-" + text + "\r\n"); }
@@ -52,8 +52,8 @@ public:
     return [rest = std::move(rest)](const seen_command& command) -> fake_reply {
         static const command_match greeting = named("HELLO|AUTH|SELECT|CLIENT|READONLY");
         static const command_match ping = named("PING");
-        if (greeting(command)) return {.bytes = "+OK\r\n"};
-        if (ping(command)) return {.bytes = "+PONG\r\n"};
+        if (greeting(command)) return {"+OK\r\n"};
+        if (ping(command)) return {"+PONG\r\n"};
         return rest(command);
     };
 }

@@ -1,70 +1,15 @@
 #pragma once
 
-// The includes and using-declarations that most tests need. This header is precompiled together with gmock and
-// tranca.hpp and is implicitly included in each test file, so tests can name library internals without `detail::`.
+// What the tests of the client tier need in addition to common.hpp. This header is precompiled together with gmock and
+// tranca.hpp and is implicitly included in each of their files.
 
-#include <algorithm>
-#include <array>
-#include <atomic>
-#include <cerrno>
-#include <chrono>
-#include <condition_variable>
 #include <coroutine>
-#include <cstddef>
-#include <cstdint>
-#include <cstdlib>
-#include <exception>
-#include <filesystem>
-#include <fstream>
-#include <functional>
-#include <future>
-#include <iostream>
-#include <iterator>
-#include <limits>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <numeric>
-#include <optional>
-#include <random>
-#include <set>
-#include <sstream>
-#include <stdexcept>
 #include <stop_token>
-#include <string>
-#include <string_view>
-#include <system_error>
-#include <thread>
-#include <type_traits>
-#include <utility>
-#include <variant>
-#include <vector>
 
 #include <tranca/detail/protocol/key.hpp>
 #include <tranca/detail/protocol/token.hpp>
 #include <tranca/detail/util/internals.hpp>
 
-#include "support/deadline.hpp"
-#include "support/errors.hpp"
+#include "support/client_helpers.hpp"
+#include "support/common.hpp"
 #include "support/event_log.hpp"
-#include "support/fake_server.hpp"
-#include "support/faults.hpp"
-#include "support/holders.hpp"
-#include "support/monitor_reader.hpp"
-#include "support/process_usage.hpp"
-#include "support/redis_fixture.hpp"
-#include "support/replica_pair.hpp"
-
-namespace tranca {
-using namespace detail;
-}
-
-namespace tranca::testing {
-using namespace std::literals;
-using ::testing::AllOf;
-using ::testing::AnyOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::Not;
-}  // namespace tranca::testing

@@ -40,7 +40,10 @@ struct exit_status {
     int code{0};  // The exit code or the signal number.
 
     [[nodiscard]] bool ok() const { return !by_signal && code == 0; }
-    friend bool operator==(const exit_status&, const exit_status&) = default;
+    friend bool operator==(const exit_status& a, const exit_status& b) {
+        return a.by_signal == b.by_signal && a.code == b.code;
+    }
+    friend bool operator!=(const exit_status& a, const exit_status& b) { return !(a == b); }
     friend std::ostream& operator<<(std::ostream& out, const exit_status& status);
 };
 
@@ -108,8 +111,6 @@ public:
           })} {}
 };
 
-[[nodiscard]] inline std::optional<exit_status> exited(int code) {
-    return exit_status{.by_signal = false, .code = code};
-}
+[[nodiscard]] inline std::optional<exit_status> exited(int code) { return exit_status{false, code}; }
 
 }  // namespace tranca::testing

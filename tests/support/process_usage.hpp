@@ -35,7 +35,7 @@ namespace tranca::testing {
     for (const auto& entry : std::filesystem::directory_iterator{"/proc/self/fd"}) {
         std::error_code closed_meanwhile;
         const auto target = std::filesystem::read_symlink(entry.path(), closed_meanwhile).native();
-        if (target.starts_with("socket:")) ++count;
+        if (target.rfind("socket:", 0) == 0) ++count;
     }
     return count;
 }

@@ -1,9 +1,20 @@
 #include "support/raw_client.hpp"
 
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <sstream>
+#include <system_error>
 
-#include <tranca/detail/basic/context.hpp>
+#include <hiredis/hiredis.h>
+
+#include "support/deadline.hpp"
+#include "support/signals.hpp"
 
 namespace tranca::testing {
 namespace {
@@ -34,11 +45,98 @@ std::int64_t calls_of(const std::string& statistics) {  // "calls=3,usec=..."
     return first == std::string::npos ? 0 : std::stoll(statistics.substr(first + 1));
 }
 
+// Returns true for an error reply with which the server turns a new connection away.
+bool is_rejection(const redis_value& reply) {
+    return reply.is_error("DENIED") || (reply.is_error() && reply.text.starts_with("ERR max number of clients"));
+}
+
 }  // namespace
 
-struct raw_client::session {
-    detail::hiredis::context_ptr context;
-    pid_t process = ::getpid();
+// A connection whose functions throw std::runtime_error. The socket is non-blocking and all waiting is done in poll(),
+// because a socket's own timeout would ignore the virtual clock and would restart after every signal.
+class raw_client::session {
+public:
+    session(const address& server, milliseconds timeout)
+        : context_{server.kind == transport::tcp ? ::redisConnectNonBlock(server.host.c_str(), server.port)
+                                                 : ::redisConnectUnixNonBlock(server.path.c_str()),
+                   ::redisFree},
+          timeout_{timeout} {
+        if (!context_) throw std::bad_alloc{};
+        check(context_->err);
+        ::fcntl(context_->fd, F_SETFD, FD_CLOEXEC);
+        const int on = 1;
+        if (server.kind == transport::tcp) ::setsockopt(context_->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+
+        wait_for(POLLOUT, deadline{timeout_});
+        int failure = 0;
+        socklen_t size = sizeof failure;
+        ::getsockopt(context_->fd, SOL_SOCKET, SO_ERROR, &failure, &size);
+        if (failure != 0) throw std::system_error{failure, std::generic_category(), "connect"};
+    }
+
+    // Returns false if the server has closed the connection, or if it was inherited through fork().
+    [[nodiscard]] bool is_usable() const { return process_ == ::getpid() && !is_ready(POLLRDHUP, milliseconds{0}); }
+
+    void send(const command_args& words) {
+        std::vector<const char*> data;
+        std::vector<std::size_t> sizes;
+        for (const auto& word : words) {
+            data.push_back(word.data());
+            sizes.push_back(word.size());
+        }
+        check(::redisAppendCommandArgv(context_.get(), static_cast<int>(data.size()), data.data(), sizes.data()));
+        for (const deadline end{timeout_}; !write_some();)
+            wait_for(POLLOUT, end);
+    }
+
+    [[nodiscard]] redis_value receive() {
+        for (const deadline end{timeout_};;) {
+            void* next = nullptr;
+            check(::redisGetReplyFromReader(context_.get(), &next));
+            const std::unique_ptr<void, void (*)(void*)> owner{next, ::freeReplyObject};
+            if (next != nullptr) return convert(*static_cast<const redisReply*>(next));
+            wait_for(POLLIN, end);
+            check(::redisBufferRead(context_.get()));
+        }
+    }
+
+    redis_value round_trip(const command_args& words) {
+        send(words);
+        auto reply = receive();
+        if (is_rejection(reply)) throw std::runtime_error{reply.text};
+        return reply;
+    }
+
+private:
+    void check(int status) const {
+        if (status != REDIS_OK) throw std::runtime_error{context_->errstr};
+    }
+
+    // Returns true once everything has been written.
+    [[nodiscard]] bool write_some() {
+        const signals_blocked no_sigpipe;
+        int is_done = 0;
+        check(::redisBufferWrite(context_.get(), &is_done));
+        return is_done != 0;
+    }
+
+    [[nodiscard]] bool is_ready(short events, milliseconds limit) const {
+        pollfd entry{context_->fd, events, 0};
+        return ::poll(&entry, 1, static_cast<int>(limit.count())) > 0;
+    }
+
+    // Polls once more after the deadline, in case this process was paused.
+    void wait_for(short events, const deadline& end) const {
+        while (true) {
+            const auto left = std::chrono::ceil<milliseconds>(end.remaining());
+            if (is_ready(events, left)) return;
+            if (left == milliseconds::zero()) throw std::runtime_error{"timeout"};
+        }
+    }
+
+    std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
+    milliseconds timeout_;
+    pid_t process_{::getpid()};
 };
 
 raw_client::raw_client(raw_client&&) noexcept = default;
@@ -51,26 +149,19 @@ raw_client::raw_client(address server, options settings) : server_{std::move(ser
 
 void raw_client::reconnect() try {
     connection_.reset();
-    auto context = detail::hiredis::open_context({.host = server_.host,
-                                                  .port = server_.port,
-                                                  .unix_socket = server_.path,
-                                                  .password = settings_.password,
-                                                  .connect_timeout = settings_.timeout,
-                                                  .command_timeout = settings_.timeout});
-    detail::os::close_on_exec(context->fd);
+    connection_ = std::make_unique<session>(server_, settings_.timeout);
+    if (!settings_.password.empty()) {
+        const auto reply = connection_->round_trip({"AUTH", settings_.password});
+        if (reply.is_error()) throw std::runtime_error{"AUTH: " + reply.text};
+    }
     // An ACL user without permission for this stays unnamed.
-    if (!settings_.name.empty())
-        static_cast<void>(
-            detail::hiredis::round_trip(*context, {{"CLIENT", "SETNAME", settings_.name}}, settings_.timeout));
-    connection_ = std::make_unique<session>(session{std::move(context)});
-} catch (const error& failure) {
+    if (!settings_.name.empty()) connection_->round_trip({"CLIENT", "SETNAME", settings_.name});
+} catch (const std::runtime_error& failure) {
     fail(failure);
 }
 
-raw_client::session& raw_client::open_connection() {
-    if (!connection_ || connection_->process != ::getpid() || detail::os::is_closed_by_peer(connection_->context->fd))
-        reconnect();
-    return *connection_;
+void raw_client::reconnect_if_needed() {
+    if (!connection_ || !connection_->is_usable()) reconnect();
 }
 
 void raw_client::fail(const std::exception& failure) {
@@ -78,27 +169,28 @@ void raw_client::fail(const std::exception& failure) {
     throw raw_error{server_.text() + ": " + failure.what()};
 }
 
-redis_value raw_client::command(const command_args& words) try {
-    const detail::hiredis::command arguments(words.begin(), words.end());
-    const auto replies = detail::hiredis::round_trip(*open_connection().context, {arguments}, settings_.timeout);
-    return convert(replies.front().native_handle());
-} catch (const error& failure) {
-    fail(failure);
+redis_value raw_client::command(const command_args& words) {
+    reconnect_if_needed();
+    try {
+        return connection_->round_trip(words);
+    } catch (const std::runtime_error& failure) {
+        fail(failure);
+    }
 }
 
-void raw_client::send(const command_args& words) try {
-    auto& context = *open_connection().context;
-    const detail::os::sigpipe_guard no_sigpipe{context.fd};
-    detail::hiredis::append(context, {words.begin(), words.end()});
-    detail::hiredis::flush(context, clock::now() + settings_.timeout);
-} catch (const error& failure) {
-    fail(failure);
+void raw_client::send(const command_args& words) {
+    reconnect_if_needed();
+    try {
+        connection_->send(words);
+    } catch (const std::runtime_error& failure) {
+        fail(failure);
+    }
 }
 
 redis_value raw_client::receive() try {
-    if (!connection_) throw raw_error{server_.text() + ": the connection has failed"};
-    return convert(detail::hiredis::receive(*connection_->context, clock::now() + settings_.timeout).native_handle());
-} catch (const error& failure) {
+    if (!connection_) throw std::runtime_error{"the connection has failed"};
+    return connection_->receive();
+} catch (const std::runtime_error& failure) {
     fail(failure);
 }
 

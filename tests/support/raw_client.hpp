@@ -113,10 +113,10 @@ public:
     std::int64_t id();  // CLIENT ID
 
 private:
-    struct session;  // A redisContext, hidden so that a change to the basic tier does not recompile every test.
+    class session;
 
     void reconnect();
-    [[nodiscard]] session& open_connection();
+    void reconnect_if_needed();
     [[noreturn]] void fail(const std::exception& failure);
 
     address server_;

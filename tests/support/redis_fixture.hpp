@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "support/deadline.hpp"
+#include "support/joining_thread.hpp"
 #include "support/redis_server.hpp"
 
 namespace tranca::testing {
 
-// The keys of a mutex named "thing".
+// The key of a lock named "thing".
 inline const std::string lock_key = "lock:thing";
-inline const std::string fence_key = detail::helper_key(lock_key, "fences");
 
 /// Returns the tickets (the entries of waiting clients) in all queues on a server. Each has the form
 /// "<expiry> <stamp> <TTL of the fencing key> <channel>".
@@ -31,8 +31,9 @@ inline const std::string fence_key = detail::helper_key(lock_key, "fences");
 
 /// Counts the waiters that sleep until a Pub/Sub notification arrives, as opposed to polling.
 [[nodiscard]] inline std::size_t subscribed_waiters(raw_client& raw) {
-    const auto has_channel = [](const std::string& ticket) { return !ticket.ends_with(' '); };
-    return static_cast<std::size_t>(std::ranges::count_if(tickets_on(raw), has_channel));
+    const auto has_channel = [](const std::string& ticket) { return ticket.empty() || ticket.back() != ' '; };
+    const auto tickets = tickets_on(raw);
+    return static_cast<std::size_t>(std::count_if(tickets.begin(), tickets.end(), has_channel));
 }
 
 class redis_fixture : public ::testing::Test {
@@ -56,36 +57,9 @@ protected:
     return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
 }
 
-/// Records whether and when the lost() stop token of a guard is triggered.
-class loss_watch {
-public:
-    explicit loss_watch(const guard& held)
-        : on_loss_(held.lost(), [this] {
-              time = clock::now();
-              at = wall_time();
-              ++calls;
-          }) {}
-
-    [[nodiscard]] bool reported_within(milliseconds limit) const {
-        return eventually(limit, [&] { return calls > 0; });
-    }
-
-    std::atomic<clock::time_point> time{clock::time_point::max()};
-    std::atomic<std::int64_t> at{std::numeric_limits<std::int64_t>::max()};  // `time` as a wall_time() value.
-    std::atomic<int> calls{0};
-
-private:
-    std::stop_callback<std::function<void()>> on_loss_;
-};
-
-/// Returns the stream ID behind a fencing token issued by a server whose clock is fast by `ahead`.
-[[nodiscard]] inline std::string fence_id(milliseconds ahead) {
-    return std::to_string(wall_time() + ahead.count()) + "-0";
-}
-
 /// Calls `action` on a new thread after a delay of `time`.
-[[nodiscard]] inline std::jthread call_after(milliseconds time, std::function<void()> action) {
-    return std::jthread{[time, action = std::move(action)] {
+[[nodiscard]] inline joining_thread call_after(milliseconds time, std::function<void()> action) {
+    return joining_thread{[time, action = std::move(action)] {
         std::this_thread::sleep_for(time);
         action();
     }};

@@ -20,7 +20,7 @@ namespace tranca::testing {
 class replica_pair {
 public:
     replica_pair()
-        : master_{{.arguments = {"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"}}},
+        : master_{redis_server_options{{"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"}}},
           proxy_{master_.tcp()} {
         replica_.checked_command({"REPLICAOF", "127.0.0.1", std::to_string(master_.port())});
         wait_in_sync();

@@ -15,14 +15,6 @@ namespace tranca::testing {
     return "*2\r\n$9\r\n127.0.0.1\r\n$" + std::to_string(digits.size()) + "\r\n" + digits + "\r\n";
 }
 
-[[nodiscard]] inline endpoint endpoint_with_sentinels(const std::vector<std::uint16_t>& ports) {
-    endpoint where{.servers = endpoint::deployment::sentinel};
-    for (const auto port : ports)
-        where.seeds.push_back({"127.0.0.1", port});
-    where.master_name = sentinel_set::name;
-    return where;
-}
-
 /// Waits until a waiter has a ticket on this server.
 [[nodiscard]] inline bool wait_for_waiter(const redis_server& server) {
     auto raw = server.raw();

@@ -71,14 +71,15 @@ public:
         ::setitimer(ITIMER_REAL, &every_millisecond, nullptr);
         // The timer runs in real time and rarely fires during a wait on the virtual clock, so a thread sends more.
         const signals_blocked inherited_by_sender;
-        sender_ = std::jthread{[](const std::stop_token& stop) {
-            for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds{5}))
+        sender_ = std::thread{[this] {
+            for (; !is_over_; std::this_thread::sleep_for(std::chrono::milliseconds{5}))
                 ::kill(::getpid(), SIGALRM);
         }};
     }
 
     ~signal_storm() {
-        sender_ = {};
+        is_over_ = true;
+        sender_.join();
         const itimerval off{};
         ::setitimer(ITIMER_REAL, &off, nullptr);
         discard_pending_alarm();
@@ -92,7 +93,7 @@ public:
 
 private:
     static std::atomic<std::uint64_t>& seen() {
-        static constinit std::atomic<std::uint64_t> count{0};
+        static std::atomic<std::uint64_t> count{0};
         return count;
     }
 
@@ -104,7 +105,8 @@ private:
     }
 
     struct sigaction before_ {};
-    std::jthread sender_;
+    std::atomic<bool> is_over_{false};
+    std::thread sender_;
 };
 
 }  // namespace tranca::testing

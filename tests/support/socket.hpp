@@ -23,11 +23,11 @@ struct address {
     std::string path;
 
     [[nodiscard]] static address tcp(std::uint16_t port, std::string host = "127.0.0.1") {
-        return {.kind = transport::tcp, .host = std::move(host), .port = port, .path = {}};
+        return {transport::tcp, std::move(host), port, {}};
     }
 
     [[nodiscard]] static address unix_socket(std::string path) {
-        return {.kind = transport::unix_socket, .host = {}, .port = 0, .path = std::move(path)};
+        return {transport::unix_socket, {}, 0, std::move(path)};
     }
 
     [[nodiscard]] std::string url() const {

@@ -52,7 +52,7 @@ private:
 
     void openssl(std::vector<std::string> words) const {
         words.insert(words.begin(), "openssl");
-        auto run = process::start(words, {.output = home_ / "openssl.log"});
+        auto run = process::start(words, process_options{home_ / "openssl.log"});
         const auto status = run.wait(std::chrono::seconds{30});
         if (!status || !status->ok()) {
             std::ostringstream log;

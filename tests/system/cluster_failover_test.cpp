@@ -1,6 +1,6 @@
 // Tests Cluster failover. Waiters keep waiting, and replicated locks are renewed on the new master. If asynchronous
 // replication leads to two holders, their fencing tokens show which one is newer.
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -2,7 +2,7 @@
 #include <tranca/detail/protocol/scripts.hpp>
 #include <tranca/detail/runtime/client_state.hpp>
 
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 #include "support/contenders.hpp"
 
 namespace tranca::testing {

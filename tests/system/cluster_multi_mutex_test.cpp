@@ -4,7 +4,7 @@
 #include <tranca/detail/topology/slot_map.hpp>
 
 #include "features/multi_mutex_fixture.hpp"
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 #include "support/sleeping_thread.hpp"
 
 namespace tranca::testing {

@@ -2,7 +2,7 @@
 #include <tranca/detail/runtime/client_state.hpp>
 
 #include "contract/primitives.hpp"
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,5 +1,5 @@
 // Tests Cluster nodes that are replaced, are reached through other addresses, or lose their address to another Cluster.
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 #include "support/contenders.hpp"
 
 namespace tranca::testing {

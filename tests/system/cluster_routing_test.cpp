@@ -1,5 +1,5 @@
 // Tests that commands reach the node that owns their key, with few redirects and slot map requests even if slots move.
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 
 namespace tranca::testing {
 namespace {

@@ -1,5 +1,5 @@
 // Tests TLS connections to all nodes of a Cluster, including those that the client discovers through other nodes.
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 
 namespace tranca::testing {
 namespace {

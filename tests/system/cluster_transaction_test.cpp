@@ -1,5 +1,5 @@
 // guard::transaction() and guard::commit() on a Cluster.
-#include "support/cluster_fixture.hpp"
+#include "support/cluster_client.hpp"
 
 namespace tranca::testing {
 namespace {

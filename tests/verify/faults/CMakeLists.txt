@@ -8,6 +8,7 @@ endif()
 
 add_library(tranca_faults_checker STATIC checker.cpp evidence.cpp fenced_register.cpp history.cpp liveness.cpp
                                          observer.cpp isolation.cpp linearizability.cpp)
+target_compile_features(tranca_faults_checker PUBLIC cxx_std_20)
 target_link_libraries(tranca_faults_checker PUBLIC tranca_test_support nlohmann_json::nlohmann_json)
 
 tranca_add_tests(faults_checker_test checker_test.cpp)
