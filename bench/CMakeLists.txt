@@ -1,11 +1,15 @@
-# Builds tranca_bench, the program that bench/run starts. New files in suite/ are picked up automatically.
+# Builds the programs that bench/run starts. tranca_bench_basic measures only the basic tier, whereas tranca_bench
+# measures both tiers and picks up new files in suite/ automatically.
 
 find_package(benchmark QUIET)
-if(NOT benchmark_FOUND)
-  message(STATUS "tranca: the benchmarks are not built, because Google Benchmark is missing.")
+if(NOT TARGET fmt::fmt)
+  find_package(fmt QUIET)
+endif()
+if(NOT benchmark_FOUND OR NOT TARGET fmt::fmt)
+  message(STATUS "tranca: the benchmarks are not built, because Google Benchmark or fmt is missing.")
   if(COMMAND tranca_add_tests AND TRANCA_EXTENDED_TESTS)
     add_custom_target(bench_tests)
-    tranca_add_skipped(bench "Google Benchmark")
+    tranca_add_skipped(bench "Google Benchmark or fmt")
     set_tests_properties(bench PROPERTIES LABELS bench)
   endif()
   return()
@@ -30,12 +34,37 @@ add_library(
   support/system.cpp
   support/workload.cpp)
 target_include_directories(tranca_bench_support PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
-target_link_libraries(tranca_bench_support PUBLIC tranca::tranca tranca::basic fmt::fmt benchmark::benchmark)
+target_compile_features(tranca_bench_support PUBLIC cxx_std_20)
+target_link_libraries(tranca_bench_support PUBLIC tranca::basic fmt::fmt benchmark::benchmark)
+tranca_system_flags(tranca_bench_support)
+tranca_sanitize(tranca_bench_support)
 tranca_warnings(tranca_bench_support)
 
-file(GLOB suite CONFIGURE_DEPENDS suite/*.cpp)
-add_executable(tranca_bench support/main.cpp ${suite})
-target_link_libraries(tranca_bench PRIVATE tranca_bench_support)
+# tranca_system_flags() enables std::stop_token only if the client tier is built.
+if(NOT TRANCA_BUILD_CLIENT AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+  tranca_check_stop_token()
+  if(NOT TRANCA_HAS_STOP_TOKEN)
+    target_compile_options(tranca_bench_support PUBLIC -fexperimental-library)
+  endif()
+endif()
+
+# An object library, because the linker would drop the self-registering workloads from a static one.
+set(basic_suite suite/basic.cpp suite/marketplace.cpp)
+add_library(tranca_bench_common OBJECT support/main.cpp ${basic_suite})
+target_link_libraries(tranca_bench_common PUBLIC tranca_bench_support)
+tranca_warnings(tranca_bench_common)
+
+add_executable(tranca_bench_basic)
+target_link_libraries(tranca_bench_basic PRIVATE tranca_bench_common)
+
+if(NOT TRANCA_BUILD_CLIENT)
+  return()
+endif()
+
+file(GLOB client_suite RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" CONFIGURE_DEPENDS suite/*.cpp)
+list(REMOVE_ITEM client_suite ${basic_suite})
+add_executable(tranca_bench ${client_suite})
+target_link_libraries(tranca_bench PRIVATE tranca_bench_common tranca::tranca)
 tranca_warnings(tranca_bench)
 
 include("${PROJECT_SOURCE_DIR}/cmake/redis_plus_plus.cmake")

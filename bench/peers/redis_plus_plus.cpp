@@ -77,17 +77,17 @@ struct remote_stopwatch final : stopwatch {
     }
 };
 
-endpoint read_server() {
-    endpoint where;
+basic::connection_options read_server() {
+    basic::connection_options where;
     where.host = read_line();
-    where.port = static_cast<std::uint16_t>(std::stoi(read_line()));
+    where.port = std::stoi(read_line());
     where.database = std::stoi(read_line());
     where.user = read_line();
     where.password = read_line();
     return where;
 }
 
-trial parse_request(const std::string& line, const endpoint& server) {
+trial parse_request(const std::string& line, const basic::connection_options& server) {
     trial run{.spec = {}, .servers = {server}, .name_prefix = {}};
     std::string kind;
     int section_us = 0;
@@ -111,7 +111,7 @@ int main() {
     read_line();  // The warm-up key prefix is not needed.
     std::cout << "ready" << std::endl;
     while (std::getline(std::cin, server.host)) {
-        server.port = static_cast<std::uint16_t>(std::stoi(read_line()));
+        server.port = std::stoi(read_line());
         const auto request = read_line();
         remote_stopwatch timer;
         const outcome result = run_workload(parse_request(request, server), {"", make_client}, timer);

@@ -11,6 +11,7 @@
 
 #include "support/meter.hpp"
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -24,7 +25,8 @@ void require_success(bool has_succeeded) {
 
 class pipelined_baseline {
 public:
-    pipelined_baseline(const endpoint& server, const std::string& prefix) : redis_(server), prefix_("lock:" + prefix) {}
+    pipelined_baseline(const basic::connection_options& server, const std::string& prefix)
+        : redis_(server), prefix_("lock:" + prefix) {}
 
     void run(std::int64_t cycles) {
         for (std::size_t name = 0; name < locks_in_flight && cycles-- > 0; ++name)
@@ -32,8 +34,7 @@ public:
         while (!sent_.empty()) {
             auto answered = std::move(sent_.front());
             sent_.pop_front();
-            const auto reply = redis_.receive();
-            require_success(answered.is_release ? reply.integer() == 1 : reply.is_ok());
+            require_success(redis_.receive().succeeded());
             if (!answered.is_release) send_release(std::move(answered));
             else if (cycles-- > 0) send_acquire(std::move(answered.key));
         }
@@ -65,7 +66,7 @@ private:
 
 class async_cycles {
 public:
-    async_cycles(const endpoint& server, const std::string& prefix) : redis_(server) {
+    async_cycles(const basic::connection_options& server, const std::string& prefix) : redis_(endpoint_of(server)) {
         const mutex_options options{.lease = {.ttl = std::chrono::seconds{120}}};
         for (std::size_t name = 0; name < locks_in_flight; ++name)
             locks_.emplace_back(redis_, prefix + std::to_string(name), options);

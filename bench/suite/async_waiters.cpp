@@ -18,6 +18,7 @@
 #include "support/meter.hpp"
 #include "support/suite.hpp"
 #include "support/system.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -46,8 +47,8 @@ double median(std::vector<double> values) {
 // A client that holds a lock and has waiters for it.
 class backlog {
 public:
-    backlog(const endpoint& server, factory make_lock, const std::string& name)
-        : redis_(server), lock_(make_lock(redis_, name)), held_(lock_.acquire()) {
+    backlog(const basic::connection_options& server, factory make_lock, const std::string& name)
+        : redis_(endpoint_of(server)), lock_(make_lock(redis_, name)), held_(lock_.acquire()) {
         add_waiters(1);  // Subscribes and starts the client's threads before anything is measured.
         hand_over();
     }
@@ -153,9 +154,9 @@ bool add_backlogs(const std::string& title, factory make_lock) {
 }
 
 acquirable make_semaphore(const client& redis, const std::string& name) { return semaphore{redis, name, 1}; }
-acquirable make_writer(const client& redis, const std::string& name) { return shared_mutex{redis, name}; }
+acquirable make_shared_mutex(const client& redis, const std::string& name) { return shared_mutex{redis, name}; }
 
-const bool async_waiters = add_backlogs("semaphore", make_semaphore) && add_backlogs("shared_mutex", make_writer);
+const bool async_waiters = add_backlogs("semaphore", make_semaphore) && add_backlogs("shared_mutex", make_shared_mutex);
 
 }  // namespace
 }  // namespace tranca::bench

@@ -163,7 +163,7 @@ Primitive make_basic(basic::connection& redis, const std::string& name, const cl
 template <class Primitive, class Baseline>
 bool add_stage(const std::string& title) {
     const auto make_client = [](const client_settings& settings) -> lock_factory {
-        const auto redis = std::make_shared<basic::connection>(basic_options(settings.servers.front()));
+        const auto redis = std::make_shared<basic::connection>(settings.servers.front());
         return [=](const std::string& name) {
             return std::make_unique<tranca_lock<Primitive>>(make_basic<Primitive>(*redis, name, settings));
         };

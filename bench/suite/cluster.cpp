@@ -4,6 +4,7 @@
 // every node, and `min_node_cpu_us` shows what that costs a node without the lock. The baseline polls instead.
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

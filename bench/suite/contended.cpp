@@ -1,6 +1,7 @@
 // Measures throughput and fairness when 16 threads contend for one lock.
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

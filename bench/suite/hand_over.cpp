@@ -1,6 +1,7 @@
 // Measures handover latency, which is the time from one client's release until a waiting client holds the lock.
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

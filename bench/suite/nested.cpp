@@ -2,6 +2,7 @@
 // requests through its I/O thread, which holding the outer lock on a separate client avoids.
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

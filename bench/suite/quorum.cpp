@@ -3,6 +3,7 @@
 #include <tranca/quorum_mutex.hpp>
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {
@@ -35,10 +36,8 @@ private:
             master.flush();
         }
         std::size_t votes = 0;
-        for (auto& master : masters_) {
-            const auto vote = master.receive();
-            if (vote.is_ok() || (!vote.is_nil() && vote.integer() == 1)) ++votes;
-        }
+        for (auto& master : masters_)
+            if (master.receive().succeeded()) ++votes;
         return votes > masters_.size() / 2;
     }
 
@@ -56,11 +55,11 @@ lock_factory make_quorum_baseline(const client_settings& settings) {
 lock_factory make_quorum_clients(const client_settings& settings) {
     const auto masters = std::make_shared<std::vector<client>>();
     for (const auto& server : settings.servers)
-        masters->emplace_back(server);
+        masters->emplace_back(endpoint_of(server));
     // The default timeout of 50 ms is too short for a busy machine.
     const quorum_options options{.lease = {.ttl = settings.lease}, .time_limit = settings.lease / 10};
     return [=](const std::string& name) {
-        return std::make_unique<tranca_lock<>>(quorum_mutex{*masters, name, options});
+        return std::make_unique<tranca_lock<acquirable>>(quorum_mutex{*masters, name, options});
     };
 }
 

@@ -2,6 +2,7 @@
 // and releases in one round trip with commit().
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

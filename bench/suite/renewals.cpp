@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

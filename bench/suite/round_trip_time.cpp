@@ -2,6 +2,7 @@
 // runs on the same host in production.
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

@@ -2,6 +2,7 @@
 // and one server. With 8 threads, there are too few concurrent requests to benefit much from pipelining.
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

@@ -4,6 +4,7 @@
 #include <tranca/shared_mutex.hpp>
 
 #include "support/suite.hpp"
+#include "support/with_client.hpp"
 
 namespace tranca::bench {
 namespace {

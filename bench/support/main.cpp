@@ -34,14 +34,14 @@ void raise_descriptor_limit() {
 
 void describe_server() {
     const auto& where = servers_of(deployment::single).front();
-    const auto info = basic::connection{basic_options(where)}.command({"INFO", "server"});
+    const auto info = basic::connection{where}.command({"INFO", "server"});
     const auto version = info_field(info.text(), "redis_version");
     const auto valkey = info_field(info.text(), "valkey_version");
     benchmark::AddCustomContext("server",
                                 fmt::format("{} over {}", valkey.empty() ? "Redis " + version : "Valkey " + valkey,
-                                            where.kind == endpoint::transport::unix_socket ? "a Unix socket"
-                                            : where.host == "127.0.0.1"                    ? "loopback TCP"
-                                                                                           : "TCP"));
+                                            !where.unix_socket.empty()  ? "a Unix socket"
+                                            : where.host == "127.0.0.1" ? "loopback TCP"
+                                                                        : "TCP"));
 }
 
 int report_current_exception() {

@@ -77,8 +77,8 @@ void audit_items(basic::connection& redis, const market_keys& keys, const std::v
 
 }  // namespace
 
-trader::trader(const endpoint& where, market_keys keys, protection mode, const std::string& user)
-    : redis_(std::make_unique<basic::connection>(basic_options(where))),
+trader::trader(const basic::connection_options& where, market_keys keys, protection mode, const std::string& user)
+    : redis_(std::make_unique<basic::connection>(where)),
       keys_(std::move(keys)),
       mode_(mode),
       record_{user},

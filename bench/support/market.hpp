@@ -12,7 +12,6 @@
 #include <vector>
 
 #include <tranca/basic.hpp>
-#include <tranca/endpoint.hpp>
 
 namespace tranca::bench {
 
@@ -48,7 +47,7 @@ public:
     static constexpr std::int64_t opening_funds = 1'000'000'000'000;
 
     /// Connects to the server and gives the user its opening funds.
-    trader(const endpoint& where, market_keys keys, protection mode, const std::string& user);
+    trader(const basic::connection_options& where, market_keys keys, protection mode, const std::string& user);
 
     /// Puts the next item of the inventory on the market, after creating more items if all have been listed.
     void list_item();

@@ -16,7 +16,7 @@ namespace tranca::bench {
 class meter final : public stopwatch {
 public:
     /// Starts counting new connections. `client` is the process whose CPU time is measured.
-    meter(benchmark::State& state, const std::vector<endpoint>& servers, pid_t client);
+    meter(benchmark::State& state, const std::vector<basic::connection_options>& servers, pid_t client);
     ~meter() override;
 
     /// Starts the timer. All iterations of the benchmark must run between start() and stop().

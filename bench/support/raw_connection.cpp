@@ -6,14 +6,12 @@
 
 #include <fmt/format.h>
 
-#include <tranca/detail/util/internals.hpp>
-
 namespace tranca::bench {
 
-raw_connection::raw_connection(const endpoint& where)
-    : url_(where.printable()),
-      context_(where.kind == endpoint::transport::unix_socket ? redisConnectUnix(where.path.c_str())
-                                                              : redisConnect(where.host.c_str(), where.port),
+raw_connection::raw_connection(const basic::connection_options& where)
+    : address_(where.unix_socket.empty() ? fmt::format("{}:{}", where.host, where.port) : where.unix_socket),
+      context_(where.unix_socket.empty() ? redisConnect(where.host.c_str(), where.port)
+                                         : redisConnectUnix(where.unix_socket.c_str()),
                redisFree) {
     if (!context_) throw std::bad_alloc();
     if (context_->err != 0) throw_failure();
@@ -39,26 +37,26 @@ void raw_connection::flush() {
         if (redisBufferWrite(context_.get(), &done) != REDIS_OK) throw_failure();
 }
 
-reply raw_connection::receive() {
+basic::reply raw_connection::receive() {
     void* raw = nullptr;
     if (redisGetReply(context_.get(), &raw) != REDIS_OK) throw_failure();
     --outstanding_;
-    auto result = detail::internals::make_reply(static_cast<redisReply*>(raw));
-    if (result.is_error()) throw std::runtime_error(fmt::format("{}: {}", url_, result.text()));
+    basic::reply result{static_cast<redisReply*>(raw)};
+    if (result.is_error()) throw std::runtime_error(fmt::format("{}: {}", address_, result.text()));
     return result;
 }
 
-reply raw_connection::call(command arguments) {
+basic::reply raw_connection::call(command arguments) {
     send(arguments);
     while (outstanding_ > 1)
         receive();
     return receive();
 }
 
-std::string raw_connection::load(std::string_view script) {
-    return std::string(call({"SCRIPT", "LOAD", script}).text());
-}
+std::string raw_connection::load(std::string_view script) { return call({"SCRIPT", "LOAD", script}).text(); }
 
-void raw_connection::throw_failure() const { throw std::runtime_error(fmt::format("{}: {}", url_, context_->errstr)); }
+void raw_connection::throw_failure() const {
+    throw std::runtime_error(fmt::format("{}: {}", address_, context_->errstr));
+}
 
 }  // namespace tranca::bench

@@ -15,8 +15,8 @@
 #include <string>
 #include <string_view>
 
-#include <tranca/command.hpp>
-#include <tranca/endpoint.hpp>
+#include <tranca/basic/options.hpp>
+#include <tranca/basic/reply.hpp>
 
 namespace tranca::bench {
 
@@ -25,7 +25,7 @@ public:
     using command = std::initializer_list<std::string_view>;
 
     /// Connects, authenticates and selects the database.
-    explicit raw_connection(const endpoint& where);
+    explicit raw_connection(const basic::connection_options& where);
 
     /// Appends a command to the output buffer.
     void send(command arguments);
@@ -34,10 +34,10 @@ public:
     void flush();
 
     /// Waits for the next reply and returns it.
-    reply receive();
+    basic::reply receive();
 
     /// Sends a command, reads all outstanding replies, and returns the last one. Takes one round trip.
-    reply call(command arguments);
+    basic::reply call(command arguments);
 
     /// Loads a Lua script, and returns its hash for EVALSHA.
     [[nodiscard]] std::string load(std::string_view script);
@@ -45,7 +45,7 @@ public:
 private:
     [[noreturn]] void throw_failure() const;
 
-    std::string url_;  // Used in error messages, so it omits the password.
+    std::string address_;  // Used in error messages.
     std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
     int outstanding_ = 0;
 };

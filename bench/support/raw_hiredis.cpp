@@ -53,7 +53,7 @@ void set_nx_lock::acquire() {
         sleep_before_retry();
 }
 
-bool set_nx_lock::try_acquire() { return redis_.call({"SET", key_, token_, "NX", "PX", ttl_}).is_ok(); }
+bool set_nx_lock::try_acquire() { return redis_.call({"SET", key_, token_, "NX", "PX", ttl_}).succeeded(); }
 
 bool set_nx_lock::release() { return redis_.call({"EVALSHA", release_script_, "1", key_, token_}).integer() == 1; }
 
@@ -67,7 +67,7 @@ wake_list_lock::wake_list_lock(raw_connection& redis, const std::string& name, c
 void wake_list_lock::acquire() {
     token_ = random_token();
     // The next SET is pipelined behind BLPOP, so the server runs it as soon as the waiter is woken.
-    while (!redis_.call({"SET", key_, token_, "NX", "PX", ttl_}).is_ok())
+    while (!redis_.call({"SET", key_, token_, "NX", "PX", ttl_}).succeeded())
         redis_.send({"BLPOP", wake_list_, "5"});
 }
 
@@ -85,7 +85,7 @@ bool wake_list_lock::increment(const std::string& key) {
         if (must_wait) redis_.receive();
         const auto attempt = redis_.receive();
         const auto value = redis_.receive();
-        if (attempt.is_ok()) {
+        if (attempt.succeeded()) {
             redis_.send({"SET", key, successor(value.text())});
             return release();
         }

@@ -119,16 +119,15 @@ private:
 
 }  // namespace
 
-relay::relay(const endpoint& server) : where_(server) {
-    const bool is_unix = server.kind == endpoint::transport::unix_socket;
-    process_.write_line(is_unix ? server.path : server.host);
+relay::relay(const basic::connection_options& server) : where_(server) {
+    const bool is_unix = !server.unix_socket.empty();
+    process_.write_line(is_unix ? server.unix_socket : server.host);
     process_.write_line(std::to_string(is_unix ? 0 : server.port));
     const auto port = process_.read_line();
     if (!port) throw std::runtime_error("the relay failed to start");
-    where_.kind = endpoint::transport::tcp;
-    where_.path.clear();
+    where_.unix_socket.clear();
     where_.host = "127.0.0.1";
-    where_.port = static_cast<std::uint16_t>(std::stoi(*port));
+    where_.port = std::stoi(*port);
 }
 
 void run_relay() {

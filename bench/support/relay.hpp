@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include <tranca/endpoint.hpp>
+#include <tranca/basic/options.hpp>
 
 #include "support/child_process.hpp"
 
@@ -19,14 +19,14 @@ inline std::string program_path;
 class relay {
 public:
     /// Starts a relay to `server`, and throws std::runtime_error on failure.
-    explicit relay(const endpoint& server);
+    explicit relay(const basic::connection_options& server);
 
-    /// Returns the endpoint that reaches the server through the relay.
-    [[nodiscard]] const endpoint& where() const { return where_; }
+    /// Returns the options that reach the server through the relay.
+    [[nodiscard]] const basic::connection_options& where() const { return where_; }
 
 private:
     child_process process_{{program_path, std::string{relay_option}}};
-    endpoint where_;
+    basic::connection_options where_;
 };
 
 /// The entry point of the relay process.

@@ -26,7 +26,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t hash_slots = 16'384;
 
 // Raises the timeouts so that requests do not fail on a busy machine.
-endpoint with_long_timeouts(endpoint where) {
+basic::connection_options with_long_timeouts(basic::connection_options where) {
     where.connect_timeout = where.command_timeout = 60s;
     return where;
 }
@@ -36,7 +36,7 @@ public:
     explicit temporary_server(bool in_cluster) {
         if (mkdtemp(directory_.data()) == nullptr) throw std::runtime_error("cannot create " + directory_);
         // This range stays below the ephemeral ports, even with the offset of 10,000 for the Cluster bus.
-        std::uniform_int_distribution<std::uint16_t> ports{10'000, 22'000};
+        std::uniform_int_distribution<int> ports{10'000, 22'000};
         std::random_device random;
         for (int attempt = 0; attempt < 20; ++attempt) {
             where_.port = ports(random);
@@ -52,7 +52,7 @@ public:
         std::filesystem::remove_all(directory_, ignored);
     }
 
-    [[nodiscard]] const endpoint& where() const { return where_; }
+    [[nodiscard]] const basic::connection_options& where() const { return where_; }
     [[nodiscard]] pid_t pid() const { return process_->pid(); }
 
 private:
@@ -70,7 +70,7 @@ private:
     }
 
     std::string directory_ = std::filesystem::temp_directory_path() / "tranca-bench-XXXXXX";
-    endpoint where_ = with_long_timeouts({});
+    basic::connection_options where_ = with_long_timeouts({});
     std::optional<child_process> process_;
     std::string last_log_line_ = "is it installed?";
 };
@@ -80,20 +80,21 @@ std::list<temporary_server>& temporary_servers() {
     return running;
 }
 
-std::vector<endpoint> start_servers(std::size_t count, bool in_cluster) {
-    std::vector<endpoint> servers;
+std::vector<basic::connection_options> start_servers(std::size_t count, bool in_cluster) {
+    std::vector<basic::connection_options> servers;
     while (servers.size() < count)
         servers.push_back(temporary_servers().emplace_back(in_cluster).where());
     return servers;
 }
 
-std::vector<endpoint> single_server() {
+std::vector<basic::connection_options> single_server() {
     const char* url = std::getenv("REDIS_URL");
     if (url == nullptr || *url == '\0') return start_servers(1, false);
-    const auto where = endpoint::parse(url);
-    if (where.kind == endpoint::transport::tls || where.servers != endpoint::deployment::single)
-        throw std::runtime_error("REDIS_URL must name one server without TLS: redis:// or unix://");
-    return {with_long_timeouts(where)};
+    try {
+        return {with_long_timeouts(basic::connection_options::parse(url))};
+    } catch (const error& failure) {
+        throw std::runtime_error(fmt::format("REDIS_URL must name one server without TLS: {}", failure.what()));
+    }
 }
 
 void await_cluster(basic::connection& node) {
@@ -104,7 +105,7 @@ void await_cluster(basic::connection& node) {
     }
 }
 
-std::vector<endpoint> start_cluster(std::size_t size) {
+std::vector<basic::connection_options> start_cluster(std::size_t size) {
     const auto servers = start_servers(size, true);
     auto nodes = connect_to_all(servers);
     std::vector<std::vector<std::string>> commands(size, {"CLUSTER", "ADDSLOTS"});
@@ -127,7 +128,7 @@ void reconnect_if_closed(basic::connection& idle) try { idle.connect(); } catch 
 
 }  // namespace
 
-const std::vector<endpoint>& servers_of(deployment kind) {
+const std::vector<basic::connection_options>& servers_of(deployment kind) {
     if (kind == deployment::masters) {
         static const auto masters = start_servers(5, false);
         return masters;
@@ -147,21 +148,10 @@ const std::vector<endpoint>& servers_of(deployment kind) {
     return relayed;
 }
 
-basic::connection_options basic_options(const endpoint& server) {
-    return {.host = server.host,
-            .port = server.port,
-            .unix_socket = server.kind == endpoint::transport::unix_socket ? server.path : "",
-            .user = server.user,
-            .password = server.password,
-            .database = static_cast<int>(server.database),
-            .connect_timeout = server.connect_timeout,
-            .command_timeout = server.command_timeout};
-}
-
-std::deque<basic::connection> connect_to_all(const std::vector<endpoint>& servers) {
+std::deque<basic::connection> connect_to_all(const std::vector<basic::connection_options>& servers) {
     std::deque<basic::connection> connections;
     for (const auto& server : servers)
-        connections.emplace_back(basic_options(server)).connect();
+        connections.emplace_back(server).connect();
     return connections;
 }
 
@@ -173,7 +163,7 @@ std::string info_field(std::string_view info, std::string_view name) {
     return std::string(value.substr(0, value.find('\r')));
 }
 
-std::optional<pid_t> process_of(const endpoint& server) {
+std::optional<pid_t> process_of(const basic::connection_options& server) {
     for (const auto& running : temporary_servers())
         if (running.where().host == server.host && running.where().port == server.port) return running.pid();
     return std::nullopt;
@@ -187,7 +177,7 @@ const std::string& key_prefix() {
 }
 
 void remove_own_keys() {
-    basic::connection redis{basic_options(servers_of(deployment::single).front())};
+    basic::connection redis{servers_of(deployment::single).front()};
     std::string cursor = "0";
     do {
         const auto page = redis.command({"SCAN", cursor, "MATCH", "*" + key_prefix() + "*", "COUNT", "1000"});
@@ -202,7 +192,8 @@ void abort_suite(std::string_view reason) {
     std::_Exit(1);
 }
 
-outage_watchdog::outage_watchdog(const std::vector<endpoint>& servers) : connections_(connect_to_all(servers)) {
+outage_watchdog::outage_watchdog(const std::vector<basic::connection_options>& servers)
+    : connections_(connect_to_all(servers)) {
     thread_ = std::jthread{[this](const std::stop_token& stop) {
         std::mutex mutex;
         std::condition_variable_any timer;

@@ -1,6 +1,7 @@
 #pragma once
 
-// Registers benchmarks with Google Benchmark. Every file in bench/suite includes this.
+// Registers benchmarks with Google Benchmark. Every file in bench/suite includes this, and those that measure the
+// client tier also include with_client.hpp.
 //
 //     const bool eight_threads = add("eight_threads", {.threads = 8, .names = 8},
 //                                    {raw_hiredis<set_nx_lock>(), tranca_mutex()});
@@ -15,7 +16,7 @@
 #include <benchmark/benchmark.h>
 
 #include "support/raw_hiredis.hpp"
-#include "support/with_tranca.hpp"
+#include "support/with_basic.hpp"
 #include "support/workload.hpp"
 
 namespace tranca::bench {
