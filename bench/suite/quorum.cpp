@@ -30,7 +30,7 @@ public:
     bool release() override { return majority_accepts({"EVALSHA", release_script_, "1", key_, token_}); }
 
 private:
-    bool majority_accepts(raw_connection::command command) {
+    bool majority_accepts(const raw_connection::command& command) {
         for (auto& master : masters_) {
             master.send(command);
             master.flush();

@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "support/servers.hpp"
-
 namespace tranca::bench {
 namespace {
 
@@ -28,13 +26,17 @@ redis.call('SADD', KEYS[4], ARGV[1])
 return redis.call('ZREM', KEYS[1], ARGV[2])
 )lua";
 
-// Replaces ZRANDMEMBER, which Redis 6.0 lacks, and also takes one round trip.
-basic::reply random_member(basic::connection& redis, const std::string& key) {
-    constexpr std::string_view script =
-        "local rank = ARGV[1] % math.max(redis.call('ZCARD', KEYS[1]), 1) "
-        "return redis.call('ZRANGE', KEYS[1], rank, rank)[1]";
-    thread_local std::minstd_rand random{std::random_device{}()};
-    return redis.command({"EVAL", script, "1", key, std::to_string(random())});
+// Replaces ZRANDMEMBER, which Redis 6.0 lacks. KEYS: market. ARGV: a random number.
+constexpr std::string_view random_member = R"lua(
+local rank = ARGV[1] % math.max(redis.call('ZCARD', KEYS[1]), 1)
+return redis.call('ZRANGE', KEYS[1], rank, rank)[1]
+)lua";
+
+std::vector<basic::connection::arguments> as_arguments(const std::vector<raw_connection::command>& commands) {
+    std::vector<basic::connection::arguments> result;
+    for (const auto& command : commands)
+        result.emplace_back(command.begin(), command.end());
+    return result;
 }
 
 std::string item_name(const std::string& creator, std::int64_t serial) { return fmt::format("{}-{}", creator, serial); }
@@ -78,14 +80,13 @@ void audit_items(basic::connection& redis, const market_keys& keys, const std::v
 }  // namespace
 
 trader::trader(const basic::connection_options& where, market_keys keys, protection mode, const std::string& user)
-    : redis_(std::make_unique<basic::connection>(where)),
-      keys_(std::move(keys)),
-      mode_(mode),
-      record_{user},
-      list_script_(redis_->command({"SCRIPT", "LOAD", list_in_one_script}).text()),
-      purchase_script_(redis_->command({"SCRIPT", "LOAD", purchase_in_one_script}).text()) {
-    redis_->command({"HSET", keys_.account(user), "funds", std::to_string(opening_funds)});
-    has_zrandmember_ = !redis_->pipeline({{"ZRANDMEMBER", keys_.market(), "0"}}).front().is_error();
+    : keys_(std::move(keys)), mode_(mode), record_{user} {
+    if (mode == protection::watch || mode == protection::script) raw_ = std::make_unique<raw_connection>(where);
+    else redis_ = std::make_unique<basic::connection>(where);
+    list_script_ = call({"SCRIPT", "LOAD", list_in_one_script}).text();
+    purchase_script_ = call({"SCRIPT", "LOAD", purchase_in_one_script}).text();
+    has_zrandmember_ = !call({"COMMAND", "INFO", "ZRANDMEMBER"})[0].is_nil();
+    call({"HSET", keys_.account(user), "funds", std::to_string(opening_funds)});
 }
 
 void trader::list_item() {
@@ -93,7 +94,7 @@ void trader::list_item() {
         std::vector<std::string> add_items{"SADD", keys_.inventory(record_.user)};
         for (int i = 0; i < 100; ++i)
             add_items.push_back(item_name(record_.user, record_.created++));
-        redis_->command({add_items.begin(), add_items.end()});
+        call({add_items.begin(), add_items.end()});
     }
     if (try_listing(item_name(record_.user, record_.listed), std::to_string(1 + record_.listed % 100)))
         ++record_.listed;
@@ -103,18 +104,18 @@ bool trader::try_listing(const std::string& item, const std::string& price) {
     const auto offer = item + "." + record_.user;
     const auto inventory = keys_.inventory(record_.user);
     if (mode_ == protection::script)
-        return redis_->command({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price})
-                   .integer() == 1;
+        return call({"EVALSHA", list_script_, "2", keys_.market(), inventory, item, offer, price}).integer() == 1;
 
     auto held = lock_for(offer);
-    if (mode_ == protection::watch) redis_->command({"WATCH", inventory});
-    if (redis_->command({"SISMEMBER", inventory, item}).integer() == 0) return false;
+    if (mode_ == protection::watch) call({"WATCH", inventory});
+    if (call({"SISMEMBER", inventory, item}).integer() == 0) return false;
     return try_write(held, {{"ZADD", keys_.market(), price, offer}, {"SREM", inventory, item}});
 }
 
 std::optional<std::string> trader::pick_offer() {
-    const auto offer =
-        has_zrandmember_ ? redis_->command({"ZRANDMEMBER", keys_.market()}) : random_member(*redis_, keys_.market());
+    thread_local std::minstd_rand random{std::random_device{}()};
+    const auto offer = has_zrandmember_ ? call({"ZRANDMEMBER", keys_.market()})
+                                        : call({"EVAL", random_member, "1", keys_.market(), std::to_string(random())});
     if (offer.is_nil()) return std::nullopt;
     return offer.text();
 }
@@ -132,18 +133,18 @@ trader::purchase trader::try_purchase(const std::string& offer) {
     const auto seller = keys_.account(seller_of(offer));
     const auto inventory = keys_.inventory(record_.user);
     if (mode_ == protection::script) {
-        const auto bought = redis_->command(
-            {"EVALSHA", purchase_script_, "4", market, buyer, seller, inventory, item_of(offer), offer});
+        const auto bought =
+            call({"EVALSHA", purchase_script_, "4", market, buyer, seller, inventory, item_of(offer), offer});
         return bought.integer() == 1 ? purchase::done : purchase::gone;
     }
 
     auto held = lock_for(offer);
-    if (mode_ == protection::watch) redis_->command({"WATCH", market, buyer});
-    const auto replies = redis_->pipeline({{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
+    if (mode_ == protection::watch) call({"WATCH", market, buyer});
+    const auto replies = pipeline({{"ZSCORE", market, offer}, {"HGET", buyer, "funds"}});
     const auto& price = replies[0];
     const auto& funds = replies[1];
     if (price.is_nil() || number_in(price) > number_in(funds)) {
-        if (mode_ == protection::watch) redis_->command({"UNWATCH"});
+        if (mode_ == protection::watch) call({"UNWATCH"});
         return purchase::gone;
     }
     const bool is_done = try_write(held, {{"HINCRBY", seller, "funds", price.text()},
@@ -153,22 +154,36 @@ trader::purchase trader::try_purchase(const std::string& offer) {
     return is_done ? purchase::done : purchase::retry;
 }
 
-// Returns false if a watched key has changed. connection::transaction() would throw, which would penalize WATCH.
-bool trader::try_write(basic::guard& held, std::vector<basic::connection::arguments> commands) {
-    if (mode_ == protection::item_commit) {
-        held.commit(commands);
-        return true;
+basic::reply trader::call(const raw_connection::command& command) {
+    return raw_ ? raw_->call(command) : redis_->command(basic::connection::arguments(command.begin(), command.end()));
+}
+
+std::vector<basic::reply> trader::pipeline(const std::vector<raw_connection::command>& commands) {
+    if (redis_) return redis_->pipeline(as_arguments(commands));
+    for (const auto& command : commands)
+        raw_->send(command);
+    std::vector<basic::reply> replies;
+    while (replies.size() < commands.size())
+        replies.push_back(raw_->receive());
+    return replies;
+}
+
+// Writes atomically in one round trip, and returns false if a watched key has changed.
+bool trader::try_write(basic::guard& held, const std::vector<raw_connection::command>& commands) {
+    if (mode_ == protection::watch) {
+        raw_->send({"MULTI"});
+        for (const auto& command : commands)
+            raw_->send(command);
+        return !raw_->call({"EXEC"}).is_nil();
     }
-    commands.insert(commands.begin(), basic::connection::arguments{"MULTI"});
-    commands.push_back({"EXEC"});
-    const auto result = redis_->pipeline(commands).back();
-    if (result.is_error()) throw std::runtime_error(result.text());
-    return !result.is_nil();
+    if (mode_ == protection::item_commit) held.commit(as_arguments(commands));
+    else redis_->transaction(as_arguments(commands));
+    return true;
 }
 
 // Returns an empty guard in the modes that use no lock.
 basic::guard trader::lock_for(const std::string& offer) const {
-    if (mode_ == protection::watch || mode_ == protection::script) return {};
+    if (!redis_) return {};
     const auto name = mode_ == protection::market_lock ? keys_.market() : keys_.market() + offer;
     // The book polls every millisecond, without backoff.
     return basic::px_lock{*redis_, name, {.ttl = std::chrono::seconds{120}, .max_poll = milliseconds{1}}}.acquire();

@@ -7,11 +7,14 @@
 //     users:USER        hash with the field "funds"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include <tranca/basic.hpp>
+
+#include "support/raw_connection.hpp"
 
 namespace tranca::bench {
 
@@ -42,6 +45,9 @@ struct ledger {
 };
 
 /// One user of the market, with its own connection. Not thread-safe.
+///
+/// The modes without a lock use raw hiredis, and the others send everything through the basic::connection of their
+/// locks, as an application would. Both pipeline the same commands.
 class trader {
 public:
     static constexpr std::int64_t opening_funds = 1'000'000'000'000;
@@ -64,10 +70,14 @@ public:
 
 private:
     [[nodiscard]] basic::guard lock_for(const std::string& offer) const;
-    bool try_write(basic::guard& held, std::vector<basic::connection::arguments> commands);
+    basic::reply call(const raw_connection::command& command);
+    std::vector<basic::reply> pipeline(const std::vector<raw_connection::command>& commands);
+    bool try_write(basic::guard& held, const std::vector<raw_connection::command>& commands);
     bool try_listing(const std::string& item, const std::string& price);
     purchase try_purchase(const std::string& offer);
 
+    // Exactly one of the two connections is set.
+    std::unique_ptr<raw_connection> raw_;
     std::unique_ptr<basic::connection> redis_;
     market_keys keys_;
     protection mode_;

@@ -1,6 +1,5 @@
 #include "support/raw_connection.hpp"
 
-#include <array>
 #include <new>
 #include <stdexcept>
 
@@ -19,16 +18,14 @@ raw_connection::raw_connection(const basic::connection_options& where)
     if (where.database != 0) call({"SELECT", std::to_string(where.database)});
 }
 
-void raw_connection::send(command arguments) {
-    constexpr std::size_t max_arguments = 16;
-    std::array<const char*, max_arguments> starts{};
-    std::array<std::size_t, max_arguments> sizes{};
-    std::size_t count = 0;
+void raw_connection::send(const command& arguments) {
+    starts_.clear();
+    sizes_.clear();
     for (const auto argument : arguments) {
-        starts.at(count) = argument.data();
-        sizes.at(count++) = argument.size();
+        starts_.push_back(argument.data());
+        sizes_.push_back(argument.size());
     }
-    redisAppendCommandArgv(context_.get(), static_cast<int>(count), starts.data(), sizes.data());
+    redisAppendCommandArgv(context_.get(), static_cast<int>(arguments.size()), starts_.data(), sizes_.data());
     ++outstanding_;
 }
 
@@ -46,7 +43,7 @@ basic::reply raw_connection::receive() {
     return result;
 }
 
-basic::reply raw_connection::call(command arguments) {
+basic::reply raw_connection::call(const command& arguments) {
     send(arguments);
     while (outstanding_ > 1)
         receive();

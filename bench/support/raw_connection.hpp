@@ -10,10 +10,10 @@
 
 #include <hiredis/hiredis.h>
 
-#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <tranca/basic/options.hpp>
 #include <tranca/basic/reply.hpp>
@@ -22,13 +22,13 @@ namespace tranca::bench {
 
 class raw_connection {
 public:
-    using command = std::initializer_list<std::string_view>;
+    using command = std::vector<std::string_view>;
 
     /// Connects, authenticates and selects the database.
     explicit raw_connection(const basic::connection_options& where);
 
     /// Appends a command to the output buffer.
-    void send(command arguments);
+    void send(const command& arguments);
 
     /// Writes the output buffer to the socket.
     void flush();
@@ -37,7 +37,7 @@ public:
     basic::reply receive();
 
     /// Sends a command, reads all outstanding replies, and returns the last one. Takes one round trip.
-    basic::reply call(command arguments);
+    basic::reply call(const command& arguments);
 
     /// Loads a Lua script, and returns its hash for EVALSHA.
     [[nodiscard]] std::string load(std::string_view script);
@@ -48,6 +48,9 @@ private:
     std::string address_;  // Used in error messages.
     std::unique_ptr<redisContext, void (*)(redisContext*)> context_;
     int outstanding_ = 0;
+    // The arguments of send() in the form that hiredis takes. They are members so that their memory is reused.
+    std::vector<const char*> starts_;
+    std::vector<std::size_t> sizes_;
 };
 
 }  // namespace tranca::bench
