@@ -1,5 +1,11 @@
 // One thread acquires and releases each basic primitive. Its baseline sends the same commands through raw hiredis,
 // except that it runs scripts with the slightly cheaper EVALSHA.
+//
+// In basic_shared_connection, 16 threads with separate locks share one connection at a round-trip time of 1 ms, whereas
+// the baseline has a connection per thread.
+
+#include <atomic>
+#include <thread>
 
 #include <fmt/format.h>
 
@@ -179,6 +185,32 @@ const bool stages = add_stage<basic::naive_lock, naive_baseline>("naive_lock") &
                     add_stage<basic::fair_semaphore, fair_baseline>("fair_semaphore") &&
                     add_stage<basic::guarded_semaphore, guarded_baseline>("guarded_semaphore") &&
                     add_stage<basic::atomic_semaphore, atomic_baseline>("atomic_semaphore");
+
+// A connection opens another context only when all are busy, so one warm-up cycle per thread could leave some to be
+// opened during the measurement. These threads keep sending until the slowest has completed several round trips.
+void open_contexts(basic::connection& redis, int count) {
+    constexpr int round_trips = 5;
+    std::atomic<int> unfinished{count};
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < count; ++i) {
+        threads.emplace_back([&] {
+            for (int sent = 1; unfinished > 0; ++sent) {
+                redis.command({"PING"});
+                if (sent == round_trips) --unfinished;
+            }
+        });
+    }
+}
+
+lock_factory make_shared_connection(const client_settings& settings) {
+    const auto redis = std::make_shared<basic::connection>(settings.servers.front());
+    open_contexts(*redis, settings.threads);
+    return [=](const std::string& name) { return std::make_unique<committing_px_lock>(*redis, name, settings); };
+}
+
+const bool shared_connection =
+    add("basic_shared_connection", {.threads = 16, .names = 16, .servers = deployment::rtt_1ms, .operations = 800},
+        {raw_hiredis<set_nx_lock>(), {"tranca", make_shared_connection}});
 
 }  // namespace
 }  // namespace tranca::bench

@@ -59,11 +59,14 @@ class WholeSuite(unittest.TestCase):
             self.assertLessEqual(expected, libraries.keys())
 
     def test_basic_primitives_send_as_many_commands_as_their_baselines(self):
-        stages = [workload for workload in self.results if workload.startswith("basic")]
+        stages = [workload for workload in self.results if workload.startswith("basic") and workload != "basic_shared_connection"]
         self.assertEqual(len(stages), 7)
         for stage in stages:
             for counter in "socket_reads", "commands":
                 self.assertEqual(self.results[stage]["tranca"][counter], self.results[stage][BASELINE][counter], stage)
+
+    def test_threads_of_the_baseline_do_not_share_a_connection(self):
+        self.assertEqual(self.results["basic_shared_connection"][BASELINE]["connections"], 16)
 
     def test_counters_are_exact(self):
         baseline = self.results["uncontended_mutex"][BASELINE]
@@ -91,7 +94,7 @@ class WholeSuite(unittest.TestCase):
         path = temporary_directory(self.addCleanup) / "known.json"
         path.write_text(json.dumps(document))
         summary = subprocess.check_output([REPORT / "summary", path], text=True)
-        for label in "px_lock", "1 thread, mutex", "512 threads, separate locks", "unfenced", "holding another":
+        for label in "px_lock", "px_locks, 1 ms RTT", "1 thread, mutex", "512 threads, separate locks", "unfenced", "holding another":
             self.assertRegex(summary, label + r" +20,000 +10,000 +2.00x")
         self.assertRegex(summary, r"1 waiter each +50.0 us +100 us +2.00x +5.00 ms +10.00 ms +2.00x")
         self.assertRegex(summary, r"16 clients, 1 ms RTT +raw hiredis +20,000 +10,000 +2.00x")
