@@ -24,8 +24,10 @@ int main(int argc, char** argv) try {
     const int port = argc > 1 ? std::stoi(argv[1]) : 6379;
     const std::unique_ptr<redisContext, decltype(&redisFree)> context{redisConnect("127.0.0.1", port), redisFree};
     if (!context) return 1;
+    redisSetTimeout(context.get(), {2, 0});  // Otherwise, a silent server blocks a request for as long as the lease.
+    redisEnableKeepAlive(context.get());     // Otherwise, a NAT gateway may drop the connection while it is idle.
 
-    tranca::basic::connection redis{*context};
+    tranca::basic::connection redis{context.get()};
     return write_invoices(redis) ? 0 : 1;
 } catch (const std::exception& failure) {
     std::cerr << failure.what() << '\n';

@@ -6,6 +6,7 @@
 // see its permits return within three seconds.
 
 #include <chrono>
+#include <functional>
 #include <future>
 #include <iostream>
 #include <string>
@@ -33,11 +34,7 @@ std::string handle_call(tranca::basic::connection& redis, const std::string& acc
     return "200 OK";
 }
 
-void run_worker(int port, const std::string& account) {
-    tranca::basic::connection_options options;
-    options.port = port;
-    options.command_timeout = 1s;
-    tranca::basic::connection redis{options};  // Threads could share one, but would take turns on it.
+void run_worker(tranca::basic::connection& redis, const std::string& account) {
     const auto status = handle_call(redis, account);
     std::cout << account + ": " + status + '\n' << std::flush;
 }
@@ -45,10 +42,14 @@ void run_worker(int port, const std::string& account) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-    const int port = argc > 1 ? std::stoi(argv[1]) : 6379;
+    tranca::basic::connection_options options;
+    options.port = argc > 1 ? std::stoi(argv[1]) : 6379;
+    options.command_timeout = 1s;
+    tranca::basic::connection redis{options};  // All threads share it.
+
     std::vector<std::future<void>> workers;
     for (const char* const account : {"alice", "alice", "alice", "alice", "alice", "alice", "bob", "bob"})
-        workers.push_back(std::async(std::launch::async, run_worker, port, account));
+        workers.push_back(std::async(std::launch::async, run_worker, std::ref(redis), account));
     for (auto& worker : workers)
         worker.get();
 } catch (const std::exception& failure) {

@@ -1,5 +1,7 @@
 #include "support/raw_connection.hpp"
 
+#include <poll.h>
+
 #include <new>
 #include <stdexcept>
 
@@ -51,6 +53,11 @@ basic::reply raw_connection::call(const command& arguments) {
 }
 
 std::string raw_connection::load(std::string_view script) { return call({"SCRIPT", "LOAD", script}).text(); }
+
+bool raw_connection::is_closed() const {
+    pollfd entry{.fd = context_->fd, .events = POLLIN, .revents = 0};
+    return poll(&entry, 1, 0) > 0;
+}
 
 void raw_connection::throw_failure() const {
     throw std::runtime_error(fmt::format("{}: {}", address_, context_->errstr));

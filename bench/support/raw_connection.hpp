@@ -42,6 +42,9 @@ public:
     /// Loads a Lua script, and returns its hash for EVALSHA.
     [[nodiscard]] std::string load(std::string_view script);
 
+    /// Returns whether the server has closed this connection, which must be idle. Sends nothing.
+    [[nodiscard]] bool is_closed() const;
+
 private:
     [[noreturn]] void throw_failure() const;
 

@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "support/child_process.hpp"
+#include "support/raw_connection.hpp"
 #include "support/relay.hpp"
 
 namespace tranca::bench {
@@ -122,7 +123,9 @@ std::vector<basic::connection_options> start_cluster(std::size_t size) {
 }
 
 // A healthy server may also close an idle connection, so only a failed reconnect counts as an outage.
-void reconnect_if_closed(basic::connection& idle) try { idle.connect(); } catch (const std::exception& failure) {
+void reconnect_if_closed(raw_connection& idle, const basic::connection_options& server) try {
+    if (idle.is_closed()) idle = raw_connection{server};
+} catch (const std::exception& failure) {
     abort_suite(fmt::format("a server is unreachable: {}", failure.what()));
 }
 
@@ -192,15 +195,15 @@ void abort_suite(std::string_view reason) {
     std::_Exit(1);
 }
 
-outage_watchdog::outage_watchdog(const std::vector<basic::connection_options>& servers)
-    : connections_(connect_to_all(servers)) {
-    thread_ = std::jthread{[this](const std::stop_token& stop) {
+outage_watchdog::outage_watchdog(const std::vector<basic::connection_options>& servers) {
+    std::vector<raw_connection> idle(servers.begin(), servers.end());
+    thread_ = std::jthread{[servers, idle = std::move(idle)](const std::stop_token& stop) mutable {
         std::mutex mutex;
         std::condition_variable_any timer;
         std::unique_lock locked{mutex};
         while (!timer.wait_for(locked, stop, 1s, [&] { return stop.stop_requested(); }))
-            for (auto& idle : connections_)
-                reconnect_if_closed(idle);
+            for (std::size_t i = 0; i < servers.size(); ++i)
+                reconnect_if_closed(idle[i], servers[i]);
     }};
 }
 

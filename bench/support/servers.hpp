@@ -58,7 +58,6 @@ public:
     explicit outage_watchdog(const std::vector<basic::connection_options>& servers);
 
 private:
-    std::deque<basic::connection> connections_;
     std::jthread thread_;
 };
 

@@ -9,12 +9,13 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 
-#include <tranca/version.hpp>
+#include <tranca/arguments.hpp>
 
 struct redisReply;
 
@@ -77,6 +78,17 @@ public:
         requires(sizeof...(Arguments) > 0)
     explicit request(const Arguments&... arguments) { add(arguments...); }
 
+    /// Creates a request from commands that each have their own braces, such as `{{"INCRBY", a, 5}, {"DEL", b}}`.
+    /// @throws error with errc::invalid_argument if a command is empty.
+    request(std::initializer_list<arguments> commands) { add_list(commands); }
+
+    /// Creates a request from a command_list or another container of commands.
+    /// @throws error with errc::invalid_argument if a command is empty.
+    template <class Range, class = detail::if_range_of<Range, arguments>>
+    request(const Range& commands) {
+        add_list(commands);
+    }
+
     /// Appends a command, given as its name followed by its arguments, and returns this request.
     template <request_argument... Arguments>
         requires(sizeof...(Arguments) > 0)
@@ -103,6 +115,8 @@ public:
 
 private:
     friend class detail::script;
+
+    void add_list(const command_list& commands);
 
     static std::string_view text_of(std::string_view bytes) noexcept { return bytes; }
     static std::string_view text_of(const key& name) noexcept { return name.bytes(); }

@@ -162,7 +162,7 @@ public:
     /// const tranca::mutex stock{redis, "stock"};
     /// tranca::guard held = stock.acquire();
     /// if (redis.command("SISMEMBER", "stock", "lamp").integer() == 1)
-    ///     held.commit(tranca::request{"SREM", "stock", "lamp"}.add("RPUSH", "orders", "lamp"));
+    ///     held.commit({{"SREM", "stock", "lamp"}, {"RPUSH", "orders", "lamp"}});
     /// @endcode
     ///
     /// For a mutex, all of that and the handover to the next waiter take one round trip. Other locks call release()

@@ -19,12 +19,6 @@ TEST_F(PoolAdapter, SkipsContextsThatTheServerHasClosed) {
     EXPECT_EQ(held.release(), release_result::released);
 }
 
-TEST_F(PoolAdapter, NeverResendsTheApplicationsCommand) {
-    proxy.swallow_reply("INCR");
-    EXPECT_TRUE(error_of([&] { return pooled.command({"INCR", "a"}); }).in_doubt());
-    EXPECT_EQ(raw.get("a"), "1");
-}
-
 TEST_F(PoolAdapter, NeverMistakesAnUnreadReplyForAGrant) {
     const auto held = lock.acquire();
     for (int i = 0; i < 4; ++i) {
@@ -63,22 +57,11 @@ TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
     EXPECT_FALSE(error_of([&] { return lock.try_acquire(); }).in_doubt());
 }
 
-TEST_F(PoolAdapter, RejectsCommandsThatNeedTheSameConnection) {
-    for (const char* const name : {"WATCH", "multi", "SELECT", "SUBSCRIBE"}) {
-        EXPECT_TRUE(fails_with(errc::invalid_argument, name, [&] { return pooled.command({name, "1"}); }));
-        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return pooled.pipeline({{"PING"}, {name, "1"}}); }));
-        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return pooled.transaction({{"PING"}, {name, "1"}}); }));
-    }
-    EXPECT_THAT(proxy.commands(), IsEmpty());
-}
-
-TEST_F(PoolAdapter, RunsATransactionAsOneScript) {
-    const auto replies = pooled.transaction({{"GET", "a"}, {"SET", "a", "x"}, {"STRLEN", "a"}});
-    EXPECT_TRUE(replies[0].is_nil());
-    EXPECT_TRUE(replies[1].succeeded());
-    EXPECT_EQ(replies[2].integer(), 1);
-    EXPECT_EQ(proxy.commands(named("EVAL")), 1U);
-    EXPECT_TRUE(error_of([&] { return pooled.transaction({{"INCR", "b"}, {"INCR", "a"}}); }).in_doubt());
+TEST_F(PoolAdapter, SurvivesAPauseOnContextsWithoutATimeout) {
+    auto held = lock.acquire();
+    proxy.delay_replies(3'000ms);
+    EXPECT_EQ(held.release(), release_result::released);
+    EXPECT_EQ(proxy.connections_seen(), 4U);
 }
 
 class CommandFunction : public basic_fixture {
@@ -91,6 +74,20 @@ protected:
     }};
     const basic::px_lock lock{forwarding, "thing"};
 };
+
+TEST_F(CommandFunction, MayReturnAnyPointerToAReply) {
+    const auto context = plain_context(server.tcp());
+    const auto untyped = [&](const auto&, auto) { return ::redisCommand(context.get(), "PING"); };
+    const auto plain = [&](const basic::connection::arguments& command, auto key) {
+        return static_cast<redisReply*>(untyped(command, key));
+    };
+    const auto smart = [&](const auto& command, auto key) {
+        return std::unique_ptr<redisReply, void (*)(void*)>{plain(command, key), ::freeReplyObject};
+    };
+    for (const auto& each : std::vector<basic::command_function>{untyped, plain, smart})
+        EXPECT_EQ(basic::connection{each}.command({"PING"}).text(), "PONG");
+    EXPECT_EQ(basic::connection{plain}.command({"PING"}).text(), "PONG");
+}
 
 TEST_F(CommandFunction, ReceivesTheRoutingKey) {
     std::set<std::string> keys;
@@ -140,12 +137,12 @@ TEST_F(KeysOfCommand, AreThoseThatRedisReports) {
           "BITOP AND a b c", "ZUNIONSTORE a 2 b c WEIGHTS 1 2", "ZINTER 2 a b WITHSCORES", "SORT a ALPHA STORE b",
           "GEORADIUS a 0 0 1 km STORE b", "XGROUP CREATE a g 0", "XREADGROUP GROUP g c STREAMS a b > >",
           "EVAL s 2 a b c"}) {
-        basic::connection::arguments command;
+        detail::command_words command;
         while (!text.empty())
             command.push_back(take_item(text, " "));
         const bool is_known = !redis.command({"COMMAND", "INFO", command.front()})[0].is_nil();
         if (!is_known && raw.info("redis_version").starts_with("6.0.")) continue;
-        basic::connection::arguments query{"COMMAND", "GETKEYS"};
+        detail::command_words query{"COMMAND", "GETKEYS"};
         query.insert(query.end(), command.begin(), command.end());
         const auto reported = redis.command(query);
         std::vector<std::string> expected;

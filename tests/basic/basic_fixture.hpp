@@ -29,18 +29,23 @@ using unique_context = std::unique_ptr<redisContext, context_free>;
 /// An application's pool, which lends its contexts in rotation and replaces those that have failed.
 class context_pool {
 public:
-    context_pool(address server, int size) : server_(std::move(server)) {
+    context_pool(std::function<redisContext*()> open, int size) : open_(std::move(open)) {
         for (int i = 0; i < size; ++i)
-            idle_.push_back(plain_context(server_));
+            idle_.emplace_back(open_());
     }
+
+    context_pool(const address& server, int size)
+        : context_pool([server] { return plain_context(server).release(); }, size) {}
 
     [[nodiscard]] redisContext* take() {
         std::unique_lock lock{mutex_};
         returned_.wait(lock, [this] { return !idle_.empty(); });
         auto context = std::move(idle_.front());
         idle_.pop_front();
-        if (context->err != 0) context = plain_context(server_);
-        return context.release();
+        lock.unlock();
+        if (context->err == 0) return context.release();
+        context.reset();
+        return open_();
     }
 
     void give_back(redisContext* context) {
@@ -54,7 +59,7 @@ public:
     }
 
 private:
-    const address server_;
+    const std::function<redisContext*()> open_;
     std::mutex mutex_;
     std::condition_variable returned_;
     std::deque<unique_context> idle_;

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "basic/basic_fixture.hpp"
+#include "basic/spellings.hpp"
 #include "support/signals.hpp"
 
 #ifdef TRANCA_TEST_HIREDIS_SSL
@@ -12,6 +13,22 @@ namespace tranca::testing {
 namespace {
 
 using BasicConnection = basic_fixture;
+
+/// Finds the socket of a connection by the port that the server sees.
+[[nodiscard]] int socket_of(basic::connection& own) {
+    const auto client = own.command({"CLIENT", "LIST"}).text();
+    const auto id = "id=" + std::to_string(own.command({"CLIENT", "ID"}).integer());
+    for (int socket = 0; socket < 1'024; ++socket) {
+        sockaddr_in local{};
+        socklen_t size = sizeof local;
+        if (::getsockname(socket, reinterpret_cast<sockaddr*>(&local), &size) != 0) continue;
+        const auto field = id + " addr=127.0.0.1:" + std::to_string(ntohs(local.sin_port)) + ' ';
+        if (local.sin_family == AF_INET && client.find(field) != std::string::npos) return socket;
+    }
+    return -1;
+}
+
+TEST_F(BasicConnection, AcceptsEachSpellingInCxx20) { expect_each_spelling_to_work(redis); }
 
 TEST_F(BasicConnection, RestoresUserAndDatabaseWhenItReconnects) {
     const acl_user user{server, "app", {"~*", "+@all"}};
@@ -32,31 +49,10 @@ TEST_F(BasicConnection, ExplainsAUrlThatNeedsTheClientTier) {
     EXPECT_TRUE(fails_with(errc::invalid_url, [] { basic::connection{std::getenv("TRANCA_UNSET_VARIABLE")}; }));
 }
 
-TEST_F(BasicConnection, NeverResendsTheApplicationsCommand) {
-    proxy.swallow_reply("INCR");
-    EXPECT_TRUE(error_of([&] { return proxied.command({"INCR", "a"}); }).in_doubt());
-    EXPECT_EQ(proxied.command({"GET", "a"}).text(), "1");
-}
-
-TEST_F(BasicConnection, RejectsCommandsThatAReconnectWouldUndo) {
-    const std::vector<std::pair<basic::connection::arguments, std::string>> rejected{
-        {{"select", "3"}, "connection_options::database"},
-        {{"AUTH", "s3cret"}, "password"},
-        {{"HELLO", "2", "AUTH", "app", "s3cret"}, "password"},
-        {{"RESET"}, "database"},
-    };
-    for (const auto& each : rejected) {
-        EXPECT_TRUE(fails_with(errc::invalid_argument, each.second, [&] { return proxied.command(each.first); }));
-        EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return proxied.pipeline({{"PING"}, each.first}); }));
-        EXPECT_THAT(error_of([&] { return proxied.transaction({each.first}); }).what(), Not(HasSubstr("s3cret")));
-    }
-    EXPECT_EQ(proxy.connections_seen(), 0U);
-}
-
 TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
     const auto idle_seconds = [](basic::connection& own) {
-        EXPECT_TRUE(os::has_keepalive(own.connect().fd));
-        return os::get_option(own.connect().fd, IPPROTO_TCP, TCP_KEEPIDLE);
+        EXPECT_TRUE(os::has_keepalive(socket_of(own)));
+        return os::get_option(socket_of(own), IPPROTO_TCP, TCP_KEEPIDLE);
     };
     basic::connection plain{[&] { return plain_context(server.tcp()).release(); }};
     basic::connection configured{[&] {
@@ -69,7 +65,7 @@ TEST_F(BasicConnection, UsesKeepaliveUnlessItsFactoryHasConfiguredIt) {
     EXPECT_EQ(idle_seconds(configured), 77);
 }
 
-TEST_F(BasicConnection, DisablesNagle) { EXPECT_NE(os::get_option(redis.connect().fd, IPPROTO_TCP, TCP_NODELAY), 0); }
+TEST_F(BasicConnection, DisablesNagle) { EXPECT_NE(os::get_option(socket_of(redis), IPPROTO_TCP, TCP_NODELAY), 0); }
 
 TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
     const full_listener unresponsive;
@@ -83,8 +79,16 @@ TEST_F(BasicConnection, KeepsConnectingDespiteSignals) {
 TEST_F(BasicConnection, ReportsAFailedHandshake) {
     basic::connection unknown_user{{.port = server.port(), .user = "nobody", .password = "wrong"}};
     EXPECT_TRUE(fails_with(errc::authentication, "WRONGPASS", [&] { unknown_user.connect(); }));
-    basic::connection no_database{{.port = server.port(), .database = 99}};
+    const auto password = password_required(server, "s3cret");
+    EXPECT_TRUE(fails_with(errc::authentication, "NOAUTH", [&] { redis.connect(); }));
+    basic::connection no_database{{.port = server.port(), .password = "s3cret", .database = 99}};
     EXPECT_TRUE(fails_with(errc::server, "out of range", [&] { no_database.connect(); }));
+}
+
+TEST_F(BasicConnection, NeedsNoPermissionForPing) {
+    const acl_user user{server, "no-ping", {"~*", "+@all", "-ping"}};
+    basic::connection limited{user.url()};
+    EXPECT_NO_THROW(limited.connect());
 }
 
 TEST_F(BasicConnection, ChecksThePermissionsForLocksAndSemaphoresSeparately) {
@@ -116,11 +120,14 @@ TEST_F(BasicConnection, RejectsBadOptions) {
                                                      {.unix_socket = std::string(200, 'x')},
                                                      {.user = "app"},
                                                      {.database = -1},
+                                                     {.max_connections = 0},
                                                      {.connect_timeout = 0ms},
                                                      {.command_timeout = -1ms}};
     for (const auto& options : bad)
         EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { basic::connection{options}; }));
     EXPECT_TRUE(fails_with(errc::invalid_argument, [&] { return redis.command({}); }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, [] { basic::connection{static_cast<redisContext*>(nullptr)}; }));
+    EXPECT_TRUE(fails_with(errc::invalid_argument, "borrowed", [&] { redis.reset(*plain_context(server.tcp())); }));
 }
 
 TEST_F(BasicConnection, StaysUsableAfterErrorReplies) {
@@ -143,9 +150,9 @@ TEST_F(BasicConnection, ReconnectsAfterItsServerWasDemoted) {
 TEST_F(BasicConnection, DoesNotRaiseSigpipe) {
     child_process child{[&] {
         std::signal(SIGPIPE, SIG_DFL);
-        basic::connection own{options_for(server.unix_socket())};
-        basic::connection borrowed{own.connect()};  // The owner would notice the close before writing.
-        redis.command({"CLIENT", "KILL", "ID", std::to_string(own.command({"CLIENT", "ID"}).integer())});
+        const unique_context context{::redisConnectUnix(server.unix_socket().path.c_str())};
+        basic::connection borrowed{*context};  // The other kinds would notice the close before writing.
+        redis.command({"CLIENT", "KILL", "ID", borrowed.command({"CLIENT", "ID"}).integer()});
         EXPECT_TRUE(fails_with(errc::connection_lost, "Broken pipe", [&] { return borrowed.command({"PING"}); }));
         sigset_t blocked;
         ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
@@ -164,7 +171,7 @@ TEST_F(BasicConnection, TimesOutOnScheduleDespiteSignals) {
     EXPECT_GT(storm.count(), 0U);
 }
 
-TEST_F(BasicConnection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(redis.connect().fd, F_GETFD), FD_CLOEXEC); }
+TEST_F(BasicConnection, IsNotInheritedByOtherPrograms) { EXPECT_EQ(::fcntl(socket_of(redis), F_GETFD), FD_CLOEXEC); }
 
 TEST_F(BasicConnection, CallsItsFactoryAgainAfterAFailure) {
     int calls = 0;
@@ -197,87 +204,6 @@ TEST_F(BasicConnection, UsesTlsThroughAFactory) {
 TEST_F(BasicConnection, UsesTlsThroughAFactory) { GTEST_SKIP() << "this hiredis has no TLS; use --preset hiredis1"; }
 #endif
 
-class Watch : public basic_fixture {
-protected:
-    Watch() { proxied.command({"WATCH", "balance"}); }
-
-    basic::reply read() { return proxied.command({"GET", "balance"}); }
-    basic::reply write() { return proxied.transaction({{"SET", "balance", "1"}}); }
-
-    void expect_rejected_write(errc reason = errc::try_again) {
-        EXPECT_TRUE(fails_with(reason, "WATCH of \"balance\"", [&] { return write(); }));
-        EXPECT_EQ(raw.exists("balance"), 0);
-    }
-};
-
-TEST_F(Watch, AbortsOneTransactionIfItsConnectionWasClosed) {
-    proxy.reset_connections();
-    expect_rejected_write();
-    EXPECT_NO_THROW(write());
-}
-
-TEST_F(Watch, StaysLostIfAFailedReadIsRepeated) {
-    proxy.reset_connections();
-    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return read(); }));
-    read();
-    proxied.command({"WATCH", "another key"});
-    expect_rejected_write();
-}
-
-TEST_F(Watch, IsLostIfALockReconnects) {
-    proxy.swallow_reply("SET");
-    EXPECT_EQ(basic::px_lock(proxied, "thing").acquire().release(), release_result::released);
-    expect_rejected_write();
-}
-
-TEST_F(Watch, IsLostInAForkedChild) {
-    child_process child{[&] { expect_rejected_write(); }};
-    EXPECT_EQ(child.wait(generous_timeout), exited(0));
-    EXPECT_NO_THROW(write());
-}
-
-TEST_F(Watch, IsLostToTheExecOfASemaphore) {
-    const auto permit = basic::guarded_semaphore{proxied, "thing", 1}.acquire();
-    proxied.command({"WATCH", "balance"});  // The key may have changed in between.
-    expect_rejected_write(errc::invalid_argument);
-}
-
-TEST_F(Watch, CanBeRepeatedAfterAFailure) {
-    proxy.swallow_reply("GET");
-    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return read(); }));
-    proxied.command({"WATCH", "balance"});
-    EXPECT_NO_THROW(write());
-}
-
-TEST_F(Watch, EndsWithExecDiscardOrUnwatch) {
-    const std::vector<std::vector<basic::connection::arguments>> endings{
-        {{"UNWATCH"}}, {{"MULTI"}, {"EXEC"}}, {{"multi"}, {"discard"}}, {{"MULTI"}, {"NONSENSE"}, {"EXEC"}}};
-    for (const auto& ending : endings) {
-        proxied.command({"WATCH", "balance"});
-        static_cast<void>(proxied.pipeline(ending));
-        proxy.reset_connections();
-        EXPECT_NO_THROW(write());
-    }
-}
-
-TEST_F(BasicConnection, FailsTheNextCommandOfALostMulti) {
-    proxied.command({"MULTI"});
-    proxy.reset_connections();
-    EXPECT_TRUE(fails_with(errc::connection_lost, [&] { return proxied.command({"SET", "a", "1"}); }));
-    EXPECT_THAT(raw.keys(), IsEmpty());
-}
-
-TEST_F(BasicConnection, KeepsLockOperationsOutOfAnOpenMulti) {
-    const basic::px_lock lock{redis, "a"};
-    auto held = lock.acquire();
-    redis.command({"MULTI"});
-    EXPECT_TRUE(fails_with(errc::invalid_argument, "MULTI", [&] { return lock.try_acquire(); }));
-    EXPECT_TRUE(fails_with(errc::invalid_argument, "MULTI", [&] { return held.extend(); }));
-    EXPECT_EQ(held.release(), release_result::unknown);
-    EXPECT_EQ(redis.command({"EXEC"}).size(), 0U);
-    EXPECT_EQ(held.release(), release_result::released);
-}
-
 class BorrowedContext : public basic_fixture {
 protected:
     [[nodiscard]] basic::reply run(const char* command) {
@@ -304,13 +230,33 @@ TEST_F(BorrowedContext, NeverMistakesAnUnreadReplyForAGrant) {
     EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr) << "the application must not get our replies either";
 }
 
-TEST_F(BorrowedContext, UsesItsOwnTimeoutOrOtherwiseTheDefault) {
+TEST_F(BorrowedContext, UsesItsOwnTimeout) {
     proxy.delay_replies(3'000ms, "PING");
-    ::redisSetTimeout(context.get(), {.tv_sec = 10, .tv_usec = 0});
+    ::redisSetTimeout(context.get(), {.tv_sec = 4, .tv_usec = 0});
     EXPECT_EQ(borrowed.command({"PING"}).text(), "PONG");
-    ::redisSetTimeout(context.get(), {});
+    ::redisSetTimeout(context.get(), {.tv_sec = 1, .tv_usec = 0});
     EXPECT_TRUE(fails_with(errc::timeout, [&] { return borrowed.command({"PING"}); }));
     EXPECT_NE(context->err, 0);
+}
+
+TEST_F(BorrowedContext, SurvivesAPauseOfUpTo30SecondsIfItHasNoTimeout) {
+    proxy.delay_replies(29'000ms, "PING");
+    EXPECT_EQ(borrowed.command({"PING"}).text(), "PONG");
+    proxy.black_hole(direction::to_client);
+    EXPECT_TRUE(takes_between(30s, 31s, [&] { EXPECT_TRUE(fails_with(errc::timeout, [&] { borrowed.connect(); })); }));
+}
+
+TEST_F(BorrowedContext, IsNotMonopolizedByABusyThread) {
+    auto held = lock.acquire();
+    proxy.delay_replies(100ms, "PING");
+    const std::jthread busy{[&](const std::stop_token& stop) {
+        while (!stop.stop_requested())
+            borrowed.command({"PING"});
+    }};
+    for (int round = 0; round < 10; ++round) {
+        std::this_thread::sleep_for(50ms);
+        EXPECT_TRUE(takes_between(0ms, 250ms, [&] { EXPECT_TRUE(held.extend()); }));
+    }
 }
 
 TEST_F(BorrowedContext, FailsAfterAnUnreadErrorReply) {
@@ -320,14 +266,14 @@ TEST_F(BorrowedContext, FailsAfterAnUnreadErrorReply) {
     EXPECT_EQ(::redisCommand(context.get(), "PING"), nullptr);
 }
 
-TEST_F(BorrowedContext, HasASocketTimeoutOnlyDuringARequest) {
+TEST_F(BorrowedContext, KeepsItsSocketOptions) {
     proxy.hold("PING");
     auto pong = std::async(std::launch::async, [&] { return borrowed.command({"PING"}); });
     ASSERT_TRUE(proxy.wait_until_held(generous_timeout));
-    EXPECT_EQ(os::receive_timeout(context->fd), basic::default_timeout);
+    EXPECT_EQ(os::receive_timeout(context->fd), 0ms);
     proxy.forward_held();
     pong.get();
-    EXPECT_EQ(os::receive_timeout(context->fd), 0ms);
+    EXPECT_FALSE(os::has_keepalive(context->fd));
 }
 
 TEST_F(BorrowedContext, RepeatsAFailedReleaseWhenTheGuardIsDestroyed) {

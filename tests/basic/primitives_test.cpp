@@ -159,7 +159,8 @@ TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
     EXPECT_EQ(held.release(), release_result::unknown);
     const auto failure = error_of([&] { return this->rival.acquire(); });
     EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
-    EXPECT_FALSE(failure.in_doubt());
+    const bool claims_in_several_requests = !std::is_same_v<TypeParam, basic::px_lock>;
+    EXPECT_TRUE(claims_in_several_requests || !failure.in_doubt());
 }
 
 TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {
@@ -226,9 +227,9 @@ TYPED_TEST(Primitive, ReleasesAGrantWhoseReplyWasLost) {
 
 TYPED_TEST(Primitive, IsInDoubtIfABorrowedContextLosesTheReply) {
     const auto context = plain_context(this->proxy.where());
-    this->proxied.reset(*context);
+    basic::connection borrowed{*context};
     this->proxy.swallow_reply(this->grant());
-    EXPECT_TRUE(error_of([&] { return this->lock.try_acquire(); }).in_doubt());
+    EXPECT_TRUE(error_of([&] { return this->make_on(borrowed).try_acquire(); }).in_doubt());
     EXPECT_FALSE(this->is_free());
     EXPECT_EQ(this->proxy.connections_seen(), 1U);
 }
@@ -275,6 +276,18 @@ TYPED_TEST(Lease, EndsBeforeAnotherClientCanAcquire) {
     EXPECT_FALSE(held.extend());
     EXPECT_TRUE(brief.try_acquire().empty());
     EXPECT_TRUE(brief.try_acquire_for(1s));
+}
+
+// The lease is counted from before the request, which takes far less than the allowance of 3.6 s.
+TYPED_TEST(Lease, LeavesAMarginAndAnAllowanceForDrift) {
+    const auto expect_lease_of = [&](milliseconds expected, const basic::lock_options& options) {
+        const auto before = clock::now();
+        const auto held = this->make_on(this->redis, options).acquire();
+        EXPECT_GT(held.safe_until(), before + expected - 1s);
+        EXPECT_LT(held.safe_until(), clock::now() + expected);
+    };
+    expect_lease_of(1h - 3'600ms, {.ttl = 1h, .margin = 0ms});
+    expect_lease_of(54min - 3'600ms, {.ttl = 1h});
 }
 
 TYPED_TEST(Lease, IsNotRevivedByAnExpiredToken) {
@@ -344,6 +357,14 @@ TEST_F(BasicGuard, ReportsAReleaseAfterItsLeaseEnded) {
     std::this_thread::sleep_for(500ms);
     EXPECT_EQ(held.release(), release_result::expired);
     EXPECT_TRUE(is_free());
+}
+
+TEST_F(BasicGuard, DetachesNoTokenIfItIsFalse) {
+    auto held = make_on(redis, {.margin = 9'500ms}).acquire();
+    std::this_thread::sleep_for(500ms);
+    EXPECT_EQ(held.detach(), "");
+    held = {};
+    EXPECT_TRUE(is_free()) << "the guard still releases its lock";
 }
 
 TEST_F(BasicGuard, ReportsAReleaseWhoseReplyWasLostAsUnknown) {

@@ -65,9 +65,11 @@ TYPED_TEST(Permit, RejectsBadLimitsAndReservedNames) {
 }
 
 TYPED_TEST(Permit, ReportsAWatchThatAbortedItsTransaction) {
-    this->redis.command({"WATCH", "balance"});
+    const auto context = plain_context(this->server.tcp());
+    basic::connection borrowed{*context};
+    ::freeReplyObject(::redisCommand(context.get(), "WATCH balance"));
     this->raw.set("balance", "changed");
-    EXPECT_TRUE(fails_with(errc::try_again, "watching", [&] { return this->of(1).try_acquire(); }));
+    EXPECT_TRUE(fails_with(errc::try_again, "watching", [&] { return make<TypeParam>(borrowed, 1).try_acquire(); }));
     EXPECT_EQ(this->members(), 0);
 }
 

@@ -1,17 +1,15 @@
 // guard::transaction() and guard::commit(), which mean the same in both tiers.
 #include "basic/basic_fixture.hpp"
+#include "basic/spellings.hpp"
 #include "features/mutex_fixture.hpp"
 
 namespace tranca::testing {
 namespace {
 
-using command_list = std::vector<std::vector<std::string_view>>;
-
 [[nodiscard]] command_match transaction_call() { return matching_regex(" INCR "); }
 
 struct on_basic_connection {
     explicit on_basic_connection(const address& server) : redis(options_for(server, 1s)) {}
-    static command_list encode(command_list commands) { return commands; }
 
     basic::connection redis;
     basic::px_lock lock{redis, "thing"};
@@ -19,7 +17,6 @@ struct on_basic_connection {
 
 struct on_basic_pool {
     explicit on_basic_pool(const address& server) : pool(server, 2) {}
-    static command_list encode(command_list commands) { return commands; }
 
     context_pool pool;
     basic::connection redis{pool.adapter()};
@@ -29,12 +26,6 @@ struct on_basic_pool {
 template <class Lock>
 struct on_client {
     explicit on_client(const address& server) : redis(server.url()) {}
-    static request encode(const command_list& commands) {
-        request result;
-        for (const auto& each : commands)
-            result.add_all(each);
-        return result;
-    }
     [[nodiscard]] Lock make() const {
         if constexpr (std::is_same_v<Lock, multi_mutex>) return {redis, {"thing", "thing2"}};
         else return {redis, "thing"};
@@ -53,8 +44,8 @@ protected:
         proxy.forget_commands();
     }
 
-    auto transaction(const command_list& commands) { return held.transaction(Holder::encode(commands)); }
-    auto commit(const command_list& commands = {{"INCR", "a"}}) { return held.commit(Holder::encode(commands)); }
+    auto transaction(const command_list& commands) { return held.transaction(commands); }
+    auto commit(const command_list& commands = {{"INCR", "a"}}) { return held.commit(commands); }
     [[nodiscard]] bool is_held() { return held && raw.exists(lock_key) == 1; }
 
     tcp_proxy proxy{server.tcp()};
@@ -73,6 +64,8 @@ TYPED_TEST(GuardTransaction, ReturnsTheRepliesAndKeepsTheLock) {
     EXPECT_TRUE(replies[3].is_nil());
     EXPECT_TRUE(this->is_held());
 }
+
+TYPED_TEST(GuardTransaction, AcceptsEachSpelling) { expect_each_list_spelling_to_work(std::move(this->held)); }
 
 TYPED_TEST(GuardTransaction, CommitsOnceAndReleases) {
     EXPECT_EQ(this->commit()[0].integer(), 1);
@@ -155,7 +148,8 @@ TYPED_TEST(GuardTransaction, HasNoEffectIfItArrivesAfterTheRelease) {
 TYPED_TEST(GuardTransaction, KeepsTheLockUnlessTheScriptMayHaveRun) {
     for (const std::string message : {"BUSY Redis is busy", "upstream failure"}) {
         const fake_server gateway{[&](const seen_command& seen) {
-            if (seen.arguments[0] == "ECHO") return fake_reply{"$32\r\n" + seen.arguments[1] + "\r\n"};
+            if (seen.arguments[0] == "ECHO")
+                return fake_reply{"$" + std::to_string(seen.arguments[1].size()) + "\r\n" + seen.arguments[1] + "\r\n"};
             return fake_reply{transaction_call()(seen) ? "-" + message + "\r\n" : "+OK\r\n"};
         }};
         this->proxy.redirect(gateway.where());

@@ -154,11 +154,8 @@ TEST_P(ErrorClassification, InTheBasicTier) {
 TEST_P(ErrorClassification, InTheClientTier) {
     client redis{url};
     check(mutex{redis, "thing"}, [&](const operation& commands) {
-        request encoded;
-        for (const auto& each : commands)
-            encoded.add_all(each);
-        if (commands.size() == 1) redis.run(encoded);
-        else redis.transaction(encoded);
+        if (commands.size() == 1) redis.run(commands);
+        else redis.transaction(commands);
     });
 }
 

@@ -109,6 +109,29 @@ TEST_F(ConnectionAddresses, AreAllTriedByTheBasicTier) {
     EXPECT_TRUE(takes_between(0s, 10s, [&] { EXPECT_EQ(redis.command({"PING"}).text(), "PONG"); }));
 }
 
+TEST_F(ConnectionAddresses, AreNotMixedInABasicPool) {
+    auto& other = empty_server(1);
+    resolve_names_to({server.port(), other.port()});
+    basic::connection redis{"two-servers.example", 6379};
+    redis.connect();
+    resolve_names_to({other.port(), server.port()});
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < 8; ++i)
+        threads.emplace_back([&] { static_cast<void>(redis.pipeline({{"BLPOP", "empty", "0.2"}, {"INCR", "a"}})); });
+    threads.clear();
+    kill_connections(server);  // An idle timeout is no reason to leave a server.
+    EXPECT_EQ(redis.command({"GET", "a"}).text(), "8");
+}
+
+TEST_F(ConnectionAddresses, AreTriedInTurnAfterFailuresOfABasicConnection) {
+    const fake_server hung{never_replying()}, replica{always_error("READONLY You can't write against a replica.")};
+    resolve_names_to({hung.where().port, replica.where().port, server.port()});
+    basic::connection redis{{.host = "third-works.example", .command_timeout = 500ms}};
+    EXPECT_TRUE(fails_with(errc::timeout, [&] { return redis.command({"INCR", "a"}); }));
+    EXPECT_TRUE(fails_with(errc::read_only, [&] { return redis.command({"INCR", "a"}); }));
+    EXPECT_EQ(redis.command({"INCR", "a"}).integer(), 1);
+}
+
 TEST_F(ConnectionAddresses, AreTriedByAClientThatStartsOnAHungServer) {
     const fake_server hung{never_replying()};
     resolve_names_to({hung.where().port, server.port()});

@@ -108,19 +108,10 @@ protected:
     [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
     [[nodiscard]] detail::session& redis() const noexcept { return store_->redis; }
 
-    /// Prepares the connection for an attempt, and keeps other threads off it for as long as the result exists.
-    [[nodiscard]] detail::connection_turn begin_attempt() const {
-        return store_->query([this] {
-            auto turn = redis().begin_attempt();
-            check_permissions();
-            return turn;
-        });
-    }
-
     /// Calls try_claim() and wraps its result in a guard. Each call has its own owner token, so that a delayed cleanup
     /// cannot release a later grant.
     guard claim_with_retry() const {
-        const auto turn = begin_attempt();
+        store_->query([this] { check_permissions(); });
         return store_->with_one_retry([this] { return claim_or_clean_up(store_->new_owner_token()); });
     }
     /// @endcond
@@ -173,7 +164,8 @@ private:
     bool has_claimed_nothing(const error& failure) const noexcept {
         if (!is_claim_atomic() || failure.in_doubt() || redis().may_resend()) return false;
         const auto reason = failure.reason();
-        return reason == errc::connect_failed || reason == errc::authentication || detail::is_server_state(reason);
+        return reason == errc::connect_failed || reason == errc::timeout || reason == errc::authentication ||
+               detail::is_server_state(reason);
     }
 
     // A command that the application's client has resent finds the lock taken by its own first execution. The book's

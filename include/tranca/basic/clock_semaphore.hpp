@@ -21,7 +21,7 @@ namespace basic {
 /// **Failure mode:** a client whose clock is slow, or whose request is delayed, ranks before the current holders and
 /// exceeds the limit. fair_semaphore fixes this.
 ///
-/// The key is the name itself. Each attempt runs EXEC, which cancels any WATCH on the same connection.
+/// The key is the name itself. Each attempt runs EXEC, which cancels any WATCH on a borrowed context.
 /// Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.3.1, listing 6.12.

@@ -1,23 +1,24 @@
 #pragma once
 
 /// @file
-/// A thin wrapper around a blocking hiredis connection.
+/// A thin wrapper around blocking hiredis contexts.
 
 #include <functional>
-#include <initializer_list>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
+#include <tranca/arguments.hpp>
 #include <tranca/basic/adapter.hpp>
 #include <tranca/basic/options.hpp>
 #include <tranca/basic/reply.hpp>
 #include <tranca/detail/basic/context_session.hpp>
 #include <tranca/detail/basic/forwarding_session.hpp>
+#include <tranca/detail/basic/lent_contexts.hpp>
+#include <tranca/detail/basic/owned_pool.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -27,24 +28,27 @@ class holder_store;
 
 namespace basic {
 
-/// A blocking connection to Redis. It owns or borrows a redisContext, or forwards to the application's pool or client.
+/// A blocking connection to Redis. It owns a small pool of hiredis contexts, borrows the application's, or forwards to
+/// another client.
 ///
 /// @code
 /// tranca::basic::connection server{host, port};
 /// server.command({"SET", "greeting", "hello"});
 /// @endcode
 ///
-/// Every request on a context has a timeout, and none raises SIGPIPE. An owned context uses TCP keepalive. It is opened
-/// on first use, and again after a failure, after fork(), or if the server has closed it. Because that would silently
-/// undo SELECT, AUTH and HELLO, they are rejected in favor of connection_options. If it discards a WATCH or an open
-/// MULTI, your next command fails, and so does the transaction that relied on the WATCH.
+/// Each request takes a context, makes one round trip, and gives the context back. The next request may get another
+/// one, so commands that leave state behind, such as SELECT, WATCH and MULTI, are rejected. Every request on a context
+/// has a timeout, and none raises SIGPIPE.
 ///
-/// Threads may share a connection, and then take turns on its context in FIFO order. Blocking commands, WATCH, MULTI
-/// and direct use of the context need an unshared one. A connection must outlive the locks and guards that use it.
+/// Owned contexts are opened on demand, use TCP keepalive, and all lead to the same server. They are replaced after a
+/// failure, after fork(), or if the server has closed them.
+///
+/// Threads may share a connection, and wait in FIFO order if all its contexts are in use. A connection must outlive the
+/// locks and guards that use it.
 class connection {
 public:
-    /// The name of a command followed by its arguments, all of which are binary-safe.
-    using arguments = std::vector<std::string_view>;
+    /// The name of a command followed by its arguments.
+    using arguments = tranca::arguments;
 
     /// Returns a new blocking context that is ready for commands, and whose ownership passes to the connection.
     /// It reports failure by returning null or a context with `err` set, or by throwing.
@@ -62,35 +66,55 @@ public:
 
     /// Uses the server that `options` describes.
     /// @throws error with errc::invalid_argument for a bad option.
-    explicit connection(const connection_options& options)
-        : session_(std::make_unique<detail::context_session>(
-              [options] { return detail::hiredis::open_context(options).release(); }, options.command_timeout)) {
+    explicit connection(const connection_options& options) {
         detail::hiredis::validate(options);
+        const auto open = [options](auto why, auto& address) {
+            return detail::hiredis::open_context(options, why, address);
+        };
+        use(std::make_shared<detail::owned_pool>(open, options.max_connections, options.command_timeout),
+            lender::owned_pool);
     }
 
-    /// Calls `factory` whenever it needs a context, which lets you set up TLS. Requests use the timeout that the
-    /// factory has set with redisSetTimeout(), or otherwise two seconds.
-    /// @throws error with errc::invalid_argument if `factory` is empty.
-    explicit connection(context_factory factory)
-        : session_(std::make_unique<detail::context_session>(std::move(factory), std::nullopt)) {}
+    /// Opens its contexts with a function, which lets you set up TLS.
+    ///
+    /// @param factory The function, which is never called concurrently. Requests use the timeout that it has set with
+    ///     redisSetTimeout(), or otherwise two seconds.
+    /// @param max_connections The number of contexts that concurrent requests may open. Raise it only if the factory
+    ///     always reaches the same server.
+    /// @throws error with errc::invalid_argument if `factory` is empty or `max_connections` is not positive.
+    explicit connection(context_factory factory, int max_connections = 1) {
+        if (!factory) throw error(errc::invalid_argument, "the context factory must not be empty");
+        auto open = [factory = std::move(factory)](auto why, auto& /*address*/) {
+            return detail::hiredis::open_context(factory, why);
+        };
+        use(std::make_shared<detail::owned_pool>(std::move(open), max_connections, default_timeout),
+            lender::owned_pool);
+    }
 
-    /// Borrows the application's blocking context. Requests use its timeout, or two seconds if it has none.
+    /// Borrows the application's blocking context. Requests use its timeout, or wait up to 30 seconds for a reply if it
+    /// has none.
     ///
     /// Read the replies to your own commands before using a lock. Each request verifies this with a pipelined ECHO.
     /// If that check or the connection fails, or a request times out, `context.err` is set. The context is never
     /// reconnected, because redisReconnect() would forget AUTH and SELECT, so repair it yourself or call reset().
-    explicit connection(redisContext& context) : session_(std::make_unique<detail::context_session>(context)) {}
+    explicit connection(redisContext& context) : borrowed_(std::make_shared<detail::borrowed_context>(context)) {
+        use(borrowed_, lender::borrowed_context);
+    }
 
-    /// Forwards every command to the application's pool or client, whose exceptions become tranca::error.
-    ///
-    /// Each command may use another connection, so commands such as WATCH and SELECT are rejected, pipeline() takes one
-    /// round trip per command, and transaction() runs as a script that stops at the first error.
+    /// Borrows a context as the overload for a reference does, and does not free it.
+    /// @throws error with errc::invalid_argument if `context` is null.
+    explicit connection(redisContext* context) : connection(dereference(context)) {}
+
+    /// Uses the application's pool or client, whose exceptions become tranca::error.
     ///
     /// @param client The result of pool_adapter() or redis_plus_plus_adapter().
     /// @throws error with errc::invalid_argument if the adapter has no function.
-    explicit connection(adapter client) : session_(std::make_unique<detail::forwarding_session>(std::move(client))) {}
+    explicit connection(adapter client) {
+        if (client.run || !client.borrow) session_ = std::make_unique<detail::forwarding_session>(std::move(client));
+        else use(std::make_shared<detail::application_pool>(std::move(client.borrow)), lender::application_pool);
+    }
 
-    /// Forwards every command to a function, in the same way as to an adapter.
+    /// Forwards every command to a function.
     ///
     /// @param run The function that runs one command.
     /// @param sends Whether `run` may resend a command. If so, an attempt on a busy lock takes a second round trip, and
@@ -105,60 +129,83 @@ public:
     /// Connections cannot be copied or moved, because locks and guards refer to them.
     connection& operator=(const connection&) = delete;
 
-    /// Borrows `context` from now on, for example to replace a broken one. Existing locks and guards use it too.
-    /// @throws error with errc::invalid_argument if this is a forwarding connection.
-    void reset(redisContext& context) { session_->reset(context); }
+    /// Replaces the borrowed context, for example a broken one. Existing locks and guards use the new one too.
+    /// @throws error with errc::invalid_argument unless the connection was created with a context.
+    void reset(redisContext& context) {
+        if (!borrowed_) throw error(errc::invalid_argument, "only a borrowed context can be replaced");
+        borrowed_->reset(context);
+    }
 
-    /// Returns whether the connection uses one context that belongs to the application.
-    [[nodiscard]] bool is_borrowed() const noexcept { return session_->is_borrowed(); }
+    /// Replaces the borrowed context as the overload for a reference does, and also rejects null.
+    void reset(redisContext* context) { reset(dereference(context)); }
 
-    /// Connects if necessary. Every request does this, so call it only to detect a bad configuration early.
+    /// Checks the settings with a PING, which needs no ACL permission. Every request connects if necessary, so call
+    /// this only to detect a bad configuration early.
     ///
-    /// @return the context, which stays valid until the next request. Do not send SELECT, WATCH or MULTI through it,
-    ///     because the connection could not tell that a reconnect discards them.
-    /// @throws error if no usable context is available, as on any forwarding connection. Test that with PING instead.
-    redisContext& connect() { return session_->connect(); }
+    /// @throws error if the server is unavailable, or rejects the credentials or the database.
+    void connect() { detail::hiredis::check_pong(session_->pipeline({detail::command_words{"PING"}}).front()); }
 
-    /// Runs one command, which is never retried. It must have exactly one reply, which rules out Pub/Sub commands.
+    /// Runs one command, and never applies it twice.
     ///
     /// @return the reply.
+    /// @throws error with errc::invalid_argument, before sending anything, if the command is empty or leaves state
+    ///     behind.
     /// @throws error for an error reply, or if the connection fails. in_doubt() is true if the command may have run.
     reply command(const arguments& name_and_arguments) {
-        return session_->run_command(name_and_arguments, detail::sender::application);
+        const auto words = detail::words_of(name_and_arguments);
+        require_stateless(words);
+        return session_->application_command(words);
     }
 
-    /// Runs commands atomically between MULTI and EXEC, in one round trip. Like any EXEC, this cancels a WATCH.
+    /// Runs commands atomically in one round trip, between MULTI and EXEC. Through a function or redis-plus-plus, they
+    /// run as a script instead, which stops at the first error.
     ///
     /// @return an array with one reply per command.
-    /// @throws error as command() does, or with errc::try_again if a watched key has changed or its WATCH was lost.
-    reply transaction(std::vector<arguments> commands) {
-        return session_->run_transaction(std::move(commands), detail::sender::application);
-    }
+    /// @throws error as command() does.
+    reply transaction(const command_list& commands) { return session_->transaction(stateless_words_of(commands)); }
 
-    /// Runs several commands in one round trip.
+    /// Runs several commands in one round trip, or in one each through a function or redis-plus-plus.
     ///
     /// @return one reply per command. Error replies are returned rather than thrown.
     /// @throws error if a command is empty or rejected, or if the connection fails.
-    [[nodiscard]] std::vector<reply> pipeline(const std::vector<arguments>& commands) {
-        return session_->pipeline(commands);
+    [[nodiscard]] std::vector<reply> pipeline(const command_list& commands) {
+        return session_->pipeline(stateless_words_of(commands));
     }
-
-    /// Deleted because each command needs its own braces. Otherwise, two string literals would be mistaken for a pair
-    /// of iterators.
-    template <class Char>
-    void transaction(std::initializer_list<const Char*>) = delete;
-
-    /// Deleted because each command needs its own braces, as for transaction().
-    template <class Char>
-    void pipeline(std::initializer_list<const Char*>) = delete;
 
 private:
     friend class detail::holder_store;
+    using lender = detail::context_session::lender;
 
     static std::string_view view_of(std::string_view url) noexcept { return url; }
     static std::string_view view_of(const char* url) noexcept { return url != nullptr ? url : ""; }  // For getenv().
 
-    const std::unique_ptr<detail::session> session_;
+    static redisContext& dereference(redisContext* context) {
+        if (context == nullptr) throw error(errc::invalid_argument, "the redisContext must not be null");
+        return *context;
+    }
+
+    static void require_stateless(const detail::command_words& words) {
+        if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
+        if (!detail::changes_state(words)) return;
+        throw error(errc::invalid_argument,
+                    std::string{words.front()} +
+                        " is not supported, because the next request may use another context; use transaction(), "
+                        "connection_options, a context factory or a context of your own");
+    }
+
+    static std::vector<detail::command_words> stateless_words_of(const command_list& commands) {
+        auto words = detail::words_of(commands);
+        for (const auto& each : words)
+            require_stateless(each);
+        return words;
+    }
+
+    void use(std::shared_ptr<detail::context_source> source, lender kind) {
+        session_ = std::make_unique<detail::context_session>(std::move(source), kind);
+    }
+
+    std::shared_ptr<detail::borrowed_context> borrowed_;  // Null for the other kinds of connection.
+    std::unique_ptr<detail::session> session_;
 };
 
 }  // namespace basic

@@ -22,7 +22,7 @@ namespace basic {
 /// overtakes it in between, both get the last permit. guarded_semaphore fixes this.
 ///
 /// The keys are NAME, NAME:owner and NAME:counter, of which the last is never deleted. Each attempt runs EXEC, which
-/// cancels any WATCH on the same connection. Threads may share an object of this class.
+/// cancels any WATCH on a borrowed context. Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.3.2, listing 6.14.
 class fair_semaphore final : public counting_semaphore {

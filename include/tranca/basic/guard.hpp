@@ -4,7 +4,6 @@
 /// The RAII guard of the basic tier.
 
 #include <chrono>
-#include <initializer_list>
 #include <memory>
 #include <string>
 #include <utility>
@@ -114,7 +113,7 @@ public:
     /// @throws error with the index of a command that fails. The lock stays held, and in_doubt() is true unless that is
     ///     the first command.
     /// @throws error if Redis is unavailable. If in_doubt() is true, the commands may have run and the guard is false.
-    reply transaction(const std::vector<connection::arguments>& commands) { return run_transaction(commands, false); }
+    reply transaction(const command_list& commands) { return run_transaction(detail::words_of(commands), false); }
 
     /// Runs commands as transaction() does, and releases the lock if all of them succeed.
     ///
@@ -130,15 +129,7 @@ public:
     /// @param commands The commands, as for transaction().
     /// @return an array with one reply per command.
     /// @throws error as transaction() does. The destructor then releases the lock if necessary.
-    reply commit(const std::vector<connection::arguments>& commands) { return run_transaction(commands, true); }
-
-    /// Deleted because each command needs its own braces, as for connection::transaction().
-    template <class Char>
-    void transaction(std::initializer_list<const Char*>) = delete;
-
-    /// Deleted because each command needs its own braces, as for connection::transaction().
-    template <class Char>
-    void commit(std::initializer_list<const Char*>) = delete;
+    reply commit(const command_list& commands) { return run_transaction(detail::words_of(commands), true); }
 
     /// Releases the lock in one round trip. The guard is false afterwards, whatever the outcome.
     ///
@@ -202,7 +193,7 @@ private:
         lease_.process = detail::os::cached_process_id();
     }
 
-    reply run_transaction(const std::vector<connection::arguments>& commands, bool releases) try {
+    reply run_transaction(const std::vector<detail::command_words>& commands, bool releases) try {
         if (empty()) throw lease_lost("nothing was written, because the guard is empty");
         const detail::guarded_transaction script{*store_, lease_.owner, commands, releases};
         if (!*this) detail::throw_lock_not_held(store_->key);

@@ -31,7 +31,7 @@ namespace basic {
 /// **Failure mode:** a client that crashes while it holds that lock makes the semaphore busy until the lock expires. A
 /// fast clock also still expires the permits of others. atomic_semaphore fixes both.
 ///
-/// The keys are those of fair_semaphore and lock:NAME. An attempt may cancel any WATCH on the same connection.
+/// The keys are those of fair_semaphore and lock:NAME. An attempt may cancel any WATCH on a borrowed context.
 /// Threads may share an object of this class.
 ///
 /// Source: *Redis in Action*, section 6.3.4, listing 6.17.
@@ -80,7 +80,6 @@ private:
 
     // Returns an empty guard if the semaphore is full, and std::nullopt if only the lock is busy.
     std::optional<guard> attempt_under_lock() const {
-        const auto turn = begin_attempt();
         if (count_free_permits() == 0) return guard{};
         guard locked = lock_.try_acquire();
         if (locked.empty()) return std::nullopt;

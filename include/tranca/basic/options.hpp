@@ -36,10 +36,12 @@ struct connection_options {
     std::string password{};          ///< The password, or empty to skip authentication.
     int database = 0;                ///< The database to select.
     timespan connect_timeout{default_timeout};  ///< The timeout for connecting, excluding DNS resolution.
-    timespan command_timeout{default_timeout};  ///< The timeout for each round trip.
+    timespan command_timeout{
+        default_timeout};      ///< The timeout for each round trip, and for the wait for a free context.
+    int max_connections = 16;  ///< The number of contexts that concurrent requests may open.
 
     /// Parses `host:port`, `redis://user:password@host:port/database` or `unix:///path`. The syntax is that of
-    /// tranca::endpoint, with the query parameters `db`, `connect_timeout` and `command_timeout`.
+    /// tranca::endpoint, with the query parameters `db`, `connect_timeout`, `command_timeout` and `max_connections`.
     ///
     /// @throws error with errc::invalid_url if the URL is malformed or needs the client tier. The message never
     ///     contains the password.
@@ -63,6 +65,7 @@ struct connection_options {
             if (name == "db") options.database = detail::database_number(value);
             else if (name == "connect_timeout") options.connect_timeout = detail::duration_with_unit(value, name);
             else if (name == "command_timeout") options.command_timeout = detail::duration_with_unit(value, name);
+            else if (name == "max_connections") options.max_connections = detail::parse_integer<int>(value).value_or(0);
             else
                 detail::reject_url("the option \"" + detail::printable(name, 30) +
                                    "\" is unknown or needs the client tier (tranca::client)");

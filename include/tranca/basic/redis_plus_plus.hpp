@@ -4,6 +4,7 @@
 /// Runs the basic tier on redis-plus-plus. This header is optional, and includes the whole tier.
 
 #include <string_view>
+#include <vector>
 
 #include <tranca/basic.hpp>
 #include <tranca/detail/basic/redis_plus_plus_request.hpp>
@@ -24,7 +25,7 @@ namespace basic {
 template <class Client>
 [[nodiscard]] adapter redis_plus_plus_adapter(Client& client) {
     const int process = detail::os::cached_process_id();
-    const auto run = [&client, process](const connection::arguments& command, std::string_view key) {
+    const auto run = [&client, process](const std::vector<std::string_view>& command, std::string_view key) {
         if (process != detail::os::cached_process_id()) throw error(errc::forked, "the redis-plus-plus client");
         return detail::run_on_redis_plus_plus(client, command, key);
     };

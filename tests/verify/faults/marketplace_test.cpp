@@ -9,7 +9,6 @@
 namespace tranca::testing {
 namespace {
 
-using command_list = std::vector<std::vector<std::string_view>>;
 enum class write_method { commit, multi_exec };
 
 constexpr milliseconds ttl = 500ms;
@@ -35,7 +34,6 @@ return count == redis.call('HLEN', 'funds') and '' or 'an item is missing'
 
 struct basic_tier {
     basic::guard acquire(const std::string& item) { return basic::px_lock{redis, item, {.ttl = ttl}}.acquire(); }
-    static command_list encode(command_list commands) { return commands; }
 
     basic::connection redis;
 };
@@ -43,12 +41,6 @@ struct basic_tier {
 struct client_tier {
     // Without renewal, a sleeping thread loses its lease as a paused process would.
     guard acquire(const std::string& item) const { return mutex{redis, item, {.lease = {ttl, 0s}}}.acquire(); }
-    static request encode(const command_list& commands) {
-        request result;
-        for (const auto& each : commands)
-            result.add_all(each);
-        return result;
-    }
 
     client redis;
 };
@@ -99,8 +91,8 @@ private:
 
     void write(auto& held, command_list commands) {
         commands.push_back({"INCR", "trades"});
-        if (method_ == write_method::commit) held.commit(Tier::encode(commands));
-        else tier_.redis.transaction(Tier::encode(commands));
+        if (method_ == write_method::commit) held.commit(commands);
+        else tier_.redis.transaction(commands);
         ++results_.acknowledged;
     }
 

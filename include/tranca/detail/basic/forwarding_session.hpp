@@ -15,35 +15,27 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A session on the application's pool or client. It has no mutable state, and therefore no mutex.
+/// Restores an error reply that another client has turned into an exception.
+[[nodiscard]] inline basic::reply make_error_reply(std::string_view message) {
+    struct reply_with_text : redisReply {
+        std::string text;
+    };
+    const auto result = std::make_shared<reply_with_text>();
+    result->text = message;
+    result->type = REDIS_REPLY_ERROR;
+    result->str = result->text.data();
+    result->len = result->text.size();
+    return basic::reply{result};
+}
+
+/// A session that passes each command to a function of the application.
 class forwarding_session final : public session {
 public:
     explicit forwarding_session(basic::adapter client) : client_(std::move(client)) {
         if (!client_.run) throw error(errc::invalid_argument, "the command function must not be empty");
     }
 
-    basic::reply run_command(const hiredis::command& words, sender from) override {
-        require_forwardable(words);
-        auto result = send(words);
-        if (!result.is_error()) return result;
-        if (starts_with(result.text(), "CROSSSLOT"))
-            throw error(errc::server, "CROSSSLOT: in a Cluster, these keys need a common hash tag, as in \"{name}\"");
-        throw hiredis::to_error(result, may_resend() ? effect::in_doubt : hiredis::effect_of(words, result, from),
-                                from);
-    }
-
-    // MULTI and EXEC could reach different connections of a pool.
-    basic::reply run_transaction(std::vector<hiredis::command> commands, sender from) override {
-        const auto script = std::string{run_commands_function} + "return (run_commands(1))";
-        const scripted_transaction arguments{commands, {}, {}};
-        auto replies = run_command(arguments.eval(script), from);
-        require_all_succeeded(replies, commands);
-        return replies;
-    }
-
-    std::vector<basic::reply> pipeline(const std::vector<hiredis::command>& commands) override {
-        for (const auto& each : commands)
-            require_forwardable(each);
+    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands) override {
         std::vector<basic::reply> replies;
         try {
             for (const auto& each : commands)
@@ -55,26 +47,21 @@ public:
         return replies;
     }
 
-    redisContext& connect() override { throw no_context(); }
-    void reset(redisContext& /*context*/) override { throw no_context(); }
-    connection_turn begin_attempt() override { return {}; }
-    bool is_borrowed() const noexcept override { return false; }
-    bool may_be_connected() const noexcept override { return true; }
+    // MULTI and EXEC could reach different connections of a pool.
+    basic::reply transaction(std::vector<command_words> commands) override {
+        const auto script = std::string{run_commands_function} + "return (run_commands(1))";
+        const scripted_transaction request{commands, {}, {}};
+        auto replies = command(request.eval(script));
+        require_all_succeeded(replies, commands);
+        return replies;
+    }
+
+    bool can_reconnect() const noexcept override { return true; }
     bool may_resend() const noexcept override { return client_.sends != basic::delivery::at_most_once; }
 
 private:
-    static error no_context() { return {errc::invalid_argument, "a connection with an adapter has no redisContext"}; }
-
-    static void require_forwardable(const hiredis::command& words) {
-        if (words.empty()) throw error(errc::invalid_argument, "a command must not be empty");
-        if (changes_state(words))
-            throw error(errc::invalid_argument,
-                        std::string{words.front()} +
-                            " cannot be forwarded, because the next command may use another connection");
-    }
-
     // TRYAGAIN proves that the command did not run, and the slot migration that causes it is usually brief.
-    basic::reply send(const hiredis::command& words) const {
+    basic::reply send(const command_words& words) const {
         const auto deadline = deadline_after(milliseconds{1'000});
         backoff polling{milliseconds{1}, basic::default_max_poll};
         for (;;) {
@@ -85,7 +72,7 @@ private:
         }
     }
 
-    basic::reply call_application(const hiredis::command& words) const try {
+    basic::reply call_application(const command_words& words) const try {
         return client_.run(words, routing_key_of(words));
     } catch (const error&) {
         throw;
@@ -93,7 +80,7 @@ private:
         // Some clients throw the text of an error reply. Anything else is probably a broken connection.
         const std::string_view message = failure.what();
         const bool is_error_reply = starts_with(message, "ERR ") || code_of_first_word(message).has_value();
-        if (is_error_reply) return hiredis::make_error_reply(message);
+        if (is_error_reply) return make_error_reply(message);
         throw error(errc::connection_lost, printable(message, 500), effect::in_doubt);
     } catch (...) {
         if (!std::current_exception()) throw;  // The thread is being canceled.

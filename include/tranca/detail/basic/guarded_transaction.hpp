@@ -46,11 +46,10 @@ return {replies, deleted == 1 and 1 or 0}
     }
 
 private:
-    [[nodiscard]] basic::reply run(const std::string& script) const try {
-        return redis_.command(arguments_.eval(script));
-    } catch (const hiredis::reply_error& failure) {
-        if (!may_follow_execution(failure.text())) throw;
-        throw error(failure.reason(), failure.text(), effect::in_doubt);
+    [[nodiscard]] basic::reply run(const std::string& script) const {
+        auto result = redis_.pipeline({arguments_.eval(script)}).front();
+        if (!result.is_error()) return result;
+        throw hiredis::to_error(result.text(), may_follow_execution(result.text()) ? effect::in_doubt : effect::none);
     }
 
     session& redis_;

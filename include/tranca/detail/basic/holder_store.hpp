@@ -13,6 +13,11 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
+/// A failure that holder_store::with_one_retry() must not retry, whatever its reason.
+struct final_error : error {
+    using error::error;
+};
+
 /// The keys in which a basic primitive records its holders. A guard releases and extends its lease through this
 /// interface. Both operations are idempotent.
 class holder_store {
@@ -36,7 +41,6 @@ public:
     /// Calls `operation`, and calls it once more if a new connection may succeed where the old one has failed.
     template <class Operation>
     auto with_one_retry(const Operation& operation) const {
-        const bool was_connected = redis.may_be_connected();
         auto outcome = effect::none;
         for (bool is_retry = false;; is_retry = true) {
             try {
@@ -45,8 +49,7 @@ public:
                 throw;
             } catch (const error& failure) {
                 if (failure.in_doubt()) outcome = effect::in_doubt;
-                if (is_retry || !should_retry(failure, was_connected))
-                    throw error(failure.reason(), failure.text(), outcome);
+                if (is_retry || !should_retry(failure)) throw error(failure.reason(), failure.text(), outcome);
             }
         }
     }
@@ -101,7 +104,7 @@ protected:
     }
 
     /// Runs an EVAL command. The scripts are so short that EVALSHA, which needs a fallback, would gain little.
-    ownership run_script(const basic::connection::arguments& eval) const try {
+    ownership run_script(const command_words& eval) const try {
         return to_ownership(redis.command(eval).integer());
     } catch (const error& failure) {
         if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
@@ -110,12 +113,11 @@ protected:
     }
 
 private:
-    [[nodiscard]] bool should_retry(const error& failure, bool was_connected) const noexcept {
+    [[nodiscard]] bool should_retry(const error& failure) const noexcept {
         const auto reason = failure.reason();
-        if (redis.is_borrowed()) return false;
+        if (!redis.can_reconnect()) return false;
         if (reason == errc::try_again) return failure.text().find(script_aborted_by_migration) != std::string::npos;
-        // A gateway may have dropped an old connection silently, but a timeout on a new one is the server's fault.
-        if (reason == errc::timeout) return was_connected;
+        if (reason == errc::timeout) return true;  // A gateway may have dropped an old connection silently.
         return reason == errc::connection_lost || reason == errc::read_only || reason == errc::master_down;
     }
 

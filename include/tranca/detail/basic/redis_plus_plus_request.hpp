@@ -6,7 +6,7 @@
 
 #include <sw/redis++/redis++.h>
 
-#include <tranca/detail/basic/round_trip.hpp>
+#include <tranca/detail/basic/forwarding_session.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -15,7 +15,7 @@ namespace detail {
 /// Runs one command through redis-plus-plus, at most once.
 class redis_plus_plus_request {
 public:
-    explicit redis_plus_plus_request(const hiredis::command& words) {
+    explicit redis_plus_plus_request(const command_words& words) {
         for (const auto word : words)
             arguments_ << sw::redis::StringView{word.data(), word.size()};
     }
@@ -25,10 +25,10 @@ public:
         return exchange(client, sw::redis::StringView{key.data(), key.size()});
     } catch (const sw::redis::Error& failure) {
         if (progress_ == progress::redirected && !is<sw::redis::IoError>(failure))
-            return hiredis::make_error_reply("TRYAGAIN the Cluster nodes disagree about the hash slot");
+            return make_error_reply("TRYAGAIN the Cluster nodes disagree about the hash slot");
         if (is<sw::redis::RedirectionError>(failure))
             throw error(errc::server, "a Cluster needs sw::redis::RedisCluster");
-        if (is<sw::redis::ReplyError>(failure)) return hiredis::make_error_reply(failure.what());
+        if (is<sw::redis::ReplyError>(failure)) return make_error_reply(failure.what());
         throw translate(failure);
     }
 
@@ -118,7 +118,7 @@ void discard_idle_connections(Client& client, std::string_view key) {
 
 /// A restart, failover or idle timeout affects the whole pool, so a retry would just find the next broken connection.
 template <class Client>
-basic::reply run_on_redis_plus_plus(Client& client, const hiredis::command& words, std::string_view key) try {
+basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) try {
     auto result = redis_plus_plus_request{words}.run(client, key);
     if (result.is_error() && classify_error_reply(result.text()) == errc::read_only)
         discard_idle_connections(client, key);

@@ -6,6 +6,8 @@
 // connection, and restarts its timeout after every signal.
 
 #include <algorithm>
+#include <atomic>
+#include <cstdint>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -13,23 +15,14 @@
 #include <vector>
 
 #include <tranca/basic/reply.hpp>
-#include <tranca/detail/basic/random_token.hpp>
 #include <tranca/detail/common/durations.hpp>
 #include <tranca/detail/common/error_reply.hpp>
 #include <tranca/detail/system/blocking_socket.hpp>
+#include <tranca/detail/system/cached_process_id.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
-namespace detail {
-
-/// The origin of a command. Only the application's commands can depend on an earlier WATCH or MULTI.
-enum class sender { library, application };
-
-}  // namespace detail
-
 namespace detail::hiredis {
-
-using command = std::vector<std::string_view>;
 
 struct context_deleter {
     void operator()(redisContext* context) const noexcept { ::redisFree(context); }
@@ -52,6 +45,14 @@ inline void invalidate(redisContext& context) noexcept {
     std::snprintf(context.reader->errstr, sizeof context.reader->errstr, "%s", message);
 }
 
+/// Throws unless a request can be sent through the context. `description` names it in the message.
+inline void require_usable(const redisContext* context, const std::string& description) {
+    if (context == nullptr) throw error(errc::connect_failed, description + ": no context was created");
+    if (context->err != 0) throw error(errc::connect_failed, description + ": " + context->errstr);
+    if ((context->flags & REDIS_BLOCK) == 0) throw error(errc::invalid_argument, "the redisContext must be blocking");
+    if (context->obuf[0] != '\0') throw error(errc::invalid_argument, "the redisContext has unsent commands");
+}
+
 /// Throws the context's error unless `status`, the result of a hiredis function, is REDIS_OK.
 inline void check(const redisContext& context, int status) {
     if (status == REDIS_OK) return;
@@ -62,53 +63,24 @@ inline void check(const redisContext& context, int status) {
     throw error(reason, context.errstr, effect::in_doubt);
 }
 
-/// An error whose text() is an error reply.
-struct reply_error : error {
-    using error::error;
-};
-
-/// `outcome` is what the caller knows beyond the reply, for example that other commands have run.
-[[nodiscard]] inline reply_error to_error(const basic::reply& error_reply, effect outcome = effect::none,
-                                          sender from = sender::library) {
-    const auto message = error_reply.text();
-    auto failure = error_from_reply(message);
-    if (from == sender::application) failure = for_application(failure, message);
+/// Converts an error reply, and explains those that come from a Cluster. `outcome` is what the caller knows beyond the
+/// reply, for example that other commands have run.
+[[nodiscard]] inline error to_error(std::string_view error_reply, effect outcome = effect::none) {
+    const auto failure = error_from_reply(error_reply);
     if (remedy_for(failure.reason()) == remedy::redirect)
         return {errc::server, failure.text() + "; this is a Cluster: use sw::redis::RedisCluster or the client tier",
                 outcome};
+    if (starts_with(error_reply, "CROSSSLOT"))
+        return {errc::server, "CROSSSLOT: in a Cluster, these keys need a common hash tag, as in \"{name}\"", outcome};
     return {failure.reason(), failure.text(), failure.in_doubt() ? effect::in_doubt : outcome};
 }
 
-/// Returns what an error reply to a single command implies beyond its own text.
-[[nodiscard]] inline effect effect_of(const command& words, const basic::reply& error_reply, sender from) {
-    const bool has_started = from == sender::application && has_script_started(words.front(), error_reply.text());
-    return has_started ? effect::in_doubt : effect::none;
-}
-
-/// Returns true for an error such as READONLY, after which the same host name may lead to a new master.
-[[nodiscard]] inline bool calls_for_reconnect(const basic::reply& result) {
-    return result.is_error() && remedy_for(classify_error_reply(result.text())) == remedy::reconnect;
-}
-
-/// Restores an error reply that another client has turned into an exception.
-[[nodiscard]] inline basic::reply make_error_reply(std::string_view message) {
-    struct reply_with_text : redisReply {
-        std::string text;
-    };
-    const auto result = std::make_shared<reply_with_text>();
-    result->text = message;
-    result->type = REDIS_REPLY_ERROR;
-    result->str = result->text.data();
-    result->len = result->text.size();
-    return basic::reply{result};
-}
-
-inline void append(redisContext& context, const command& arguments) {
-    std::vector<const char*> data(arguments.size());
-    std::vector<std::size_t> sizes(arguments.size());
-    for (std::size_t i = 0; i < arguments.size(); ++i) {
-        data[i] = arguments[i].empty() ? "" : arguments[i].data();
-        sizes[i] = arguments[i].size();
+inline void append(redisContext& context, const command_words& command) {
+    std::vector<const char*> data(command.size());
+    std::vector<std::size_t> sizes(command.size());
+    for (std::size_t i = 0; i < command.size(); ++i) {
+        data[i] = command[i].empty() ? "" : command[i].data();
+        sizes[i] = command[i].size();
     }
     check(context, ::redisAppendCommandArgv(&context, static_cast<int>(data.size()), data.data(), sizes.data()));
 }
@@ -150,12 +122,13 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 }
 
 /// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
-[[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context, const std::vector<command>& commands,
+[[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context,
+                                                          const std::vector<command_words>& commands,
                                                           milliseconds timeout) try {
     os::sigpipe_guard no_sigpipe{context.fd};  // With TLS, reading may also write.
     const auto deadline = deadline_after(timeout);
-    for (const auto& arguments : commands)
-        append(context, arguments);
+    for (const auto& each : commands)
+        append(context, each);
     flush(context, deadline);
 
     std::vector<basic::reply> replies;
@@ -173,16 +146,18 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 
 /// Performs a round trip on a context that the application also uses. An unread "OK" to one of the application's
 /// commands would look like a granted lock, so a leading ECHO proves that the replies after it are ours.
-[[nodiscard]] inline std::vector<basic::reply> verified_round_trip(redisContext& context, std::vector<command> commands,
+[[nodiscard]] inline std::vector<basic::reply> verified_round_trip(redisContext& context,
+                                                                   std::vector<command_words> commands,
                                                                    milliseconds timeout) {
-    const auto marker = random_token();
-    commands.insert(commands.begin(), command{"ECHO", marker});
+    static std::atomic<std::uint64_t> request_count{0};
+    const auto marker = "tranca:" + std::to_string(os::cached_process_id()) + ':' + std::to_string(++request_count);
+    commands.insert(commands.begin(), command_words{"ECHO", marker});
     auto replies = round_trip(context, commands, timeout);
 
     const auto& echo = replies.front();
     if (echo.native_handle().type != REDIS_REPLY_STRING || echo.text() != marker) {
         invalidate(context);  // Even an error reply might belong to the application.
-        if (echo.is_error()) throw to_error(echo, effect::in_doubt);
+        if (echo.is_error()) throw to_error(echo.text(), effect::in_doubt);
         throw error(errc::invalid_argument, "the redisContext had unread replies or an open transaction",
                     effect::in_doubt);
     }

@@ -5,20 +5,12 @@
 #include <cstddef>
 #include <vector>
 
-#include <tranca/detail/basic/fifo_mutex.hpp>
+#include <tranca/detail/basic/random_token.hpp>
 #include <tranca/detail/basic/round_trip.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
-
-/// A failure that holder_store::with_one_retry() must not retry, whatever its reason.
-struct final_error : error {
-    using error::error;
-};
-
-/// Keeps other threads off a connection until the end of the scope.
-using connection_turn = std::unique_lock<fifo_mutex>;
 
 /// The ways in which the primitives record their holders, each of which needs its own ACL permissions.
 enum class store_kind { lock, permits, atomic_permits };
@@ -34,8 +26,8 @@ private:
     std::array<std::atomic<bool>, 3> may_release_{};
 };
 
-/// The way from a basic::connection to Redis, which is either a context_session or a forwarding_session. All members
-/// are thread-safe, and those without a comment are documented in basic::connection.
+/// The way from a basic::connection to Redis, which is either a context_session or a forwarding_session. A session never
+/// repeats a request, and keeps no state on the server from one to the next. All members are thread-safe.
 class session {
 public:
     session() {
@@ -46,30 +38,40 @@ public:
     }
     virtual ~session() = default;
 
-    basic::reply command(const hiredis::command& words) { return run_command(words, sender::library); }
-    basic::reply transaction(std::vector<hiredis::command> commands) {
-        return run_transaction(std::move(commands), sender::library);
-    }
+    /// Returns one reply per command, including error replies.
+    virtual std::vector<basic::reply> pipeline(const std::vector<command_words>& commands) = 0;
 
-    virtual basic::reply run_command(const hiredis::command& words, sender from) = 0;
-    virtual basic::reply run_transaction(std::vector<hiredis::command> commands, sender from) = 0;
-    virtual std::vector<basic::reply> pipeline(const std::vector<hiredis::command>& commands) = 0;
-    virtual redisContext& connect() = 0;
-    virtual void reset(redisContext& context) = 0;
-    [[nodiscard]] virtual bool is_borrowed() const noexcept = 0;
+    /// Runs commands atomically, and returns an array of their replies. Throws if any of them fails.
+    virtual basic::reply transaction(std::vector<command_words> commands) = 0;
 
-    /// Connects ahead of an acquire, so that this neither shortens the lease nor leaves a failure in doubt. The turn
-    /// keeps the round trips of one attempt together, because a half-finished attempt makes a semaphore busy for the
-    /// others.
-    [[nodiscard]] virtual connection_turn begin_attempt() = 0;
-
-    /// Returns whether the next request may use an existing connection, which a gateway may have dropped silently.
-    [[nodiscard]] virtual bool may_be_connected() const noexcept = 0;
+    /// Returns whether the request after a failed one gets another connection.
+    [[nodiscard]] virtual bool can_reconnect() const noexcept = 0;
 
     /// Returns whether a reply may be that of a command's second execution.
     [[nodiscard]] virtual bool may_resend() const noexcept = 0;
 
+    /// Runs one of the library's commands, and throws for an error reply.
+    basic::reply command(const command_words& words) {
+        auto result = pipeline({words}).front();
+        if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
+        return result;
+    }
+
+    /// Runs one of the application's commands, whose error replies are less predictable.
+    basic::reply application_command(const command_words& words) {
+        auto result = pipeline({words}).front();
+        if (!result.is_error()) return result;
+        const bool may_have_run = may_resend() || has_script_started(words.front(), result.text());
+        throw application_error(result.text(), may_have_run);
+    }
+
     known_permissions permissions;
+
+protected:
+    [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run) {
+        const auto failure = for_application(hiredis::to_error(error_reply), error_reply);
+        return may_have_run ? error{failure.reason(), failure.text(), effect::in_doubt} : failure;
+    }
 };
 
 }  // namespace detail

@@ -24,18 +24,19 @@ public:
         context_ptr context{::redisConnectNonBlock(address.host.c_str(), address.port)};
         if (!context) throw error(errc::no_resources, "cannot create a redisContext");
         if (context->err != 0) last_failure_ = context->errstr;
-        else pending_.push_back(std::move(context));
+        else pending_.push_back({std::move(context), address});
     }
 
-    /// Returns the first context that connects, in blocking mode. Returns null at the deadline or if all have failed.
-    [[nodiscard]] context_ptr wait_until(clock::time_point deadline) {
+    /// Returns the first context that connects, in blocking mode, and stores its address in `winner`. Returns null at
+    /// the deadline or if all have failed.
+    [[nodiscard]] context_ptr wait_until(clock::time_point deadline, os::numeric_address& winner) {
         while (!pending_.empty()) {
             const auto timeout = poll_timeout_until(deadline);
             const auto finished = os::wait_for_connect(sockets(), timeout);
             if (!finished && timeout == milliseconds::zero()) break;
             if (!finished) continue;
 
-            auto context = std::move(pending_[finished->index]);
+            auto [context, address] = std::move(pending_[finished->index]);
             pending_.erase(pending_.begin() + static_cast<std::ptrdiff_t>(finished->index));
             if (finished->failure) {
                 last_failure_ = finished->failure.message();
@@ -44,7 +45,8 @@ public:
             os::make_blocking(context->fd);
             os::disable_nagle(context->fd);  // Newer versions of hiredis do this only for a blocking connect.
             context->flags |= REDIS_BLOCK;
-            return context;
+            winner = address;
+            return std::move(context);
         }
         return nullptr;
     }
@@ -54,29 +56,26 @@ public:
 private:
     [[nodiscard]] std::vector<os::socket_handle> sockets() const {
         std::vector<os::socket_handle> result;
-        for (const auto& context : pending_)
-            result.push_back(context->fd);
+        for (const auto& each : pending_)
+            result.push_back(each.first->fd);
         return result;
     }
 
-    std::vector<context_ptr> pending_;
+    std::vector<std::pair<context_ptr, os::numeric_address>> pending_;
     std::string last_failure_;
 };
 
 /// Gives each address a head start over the next one, as in RFC 8305, so that an unreachable address does not use up
-/// the timeout.
-[[nodiscard]] inline context_ptr connect_tcp(const std::string& host, int port, milliseconds timeout) {
-    const auto server = printable(host + ':' + std::to_string(port));
-    const auto [addresses, dns_failure] = os::resolve_numeric(host, port);
-    if (addresses.empty()) throw error(errc::connect_failed, server + ": " + dns_failure);
-
+/// the timeout. `server` names the host in an error, and `winner` receives the address that has connected.
+[[nodiscard]] inline context_ptr connect_tcp(const std::vector<os::numeric_address>& addresses, milliseconds timeout,
+                                             const std::string& server, os::numeric_address& winner) {
     const auto deadline = deadline_after(timeout);
     const auto head_start = (std::min)(milliseconds{250}, timeout / static_cast<int>(addresses.size()));
     connect_attempts attempts;
     for (const auto& address : addresses) {
         attempts.start(address);
         const bool is_last = &address == &addresses.back();
-        auto context = attempts.wait_until(is_last ? deadline : deadline_after(head_start));
+        auto context = attempts.wait_until(is_last ? deadline : deadline_after(head_start), winner);
         if (context) return context;
     }
     throw error(errc::connect_failed, server + ": " + attempts.failure());

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include <tranca/arguments.hpp>
 #include <tranca/detail/common/parsing.hpp>
 #include <tranca/detail/common/strings.hpp>
 
@@ -15,6 +16,16 @@ namespace detail {
 
 /// The name of a command, followed by its arguments.
 using command_words = std::vector<std::string_view>;
+
+/// Returns views of a command, which has to outlive them.
+[[nodiscard]] inline command_words words_of(const arguments& command) { return {command.begin(), command.end()}; }
+
+[[nodiscard]] inline std::vector<command_words> words_of(const command_list& commands) {
+    std::vector<command_words> result;
+    for (const auto& each : commands)
+        result.push_back(words_of(each));
+    return result;
+}
 
 /// Returns whether the command affects later commands on the same connection.
 [[nodiscard]] inline bool changes_state(const command_words& command) {

@@ -75,6 +75,11 @@ request& request::add_all(std::span<const std::string_view> arguments) {
     return *this;
 }
 
+void request::add_list(const command_list& commands) {
+    for (const auto& each : commands)
+        add_all(detail::words_of(each));
+}
+
 request& request::add_request(const request& other) {
     buffer_ += other.buffer_;
     size_ += other.size_;

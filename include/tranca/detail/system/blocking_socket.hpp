@@ -65,6 +65,21 @@ inline void make_blocking(int socket) noexcept { ::fcntl(socket, F_SETFL, ::fcnt
 
 inline void close_on_exec(int socket) noexcept { ::fcntl(socket, F_SETFD, FD_CLOEXEC); }
 
+[[nodiscard]] inline bool is_standard_stream(int descriptor) noexcept {
+    return descriptor >= STDIN_FILENO && descriptor <= STDERR_FILENO;
+}
+
+/// Occupies the descriptors of closed standard streams with a read-only /dev/null. If a socket got one of them, the
+/// program's output would go to the server, and a TLS context cannot be moved to another descriptor afterward.
+inline void reserve_standard_streams() noexcept {
+    for (;;) {
+        const int lowest = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+        if (is_standard_stream(lowest)) continue;
+        if (lowest >= 0) ::close(lowest);
+        return;
+    }
+}
+
 #else
 
 inline constexpr std::size_t max_unix_socket_path = 107;
@@ -91,6 +106,10 @@ inline void make_blocking(SOCKET socket) noexcept {
 inline void close_on_exec(SOCKET socket) noexcept {
     ::SetHandleInformation(reinterpret_cast<HANDLE>(socket), HANDLE_FLAG_INHERIT, 0);
 }
+
+// Sockets and files do not share their numbers on Windows.
+[[nodiscard]] inline bool is_standard_stream(SOCKET) noexcept { return false; }
+inline void reserve_standard_streams() noexcept {}
 
 #endif
 
@@ -136,7 +155,9 @@ struct finished_connect {
 
 struct numeric_address {
     std::string host;
-    int port;
+    int port = 0;
+
+    bool operator==(const numeric_address& other) const { return host == other.host && port == other.port; }
 };
 
 struct numeric_addresses {
@@ -198,16 +219,16 @@ public:
     explicit sigpipe_guard(int /*socket*/) noexcept {
         sigemptyset(&sigpipe_);
         sigaddset(&sigpipe_, SIGPIPE);
-        ::pthread_sigmask(SIG_BLOCK, &sigpipe_, &previous_mask_);
-        sigset_t pending;
-        was_pending_ = sigismember(&previous_mask_, SIGPIPE) == 1 && ::sigpending(&pending) == 0 &&
-                       sigismember(&pending, SIGPIPE) == 1;
+        sigset_t signals;
+        ::pthread_sigmask(SIG_BLOCK, &sigpipe_, &signals);
+        was_blocked_ = sigismember(&signals, SIGPIPE) == 1;
+        was_pending_ = was_blocked_ && ::sigpending(&signals) == 0 && sigismember(&signals, SIGPIPE) == 1;
     }
 
     ~sigpipe_guard() {
         const timespec no_wait{};
         if (!has_succeeded_ && !was_pending_) ::sigtimedwait(&sigpipe_, nullptr, &no_wait);
-        ::pthread_sigmask(SIG_SETMASK, &previous_mask_, nullptr);
+        if (!was_blocked_) ::pthread_sigmask(SIG_UNBLOCK, &sigpipe_, nullptr);
     }
 
     sigpipe_guard(const sigpipe_guard&) = delete;
@@ -217,8 +238,8 @@ public:
 
 private:
     sigset_t sigpipe_{};
-    sigset_t previous_mask_{};
     bool has_succeeded_ = false;
+    bool was_blocked_ = false;
     bool was_pending_ = false;  // That signal belongs to the application.
 };
 

@@ -1,0 +1,102 @@
+#pragma once
+
+/// @file
+/// The commands that an application passes to either tier.
+
+#include <chrono>
+#include <cstddef>
+#include <initializer_list>
+#include <iterator>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <tranca/error.hpp>
+#include <tranca/time.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+
+class key;
+
+namespace detail {
+
+/// One word of a command. Constructors with two parameters are left out on purpose, because they would take the literals
+/// in `{"INCR", "visits"}` for a pair of iterators.
+struct argument : std::string {
+    argument(std::string text) noexcept : std::string(std::move(text)) {}
+    argument(std::string_view text) : std::string(text) {}
+    argument(std::nullptr_t) = delete;
+
+    argument(const char* text) {
+        if (text == nullptr) throw error(errc::invalid_argument, "an argument of a command is a null pointer");
+        assign(text);
+    }
+
+    // A bool or char could be meant as a number or as text, so neither is accepted.
+    template <class Integer, std::enable_if_t<std::is_integral_v<Integer> && !std::is_same_v<Integer, bool> &&
+                                                  !std::is_same_v<Integer, char>,
+                                              int> = 0>
+    argument(Integer number) : std::string(std::to_string(number)) {}
+
+    template <class Rep, class Period>
+    argument(std::chrono::duration<Rep, Period> duration) : argument(milliseconds{duration}.count()) {}
+
+    template <class Key, std::enable_if_t<std::is_same_v<Key, key>, long> = 0>
+    argument(const Key& name) : argument(name.bytes()) {}
+};
+
+template <class Iterator, class Element>
+using if_iterator_over = std::enable_if_t<std::is_convertible_v<decltype(*std::declval<Iterator>()), Element>>;
+
+template <class Range, class Element>
+using if_range_of = if_iterator_over<decltype(std::begin(std::declval<const Range&>())), Element>;
+
+}  // namespace detail
+
+/// One Redis command, as a vector of binary-safe strings that begins with its name. It owns copies of them, so it may
+/// outlive the expressions that it was built from.
+///
+/// An element can be given as a string, an integer, a tranca::key, or a duration, which is sent in milliseconds.
+class arguments : public std::vector<detail::argument> {
+public:
+    /// Creates an empty command, to be filled with push_back().
+    arguments() = default;
+
+    /// Copies a braced list, such as `{"INCRBY", key, 5}`.
+    /// @throws error with errc::invalid_argument for a null pointer.
+    arguments(std::initializer_list<detail::argument> words) : vector(words) {}
+
+    /// Copies the strings between two iterators.
+    template <class Iterator, class = detail::if_iterator_over<Iterator, std::string_view>>
+    arguments(Iterator first, Iterator last) : vector(first, last) {}
+
+    /// Copies a container of strings.
+    template <class Range, class = detail::if_range_of<Range, std::string_view>>
+    arguments(const Range& words) : arguments(std::begin(words), std::end(words)) {}
+};
+
+/// Several Redis commands, for the transaction() and commit() functions of both tiers.
+///
+/// @code
+/// tranca::command_list writes;
+/// for (const std::string item : {"desk", "lamp"}) writes.push_back({"INCRBY", "sold:" + item, 5});
+/// tranca::basic::px_lock{connection, "stock"}.acquire().commit(writes);
+/// @endcode
+class command_list : public std::vector<arguments> {
+public:
+    /// Creates an empty list, to be filled with push_back().
+    command_list() = default;
+
+    /// Copies a braced list in which each command has its own braces, such as `{{"INCR", a}, {"DEL", b}}`.
+    command_list(std::initializer_list<arguments> commands) : vector(commands) {}
+
+    /// Copies a container of commands, such as a `std::vector<std::vector<std::string>>`.
+    template <class Range, class = detail::if_range_of<Range, arguments>>
+    command_list(const Range& commands) : vector(std::begin(commands), std::end(commands)) {}
+};
+
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,109 @@
+#pragma once
+
+// The two sources of contexts that belong to the application, whose socket options are never changed.
+
+#include <exception>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include <tranca/detail/basic/backoff.hpp>
+#include <tranca/detail/basic/context_source.hpp>
+#include <tranca/detail/basic/per_process.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// Limits the wait for a reply on a context without a timeout. It is long because a timeout breaks the context, which
+/// the application could otherwise have kept using after a pause of the server.
+inline constexpr milliseconds lent_context_timeout{30'000};
+
+[[nodiscard]] inline context_loan loan_of(std::shared_ptr<redisContext> context, const std::string& description) {
+    hiredis::require_usable(context.get(), description);
+    const auto own_timeout = os::receive_timeout(context->fd);
+    return {std::move(context), own_timeout > milliseconds::zero() ? own_timeout : lent_context_timeout};
+}
+
+/// A single context, on which threads take turns.
+class borrowed_context final : public context_source {
+public:
+    explicit borrowed_context(redisContext& context) { reset(context); }
+
+    context_loan take() override {
+        auto& shared = state_.get();
+        std::unique_lock lock{shared.mutex};
+        wait_for_turn(shared, lock);
+        if (shared.context == nullptr) throw error(errc::forked, "the borrowed redisContext");
+        shared.user = std::this_thread::get_id();
+        lock.unlock();
+
+        const auto end_turn = [&shared](redisContext*) {
+            const std::lock_guard relocked{shared.mutex};
+            shared.user = {};
+            shared.available.notify();
+        };
+        return loan_of({shared.context, end_turn}, "redisContext");
+    }
+
+    /// Replaces the context without touching the old one, which the application may already have freed.
+    void reset(redisContext& context) {
+        auto& shared = state_.get();
+        std::unique_lock lock{shared.mutex};
+        wait_for_turn(shared, lock);
+        shared.context = &context;
+    }
+
+private:
+    struct state {
+        std::mutex mutex;
+        fifo_condition available;
+        redisContext* context = nullptr;  // Null in a forked child.
+        std::thread::id user;
+    };
+
+    static void wait_for_turn(state& shared, std::unique_lock<std::mutex>& lock) {
+        if (shared.user == std::this_thread::get_id())
+            throw error(errc::invalid_argument, "this thread is already in a request on the borrowed redisContext");
+        shared.available.wait(lock, lent_context_timeout, false, [&] { return shared.user == std::thread::id{}; });
+    }
+
+    per_process<state> state_;
+};
+
+/// The application's pool, which replaces a context whose `err` is set.
+class application_pool final : public context_source {
+public:
+    explicit application_pool(std::function<std::shared_ptr<redisContext>()> borrow) : borrow_(std::move(borrow)) {}
+
+    // The pool may be exhausted, or the server may have closed all its contexts after a restart or an idle timeout.
+    context_loan take() override {
+        const auto deadline = deadline_after(milliseconds{1'000});
+        backoff polling{milliseconds{1}, milliseconds{20}};
+        for (;;) {
+            auto context = borrow();
+            const bool looks_usable = context && context->err == 0;
+            const bool is_closed = looks_usable && os::is_closed_by_peer(context->fd);
+            if (is_closed) hiredis::invalidate(*context);
+            if ((looks_usable && !is_closed) || clock::now() >= deadline)
+                return loan_of(std::move(context), "the connection pool");
+            context.reset();
+            if (!is_closed) std::this_thread::sleep_for(polling.next_pause(time_left_until(deadline)));
+        }
+    }
+
+private:
+    [[nodiscard]] std::shared_ptr<redisContext> borrow() const try {
+        return borrow_();
+    } catch (const std::exception& failure) {
+        throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
+    }
+
+    const std::function<std::shared_ptr<redisContext>()> borrow_;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include <tranca/detail/system/cached_process_id.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// A default-constructed T for each process. A forked child neither uses nor destroys the one that it inherits, whose
+/// mutex may be locked and whose sockets belong to the parent.
+template <class T>
+class per_process {
+public:
+    per_process() = default;
+    per_process(const per_process&) = delete;
+    per_process& operator=(const per_process&) = delete;
+
+    ~per_process() {
+        if (current_.load()->process == os::cached_process_id()) delete current_.load();
+        else leak(current_);
+    }
+
+    [[nodiscard]] T& get() {
+        node* inherited = current_;
+        if (inherited->process == os::cached_process_id()) return inherited->value;
+        auto own = std::make_unique<node>();
+        const bool is_first_thread = current_.compare_exchange_strong(inherited, own.get());
+        if (!is_first_thread) return current_.load()->value;
+        leak(inherited);
+        return own.release()->value;
+    }
+
+private:
+    struct node {
+        const int process = os::cached_process_id();
+        node* next_leaked = nullptr;
+        T value;
+    };
+
+    // The list keeps leak detectors quiet.
+    static void leak(node* inherited) noexcept {
+        static std::atomic<node*> leaked{nullptr};
+        inherited->next_leaked = leaked.exchange(inherited);
+    }
+
+    std::atomic<node*> current_{new node};
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca
