@@ -1,6 +1,6 @@
 # The basic tier. These tests also build without the client tier, and those in contract are compiled as C++17.
 tranca_add_tests(basic_test *_test.cpp BASIC_TIER 20 SHARDS 2)
-tranca_add_tests(basic_cxx17_test contract/*.cpp BASIC_TIER 17 SHARDS 4)
+tranca_add_tests(basic_cxx17_test contract/*.cpp BASIC_TIER 17 SHARDS 6)
 
 if(TRANCA_BUILD_EXAMPLES)
   add_dependencies(basic_test tranca_example_basic_lock tranca_example_basic_borrowed_context tranca_example_basic_calls_per_account)

@@ -41,13 +41,27 @@ TEST_F(PoolAdapter, ReportsAnEmptyPoolAsNotSent) {
     }
 }
 
-TEST_F(PoolAdapter, WaitsForAWorkingContext) {
-    const auto working = plain_context(server.tcp()), broken = plain_context(server.tcp());
-    hiredis::invalidate(*broken);
-    const std::array<redisContext*, 3> rotation{nullptr, broken.get(), working.get()};
-    std::size_t next = 0;
-    basic::connection unreliable{basic::pool_adapter([&] { return rotation[next++ % 3]; }, [](redisContext*) {})};
-    EXPECT_EQ(basic::px_lock(unreliable, "thing").try_acquire().release(), release_result::released);
+TEST_F(PoolAdapter, WaitsForAnExhaustedPoolThatReturnsNull) {
+    const auto working = plain_context(server.tcp());
+    const auto free_at = clock::now() + 500ms;
+    const auto take = [&] { return clock::now() < free_at ? nullptr : working.get(); };
+    basic::connection busy{basic::pool_adapter(take, [](redisContext*) {})};
+    EXPECT_EQ(basic::px_lock(busy, "thing").try_acquire().release(), release_result::released);
+}
+
+TEST_F(PoolAdapter, AsksAPoolThatCannotConnectOnlyOnce) {
+    proxy.refuse_connections();
+    for (const bool returns_null : {false, true}) {
+        int attempts = 0;
+        basic::connection down{basic::pool_adapter([&] {
+            ++attempts;
+            auto context = plain_context(proxy.where());
+            if (returns_null) context.reset();
+            return context;
+        })};
+        EXPECT_TRUE(fails_with(errc::connect_failed, [&] { return basic::px_lock(down, "thing").try_acquire(); }));
+        EXPECT_EQ(attempts, 1);
+    }
 }
 
 TEST_F(PoolAdapter, IsNotInDoubtIfTheServerIsDown) {
@@ -68,10 +82,11 @@ class CommandFunction : public basic_fixture {
 protected:
     std::function<void(std::string_view name, std::string_view key)> after_command = [](auto, auto) {};
     basic::connection forwarding{[this](const auto& command, std::string_view key) {
-        auto result = redis.pipeline({command}).front();
-        after_command(command.front(), key);
-        return result;
-    }};
+                                     auto result = redis.pipeline({command}).front();
+                                     after_command(command.front(), key);
+                                     return result;
+                                 },
+                                 basic::delivery::at_most_once};
     const basic::px_lock lock{forwarding, "thing"};
 };
 
@@ -110,6 +125,15 @@ TEST_F(CommandFunction, HasItsFailuresTranslatedAndCleanedUp) {
         EXPECT_TRUE(fails_with(failure.second, "lock:thing", [&] { return lock.try_acquire(); }));
         EXPECT_THAT(raw.keys(), IsEmpty());
     }
+}
+
+TEST_F(CommandFunction, DoesNotRaiseSigpipe) {
+    child_process child{[&] {
+        std::signal(SIGPIPE, SIG_DFL);
+        after_command = [](auto, auto) { std::raise(SIGPIPE); };  // As hiredis does on a closed socket.
+        EXPECT_EQ(lock.acquire().release(), release_result::released);
+    }};
+    EXPECT_EQ(child.wait(generous_timeout), exited(0));
 }
 
 TEST_F(CommandFunction, DoesNotBlockOtherThreads) {

@@ -159,8 +159,7 @@ TYPED_TEST(Primitive, NamesTheKeyIfTheServerIsDead) {
     EXPECT_EQ(held.release(), release_result::unknown);
     const auto failure = error_of([&] { return this->rival.acquire(); });
     EXPECT_THAT(failure.what(), HasSubstr(this->quoted_key));
-    const bool claims_in_several_requests = !std::is_same_v<TypeParam, basic::px_lock>;
-    EXPECT_TRUE(claims_in_several_requests || !failure.in_doubt());
+    EXPECT_FALSE(failure.in_doubt());
 }
 
 TYPED_TEST(Primitive, IsInDoubtIfTheServerIsFrozen) {

@@ -11,7 +11,7 @@
 
 #include <tranca/basic/connection.hpp>
 #include <tranca/basic/guard.hpp>
-#include <tranca/detail/basic/backoff.hpp>
+#include <tranca/detail/basic/claim.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -21,8 +21,10 @@ namespace basic {
 /// waiting, error handling and the guard.
 ///
 /// Waiting clients poll with exponential backoff, so they are not served in FIFO order. A busy lock is reported as an
-/// empty guard. A failure ends the wait with an error that names the key, and whose in_doubt() is true if the lock may
-/// remain taken until its TTL ends. Locks are not reentrant.
+/// empty guard. A failure is an error that names the key, and whose in_doubt() is true if the lock may remain taken
+/// until the connection's next lock operation or the end of its TTL. Locks are not reentrant.
+///
+/// The first attempt of a wait fails fast. After that, the wait survives temporary errors until its deadline.
 ///
 /// A primitive is cheap to create and copy, and holds nothing itself. Threads may share it, and a waiting thread
 /// does not occupy the connection between its attempts.
@@ -34,7 +36,7 @@ public:
     /// Waits for as long as the lock is busy.
     ///
     /// @return a guard that holds the lock.
-    /// @throws error if Redis is unavailable or rejects a command.
+    /// @throws error if Redis is unavailable at the first attempt, or rejects a command permanently.
     guard acquire() const { return try_acquire_until((clock::time_point::max)()); }
 
     /// Makes a single attempt, which is repeated once if a connection that can be replaced turns out to be broken.
@@ -47,7 +49,7 @@ public:
     ///
     /// @param wait The timeout, which is rounded up to milliseconds.
     /// @return a guard that holds the lock, or an empty guard if it stayed busy.
-    /// @throws error if Redis is unavailable or rejects a command.
+    /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
     template <class Rep, class Period>
     guard try_acquire_for(std::chrono::duration<Rep, Period> wait) const {
         return try_acquire_until(detail::deadline_after(detail::ceil_milliseconds(wait)));
@@ -58,16 +60,21 @@ public:
     ///
     /// @param deadline The time at which to give up, on any clock.
     /// @return a guard that holds the lock, or an empty guard if it stayed busy.
-    /// @throws error if Redis is unavailable or rejects a command.
+    /// @throws error if Redis is unavailable at the first or the last attempt, or rejects a command permanently.
     template <class Clock, class Duration>
     guard try_acquire_until(std::chrono::time_point<Clock, Duration> deadline) const {
-        auto polling = polling_;
         guard held = checked_attempt(detail::time_left_until(deadline));
+        detail::wait_policy waiting{polling_, store_->redis.can_reconnect(), store_->has_ttl()};
         while (held.empty()) {
-            const auto time_left = detail::time_left_until(deadline);
-            if (time_left <= milliseconds::zero()) break;
-            std::this_thread::sleep_for(polling.next_pause(time_left));
-            held = checked_attempt(milliseconds::zero());  // From now on, this loop does all the waiting.
+            const auto pause = waiting.next_pause(detail::time_left_until(deadline));
+            if (!pause) break;
+            std::this_thread::sleep_for(*pause);
+            try {
+                held = checked_attempt(milliseconds::zero());  // From now on, this loop does all the waiting.
+                waiting.on_answer();
+            } catch (const error& failure) {
+                waiting.on_failure(failure);
+            }
         }
         return held;
     }
@@ -79,8 +86,9 @@ public:
     release_result release(std::string token) const noexcept {
         if (token.empty()) return release_result::not_held;
         guard held{store_, std::move(token), (std::chrono::nanoseconds::max)()};
+        held.lease_.may_release_later = false;  // After a failure, someone may go on using the token.
         const auto result = held.release();
-        held.abandon();  // After a failure, the caller decides whether to try again.
+        held.abandon();
         return result;
     }
 
@@ -91,7 +99,7 @@ public:
     /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
     [[nodiscard]] bool extend(const std::string& token) const {
         if (token.empty()) return false;
-        const auto lease_end = store_->extend_with_retry(token);
+        const auto lease_end = store_->extend_lease(token);
         return detail::os::time_with_suspensions() < lease_end;
     }
 
@@ -106,30 +114,36 @@ protected:
     acquirable& operator=(const acquirable&) = default;
 
     [[nodiscard]] const detail::holder_store& store() const noexcept { return *store_; }
-    [[nodiscard]] detail::session& redis() const noexcept { return store_->redis; }
 
-    /// Calls try_claim() and wraps its result in a guard. Each call has its own owner token, so that a delayed cleanup
-    /// cannot release a later grant.
-    guard claim_with_retry() const {
-        store_->query([this] { check_permissions(); });
-        return store_->with_one_retry([this] { return claim_or_clean_up(store_->new_owner_token()); });
+    /// Calls try_claim() through the recovery layer, and wraps its result in a guard.
+    guard claim() const try {
+        check_permissions();
+        const auto how = store_->has_ttl() ? detail::operation::idempotent : detail::operation::claim_without_ttl;
+        return store_->recover(how, [this] { return claim_once(); });
+    } catch (const error& failure) {
+        if (failure.reason() == errc::timeout || !store_->unconfirmed().empty()) throw;
+        throw detail::with_effect(failure, effect::none);  // Its cleanup has been confirmed.
     }
     /// @endcond
 
 private:
     /// Runs the algorithm once, and returns whether the owner token `owner` now holds the lock.
-    virtual bool try_claim(const std::string& owner) const = 0;
+    virtual bool try_claim(detail::claim& redis, const std::string& owner) const = 0;
 
-    /// Returns whether try_claim() is a single command.
-    virtual bool is_claim_atomic() const noexcept { return false; }
+    /// Makes one attempt. A primitive that has to wait before it can call claim() does so for at most `max_wait`.
+    virtual guard attempt(milliseconds /*max_wait*/) const { return claim(); }
 
-    /// Makes one attempt. A primitive that has to wait before it can call claim_with_retry() does so for at most
-    /// `max_wait`.
-    virtual guard attempt(milliseconds /*max_wait*/) const { return claim_with_retry(); }
-
+    // An attempt gets a second chance if it may have found the lock taken by an earlier one whose release has only now
+    // been confirmed, or if connecting has used up its lease.
     guard checked_attempt(milliseconds max_wait) const try {
+        const auto earlier_releases = store_->unconfirmed().finished_count();
         guard held = attempt(max_wait);
-        if (held.empty() || held) return held;
+        const bool may_be_free_now = held.empty() && store_->unconfirmed().finished_count() != earlier_releases;
+        if (may_be_free_now || is_expired(held)) {
+            held.release();
+            held = attempt(milliseconds::zero());
+        }
+        if (!is_expired(held)) return held;
         const bool may_remain = held.release() == release_result::unknown;
         throw error(errc::timeout, "the lease had expired by the time it was granted",
                     may_remain ? effect::in_doubt : effect::none);
@@ -137,49 +151,37 @@ private:
         throw store_->cannot("acquire", failure);
     }
 
+    static bool is_expired(const guard& held) noexcept { return !held.empty() && !held; }
+
     // An ACL user without permission for EVAL could acquire a lock but never release it. So the first attempt on a
     // connection starts by releasing an owner token that holds nothing.
     void check_permissions() const {
-        auto& is_checked = redis().permissions.may_release(store_->kind());
+        auto& is_checked = store_->redis.permissions.may_release(store_->kind());
         if (is_checked) return;
-        store_->release(store_->new_owner_token());
+        store_->query([this] { return store_->release(store_->new_owner_token()); });
         is_checked = true;
     }
 
-    guard claim_or_clean_up(const std::string& owner) const try {
+    guard claim_once() const {
+        detail::claim requests{*store_};
+        const auto& owner = requests.owner;
         const auto lease_end = store_->new_lease_end();  // Counted from before the request, so it ends before the TTL.
-        const bool is_granted = try_claim(owner) || was_granted_before_resend(owner);
-        if (!is_granted) return {};
-        return guard{store_, owner, lease_end};
-    } catch (const error& failure) {
-        if (has_claimed_nothing(failure)) throw;
-        const bool is_cleaned_up = try_release(owner);
-        const bool may_claim_forever = failure.reason() == errc::timeout && !store_->has_ttl();  // If it arrives late.
-        if (is_cleaned_up && !may_claim_forever) throw;
-        // A retry would hide that this attempt may leave a lock behind, and might even wait for it.
-        throw detail::final_error(failure.reason(), failure.text(), effect::in_doubt);
-    }
-
-    // The cleanup would fail for the same reason, and make the outcome look uncertain.
-    bool has_claimed_nothing(const error& failure) const noexcept {
-        if (!is_claim_atomic() || failure.in_doubt() || redis().may_resend()) return false;
-        const auto reason = failure.reason();
-        return reason == errc::connect_failed || reason == errc::timeout || reason == errc::authentication ||
-               detail::is_server_state(reason);
+        try {
+            const bool is_granted = try_claim(requests, owner) || was_granted_before_resend(owner);
+            if (!is_granted) return {};
+            return guard{store_, owner, lease_end};
+        } catch (const error& failure) {
+            if (!requests.has_begun() && !failure.in_doubt()) throw;
+            store_->release_later(owner);
+            throw detail::with_effect(failure, effect::in_doubt);
+        }
     }
 
     // A command that the application's client has resent finds the lock taken by its own first execution. The book's
     // semaphores are not affected, because they rank an owner token after adding it.
     bool was_granted_before_resend(const std::string& owner) const {
-        if (!redis().may_resend() || store_->kind() == detail::store_kind::permits) return false;
+        if (!store_->redis.may_resend() || store_->kind() == detail::store_kind::permits) return false;
         return store_->extend(owner) == detail::ownership::ours;
-    }
-
-    bool try_release(const std::string& owner) const noexcept try {
-        store_->release(owner);
-        return true;
-    } catch (...) {
-        return false;
     }
 
     std::shared_ptr<const detail::holder_store> store_;

@@ -47,7 +47,7 @@ public:
 
 private:
     // Each permit is scored by its expiry. ZADD is the first write, so that a server that is out of memory rejects it.
-    bool try_claim(const std::string& owner) const override {
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
         constexpr std::string_view add_permit = R"lua(
 local owner, limit, ttl = ARGV[1], tonumber(ARGV[2]), ARGV[3]
 local time = redis.call('TIME')
@@ -59,12 +59,9 @@ local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
 redis.call('PEXPIREAT', KEYS[1], last_expiry)
 return 1
 )lua";
-        return redis()
-            .command({"EVAL", add_permit, "1", main_key(), owner, std::to_string(limit()), ttl_ms_})
+        return redis.command({"EVAL", add_permit, "1", main_key(), owner, std::to_string(limit()), ttl_ms_})
             .succeeded();
     }
-
-    bool is_claim_atomic() const noexcept override { return true; }
 
     std::int64_t count_holders() const override {
         constexpr std::string_view count_permits = R"lua(
@@ -72,7 +69,7 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 return redis.call('ZCOUNT', KEYS[1], now + 1, '+inf')
 )lua";
-        return redis().command({"EVAL", count_permits, "1", main_key()}).integer();
+        return store().redis.command({"EVAL", count_permits, "1", main_key()}).integer();
     }
 
     std::string ttl_ms_;

@@ -41,8 +41,8 @@ public:
           clock_(options) {}
 
 private:
-    bool try_claim(const std::string& owner) const override {
-        const auto results = redis().transaction({
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+        const auto results = redis.transaction({
             {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},
             {"ZADD", main_key(), clock_.now(), owner},
             {"ZRANK", main_key(), owner},
@@ -50,12 +50,12 @@ private:
         const auto rank = results[2].integer();
         if (rank < limit()) return true;
 
-        redis().command({"ZREM", main_key(), owner});
+        redis.command({"ZREM", main_key(), owner});
         return false;
     }
 
     std::int64_t count_holders() const override {
-        return redis().command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
+        return store().redis.command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
     }
 
     detail::permit_clock clock_;

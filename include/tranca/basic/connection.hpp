@@ -19,6 +19,7 @@
 #include <tranca/detail/basic/forwarding_session.hpp>
 #include <tranca/detail/basic/lent_contexts.hpp>
 #include <tranca/detail/basic/owned_pool.hpp>
+#include <tranca/detail/basic/recovery.hpp>
 
 namespace tranca {
 inline namespace TRANCA_ABI {
@@ -42,6 +43,9 @@ namespace basic {
 ///
 /// Owned contexts are opened on demand, use TCP keepalive, and all lead to the same server. They are replaced after a
 /// failure, after fork(), or if the server has closed them.
+///
+/// A connection remembers the releases that Redis has not confirmed, and repeats them after its next lock operation. Its
+/// destructor sends nothing.
 ///
 /// Threads may share a connection, and wait in FIFO order if all its contexts are in use. A connection must outlive the
 /// locks and guards that use it.
@@ -154,7 +158,7 @@ public:
     reply command(const arguments& name_and_arguments) {
         const auto words = detail::words_of(name_and_arguments);
         require_stateless(words);
-        return session_->application_command(words);
+        return run([&] { return session_->application_command(words); });
     }
 
     /// Runs commands atomically in one round trip, between MULTI and EXEC. Through a function or redis-plus-plus, they
@@ -162,7 +166,10 @@ public:
     ///
     /// @return an array with one reply per command.
     /// @throws error as command() does.
-    reply transaction(const command_list& commands) { return session_->transaction(stateless_words_of(commands)); }
+    reply transaction(const command_list& commands) {
+        const auto words = stateless_words_of(commands);
+        return run([&] { return session_->transaction(words); });
+    }
 
     /// Runs several commands in one round trip, or in one each through a function or redis-plus-plus.
     ///
@@ -200,12 +207,18 @@ private:
         return words;
     }
 
+    template <class Request>
+    reply run(const Request& request) {
+        return recovery_.run(*session_, detail::operation::application_command, request);
+    }
+
     void use(std::shared_ptr<detail::context_source> source, lender kind) {
         session_ = std::make_unique<detail::context_session>(std::move(source), kind);
     }
 
     std::shared_ptr<detail::borrowed_context> borrowed_;  // Null for the other kinds of connection.
     std::unique_ptr<detail::session> session_;
+    detail::recovery recovery_;
 };
 
 }  // namespace basic

@@ -45,9 +45,9 @@ public:
 private:
     friend class guarded_semaphore;
 
-    bool try_claim(const std::string& owner) const override {
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
         // Remove the expired permits from both sets, and take the next number.
-        const auto counted = redis().transaction({
+        const auto counted = redis.transaction({
             {"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()},
             {"ZINTERSTORE", order_key_, "2", order_key_, main_key(), "WEIGHTS", "1", "0"},
             {"INCR", counter_key_},
@@ -55,7 +55,7 @@ private:
         const auto number = counted[2].integer();
         if (number > largest_exact_score) throw error(errc::server, "the semaphore's counter has overflowed");
 
-        const auto ranked = redis().transaction({
+        const auto ranked = redis.transaction({
             {"ZADD", main_key(), clock_.now(), owner},
             {"ZADD", order_key_, std::to_string(number), owner},
             {"ZRANK", order_key_, owner},
@@ -63,26 +63,28 @@ private:
         const auto rank = ranked[2].integer();
         if (rank < limit()) return true;
 
-        redis().transaction({{"ZREM", main_key(), owner}, {"ZREM", order_key_, owner}});
+        redis.transaction({{"ZREM", main_key(), owner}, {"ZREM", order_key_, owner}});
         return false;
     }
 
     std::int64_t count_holders() const override {
-        if (redis().permissions.is_zcount_denied) return count_holders_without_zcount();
+        if (store().redis.permissions.is_zcount_denied) return count_holders_without_zcount();
         try {
-            return redis().command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
+            return store().redis.command({"ZCOUNT", main_key(), "(" + clock_.one_ttl_ago(), "+inf"}).integer();
         } catch (const error& failure) {
             if (failure.reason() != errc::no_permission) throw;
         }
         const auto holders = count_holders_without_zcount();
-        redis().permissions.is_zcount_denied = true;
+        store().redis.permissions.is_zcount_denied = true;
         return holders;
     }
 
     // ACLs that were written for version 2.0 lack ZCOUNT, but removing the expired permits also counts the others.
     std::int64_t count_holders_without_zcount() const {
-        redis().command({"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()});
-        return redis().command({"ZINTERSTORE", order_key_, "2", order_key_, main_key(), "WEIGHTS", "1", "0"}).integer();
+        store().redis.command({"ZREMRANGEBYSCORE", main_key(), "-inf", clock_.one_ttl_ago()});
+        return store()
+            .redis.command({"ZINTERSTORE", order_key_, "2", order_key_, main_key(), "WEIGHTS", "1", "0"})
+            .integer();
     }
 
     static std::string order_key_of(std::string_view name) { return std::string{name} + ":owner"; }

@@ -93,7 +93,7 @@ public:
     /// @throws error if Redis is unavailable. The current lease stays valid until it expires.
     bool extend() {
         if (!*this) return false;
-        lease_.end = store_->extend_with_retry(lease_.owner);
+        lease_.end = store_->extend_lease(lease_.owner);
         return static_cast<bool>(*this);
     }
 
@@ -133,16 +133,16 @@ public:
 
     /// Releases the lock in one round trip. The guard is false afterwards, whatever the outcome.
     ///
-    /// @return the outcome. If the request fails, that is release_result::unknown, and the next call or the destructor
-    ///     tries again. The result is also unknown if a retry finds the lock gone, and the request whose reply was
-    ///     lost may have released it in time.
+    /// @return the outcome. If the request fails, that is release_result::unknown, and the connection's next lock
+    ///     operation, the next call or the destructor tries again. The result is also unknown if a retry finds the lock
+    ///     gone, and an earlier request may have released it in time.
     release_result release() noexcept try {
         if (is_released()) return release_result::not_held;
         if (*this) {
             lease_.was_given_up_in_time = true;
             lease_.end = detail::os::time_with_suspensions();
         }
-        const auto found = store_->with_one_retry([this] { return send_release(); });
+        const auto found = store_->recover(detail::operation::idempotent, [this] { return send_release(); });
         lease_.is_released = true;
 
         if (lease_.was_given_up_in_time && found == detail::ownership::ours) return release_result::released;
@@ -150,6 +150,9 @@ public:
         if (lease_.was_given_up_in_time && may_have_run_twice) return release_result::unknown;
         return found == detail::ownership::foreign ? release_result::taken : release_result::expired;
     } catch (...) {
+        if (lease_.may_release_later) store_->release_later(lease_.owner);
+        lease_.may_release_later = false;
+        lease_.is_release_in_doubt = true;
         return release_result::unknown;
     }
 
@@ -183,7 +186,8 @@ private:
         int process;
         bool is_released;
         bool was_given_up_in_time;  // The lease was still valid at the first call of release().
-        bool is_release_in_doubt;   // A release was sent, but not answered.
+        bool is_release_in_doubt;   // An earlier release may have run.
+        bool may_release_later;     // A failed release is still to be handed to the connection.
     };
 
     guard(std::shared_ptr<const detail::holder_store> store, std::string owner, std::chrono::nanoseconds end) noexcept
@@ -191,6 +195,7 @@ private:
         lease_.owner = std::move(owner);
         lease_.end = end;
         lease_.process = detail::os::cached_process_id();
+        lease_.may_release_later = true;
     }
 
     reply run_transaction(const std::vector<detail::command_words>& commands, bool releases) try {

@@ -83,7 +83,7 @@ private:
         if (count_free_permits() == 0) return guard{};
         guard locked = lock_.try_acquire();
         if (locked.empty()) return std::nullopt;
-        guard permit = claim_with_retry();
+        guard permit = claim();
 
         // If the lock has expired in the meantime, another client may have overtaken this one.
         if (!locked) throw error(errc::timeout, "the attempt took longer than the TTL of the helper lock");
@@ -92,7 +92,10 @@ private:
         return permit;
     }
 
-    bool try_claim(const std::string& owner) const override { return permits_.try_claim(owner); }
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+        return permits_.try_claim(redis, owner);
+    }
+
     std::int64_t count_holders() const override { return permits_.count_holders(); }
 
     fair_semaphore permits_;

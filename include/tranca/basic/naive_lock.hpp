@@ -34,11 +34,9 @@ public:
         : acquirable(std::make_shared<detail::lock_store>(server, name, options), {options.poll, options.max_poll}) {}
 
 private:
-    bool try_claim(const std::string& owner) const override {
-        return redis().command({"SETNX", main_key(), owner}).succeeded();
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+        return redis.command({"SETNX", main_key(), owner}).succeeded();
     }
-
-    bool is_claim_atomic() const noexcept override { return true; }
 };
 
 }  // namespace basic

@@ -42,11 +42,9 @@ public:
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
 private:
-    bool try_claim(const std::string& owner) const override {
-        return redis().command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+        return redis.command({"SET", main_key(), owner, "NX", "PX", ttl_ms_}).succeeded();
     }
-
-    bool is_claim_atomic() const noexcept override { return true; }
 
     std::string ttl_ms_;
 };

@@ -35,13 +35,13 @@ public:
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
 private:
-    bool try_claim(const std::string& owner) const override {
-        if (redis().command({"SETNX", main_key(), owner}).succeeded())
-            return redis().command({"PEXPIRE", main_key(), ttl_ms_}).succeeded();
+    bool try_claim(detail::claim& redis, const std::string& owner) const override {
+        if (redis.command({"SETNX", main_key(), owner}).succeeded())
+            return redis.command({"PEXPIRE", main_key(), ttl_ms_}).succeeded();
 
         // The holder may have crashed before it could set the TTL.
         constexpr int no_ttl = -1;
-        if (redis().command({"TTL", main_key()}).integer() == no_ttl) redis().command({"PEXPIRE", main_key(), ttl_ms_});
+        if (redis.command({"TTL", main_key()}).integer() == no_ttl) redis.command({"PEXPIRE", main_key(), ttl_ms_});
         return false;
     }
 

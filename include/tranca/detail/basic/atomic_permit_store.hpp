@@ -16,12 +16,12 @@ class atomic_permit_store final : public holder_store {
 public:
     atomic_permit_store(basic::connection& server, std::string_view name, std::int64_t limit,
                         const basic::atomic_semaphore_options& options)
-        : holder_store(server, options.prefix, name, usable_part(options.ttl, options.margin)),
+        : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
           limit_(limit),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
     // The script reads first, because during a slot migration it cannot access a key that it has just emptied.
-    ownership release(const std::string& owner) const override {
+    arguments release_command(const std::string& owner) const override {
         constexpr std::string_view remove_permit = R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -32,12 +32,12 @@ if last_two[3] == ARGV[1] then redis.call('PEXPIREAT', KEYS[1], last_two[2]) end
 if not expiry or tonumber(expiry) <= now then return 0 end
 return 1
 )lua";
-        return run_script({"EVAL", remove_permit, "1", key, owner});
+        return {"EVAL", remove_permit, "1", key, owner};
     }
 
     // Removing the expired permits comes first, because a server that is out of memory accepts ZADD only after the
     // script's first write. A score is never lowered, in case the server's clock was set back.
-    ownership extend(const std::string& owner) const override {
+    arguments extend_command(const std::string& owner) const override {
         constexpr std::string_view refresh_permit = R"lua(
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -49,7 +49,7 @@ local last_expiry = redis.call('ZRANGE', KEYS[1], -1, -1, 'WITHSCORES')[2]
 redis.call('PEXPIREAT', KEYS[1], last_expiry)
 return 1
 )lua";
-        return run_script({"EVAL", refresh_permit, "1", key, owner, ttl_ms_});
+        return {"EVAL", refresh_permit, "1", key, owner, ttl_ms_};
     }
 
     store_kind kind() const noexcept override { return store_kind::atomic_permits; }

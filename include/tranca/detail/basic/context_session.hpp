@@ -19,20 +19,22 @@ public:
 
     context_session(std::shared_ptr<context_source> source, lender kind) : source_(std::move(source)), kind_(kind) {}
 
-    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands) override {
+    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
+                                       const hiredis::undo_command& undo) override {
         const auto loan = source_->take();
         auto& context = *loan.context;
-        auto replies = kind_ == lender::owned_pool ? hiredis::round_trip(context, commands, loan.timeout)
-                                                   : hiredis::verified_round_trip(context, commands, loan.timeout);
+        auto replies = kind_ == lender::owned_pool
+                           ? hiredis::round_trip(context, commands, loan.timeout, undo)
+                           : hiredis::verified_round_trip(context, commands, loan.timeout, undo);
         if (can_reconnect() && std::any_of(replies.begin(), replies.end(), calls_for_reconnect))
             hiredis::invalidate(context);
         return replies;
     }
 
-    basic::reply transaction(std::vector<command_words> commands) override {
+    basic::reply transaction(std::vector<command_words> commands, const hiredis::undo_command& undo) override {
         commands.insert(commands.begin(), command_words{"MULTI"});
         commands.push_back(command_words{"EXEC"});
-        const auto replies = pipeline(commands);
+        const auto replies = pipeline(commands, undo);
         for (const auto& each : replies)
             if (each.is_error()) throw application_error(each.text(), has_partly_run(replies));
 
@@ -41,11 +43,12 @@ public:
         for (std::size_t i = 0; i < results.size(); ++i) {
             if (!results[i].is_error()) continue;
             const auto failure = for_application(error_from_reply(results[i].text()), {});  // No proxy has caused it.
-            throw error(failure.reason(), failure.text(), effect::in_doubt);
+            throw with_effect(failure, effect::in_doubt);
         }
         return results;
     }
 
+    void discard_stale_connections() override { source_->discard_all(); }
     bool can_reconnect() const noexcept override { return kind_ != lender::borrowed_context; }
     bool may_resend() const noexcept override { return false; }
 

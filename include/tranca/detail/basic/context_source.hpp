@@ -26,6 +26,9 @@ public:
 
     /// Returns a context that is ready for a request. A failure is never in doubt, because nothing has been sent.
     [[nodiscard]] virtual context_loan take() = 0;
+
+    /// Makes sure that the next context is a new one, if giving back a failed context has not done that already.
+    virtual void discard_all() {}
 };
 
 /// The condition on which threads wait for a context, in the order of their arrival. With a plain condition variable, a

@@ -1,13 +1,12 @@
 #pragma once
 
+#include <atomic>
 #include <exception>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include <tranca/basic/adapter.hpp>
-#include <tranca/detail/basic/backoff.hpp>
 #include <tranca/detail/basic/session.hpp>
 #include <tranca/detail/common/scripted_transaction.hpp>
 
@@ -35,20 +34,21 @@ public:
         if (!client_.run) throw error(errc::invalid_argument, "the command function must not be empty");
     }
 
-    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands) override {
+    std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
+                                       const hiredis::undo_command& /*undo*/) override {
         std::vector<basic::reply> replies;
         try {
             for (const auto& each : commands)
                 replies.push_back(send(each));
         } catch (const error& failure) {
             if (replies.empty()) throw;
-            throw error(failure.reason(), failure.text(), effect::in_doubt);
+            throw with_effect(failure, effect::in_doubt);
         }
         return replies;
     }
 
     // MULTI and EXEC could reach different connections of a pool.
-    basic::reply transaction(std::vector<command_words> commands) override {
+    basic::reply transaction(std::vector<command_words> commands, const hiredis::undo_command& /*undo*/) override {
         const auto script = std::string{run_commands_function} + "return (run_commands(1))";
         const scripted_transaction request{commands, {}, {}};
         auto replies = command(request.eval(script));
@@ -56,24 +56,21 @@ public:
         return replies;
     }
 
+    // A restart or an idle timeout takes longer than this, and a busy connection is spared the extra request.
+    bool may_be_stale() const noexcept override {
+        return os::time_with_suspensions() - last_reply_.load() > milliseconds{100};
+    }
+
     bool can_reconnect() const noexcept override { return true; }
     bool may_resend() const noexcept override { return client_.sends != basic::delivery::at_most_once; }
 
 private:
-    // TRYAGAIN proves that the command did not run, and the slot migration that causes it is usually brief.
-    basic::reply send(const command_words& words) const {
-        const auto deadline = deadline_after(milliseconds{1'000});
-        backoff polling{milliseconds{1}, basic::default_max_poll};
-        for (;;) {
-            auto result = call_application(words);
-            const bool is_migrating = result.is_error() && starts_with(result.text(), "TRYAGAIN");
-            if (!is_migrating || clock::now() >= deadline) return result;
-            std::this_thread::sleep_for(polling.next_pause(time_left_until(deadline)));
-        }
-    }
-
-    basic::reply call_application(const command_words& words) const try {
-        return client_.run(words, routing_key_of(words));
+    basic::reply send(const command_words& words) try {
+        const os::sigpipe_guard no_sigpipe{
+            os::no_socket};  // Clients that are built on hiredis leave that to their callers.
+        basic::reply result = client_.run(words, routing_key_of(words));
+        last_reply_ = os::time_with_suspensions();
+        return result;
     } catch (const error&) {
         throw;
     } catch (const std::exception& failure) {
@@ -88,6 +85,7 @@ private:
     }
 
     const basic::adapter client_;
+    std::atomic<std::chrono::nanoseconds> last_reply_{std::chrono::nanoseconds::zero()};
 };
 
 }  // namespace detail

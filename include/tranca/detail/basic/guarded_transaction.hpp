@@ -18,11 +18,11 @@ public:
     /// Throws errc::invalid_argument if the primitive, its connection or a command is not supported.
     guarded_transaction(const holder_store& lock, const std::string& owner, const std::vector<command_words>& commands,
                         bool releases)
-        : redis_(lock.redis), arguments_(commands, {lock.key}, {owner, releases ? "release" : "keep"}) {
+        : lock_(lock), arguments_(commands, {lock.key}, {owner, releases ? "release" : "keep"}) {
         require_commands(commands);
         if (lock.kind() != store_kind::lock)
             throw error(errc::invalid_argument, "a semaphore does not support this, because it has several holders");
-        if (redis_.may_resend())
+        if (lock.redis.may_resend())
             throw error(errc::invalid_argument, "the connection must forward with delivery::at_most_once");
         const auto has_hash_tag = [](const std::string& each) { return each.find('{') != std::string::npos; };
         const bool may_be_in_cluster = std::any_of(arguments_.keys().begin(), arguments_.keys().end(), has_hash_tag);
@@ -30,7 +30,7 @@ public:
     }
 
     /// Returns the replies from run_commands() and whether the lock was released, or nil if the lock is not held. The
-    /// request is never repeated.
+    /// request is repeated only if it has certainly not run.
     [[nodiscard]] basic::reply send() const {
         constexpr std::string_view check_and_run = R"lua(
 if redis.pcall('GET', KEYS[1]) ~= ARGV[1] then return nil end
@@ -40,19 +40,24 @@ if not succeeded or ARGV[2] ~= 'release' then return {replies, 0} end
 local deleted = redis.pcall('DEL', KEYS[1])
 return {replies, deleted == 1 and 1 or 0}
 )lua";
-        auto result = run(std::string{run_commands_function}.append(check_and_run));
+        // A closed connection would leave the script in doubt, so a harmless request finds that out first.
+        if (lock_.redis.may_be_stale())
+            lock_.query([this] { return lock_.redis.pipeline({command_words{"GET", lock_.key}}); });
+
+        const auto script = std::string{run_commands_function}.append(check_and_run);
+        auto result = lock_.recover(operation::commit, [&] { return run(script); });
         if (!result.is_nil() && result.size() != 2) throw error(errc::protocol, "expected a pair", effect::in_doubt);
         return result;
     }
 
 private:
     [[nodiscard]] basic::reply run(const std::string& script) const {
-        auto result = redis_.pipeline({arguments_.eval(script)}).front();
+        auto result = lock_.redis.pipeline({arguments_.eval(script)}).front();
         if (!result.is_error()) return result;
         throw hiredis::to_error(result.text(), may_follow_execution(result.text()) ? effect::in_doubt : effect::none);
     }
 
-    session& redis_;
+    const holder_store& lock_;
     scripted_transaction arguments_;
 };
 

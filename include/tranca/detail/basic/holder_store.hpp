@@ -13,9 +13,21 @@ namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail {
 
-/// A failure that holder_store::with_one_retry() must not retry, whatever its reason.
-struct final_error : error {
-    using error::error;
+/// A TTL, and the part of it on which a holder may rely.
+struct lease_terms {
+    /// Subtracts the margin, the resolution of the server's clock and an allowance for clock drift.
+    lease_terms(milliseconds full_ttl, std::optional<timespan> margin) : ttl(full_ttl) {
+        require_positive(ttl, "ttl");
+        if (margin) require_not_negative(*margin, "margin");
+        if (margin && *margin >= ttl) reject_duration(*margin, "margin", "must be less than the TTL");
+        const std::chrono::nanoseconds whole = ttl;
+        const auto drift_allowance = whole / 1'000;
+        usable = whole - (margin ? std::chrono::nanoseconds{*margin} : whole / 10) - milliseconds{1} - drift_allowance;
+        if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
+    }
+
+    milliseconds ttl;
+    std::chrono::nanoseconds usable{};
 };
 
 /// The keys in which a basic primitive records its holders. A guard releases and extends its lease through this
@@ -24,47 +36,51 @@ class holder_store {
 public:
     virtual ~holder_store() = default;
 
-    virtual ownership release(const std::string& owner) const = 0;
-    virtual ownership extend(const std::string& owner) const = 0;
+    [[nodiscard]] virtual arguments release_command(const std::string& owner) const = 0;
+    [[nodiscard]] virtual arguments extend_command(const std::string& owner) const = 0;
 
     [[nodiscard]] virtual store_kind kind() const noexcept = 0;
 
     [[nodiscard]] virtual std::string new_owner_token() const { return labeled_token(); }
 
-    [[nodiscard]] bool has_ttl() const noexcept { return usable_ttl_.has_value(); }
+    ownership release(const std::string& owner) const { return run_script(release_command(owner)); }
+    ownership extend(const std::string& owner) const { return run_script(extend_command(owner)); }
+
+    [[nodiscard]] bool has_ttl() const noexcept { return terms_.has_value(); }
 
     /// Returns until when a holder may rely on a lease that it requests now, in terms of os::time_with_suspensions().
     [[nodiscard]] std::chrono::nanoseconds new_lease_end() const noexcept {
-        return usable_ttl_ ? os::time_with_suspensions() + *usable_ttl_ : (std::chrono::nanoseconds::max)();
+        return terms_ ? os::time_with_suspensions() + terms_->usable : (std::chrono::nanoseconds::max)();
     }
 
-    /// Calls `operation`, and calls it once more if a new connection may succeed where the old one has failed.
-    template <class Operation>
-    auto with_one_retry(const Operation& operation) const {
-        auto outcome = effect::none;
-        for (bool is_retry = false;; is_retry = true) {
-            try {
-                return operation();
-            } catch (const final_error&) {
-                throw;
-            } catch (const error& failure) {
-                if (failure.in_doubt()) outcome = effect::in_doubt;
-                if (is_retry || !should_retry(failure)) throw error(failure.reason(), failure.text(), outcome);
-            }
-        }
+    /// Runs a lock operation through the connection's recovery layer.
+    template <class Requests>
+    auto recover(operation how, const Requests& requests) const {
+        return recovery_.run(redis, how, requests);
     }
 
     /// Runs an operation that claims nothing, and whose failure therefore leaves nothing in doubt.
-    template <class Operation>
-    auto query(const Operation& operation) const try {
-        return with_one_retry(operation);
+    template <class Requests>
+    auto query(const Requests& requests) const try {
+        return recover(operation::idempotent, requests);
     } catch (const error& failure) {
-        throw error(failure.reason(), failure.text(), effect::none);
+        throw with_effect(failure, effect::none);
+    }
+
+    [[nodiscard]] const unconfirmed_releases& unconfirmed() const { return recovery_.releases(); }
+
+    /// Leaves a release to the connection's next lock operation. Nobody may use `owner` afterward.
+    void release_later(const std::string& owner) const noexcept try {
+        const auto now = os::time_with_suspensions();
+        const auto expiry = terms_ ? now + terms_->ttl : (std::chrono::nanoseconds::max)();
+        recovery_.releases().add({release_command(owner), expiry}, now);
+    } catch (...) {
+        // Without memory, the lock is left to expire.
     }
 
     /// Returns the new end of the lease, which is in the past if `owner` no longer holds it.
-    [[nodiscard]] std::chrono::nanoseconds extend_with_retry(const std::string& owner) const try {
-        return with_one_retry([&] {
+    [[nodiscard]] std::chrono::nanoseconds extend_lease(const std::string& owner) const try {
+        return recover(operation::idempotent, [&] {
             const auto new_end = new_lease_end();
             const auto found = extend(owner);
             return found == ownership::ours ? new_end : os::time_with_suspensions();
@@ -84,44 +100,25 @@ public:
 
 protected:
     holder_store(basic::connection& server, std::string_view prefix, std::string_view name,
-                 std::optional<std::chrono::nanoseconds> usable_ttl)
-        : redis(*server.session_), key(std::string{prefix}.append(name)), usable_ttl_(usable_ttl) {
+                 std::optional<lease_terms> terms)
+        : redis(*server.session_), key(std::string{prefix}.append(name)), recovery_(server.recovery_), terms_(terms) {
         constexpr std::size_t max_key_size = 1024 * 1024;
         if (name.empty()) throw error(errc::invalid_argument, "the name must not be empty");
         if (key.size() > max_key_size) throw error(errc::invalid_argument, "a key must not be longer than 1 MiB");
     }
 
-    /// Subtracts from a TTL the margin, the resolution of the server's clock and an allowance for clock drift.
-    [[nodiscard]] static std::chrono::nanoseconds usable_part(milliseconds ttl, std::optional<timespan> margin) {
-        require_positive(ttl, "ttl");
-        if (margin) require_not_negative(*margin, "margin");
-        if (margin && *margin >= ttl) reject_duration(*margin, "margin", "must be less than the TTL");
-        const std::chrono::nanoseconds whole = ttl;
-        const auto usable =
-            whole - (margin ? std::chrono::nanoseconds{*margin} : whole / 10) - milliseconds{1} - whole / 1'000;
-        if (usable.count() <= 0) reject_duration(ttl, "ttl", "leaves no time before the margin");
-        return usable;
-    }
-
-    /// Runs an EVAL command. The scripts are so short that EVALSHA, which needs a fallback, would gain little.
-    ownership run_script(const command_words& eval) const try {
-        return to_ownership(redis.command(eval).integer());
+private:
+    // The scripts are so short that EVALSHA, which needs a fallback, would gain little.
+    ownership run_script(const arguments& eval) const try {
+        return to_ownership(redis.command(words_of(eval)).integer());
     } catch (const error& failure) {
         if (failure.reason() == errc::wrong_type && (!failure.in_doubt() || redis.may_resend()))
             return ownership::foreign;
         throw;
     }
 
-private:
-    [[nodiscard]] bool should_retry(const error& failure) const noexcept {
-        const auto reason = failure.reason();
-        if (!redis.can_reconnect()) return false;
-        if (reason == errc::try_again) return failure.text().find(script_aborted_by_migration) != std::string::npos;
-        if (reason == errc::timeout) return true;  // A gateway may have dropped an old connection silently.
-        return reason == errc::connection_lost || reason == errc::read_only || reason == errc::master_down;
-    }
-
-    std::optional<std::chrono::nanoseconds> usable_ttl_;  // Empty if the lease never expires.
+    recovery& recovery_;
+    std::optional<lease_terms> terms_;  // Empty if the lease never expires.
 };
 
 }  // namespace detail

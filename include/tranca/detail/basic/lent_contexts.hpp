@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -78,25 +79,44 @@ class application_pool final : public context_source {
 public:
     explicit application_pool(std::function<std::shared_ptr<redisContext>()> borrow) : borrow_(std::move(borrow)) {}
 
-    // The pool may be exhausted, or the server may have closed all its contexts after a restart or an idle timeout.
+    // After a restart or an idle timeout, the server has closed all the contexts.
     context_loan take() override {
-        const auto deadline = deadline_after(milliseconds{1'000});
-        backoff polling{milliseconds{1}, milliseconds{20}};
-        for (;;) {
-            auto context = borrow();
-            const bool looks_usable = context && context->err == 0;
-            const bool is_closed = looks_usable && os::is_closed_by_peer(context->fd);
-            if (is_closed) hiredis::invalidate(*context);
-            if ((looks_usable && !is_closed) || clock::now() >= deadline)
-                return loan_of(std::move(context), "the connection pool");
-            context.reset();
-            if (!is_closed) std::this_thread::sleep_for(polling.next_pause(time_left_until(deadline)));
-        }
+        const auto is_closed = [](const redisContext& context) { return os::is_closed_by_peer(context.fd); };
+        return loan_of(borrow_skipping(is_closed), "the connection pool");
+    }
+
+    void discard_all() override try {
+        static_cast<void>(borrow_skipping([](const redisContext&) { return true; }));
+    } catch (const error&) {
+        // The next request reports that.
     }
 
 private:
-    [[nodiscard]] std::shared_ptr<redisContext> borrow() const try {
-        return borrow_();
+    // Invalidates the stale contexts, but stops at a new one, because the pool would otherwise open connections without
+    // end. A context is certainly new if it has the descriptor of one that was invalidated here.
+    template <class Predicate>
+    [[nodiscard]] std::shared_ptr<redisContext> borrow_skipping(Predicate is_stale) const {
+        constexpr std::size_t max_pool_size = 1'000;
+        std::set<os::socket_handle> discarded;
+        for (;;) {
+            auto context = borrow_or_wait();
+            if (!context || context->err != 0 || !is_stale(*context)) return context;
+            const bool is_new = !discarded.insert(context->fd).second;
+            if (is_new || discarded.size() > max_pool_size) return context;
+            hiredis::invalidate(*context);
+        }
+    }
+
+    // Some pools return null while they are exhausted, but also if they cannot connect.
+    [[nodiscard]] std::shared_ptr<redisContext> borrow_or_wait() const try {
+        const auto deadline = deadline_after(milliseconds{1'000});
+        backoff polling{milliseconds{1}, milliseconds{20}};
+        for (;;) {
+            const os::connect_failure_detector connecting;
+            if (auto context = borrow_()) return context;
+            if (connecting.has_failed() || clock::now() >= deadline) return nullptr;
+            std::this_thread::sleep_for(polling.next_pause(time_left_until(deadline)));
+        }
     } catch (const std::exception& failure) {
         throw error(errc::connect_failed, "the connection pool: " + printable(failure.what(), 500));
     }

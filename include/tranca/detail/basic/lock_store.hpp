@@ -17,14 +17,14 @@ public:
         : holder_store(server, options.prefix, name, std::nullopt) {}
 
     lock_store(basic::connection& server, std::string_view name, const basic::lock_options& options)
-        : holder_store(server, options.prefix, name, usable_part(options.ttl, options.margin)),
+        : holder_store(server, options.prefix, name, lease_terms{options.ttl, options.margin}),
           ttl_ms_(std::to_string(options.ttl.count())) {}
 
-    ownership release(const std::string& owner) const override {
-        return run_script({"EVAL", check_and_delete, "1", key, owner});
+    arguments release_command(const std::string& owner) const override {
+        return {"EVAL", check_and_delete, "1", key, owner};
     }
 
-    ownership extend(const std::string& owner) const override {
+    arguments extend_command(const std::string& owner) const override {
         constexpr std::string_view check_and_expire = R"lua(
 local owner = redis.call('GET', KEYS[1])
 if not owner then return 0 end
@@ -32,7 +32,7 @@ if owner ~= ARGV[1] then return -1 end
 if ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
 return 1
 )lua";
-        return run_script({"EVAL", check_and_expire, "1", key, owner, ttl_ms_});
+        return {"EVAL", check_and_expire, "1", key, owner, ttl_ms_};
     }
 
     store_kind kind() const noexcept override { return store_kind::lock; }

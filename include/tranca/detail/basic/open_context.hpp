@@ -44,9 +44,7 @@ inline void validate(const basic::connection_options& options) {
 
 /// Throws unless a reply to PING shows that the server accepts requests. An ACL may deny the command itself.
 inline void check_pong(const basic::reply& pong) {
-    if (!pong.is_error()) return;
-    const auto failure = to_error(pong.text());
-    if (failure.temporary() || failure.reason() == errc::authentication) throw failure;
+    if (pong.is_error() && is_unavailable(pong.text())) throw to_error(pong.text());
 }
 
 /// Logs in and selects the database in one round trip. A full server accepts a connection before it rejects it, so an
@@ -72,7 +70,7 @@ inline void handshake(redisContext& context, const basic::connection_options& op
         throw error(classify_error_reply(message), "AUTH failed with " + first_word);
     }
 } catch (const error& failure) {
-    throw error(failure.reason(), failure.text(), effect::none);  // The caller's command has not been sent.
+    throw with_effect(failure, effect::none);  // The caller's command has not been sent.
 }
 
 /// Takes ownership of the context that `connect` returns, and sets its socket options.
@@ -125,7 +123,7 @@ template <class Connect>
             const os::sigpipe_guard no_sigpipe{os::no_socket};  // The factory may send a handshake.
             return factory();
         } catch (const error& failure) {
-            throw error(failure.reason(), failure.text(), effect::none);
+            throw with_effect(failure, effect::none);
         } catch (const std::exception& failure) {
             throw error(errc::connect_failed, "the context factory: " + printable(failure.what(), 500));
         }

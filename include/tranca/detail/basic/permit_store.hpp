@@ -36,7 +36,7 @@ public:
     /// `order_key` names a second sorted set of the same holders, if the semaphore has one.
     permit_store(basic::connection& server, std::string_view name, const basic::semaphore_options& options,
                  std::string order_key = {})
-        : holder_store(server, "", name, usable_part(options.ttl, options.margin)),
+        : holder_store(server, "", name, lease_terms{options.ttl, options.margin}),
           order_key_(std::move(order_key)),
           clock_(options) {
         if (ends_with(name, ":owner") || ends_with(name, ":counter"))
@@ -45,7 +45,7 @@ public:
     }
 
     // Follows "Redis in Action", listings 6.13 and 6.15.
-    ownership release(const std::string& owner) const override {
+    arguments release_command(const std::string& owner) const override {
         constexpr std::string_view remove_permit = R"lua(
 local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
 redis.call('ZREM', KEYS[1], ARGV[1])
@@ -53,14 +53,14 @@ if KEYS[2] then redis.call('ZREM', KEYS[2], ARGV[1]) end
 if not score or tonumber(score) <= tonumber(ARGV[2]) then return 0 end
 return 1
 )lua";
-        if (order_key_.empty()) return run_script({"EVAL", remove_permit, "1", key, owner, clock_.one_ttl_ago()});
-        return run_script({"EVAL", remove_permit, "2", key, order_key_, owner, clock_.one_ttl_ago()});
+        if (order_key_.empty()) return {"EVAL", remove_permit, "1", key, owner, clock_.one_ttl_ago()};
+        return {"EVAL", remove_permit, "2", key, order_key_, owner, clock_.one_ttl_ago()};
     }
 
     // Follows listing 6.16, except that a lost or expired permit is never restored, and a delayed request never lowers
     // the score. The ZREM removes nothing, but a server that is out of memory accepts ZADD only after the script's
     // first write.
-    ownership extend(const std::string& owner) const override {
+    arguments extend_command(const std::string& owner) const override {
         constexpr std::string_view refresh_permit = R"lua(
 local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
 if not score or tonumber(score) <= tonumber(ARGV[3]) then return 0 end
@@ -70,7 +70,7 @@ if tonumber(score) < tonumber(ARGV[2]) then
 end
 return 1
 )lua";
-        return run_script({"EVAL", refresh_permit, "1", key, owner, clock_.now(), clock_.one_ttl_ago()});
+        return {"EVAL", refresh_permit, "1", key, owner, clock_.now(), clock_.one_ttl_ago()};
     }
 
     store_kind kind() const noexcept override { return store_kind::permits; }

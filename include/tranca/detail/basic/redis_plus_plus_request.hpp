@@ -116,7 +116,7 @@ void discard_idle_connections(Client& client, std::string_view key) {
     }
 }
 
-/// A restart, failover or idle timeout affects the whole pool, so a retry would just find the next broken connection.
+/// A restart, failover or silent drop affects the whole pool, so a retry would just find the next broken connection.
 template <class Client>
 basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, std::string_view key) try {
     auto result = redis_plus_plus_request{words}.run(client, key);
@@ -124,7 +124,7 @@ basic::reply run_on_redis_plus_plus(Client& client, const command_words& words, 
         discard_idle_connections(client, key);
     return result;
 } catch (const error& failure) {
-    if (failure.reason() == errc::connection_lost) discard_idle_connections(client, key);
+    if (failure.in_doubt()) discard_idle_connections(client, key);
     throw;
 }
 

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,6 +24,9 @@
 namespace tranca {
 inline namespace TRANCA_ABI {
 namespace detail::hiredis {
+
+/// Returns the command that takes back a request, for a server that may still run it after its timeout. May be empty.
+using undo_command = std::function<arguments()>;
 
 struct context_deleter {
     void operator()(redisContext* context) const noexcept { ::redisFree(context); }
@@ -75,6 +79,12 @@ inline void check(const redisContext& context, int status) {
     return {failure.reason(), failure.text(), failure.in_doubt() ? effect::in_doubt : outcome};
 }
 
+/// Returns whether an error reply is about the server or the login, rather than about the command.
+[[nodiscard]] inline bool is_unavailable(std::string_view error_reply) {
+    const auto failure = to_error(error_reply);
+    return failure.temporary() || failure.reason() == errc::authentication;
+}
+
 inline void append(redisContext& context, const command_words& command) {
     std::vector<const char*> data(command.size());
     std::vector<std::size_t> sizes(command.size());
@@ -121,10 +131,24 @@ inline void flush(redisContext& context, clock::time_point deadline) {
     }
 }
 
+/// Writes a short command if that cannot block, and ignores any failure.
+inline void send_without_waiting(redisContext& context, const arguments& command) {
+    constexpr std::size_t max_size = 2'000;  // A writable socket has at least this much room.
+    std::size_t size = 0;
+    for (const auto& word : command)
+        size += word.size();
+    if (size > max_size || context.err != 0 || !os::is_writable(context.fd)) return;
+    append(context, words_of(command));
+    ::redisBufferWrite(&context, nullptr);
+}
+
 /// Returns one reply per command, including error replies. If it throws, the context is left in its error state.
+///
+/// If the replies time out, `undo` follows the commands on the same socket, so that a stalled server runs it right after
+/// them. Another connection might not even get past AUTH.
 [[nodiscard]] inline std::vector<basic::reply> round_trip(redisContext& context,
                                                           const std::vector<command_words>& commands,
-                                                          milliseconds timeout) try {
+                                                          milliseconds timeout, const undo_command& undo = {}) try {
     os::sigpipe_guard no_sigpipe{context.fd};  // With TLS, reading may also write.
     const auto deadline = deadline_after(timeout);
     for (const auto& each : commands)
@@ -133,9 +157,14 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 
     std::vector<basic::reply> replies;
     replies.reserve(commands.size());
-    while (replies.size() < commands.size()) {
-        const auto& next = replies.emplace_back(receive(context, deadline));
-        if (next.is_error() && rejects_connection(next.text())) throw error_from_reply(next.text());
+    try {
+        while (replies.size() < commands.size()) {
+            const auto& next = replies.emplace_back(receive(context, deadline));
+            if (next.is_error() && rejects_connection(next.text())) throw error_from_reply(next.text());
+        }
+    } catch (const error& failure) {
+        if (undo && failure.reason() == errc::timeout) send_without_waiting(context, undo());
+        throw;
     }
     no_sigpipe.note_success();
     return replies;
@@ -148,11 +177,11 @@ inline void flush(redisContext& context, clock::time_point deadline) {
 /// commands would look like a granted lock, so a leading ECHO proves that the replies after it are ours.
 [[nodiscard]] inline std::vector<basic::reply> verified_round_trip(redisContext& context,
                                                                    std::vector<command_words> commands,
-                                                                   milliseconds timeout) {
+                                                                   milliseconds timeout, const undo_command& undo) {
     static std::atomic<std::uint64_t> request_count{0};
     const auto marker = "tranca:" + std::to_string(os::cached_process_id()) + ':' + std::to_string(++request_count);
     commands.insert(commands.begin(), command_words{"ECHO", marker});
-    auto replies = round_trip(context, commands, timeout);
+    auto replies = round_trip(context, commands, timeout, undo);
 
     const auto& echo = replies.front();
     if (echo.native_handle().type != REDIS_REPLY_STRING || echo.text() != marker) {

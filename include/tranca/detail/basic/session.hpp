@@ -39,10 +39,17 @@ public:
     virtual ~session() = default;
 
     /// Returns one reply per command, including error replies.
-    virtual std::vector<basic::reply> pipeline(const std::vector<command_words>& commands) = 0;
+    virtual std::vector<basic::reply> pipeline(const std::vector<command_words>& commands,
+                                               const hiredis::undo_command& undo = {}) = 0;
 
     /// Runs commands atomically, and returns an array of their replies. Throws if any of them fails.
-    virtual basic::reply transaction(std::vector<command_words> commands) = 0;
+    virtual basic::reply transaction(std::vector<command_words> commands, const hiredis::undo_command& undo = {}) = 0;
+
+    /// Gets rid of the connections that are as old as one that has just failed, unless that happens by itself.
+    virtual void discard_stale_connections() {}
+
+    /// Returns whether the server may have closed an idle connection without this session being able to tell.
+    [[nodiscard]] virtual bool may_be_stale() const noexcept { return false; }
 
     /// Returns whether the request after a failed one gets another connection.
     [[nodiscard]] virtual bool can_reconnect() const noexcept = 0;
@@ -51,8 +58,8 @@ public:
     [[nodiscard]] virtual bool may_resend() const noexcept = 0;
 
     /// Runs one of the library's commands, and throws for an error reply.
-    basic::reply command(const command_words& words) {
-        auto result = pipeline({words}).front();
+    basic::reply command(const command_words& words, const hiredis::undo_command& undo = {}) {
+        auto result = pipeline({words}, undo).front();
         if (result.is_error()) throw hiredis::to_error(result.text(), may_resend() ? effect::in_doubt : effect::none);
         return result;
     }
@@ -70,7 +77,7 @@ public:
 protected:
     [[nodiscard]] static error application_error(const std::string& error_reply, bool may_have_run) {
         const auto failure = for_application(hiredis::to_error(error_reply), error_reply);
-        return may_have_run ? error{failure.reason(), failure.text(), effect::in_doubt} : failure;
+        return may_have_run ? with_effect(failure, effect::in_doubt) : failure;
     }
 };
 

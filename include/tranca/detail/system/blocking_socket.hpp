@@ -39,6 +39,15 @@ namespace detail::os {
 /// Returns whether the last read or write of this thread failed because of the socket's own timeout.
 [[nodiscard]] inline bool has_socket_timed_out() noexcept { return errno == EAGAIN || errno == ETIMEDOUT; }
 
+/// Notices whether a function of the application, called during this object's lifetime, has failed to connect.
+struct connect_failure_detector {
+    connect_failure_detector() noexcept { errno = 0; }
+    [[nodiscard]] bool has_failed() const noexcept {
+        return errno == ECONNREFUSED || errno == ECONNRESET || errno == ENOENT || errno == ENETUNREACH ||
+               errno == EHOSTUNREACH;
+    }
+};
+
 using poll_timeout = std::chrono::duration<int, std::milli>;
 
 #ifndef _WIN32
@@ -118,6 +127,12 @@ inline void reserve_standard_streams() noexcept {}
     pollfd entry{socket, POLLIN, 0};
     poll_sockets(&entry, 1, timeout);
     return entry.revents != 0;
+}
+
+[[nodiscard]] inline bool is_writable(socket_handle socket) noexcept {
+    pollfd entry{socket, POLLOUT, 0};
+    poll_sockets(&entry, 1, poll_timeout::zero());
+    return entry.revents == POLLOUT;
 }
 
 /// Returns whether the peer has closed or reset the connection. Unread data alone does not mean that, because it may be

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <tranca/detail/basic/holder_store.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The requests of one run of a primitive's algorithm. Each run has its own owner token, so that a delayed cleanup cannot
+/// release a later grant.
+class claim {
+public:
+    explicit claim(const holder_store& store) : owner(store.new_owner_token()), store_(store) {}
+    claim(const claim&) = delete;
+    claim& operator=(const claim&) = delete;
+
+    basic::reply command(const command_words& words) { return answered(store_.redis.command(words, undo_)); }
+
+    basic::reply transaction(std::vector<command_words> commands) {
+        return answered(store_.redis.transaction(std::move(commands), undo_));
+    }
+
+    /// Returns whether any request has succeeded, and so may have stored the owner token.
+    [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
+
+    const std::string owner;
+
+private:
+    basic::reply answered(basic::reply result) noexcept {
+        has_begun_ = true;
+        return result;
+    }
+
+    const holder_store& store_;
+    const hiredis::undo_command undo_ = [this] { return store_.release_command(owner); };
+    bool has_begun_ = false;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

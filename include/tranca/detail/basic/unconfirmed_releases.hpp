@@ -1,0 +1,70 @@
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include <tranca/arguments.hpp>
+
+namespace tranca {
+inline namespace TRANCA_ABI {
+namespace detail {
+
+/// The releases that Redis has not confirmed. Times are those of os::time_with_suspensions(). This class is thread-safe.
+class unconfirmed_releases {
+public:
+    struct entry {
+        arguments command;
+        std::chrono::nanoseconds expiry;  ///< The time after which the lock is gone anyway.
+    };
+
+    static constexpr std::size_t max_size = 1'000;
+
+    /// Adds a release, unless the list is full.
+    void add(entry release, std::chrono::nanoseconds now) {
+        const std::lock_guard lock{mutex_};
+        entries_.remove_if([now](const auto& each) { return each->expiry <= now; });
+        if (entries_.size() < max_size) entries_.push_back(std::make_shared<const entry>(std::move(release)));
+    }
+
+    /// Returns the next release to send, or null if there is none. The entry moves to the end of the list, so that
+    /// threads share the work, and so that one which keeps failing does not block the others.
+    [[nodiscard]] std::shared_ptr<const entry> next(std::chrono::nanoseconds now) {
+        const std::lock_guard lock{mutex_};
+        while (!entries_.empty() && entries_.front()->expiry <= now)
+            entries_.pop_front();
+        if (entries_.empty()) return nullptr;
+        entries_.splice(entries_.end(), entries_, entries_.begin());
+        return entries_.back();
+    }
+
+    void remove(const std::shared_ptr<const entry>& finished) {
+        const std::lock_guard lock{mutex_};
+        entries_.remove(finished);
+        ++finished_count_;
+    }
+
+    [[nodiscard]] bool empty() const {
+        const std::lock_guard lock{mutex_};
+        return entries_.empty();
+    }
+
+    /// Returns a number that changes with each call of remove().
+    [[nodiscard]] std::size_t finished_count() const {
+        const std::lock_guard lock{mutex_};
+        return finished_count_;
+    }
+
+private:
+    mutable std::mutex mutex_;
+    std::list<std::shared_ptr<const entry>> entries_;
+    std::size_t finished_count_ = 0;
+};
+
+}  // namespace detail
+}  // namespace TRANCA_ABI
+}  // namespace tranca

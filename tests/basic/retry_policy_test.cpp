@@ -1,0 +1,97 @@
+// The decisions of the recovery layer, without a server.
+#include <tranca/basic.hpp>
+
+namespace tranca::testing {
+namespace {
+
+using next_step = retry_policy::step;
+
+[[nodiscard]] error unsent(errc reason) { return {reason, "test"}; }
+[[nodiscard]] error doubtful(errc reason) { return {reason, "test", effect::in_doubt}; }
+
+[[nodiscard]] next_step first_step(operation kind, const error& failure) {
+    return retry_policy{kind, true, false}.on_failure(failure, 0s);
+}
+
+TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
+    for (const auto reason : {errc::connection_lost, errc::read_only, errc::master_down, errc::timeout}) {
+        retry_policy policy{operation::idempotent, true, false};
+        EXPECT_EQ(policy.on_failure(doubtful(reason), 0s),
+                  reason == errc::timeout ? next_step::repeat : next_step::reconnect);
+        EXPECT_EQ(policy.on_failure(unsent(reason), 0s), next_step::give_up);
+        EXPECT_EQ(policy.outcome(), effect::in_doubt);
+    }
+}
+
+TEST(RetryPolicy, DoesNotHideAnOutage) {
+    for (const auto reason : {errc::connect_failed, errc::loading, errc::out_of_memory, errc::authentication})
+        EXPECT_EQ(first_step(operation::idempotent, unsent(reason)), next_step::give_up);
+    EXPECT_EQ(retry_policy(operation::idempotent, true, true).on_failure(unsent(errc::timeout), 0s),
+              next_step::give_up);
+    EXPECT_EQ(retry_policy(operation::idempotent, false, false).on_failure(unsent(errc::read_only), 0s),
+              next_step::give_up);
+}
+
+TEST(RetryPolicy, RepeatsACommitOnlyIfItHasNotRun) {
+    for (const auto reason : {errc::connection_lost, errc::read_only, errc::timeout, errc::try_again}) {
+        EXPECT_NE(first_step(operation::commit, unsent(reason)), next_step::give_up);
+        EXPECT_EQ(first_step(operation::commit, doubtful(reason)), next_step::give_up);
+    }
+}
+
+TEST(RetryPolicy, DoesNotRepeatAClaimWithoutATtlThatMayStillArrive) {
+    EXPECT_EQ(first_step(operation::claim_without_ttl, doubtful(errc::timeout)), next_step::give_up);
+    EXPECT_EQ(first_step(operation::claim_without_ttl, doubtful(errc::connection_lost)), next_step::reconnect);
+}
+
+TEST(RetryPolicy, RepeatsTheApplicationsCommandOnlyForASecondOfAMigration) {
+    retry_policy policy{operation::application_command, true, false};
+    EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 999ms), next_step::pause);
+    EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 1s), next_step::give_up);
+    EXPECT_EQ(first_step(operation::application_command, unsent(errc::read_only)), next_step::give_up);
+}
+
+TEST(WaitPolicy, BacksOffDuringAnOutageAndThrowsItAtTheDeadline) {
+    wait_policy policy{{1ms, 50ms}, true, true};
+    policy.on_failure(doubtful(errc::timeout));
+    for (int attempt = 0; attempt < 10; ++attempt) {
+        static_cast<void>(policy.next_pause(1h));
+        policy.on_failure(unsent(errc::connect_failed));
+    }
+    EXPECT_GE(policy.next_pause(1h), 500ms);
+    EXPECT_TRUE(error_of([&] { return policy.next_pause(0ms); }).in_doubt());
+
+    policy.on_answer();
+    EXPECT_LE(policy.next_pause(1h), 50ms);
+    EXPECT_EQ(policy.next_pause(0ms), std::nullopt);
+}
+
+TEST(WaitPolicy, EndsAWaitThatCannotSucceed) {
+    const auto ends_wait = [](bool can_reconnect, bool has_ttl, const error& failure) {
+        return thrown_by([&] { wait_policy{{1ms, 50ms}, can_reconnect, has_ttl}.on_failure(failure); }).has_value();
+    };
+    EXPECT_TRUE(ends_wait(true, true, unsent(errc::authentication)));
+    EXPECT_TRUE(ends_wait(false, true, doubtful(errc::connection_lost)));
+    EXPECT_TRUE(ends_wait(true, false, doubtful(errc::timeout)));
+    EXPECT_FALSE(ends_wait(true, false, unsent(errc::connect_failed)));
+    EXPECT_FALSE(ends_wait(false, true, unsent(errc::out_of_memory)));
+}
+
+TEST(UnconfirmedReleases, AreBoundedAndEndWithTheirTtl) {
+    unconfirmed_releases releases;
+    for (std::size_t i = 0; i <= unconfirmed_releases::max_size; ++i)
+        releases.add({{"old"}, 10s}, 0s);
+    while (const auto next = releases.next(0s))
+        releases.remove(next);
+    EXPECT_EQ(releases.finished_count(), unconfirmed_releases::max_size);
+
+    releases.add({{"brief"}, 10s}, 0s);
+    releases.add({{"lasting"}, 20s}, 0s);
+    EXPECT_EQ(releases.next(0s)->command.front(), "brief");
+    EXPECT_EQ(releases.next(0s)->command.front(), "lasting");
+    EXPECT_EQ(releases.next(10s)->command.front(), "lasting");
+    EXPECT_EQ(releases.next(20s), nullptr);
+}
+
+}  // namespace
+}  // namespace tranca::testing
