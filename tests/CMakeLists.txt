@@ -31,6 +31,12 @@ if(TRANCA_TEST_PYTHON)
 endif()
 set(TRANCA_TEST_ENVIRONMENT "${environment}" CACHE INTERNAL "Seen by every directory that adds tests")
 
+# CMAKE_UNITY_BUILD keeps the tests in a unity build when the library is not, as in the edit preset.
+set(unity_tests OFF)
+if(TRANCA_UNITY OR CMAKE_UNITY_BUILD)
+  set(unity_tests ON)
+endif()
+
 find_path(ASIO_INCLUDE_DIR asio.hpp)
 
 # Test code takes longer to compile than to run, so it is not optimized. The library keeps its own flags.
@@ -60,7 +66,7 @@ function(tranca_test_code target)
   target_link_libraries(${target} PRIVATE tranca_test_support)
   tranca_warnings(${target})
   tranca_test_flags(${target})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${TRANCA_UNITY} UNITY_BUILD_BATCH_SIZE 12)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${unity_tests} UNITY_BUILD_BATCH_SIZE 12)
 endfunction()
 
 # Runs a GoogleTest program as the CTest tests NAME_0, NAME_1 and so on, each of which starts its own servers and writes
