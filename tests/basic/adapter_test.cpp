@@ -119,11 +119,18 @@ TEST_F(CommandFunction, HasItsFailuresTranslatedAndCleanedUp) {
         {[] { throw std::runtime_error{"NOPERM this user has no permissions"}; }, errc::no_permission},
     };
     for (const auto& failure : failures) {
+        basic::connection resending{[&](const auto& command, auto) {
+            auto result = redis.command(command);
+            after_command(command.front(), "");
+            return result;
+        }};
+        const basic::px_lock own{resending, "thing"};
         after_command = [&](auto name, auto) {
             if (name == "SET") failure.first();
         };
-        EXPECT_TRUE(fails_with(failure.second, "lock:thing", [&] { return lock.try_acquire(); }));
-        EXPECT_THAT(raw.keys(), IsEmpty());
+        EXPECT_TRUE(fails_with(failure.second, "lock:thing", [&] { return own.try_acquire(); }));
+        after_command = [](auto, auto) {};
+        EXPECT_EQ(own.try_acquire().release(), release_result::released);
     }
 }
 

@@ -43,9 +43,8 @@ public:
         auto context = std::move(idle_.front());
         idle_.pop_front();
         lock.unlock();
-        if (context->err == 0) return context.release();
-        context.reset();
-        return open_();
+        if (context->err != 0) std::swap(*context, *unique_context{open_()});  // In place, as with redisReconnect().
+        return context.release();
     }
 
     void give_back(redisContext* context) {

@@ -311,10 +311,21 @@ TYPED_TEST(Lease, OutlastsItsTtlIfItIsExtended) {
 }
 
 TYPED_TEST(Lease, IsReleasedIfItsGrantArrivesTooLate) {
-    this->proxy.delay_replies(600ms, this->grant());
+    this->proxy.delay_replies(600ms);
     const auto brief = this->make_on(this->proxied, {.ttl = 10s, .margin = 9'500ms});
     EXPECT_TRUE(fails_with(errc::timeout, "lease had expired", [&] { return brief.try_acquire(); }));
     EXPECT_TRUE(this->is_free());
+}
+
+TYPED_TEST(Lease, IsRequestedAgainIfConnectingHasUsedItUp) {
+    basic::connection slow{[&] {
+        std::this_thread::sleep_for(600ms);
+        return plain_context(this->proxy.where()).release();
+    }};
+    const auto brief = this->make_on(slow, {.ttl = 10s, .margin = 9'500ms});
+    brief.acquire().release();
+    this->proxy.reset_connections();
+    EXPECT_TRUE(brief.try_acquire());
 }
 
 TYPED_TEST(Lease, IsExtendedAndReleasedOnTheNewMasterAfterReadOnly) {

@@ -10,12 +10,12 @@ using next_step = retry_policy::step;
 [[nodiscard]] error doubtful(errc reason) { return {reason, "test", effect::in_doubt}; }
 
 [[nodiscard]] next_step first_step(operation kind, const error& failure) {
-    return retry_policy{kind, true, false}.on_failure(failure, 0s);
+    return retry_policy{kind, true, errc{}}.on_failure(failure, 0s);
 }
 
 TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
     for (const auto reason : {errc::connection_lost, errc::read_only, errc::master_down, errc::timeout}) {
-        retry_policy policy{operation::idempotent, true, false};
+        retry_policy policy{operation::idempotent, true, errc{}};
         EXPECT_EQ(policy.on_failure(doubtful(reason), 0s),
                   reason == errc::timeout ? next_step::repeat : next_step::reconnect);
         EXPECT_EQ(policy.on_failure(unsent(reason), 0s), next_step::give_up);
@@ -26,10 +26,16 @@ TEST(RetryPolicy, RetriesOnceAfterAStaleConnection) {
 TEST(RetryPolicy, DoesNotHideAnOutage) {
     for (const auto reason : {errc::connect_failed, errc::loading, errc::out_of_memory, errc::authentication})
         EXPECT_EQ(first_step(operation::idempotent, unsent(reason)), next_step::give_up);
-    EXPECT_EQ(retry_policy(operation::idempotent, true, true).on_failure(unsent(errc::timeout), 0s),
-              next_step::give_up);
-    EXPECT_EQ(retry_policy(operation::idempotent, false, false).on_failure(unsent(errc::read_only), 0s),
-              next_step::give_up);
+    retry_policy borrowed{operation::idempotent, false, errc{}};
+    EXPECT_EQ(borrowed.on_failure(unsent(errc::read_only), 0s), next_step::give_up);
+}
+
+TEST(RetryPolicy, SpendsLessOnAKnownOutage) {
+    const auto after_the_same_failure = [](errc reason) {
+        return retry_policy{operation::idempotent, true, reason}.on_failure(unsent(reason), 0s);
+    };
+    EXPECT_EQ(after_the_same_failure(errc::timeout), next_step::give_up);
+    EXPECT_EQ(after_the_same_failure(errc::read_only), next_step::repeat);
 }
 
 TEST(RetryPolicy, RepeatsACommitOnlyIfItHasNotRun) {
@@ -45,7 +51,7 @@ TEST(RetryPolicy, DoesNotRepeatAClaimWithoutATtlThatMayStillArrive) {
 }
 
 TEST(RetryPolicy, RepeatsTheApplicationsCommandOnlyForASecondOfAMigration) {
-    retry_policy policy{operation::application_command, true, false};
+    retry_policy policy{operation::application_command, true, errc{}};
     EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 999ms), next_step::pause);
     EXPECT_EQ(policy.on_failure(unsent(errc::try_again), 1s), next_step::give_up);
     EXPECT_EQ(first_step(operation::application_command, unsent(errc::read_only)), next_step::give_up);

@@ -97,10 +97,10 @@ TEST_F(OneServer, TranslatesExceptions) {
     raw.set("string", "x");
     EXPECT_TRUE(fails_with(errc::wrong_type, [&] { return adapted.command({"LLEN", "string"}); }));
     proxy.black_hole(direction::to_client);
+    proxy.refuse_connections();
     const auto unanswered = error_of([&] { return adapted.command({"PING"}); });
     EXPECT_EQ(unanswered.reason(), errc::timeout);
     EXPECT_TRUE(unanswered.in_doubt());
-    proxy.refuse_connections();
     const auto unsent = error_of([&] { return adapted.command({"PING"}); });
     EXPECT_EQ(unsent.reason(), errc::connect_failed);
     EXPECT_FALSE(unsent.in_doubt());

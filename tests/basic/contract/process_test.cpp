@@ -38,11 +38,11 @@ TEST_P(HostProcess, NeverGrantsAHeldLockIfItsStandardStreamsAreClosed) {
 
 TEST_P(HostProcess, KeepsUsingItsContextsWithoutAFreeDescriptor) {
     if (address_sanitizer) GTEST_SKIP() << "UndefinedBehaviorSanitizer needs descriptors to check a pointer";
+    if (!kind.has_contexts) return;
     run_in_child([&] {
         const auto own = connect_directly();
         const basic::atomic_semaphore permits{*own, "thing", 8};
-        for (int i = 0; i < 8; ++i)  // Some pools open their contexts in rotation.
-            permits.acquire().release();
+        permits.acquire().release();
         const rlimit few{64, 64};
         ::setrlimit(RLIMIT_NOFILE, &few);
         while (::dup(STDERR_FILENO) >= 0) {

@@ -93,16 +93,19 @@ public:
 
 private:
     // Invalidates the stale contexts, but stops at a new one, because the pool would otherwise open connections without
-    // end. A context is certainly new if it has the descriptor of one that was invalidated here.
+    // end. A context is certainly new if it has the descriptor or the address of one that was invalidated here.
     template <class Predicate>
     [[nodiscard]] std::shared_ptr<redisContext> borrow_skipping(Predicate is_stale) const {
         constexpr std::size_t max_pool_size = 1'000;
-        std::set<os::socket_handle> discarded;
+        std::set<os::socket_handle> descriptors;
+        std::set<const redisContext*> addresses;
         for (;;) {
             auto context = borrow_or_wait();
             if (!context || context->err != 0 || !is_stale(*context)) return context;
-            const bool is_new = !discarded.insert(context->fd).second;
-            if (is_new || discarded.size() > max_pool_size) return context;
+            const bool is_new = descriptors.count(context->fd) > 0 || addresses.count(context.get()) > 0;
+            if (is_new || addresses.size() == max_pool_size) return context;
+            descriptors.insert(context->fd);
+            addresses.insert(context.get());
             hiredis::invalidate(*context);
         }
     }

@@ -24,11 +24,15 @@ public:
         const bool is_lock_operation = kind != operation::application_command;
         try {
             auto result = retry(redis, kind, requests);
+            last_failure_ = errc{};
             if (is_lock_operation) repeat_releases(redis);
             return result;
         } catch (const error& failure) {
-            const bool is_unreachable = failure.reason() == errc::timeout || failure.reason() == errc::connect_failed;
-            if (is_lock_operation && !is_unreachable) repeat_releases(redis);
+            const auto reason = failure.reason();
+            const bool was_answered =
+                reason != errc::timeout && reason != errc::connect_failed && reason != errc::connection_lost;
+            if (kind == operation::idempotent) last_failure_ = reason;
+            if (is_lock_operation && was_answered) repeat_releases(redis);
             throw;
         }
     }
@@ -40,16 +44,13 @@ private:
     template <class Requests>
     auto retry(session& redis, operation kind, const Requests& requests) {
         const auto start = clock::now();
-        retry_policy policy{kind, redis.can_reconnect(), has_timed_out_};
+        retry_policy policy{kind, redis.can_reconnect(), last_failure_};
         backoff migration{milliseconds{1}, milliseconds{50}};
         for (;;) {
             auto next = retry_policy::step::give_up;
             try {
-                auto result = requests();
-                has_timed_out_ = false;
-                return result;
+                return requests();
             } catch (const error& failure) {
-                has_timed_out_ = failure.reason() == errc::timeout;
                 next = policy.on_failure(failure, clock::now() - start);
                 if (next == retry_policy::step::give_up) throw with_effect(failure, policy.outcome());
             }
@@ -73,7 +74,7 @@ private:
     }
 
     per_process<unconfirmed_releases> releases_;
-    std::atomic<bool> has_timed_out_{false};
+    std::atomic<errc> last_failure_{errc{}};  // Set only after a retry, which is what shows an outage.
 };
 
 }  // namespace detail

@@ -30,9 +30,9 @@ public:
         pause,      ///< Repeat after a short pause.
     };
 
-    /// @param has_timed_out Whether the previous request has timed out, so that another timeout is the server's fault.
-    retry_policy(operation kind, bool can_reconnect, bool has_timed_out) noexcept
-        : kind_(kind), can_reconnect_(can_reconnect), has_timed_out_(has_timed_out) {}
+    /// @param last_failure The reason for which the connection's previous operation has failed, or errc{}.
+    retry_policy(operation kind, bool can_reconnect, errc last_failure) noexcept
+        : kind_(kind), can_reconnect_(can_reconnect), last_failure_(last_failure) {}
 
     /// Returns the step after a failure, `elapsed` after the start of the operation.
     [[nodiscard]] step on_failure(const error& failure, clock::duration elapsed) noexcept {
@@ -43,9 +43,10 @@ public:
         if (has_retried_ || kind_ == operation::application_command) return step::give_up;
 
         has_retried_ = true;
+        const bool is_known_outage = reason == last_failure_;  // A new connection has already failed in this way.
         if (reason == errc::connection_lost || reason == errc::read_only || reason == errc::master_down)
-            return step::reconnect;
-        const bool may_have_been_dropped_silently = reason == errc::timeout && !has_timed_out_;
+            return is_known_outage ? step::repeat : step::reconnect;
+        const bool may_have_been_dropped_silently = reason == errc::timeout && !is_known_outage;
         return may_have_been_dropped_silently ? step::repeat : step::give_up;
     }
 
@@ -61,7 +62,7 @@ private:
 
     operation kind_;
     bool can_reconnect_;
-    bool has_timed_out_;
+    errc last_failure_;
     bool has_retried_ = false;
     effect outcome_ = effect::none;
 };
